@@ -1,5 +1,5 @@
-//! Checks the guarantees of broadcast protocols. [`DeliveryMonitor`] checks each delivery during the run, and
-//! [`quorate_check::order`] checks the whole history afterwards.
+//! Checks the guarantees of broadcast protocols. [`DeliveryMonitor`] checks each delivery during the run, from the *facts*
+//! (events) that processes report. [`quorate_check::order`] checks the whole history afterwards.
 //!
 //! | property (Hadzilacos and Toueg 1994, §3) | check |
 //! |---|---|
@@ -19,11 +19,11 @@ pub(crate) trait BroadcastActor: Actor {
         Guarantees { forbids_duplicates: true, order: Order::Total, agreement_scope: Some(Scope::All) }
     }
 
-    /// Translates a fact into a broadcast or delivery. Returns `None` for other facts.
+    /// Translates a fact into a broadcast or delivery. Returns `None` for a fact that is neither.
     fn to_broadcast_event(fact: &Self::Fact) -> Option<BroadcastEvent>;
 
-    /// Whether `node` subscribes to `channel`, and so must deliver its messages.
-    fn delivers_channel(_options: &Self::Options, _node: NodeId, _nodes: u32, _channel: u32) -> bool {
+    /// Whether `node` subscribes to `channel`, and so must deliver the channel's messages.
+    fn delivers_channel(_options: &Self::Options, _node: NodeId, _node_count: u32, _channel: u32) -> bool {
         true
     }
 
@@ -44,8 +44,8 @@ pub(crate) struct BroadcastEvent {
 pub(super) enum EventKind {
     Broadcast,
     Delivered,
-    /// A delivery replayed from the log after a restart. A process replays all logged deliveries in order, because it may have
-    /// crashed after logging a delivery but before reporting it.
+    /// A delivery replayed from the log after a restart. A process reports all logged deliveries again, in order, because a
+    /// crash may have come between logging a delivery and reporting it.
     Recovered,
 }
 
@@ -77,9 +77,9 @@ pub(crate) struct Guarantees {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Order {
     Any,
-    /// Messages of the same sender are delivered in the order in which it sent them.
+    /// Each sender's messages are delivered in the order in which they were sent.
     Fifo,
-    /// A message is delivered after everything that its sender had sent or delivered before it.
+    /// A message is delivered after everything that its sender had previously sent or delivered.
     Causal,
     /// All processes deliver in the same order, without gaps: any two delivery sequences are prefixes of one sequence.
     Total,
@@ -105,8 +105,8 @@ pub(crate) const CHECKS: [CheckInfo; 4] = [NO_CREATION_CHECK, NO_DUPLICATION_CHE
 /// Records all broadcasts and deliveries, and checks each delivery as it happens.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct DeliveryMonitor {
-    /// Maps each message to (channel, direct predecessors). Predecessors must be delivered first. In FIFO order the predecessor
-    /// is the sender's previous message; causal order adds the messages that the sender has delivered since.
+    /// Maps each message to (channel, direct predecessors). Predecessors must be delivered first. In FIFO order, the predecessor
+    /// is the sender's previous broadcast. Causal order adds the messages that the sender delivered between the two broadcasts.
     pub(super) broadcasts: BTreeMap<MessageId, (u32, Vec<MessageId>)>,
     /// The direct predecessors of each process's next broadcast.
     next_predecessors: BTreeMap<NodeId, Vec<MessageId>>,
@@ -127,8 +127,8 @@ impl DeliveryMonitor {
         self.delivered_ids_by_node.get(&node).is_some_and(|delivered| delivered.contains(&id))
     }
 
-    /// Checks validity and agreement without the history, using only the monitor's state. Agreement is checked only for messages
-    /// that satisfy `is_relevant`.
+    /// Checks validity and agreement from the monitor's state alone, for runs whose history is incomplete. Agreement is checked
+    /// only for messages that satisfy `is_relevant`.
     fn check_agreement_without_history(
         &self,
         scope: Scope,
@@ -151,7 +151,7 @@ impl DeliveryMonitor {
     }
 
     fn record_broadcast(&mut self, order: Order, node: NodeId, id: MessageId, channel: u32) {
-        // A restarted process may report a broadcast again.
+        // A restarted process may report a broadcast again; keep the first report.
         if self.broadcasts.contains_key(&id) {
             return;
         }
@@ -163,7 +163,12 @@ impl DeliveryMonitor {
     }
 
     /// Checks a delivery against the guarantees, and records it.
-    fn check_delivery(&mut self, guarantees: Guarantees, node: NodeId, event: BroadcastEvent) -> Result<(), PropertyViolation> {
+    fn check_and_record_delivery(
+        &mut self,
+        guarantees: Guarantees,
+        node: NodeId,
+        event: BroadcastEvent,
+    ) -> Result<(), PropertyViolation> {
         let BroadcastEvent { id, channel, sequence_number, .. } = event;
         let violation = |property, evidence| Err(PropertyViolation { property, evidence });
         let Some((_, predecessors)) = self.broadcasts.get(&id) else {
@@ -227,7 +232,7 @@ impl<A: BroadcastActor> Monitor<A> for DeliveryMonitor {
         match event.kind {
             EventKind::Broadcast => self.record_broadcast(guarantees.order, node, event.id, event.channel),
             EventKind::Recovered if self.has_delivered(node, event.id) => {} // reported before the crash
-            EventKind::Delivered | EventKind::Recovered => self.check_delivery(guarantees, node, event)?,
+            EventKind::Delivered | EventKind::Recovered => self.check_and_record_delivery(guarantees, node, event)?,
         }
         Ok(())
     }
@@ -256,8 +261,8 @@ pub(crate) fn add_to_report<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
     report.checks.push(Check { name: AGREEMENT, verdict: check_history(run, scope, &properties, |_, _| true) });
 }
 
-/// Checks `properties` against each channel's history. `scope` is the scope of agreement, as in [`Guarantees`]. Only messages for
-/// which `is_relevant(id, correct_nodes)` holds are considered.
+/// Checks `properties` against each channel's history. `scope` is as in [`Guarantees::agreement_scope`]. Considers only the
+/// messages for which `is_relevant(id, correct_nodes)` is true.
 pub(crate) fn check_history<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
     run: &RunView<'_, A>,
     scope: Scope,
@@ -270,7 +275,7 @@ pub(crate) fn check_history<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
         return Verdict::NotJudged("no process with an intact disk is up at the end".to_string());
     }
     if run.facts.len() >= FACTS_KEPT_MAX {
-        // The run kept only its first facts, so fall back to the monitor, which has seen every delivery.
+        // The run stored only its first `FACTS_KEPT_MAX` facts, so fall back to the monitor, which has seen every delivery.
         let delivers_channel = |node, channel| A::delivers_channel(run.options, node, node_count, channel);
         let is_relevant = |id| is_relevant(id, &correct_nodes);
         return run.monitor.as_ref().check_agreement_without_history(scope, &correct_nodes, is_relevant, delivers_channel);
@@ -296,7 +301,7 @@ pub(crate) fn check_history<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
         events_by_channel.entry(channel).or_default().push(Event { process: node.0, message, action });
     }
     for (channel, events) in &events_by_channel {
-        // A process that does not subscribe to the channel need not deliver anything, so treat it as not correct.
+        // A process that does not subscribe to the channel need not deliver anything, so mark it as faulty for the checker.
         let must_deliver =
             |node: u32| correct_nodes.contains(&node) && A::delivers_channel(run.options, NodeId(node), node_count, *channel);
         let processes: Vec<Process> =

@@ -1,4 +1,4 @@
-//! The cost of broadcasts: messages, bytes and forced writes per broadcast, and message delays until the last delivery.
+//! The cost of broadcasts: messages, bytes and forced writes (fsyncs) per broadcast, and message delays until the last delivery.
 
 use super::checks::{BroadcastActor, DeliveryMonitor, EventKind};
 use crate::measurements::{mean, ratio, with_value};
@@ -31,7 +31,7 @@ pub(crate) const METRICS: [MetricInfo; 7] = [
 
 const MESSAGES_SHOWN_MAX: usize = 20;
 
-/// When each message was broadcast and delivered, collected from the facts that the processes reported.
+/// When each message was broadcast and delivered, collected from the facts (events) that the processes reported.
 pub(crate) struct MessageTimelines {
     by_message: BTreeMap<MessageId, MessageTimeline>,
 }
@@ -44,6 +44,7 @@ struct MessageTimeline {
     delivered_by: BTreeSet<NodeId>,
 }
 
+/// When an event happened, in simulated time and in message delays.
 #[derive(Clone, Copy)]
 struct Moment {
     time: Time,
@@ -67,8 +68,8 @@ impl MessageTimelines {
         MessageTimelines { by_message }
     }
 
-    /// Adds the cost metrics to the report. Heartbeats, recovery traffic and `excluded_kinds` are not counted. If the run was too
-    /// long to keep all facts, delays and latency cover only its beginning.
+    /// Adds the cost metrics to the report. Heartbeats, recovery traffic and the message kinds in `excluded_kinds` are not
+    /// counted. If the run was too long to store all facts, delays and latency cover only the first part of the run.
     pub(crate) fn add_metrics<A: BroadcastActor<Monitor = DeliveryMonitor>>(
         &self,
         run: &RunView<'_, A>,
@@ -110,7 +111,7 @@ impl MessageTimelines {
     }
 }
 
-/// Describes each process and its first deliveries, for the report's evidence. `delivered_ids` returns a process's deliveries in
+/// Describes each process and its first deliveries as JSON for the report. `delivered_ids` returns a process's deliveries in
 /// order.
 pub(crate) fn describe_processes<A: BroadcastActor>(
     run: &RunView<'_, A>,
@@ -131,7 +132,7 @@ pub(crate) fn describe_processes<A: BroadcastActor>(
     run.replicas.iter().enumerate().map(describe).collect()
 }
 
-/// Counts the sent messages by kind, for the report's evidence.
+/// The number of messages sent, by kind, as JSON for the report.
 pub(crate) fn sent_by_kind(report: &Report) -> Map<String, Value> {
     let sent = report.outcome.ledger.by_kind().filter(|(_, counts)| counts.sent > 0);
     sent.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()

@@ -1,16 +1,16 @@
-//! A write-ahead log that defers actions until their records are durable.
+//! A write-ahead log that defers actions until their records are durable. To *force* the log is to fsync it.
 
 use crate::replication::journal::{Journal, SyncQueue};
 pub(super) use crate::replication::lost_disk::{detect_lost_disk, is_disk_lost};
 use quorate_engine::{Actor, Context};
 
-/// One node's log, with a queue of actions that wait for the disk. A typical action sends a message that must not leave the node
-/// before the state that it depends on is durable.
+/// One node's log, with a queue of actions that wait for the disk. A typical action sends a message, which must not leave the
+/// node until the state change that the message reveals is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Log<Action> {
     journal: Journal,
     deferred_actions: SyncQueue<Action>,
-    /// Position of the last record that must be forced (fsynced). 0 if there is no such record.
+    /// The 1-based position of the last record that must be forced, or 0 if there is no such record.
     position_to_force: u64,
 }
 
@@ -37,7 +37,7 @@ impl<Action> Log<Action> {
         self.defer_until_durable(action);
     }
 
-    /// Appends a record whose loss in a crash is harmless. It becomes durable with some later forced write.
+    /// Appends a record without requesting a forced write, for records that a crash may safely lose.
     pub(super) fn append_unforced<A: Actor>(&mut self, ctx: &mut Context<'_, A>, record: A::Record) {
         self.journal.append(ctx, record);
     }
@@ -47,7 +47,7 @@ impl<Action> Log<Action> {
         self.deferred_actions.push_after(self.position_to_force, action);
     }
 
-    /// Returns the oldest deferred action if its record is durable.
+    /// Removes and returns the oldest deferred action, if the records that it waits for are durable.
     pub(super) fn pop_ready_action(&mut self) -> Option<Action> {
         self.deferred_actions.pop_durable(&self.journal)
     }

@@ -1,6 +1,6 @@
 //! Message delivery and ordering, from fire and forget to total order broadcast (Hadzilacos and Toueg 1994; Défago, Schiper and
-//! Urbán 2004; Cachin, Guerraoui and Rodrigues 2011). All broadcast protocols share the modules [`checks`], [`request`] and
-//! `log`.
+//! Urbán 2004; Cachin, Guerraoui and Rodrigues 2011). All broadcast protocols share the modules [`checks`] (delivery guarantees),
+//! [`request`] (client requests) and `log` (write-ahead log).
 //!
 //! | protocols | module |
 //! |---|---|
@@ -12,8 +12,8 @@
 //! | unique ids | [`ids`] |
 //!
 //! The failure model is crash-recovery with stable storage. A process logs each delivery before the delivery takes effect. A
-//! process is correct if it is up at the end of the run and has never lost its disk. A process that loses its disk leaves the
-//! protocol permanently (the code says that it *withdraws*).
+//! process is *correct* if it is up at the end of the run and has never lost its disk. A process that loses its disk *withdraws*:
+//! it leaves the protocol permanently.
 
 pub mod broadcast;
 pub mod checks;
@@ -27,5 +27,5 @@ pub mod ring;
 pub mod sequencer;
 pub mod via_consensus;
 
-/// Identifies a message by the node that first sent it (`origin`) and its 1-based sequence number at that node (`number`).
+/// Identifies a message by the node that first sent it (`origin`) and by a 1-based counter at that node (`number`).
 pub type MessageId = quorate_engine::Update;

@@ -6,7 +6,7 @@ use quorate::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
-    /// Broadcasts the value to all processes.
+    /// Broadcasts the value to all processes. In point-to-point delivery, sends it to the one process that `channel` selects.
     Broadcast {
         /// Each channel is ordered independently. Protocols without channels ignore this field.
         channel: u32,
@@ -19,8 +19,8 @@ pub enum Request {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Response {
-    /// The request is complete. Depending on the protocol, the contacted process has delivered the message, the receiver has
-    /// delivered it, or it has only been sent.
+    /// The request is complete. Depending on the protocol, this means that the contacted process has delivered the message, that
+    /// the receiver has acknowledged the message, or only that the message was sent.
     Done,
     /// The values delivered in the channel, in order.
     Values(Vec<u64>),

@@ -1,4 +1,4 @@
-//! The facts of the broadcast protocols, and their translation for the shared [`crate::order::checks::DeliveryMonitor`].
+//! The facts (reported events) of the broadcast protocols, and their translation for [`crate::order::checks::DeliveryMonitor`].
 
 use super::node::Process;
 use super::options::{Guarantee, Options};
@@ -7,7 +7,7 @@ use crate::order::checks::{BroadcastActor, BroadcastEvent, Guarantees, Order};
 use quorate::prelude::*;
 use quorate_check::order::Scope;
 
-/// A process emits broadcast and delivery facts only once they are durable.
+/// A process reports a broadcast or a delivery only once the corresponding log record is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A process broadcast a message.

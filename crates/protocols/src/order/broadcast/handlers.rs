@@ -1,5 +1,5 @@
 //! The steps of a broadcast protocol: receiving, relaying, retransmitting and delivering messages. A *holder* of a message is a
-//! process that has it on disk, and its *origin* is the process that broadcast it.
+//! process that has the message on disk. The *origin* is the process that broadcast the message.
 
 use super::fact::Fact;
 use super::hold_back_queue::Announcement;
@@ -10,7 +10,7 @@ use crate::order::MessageId;
 use crate::order::request::Response;
 use quorate_engine::{NodeId, OpId, Wire};
 
-/// Adds a delivery to a digest. The digest depends on delivery order only under total order, where messages have a timestamp.
+/// Adds a delivery to a digest. Only under total order (nonzero timestamps) does the digest depend on the order of deliveries.
 pub(super) fn extend_digest(digest: u64, envelope: &Envelope) -> u64 {
     let delivery = (envelope.id, (envelope.channel, envelope.value)).wire_digest();
     if envelope.timestamp > 0 { (digest, delivery).wire_digest() } else { digest.wrapping_add(delivery) }
@@ -23,7 +23,7 @@ impl Process {
         if self.logged_messages.contains_key(&id) {
             self.record_holder(ctx, id, from);
             if !ctx.options().assumes_lossless_links() {
-                // A duplicate. Acknowledge it only once the original is durable.
+                // This is a duplicate. Acknowledge it only once the first copy is durable.
                 self.log.defer_until_durable(AfterSync::Acknowledge(id, from));
             }
             return;
@@ -36,7 +36,7 @@ impl Process {
             self.hold_back_queue.record_announcement(id.origin, announcement, contiguous_count);
         }
         self.record_holder(ctx, id, from);
-        // The origin logged the message before sending it.
+        // The origin is a holder too, because it logged the message before sending it.
         self.record_holder(ctx, id, id.origin);
         self.deliver_ready(ctx);
         if self.hold_back_queue.contains(&envelope) {
@@ -77,7 +77,7 @@ impl Process {
         }
     }
 
-    /// Handles a heartbeat, in which `origin` reports that all processes have its messages up to number `upto`.
+    /// Handles a heartbeat, which says that all processes hold `origin`'s messages up to number `upto`, and stops tracking them.
     pub(super) fn handle_heartbeat(&mut self, origin: NodeId, upto: u32) {
         let known_upto = self.held_by_all_upto.entry(origin).or_default();
         if upto > *known_upto {
@@ -146,13 +146,13 @@ impl Process {
                 AfterSync::Reply(operation) => self.reply_if_waiting(ctx, operation),
             }
         }
-        // Announce the new timestamp: other processes cannot deliver a message until this process's clock has reached it.
+        // Announce the new timestamp: the others cannot deliver a message until they know that this clock has caught up with it.
         if has_clock_advanced && ctx.options().guarantee == Guarantee::Total {
             ctx.broadcast(self.clock_message());
         }
     }
 
-    /// Replies to the client whose message was delivered, unless it has already been answered.
+    /// Replies to the client of a delivered message, at most once.
     fn reply_if_waiting(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         if self.waiting_clients.remove(&operation) {
             ctx.reply(operation, Response::Done);
@@ -166,7 +166,7 @@ impl Process {
         ctx.report_accepted(envelope.operation, envelope.id);
     }
 
-    /// Broadcasts a message. Over lossy links, also retransmits it until all processes have it.
+    /// Sends `message` to all other processes. Over lossy links, also retransmits message `id` until all processes hold it.
     fn send_to_all(&mut self, ctx: &mut Ctx<'_>, id: MessageId, message: Message) {
         ctx.broadcast(message);
         if !ctx.options().assumes_lossless_links() {
@@ -182,7 +182,7 @@ impl Process {
 
     /// Retransmits unacknowledged messages. Under total order, also requests the clocks that the next delivery is waiting for.
     pub(super) fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
-        for (id, receivers) in self.ack_tracker.due_retransmissions(ctx.others().iter()) {
+        for (id, receivers) in self.ack_tracker.next_retransmission_round(ctx.others().iter()) {
             ctx.multicast(receivers, Message::Retransmission(self.logged_messages[&id].clone()));
         }
         if ctx.options().guarantee == Guarantee::Total {
@@ -190,8 +190,8 @@ impl Process {
         }
     }
 
-    /// Sends a heartbeat and advances the failure detector. Relays the messages of each newly suspected process that others may
-    /// lack.
+    /// Sends a heartbeat and advances the failure detector. When a process becomes suspected, relays those of its messages that
+    /// other processes may lack.
     pub(super) fn handle_heartbeat_timer(&mut self, ctx: &mut Ctx<'_>) {
         let Options { heartbeat_interval, missed_heartbeats_max, .. } = *ctx.options();
         ctx.set_timer(Timer::Heartbeat, heartbeat_interval);
@@ -199,7 +199,7 @@ impl Process {
         let oldest_tracked = self.ack_tracker.tracked_ids().into_iter().find(|id| id.origin == me);
         let held_by_all_upto = match oldest_tracked {
             Some(id) => id.number - 1,
-            // Over lossless links there are no acknowledgements, so this process does not know which messages have arrived.
+            // Over lossless links there are no acknowledgements, so no message is known to be held by all.
             None if ctx.options().assumes_lossless_links() => 0,
             None => self.durable_broadcast_count,
         };

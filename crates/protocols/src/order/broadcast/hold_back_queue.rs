@@ -8,17 +8,17 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct HoldBackQueue {
-    /// (Lamport timestamp, id), sorted by timestamp, sender and message number. The timestamp is 0 except under total order.
+    /// (Lamport timestamp, id), sorted by timestamp, origin and message number. The timestamp is 0 except under total order.
     queue: BTreeSet<(u64, MessageId)>,
-    /// Number of delivered messages per sender.
+    /// Number of delivered messages per origin (the process that broadcast them).
     delivered_counts: BTreeMap<NodeId, u32>,
-    /// Per process: all its messages with timestamps up to this value have arrived, and it will send no more of them.
+    /// Per origin: a timestamp such that all of the origin's messages up to it, past or future, have already arrived.
     complete_upto: BTreeMap<NodeId, u64>,
-    /// Each process's latest announcement. Its timestamp moves to `complete_upto` once all the announced messages have arrived.
+    /// Each origin's latest announcement. Once all announced messages have arrived, the timestamp moves to `complete_upto`.
     pending_announcements: BTreeMap<NodeId, Announcement>,
 }
 
-/// A process has broadcast `broadcast_count` messages, and its future timestamps will exceed `timestamp` (Lamport 1978).
+/// A promise: the process has broadcast `broadcast_count` messages, and its future timestamps exceed `timestamp` (Lamport 1978).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Announcement {
     pub(super) timestamp: u64,
@@ -48,11 +48,11 @@ impl HoldBackQueue {
         (0..node_count).map(NodeId).map(|node| self.delivered_count(node)).collect()
     }
 
-    fn delivered_count(&self, sender: NodeId) -> u32 {
-        self.delivered_counts.get(&sender).copied().unwrap_or(0)
+    fn delivered_count(&self, origin: NodeId) -> u32 {
+        self.delivered_counts.get(&origin).copied().unwrap_or(0)
     }
 
-    /// Records an announcement by `from`, whose first `contiguous_count` messages have arrived without a gap.
+    /// Records an announcement by `from`. The first `contiguous_count` messages of `from` have arrived without a gap.
     pub(super) fn record_announcement(&mut self, from: NodeId, announcement: Announcement, contiguous_count: u32) {
         let latest = self.pending_announcements.entry(from).or_default();
         if announcement.timestamp > latest.timestamp {
@@ -88,7 +88,7 @@ impl Process {
             | (Guarantee::Uniform, Some(Mistake::DeliversBeforeMajority))
             | (Guarantee::Fifo, Some(Mistake::FifoSkipsHoldBack))
             | (Guarantee::Total, Some(Mistake::LamportSkipsWait)) => ids.next(),
-            // This process counts towards the majority.
+            // The `1 +` counts this process, which also has the message.
             (Guarantee::Uniform, _) => ids.find(|id| 1 + self.ack_tracker.holder_count(*id) >= majority(ctx.nodes())),
             (Guarantee::Fifo, _) => ids.find(|id| id.number == held_back.delivered_count(id.origin) + 1),
             (Guarantee::Causal, _) => ids.find(|id| {

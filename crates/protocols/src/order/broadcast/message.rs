@@ -1,4 +1,4 @@
-//! Messages, log records and timers of the broadcast protocols.
+//! Messages, log records and timers of the broadcast protocols. A string in `#[kind]` is the message's name in reports.
 
 use crate::order::MessageId;
 use quorate::prelude::*;
@@ -6,14 +6,14 @@ use quorate::prelude::*;
 /// An application message with the ordering metadata that its guarantee needs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Envelope {
-    /// The origin of the message and its 1-based sequence number there.
+    /// The origin (the process that broadcast the message), and the message's 1-based number at the origin.
     pub id: MessageId,
     pub operation: OpId,
     pub channel: u32,
     pub value: u64,
-    /// Lamport timestamp: higher than that of any message that the sender had seen. Always 0 without total order.
+    /// Lamport timestamp, higher than any that the origin had seen. Always 0 without total order.
     pub timestamp: u64,
-    /// For causal broadcast: how many messages from each process the sender had delivered. Empty otherwise.
+    /// For causal broadcast: how many messages from each process the origin had delivered. Empty otherwise.
     pub vector_clock: Vec<u32>,
 }
 
@@ -22,7 +22,7 @@ pub struct Envelope {
 pub enum Message {
     /// The first transmission of a message, by its origin.
     Data(Envelope),
-    /// A message forwarded by a process other than its origin, after logging it.
+    /// A message that a process other than the origin has logged and now forwards.
     Relay(Envelope),
     /// A retransmission to processes that have not acknowledged the message.
     #[kind("again", retry)]
@@ -39,7 +39,7 @@ pub enum Message {
     /// Asks the receiver to repeat its `Clock` announcement, which may have been lost.
     #[kind("nudge", retry)]
     RequestClock,
-    /// The sender is alive, and all processes have its messages up to this number.
+    /// The sender is alive. All processes have the sender's messages up to this message number.
     #[kind(heartbeat)]
     Heartbeat(u32),
     /// The sender has lost its disk, so no process needs to wait for it.

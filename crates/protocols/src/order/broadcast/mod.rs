@@ -12,12 +12,12 @@
 //! | Algorithm 3.14, waiting causal broadcast | `causal-broadcast` |
 //! | Lamport 1978, mutual exclusion rules 1 to 5, without the release messages | `lamport-broadcast` |
 //! | §3.5, logged delivery | each process logs its deliveries |
-//! | beb-deliver, rb-deliver, crb-deliver | [`node::Process`] delivers a message when its guarantee allows it |
+//! | beb-deliver, rb-deliver, crb-deliver | [`node::Process`] delivers a message when the selected guarantee allows |
 //!
-//! A process logs a message before sending, relaying or acknowledging it, and logs a delivery before reporting it, so it can
-//! resume after a restart. A process that has lost its disk announces this and leaves the protocol, and the others stop waiting
-//! for its acknowledgements. `lamport-broadcast` then stalls, because it needs a timestamp from every process. `links = "given"`
-//! assumes lossless links and turns off acknowledgements and retransmissions, which matches the message counts in the papers.
+//! A process logs a message before sending, relaying or acknowledging it, and logs a delivery before reporting it, so the process
+//! can resume after a restart. A process that has lost its disk announces the loss and leaves the protocol, and the others stop
+//! waiting for its acknowledgements. `lamport-broadcast` then stalls, because it needs a timestamp from every process. With
+//! [`options::Links::Lossless`], nothing is acknowledged or retransmitted, so the message counts match those in the papers.
 //!
 //! For total order by consensus or by a sequencer, see the sibling modules.
 
@@ -39,7 +39,7 @@ use crate::registry::{Job, Variant};
 use node::Process;
 use options::{Guarantee, Mistake, Options};
 use quorate::prelude::*;
-use report::{METRICS, VALIDITY};
+use report::{METRICS, VALIDITY_CHECK};
 
 pub const BEST_EFFORT: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::BestEffort as usize }>>();
 pub const RELIABLE: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Reliable as usize }>>();
@@ -60,7 +60,7 @@ struct ProtocolInfo {
     scenarios: &'static [&'static str],
 }
 
-const SOURCE: &str = "Hadzilacos and Toueg 1994; Cachin, Guerraoui and Rodrigues 2011, chapter 3";
+const DEFAULT_SOURCE: &str = "Hadzilacos and Toueg 1994; Cachin, Guerraoui and Rodrigues 2011, chapter 3";
 
 /// Indexed by [`Guarantee`].
 const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
@@ -68,7 +68,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         guarantee: Guarantee::BestEffort,
         name: "best-effort-broadcast",
         summary: "the sender sends its message to all processes; some may miss it if the sender crashes",
-        source: SOURCE,
+        source: DEFAULT_SOURCE,
         options: Options::LINK_OPTIONS,
         variants: &[Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-best-effort.toml", "order/best-effort-swarm.toml", "order/broadcast-cost.toml"],
@@ -76,8 +76,8 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
     ProtocolInfo {
         guarantee: Guarantee::Reliable,
         name: "reliable-broadcast",
-        summary: "if one correct process delivers a message, all do; processes relay it at once or when they suspect its sender",
-        source: SOURCE,
+        summary: "if one correct process delivers a message, all do; messages are relayed always or when the sender is suspected",
+        source: DEFAULT_SOURCE,
         options: Options::FIELDS,
         variants: &[Mistake::NoRelay.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-reliable.toml", "order/reliable-swarm.toml"],
@@ -85,8 +85,8 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
     ProtocolInfo {
         guarantee: Guarantee::Uniform,
         name: "uniform-broadcast",
-        summary: "if any process delivers a message, all correct ones do; delivery waits until a majority has it on disk",
-        source: SOURCE,
+        summary: "if any process delivers a message, all correct ones do; delivery waits until a majority stores the message",
+        source: DEFAULT_SOURCE,
         options: Options::LINK_OPTIONS,
         variants: &[Mistake::DeliversBeforeMajority.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-uniform.toml", "order/uniform-swarm.toml"],
@@ -95,7 +95,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         guarantee: Guarantee::Fifo,
         name: "fifo-broadcast",
         summary: "reliable broadcast that delivers each sender's messages in the order in which they were sent",
-        source: SOURCE,
+        source: DEFAULT_SOURCE,
         options: Options::FIELDS,
         variants: &[Mistake::FifoSkipsHoldBack.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-fifo.toml", "order/fifo-swarm.toml"],
@@ -104,7 +104,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         guarantee: Guarantee::Causal,
         name: "causal-broadcast",
         summary: "reliable broadcast with vector clocks: a message is delivered after everything that its sender had delivered",
-        source: SOURCE,
+        source: DEFAULT_SOURCE,
         options: Options::FIELDS,
         variants: &[Mistake::CausalIgnoresOtherSenders.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-causal.toml", "order/causal-swarm.toml"],
@@ -140,7 +140,7 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     const SOURCE: &'static str = Self::INFO.source;
     const CONVERGES: bool = !matches!(Self::INFO.guarantee, Guarantee::BestEffort);
     const CHECKS: &'static [CheckInfo] = match Self::INFO.guarantee {
-        Guarantee::BestEffort => &[VERIFIED, NO_CREATION_CHECK, NO_DUPLICATION_CHECK, VALIDITY],
+        Guarantee::BestEffort => &[VERIFIED, NO_CREATION_CHECK, NO_DUPLICATION_CHECK, VALIDITY_CHECK],
         Guarantee::Reliable | Guarantee::Uniform => &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, AGREEMENT_CHECK],
         Guarantee::Fifo | Guarantee::Causal | Guarantee::Total => &CHECKS,
     };

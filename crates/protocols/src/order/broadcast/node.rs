@@ -29,24 +29,24 @@ pub struct Process {
     /// Logged messages that are not delivered yet.
     pub(super) hold_back_queue: HoldBackQueue,
     pub(super) ack_tracker: AckTracker,
-    /// The durable deliveries in order.
+    /// The delivered messages whose delivery records are durable, in delivery order.
     pub(super) delivered: Vec<MessageId>,
     /// The digest of `delivered`.
     pub(super) digest: u64,
-    /// This process's own broadcasts, used to recognise client retries.
+    /// The message that this process broadcast for each client operation. Used to recognise client retries.
     message_by_operation: BTreeMap<OpId, MessageId>,
     /// Client operations that have not been answered yet.
     pub(super) waiting_clients: BTreeSet<OpId>,
     /// The highest timestamp in the log, durable or not.
     pub(super) lamport_clock: u64,
-    /// The highest timestamp on disk. Only this value may be announced, because a crash cannot lower it.
+    /// The highest timestamp on disk. The process announces this instead of `lamport_clock`, which a crash can lower.
     pub(super) durable_timestamp: u64,
     /// Number of this process's own broadcasts that are durable.
     pub(super) durable_broadcast_count: u32,
-    /// Per origin: the length of the gap-free prefix of its messages that has arrived.
+    /// Per origin: how many of the origin's messages have arrived without a gap.
     pub(super) contiguous_counts: BTreeMap<NodeId, u32>,
     pub(super) detector: FailureDetector,
-    /// Per origin: the message number up to which all processes have its messages, as reported in its heartbeats.
+    /// Per origin: all processes have the origin's messages up to this message number, according to the origin's heartbeats.
     pub(super) held_by_all_upto: BTreeMap<NodeId, u32>,
     pub(super) is_resend_timer_set: bool,
 }
@@ -73,7 +73,7 @@ impl Process {
         self.update_contiguous_count(envelope.id.origin)
     }
 
-    /// Updates and returns how many messages of a process have arrived without a gap.
+    /// Updates and returns how many of `origin`'s messages have arrived without a gap.
     pub(super) fn update_contiguous_count(&mut self, origin: NodeId) -> u32 {
         let contiguous_count = self.contiguous_counts.entry(origin).or_default();
         while self.logged_messages.contains_key(&MessageId { origin, number: *contiguous_count + 1 }) {
@@ -82,7 +82,7 @@ impl Process {
         *contiguous_count
     }
 
-    fn restore(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
+    fn replay_log(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         let forgets_deliveries = ctx.options().mistake == Some(Mistake::ForgetsDelivered);
         let mut held_by_all = BTreeSet::new();
         for record in records {
@@ -116,7 +116,7 @@ impl Process {
         }
     }
 
-    /// Handles a client's broadcast request. A retry is not broadcast again, but answered once the original is delivered.
+    /// Handles a client's broadcast request. A retry is not broadcast again; it is answered once the original is delivered.
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
         self.waiting_clients.insert(operation);
         if let Some(id) = self.message_by_operation.get(&operation) {
@@ -180,7 +180,7 @@ impl Actor for Process {
             return ctx.withdraw();
         }
         self.log = Log::recovered(records.len());
-        self.restore(ctx, records);
+        self.replay_log(ctx, records);
         ctx.report_digest(self.digest);
         if ctx.options().relay == Relay::Lazy {
             ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
@@ -252,8 +252,8 @@ impl Actor for Process {
             Guarantee::Uniform | Guarantee::Total => UpdateGuarantee::All,
             // A message may be lost if only crashed processes have delivered it.
             Guarantee::Reliable | Guarantee::Fifo | Guarantee::Causal => UpdateGuarantee::Surviving,
-            // Best effort has no agreement, so its convergence is only measured, not checked. `All` makes the metrics count every
-            // lost message.
+            // Best effort promises no agreement, so convergence is measured but not checked. With `All`, the convergence metrics
+            // count every lost message.
             Guarantee::BestEffort => UpdateGuarantee::All,
         }
     }

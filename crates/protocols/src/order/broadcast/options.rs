@@ -1,4 +1,4 @@
-//! Options of the broadcast protocols, and their planted mistakes.
+//! Options of the broadcast protocols, and their planted mistakes. Strings in attributes are the names that scenarios use.
 
 use crate::options::{Field, OptionError, Options as _, Values, Variants};
 use crate::order::checks::{AGREEMENT, NO_DUPLICATION, ORDERED};
@@ -10,14 +10,14 @@ pub struct Options {
     /// Determined by the protocol's name; a scenario cannot set it.
     #[option(computed, default = Guarantee::BestEffort)]
     pub guarantee: Guarantee,
-    /// Whether the protocol tolerates message loss. If it assumes lossless links and a message is lost, the checks that rely on
-    /// that assumption are not judged.
+    /// Whether the protocol tolerates message loss. If links are assumed lossless but a message is lost, the checks that rely on
+    /// the assumption are not judged.
     #[option(default = Links::Lossy)]
     pub links: Links,
     /// How long a process waits for acknowledgements before it retransmits a message.
     #[option(name = "resend", default = "100ms")]
     pub resend_interval: Nanos,
-    /// When a process relays the messages that it receives, so that they reach all processes.
+    /// When a process relays a received message to the other processes, in case the sender crashes.
     #[option(default = Relay::Eager)]
     pub relay: Relay,
     /// Interval between heartbeats. Applies only to lazy relaying.
@@ -80,7 +80,7 @@ pub enum Mistake {
     /// Only the sender's own entry of the vector clock is compared: a reply can be delivered before the message that it answers.
     #[variant("causal-no-wait", caught_by = ORDERED)]
     CausalIgnoresOtherSenders,
-    /// A process delivers the earliest message that it holds, without waiting for earlier messages that may still be in flight.
+    /// A process delivers the queued message with the lowest timestamp, although a message with a lower one may be in flight.
     #[variant("lamport-no-wait", caught_by = ORDERED)]
     LamportSkipsWait,
     /// A process delivers messages again after a crash.
@@ -106,7 +106,7 @@ impl Options {
         Ok(Options { guarantee, ..Options::from_job(&Job { options: &values, ..job.clone() })? })
     }
 
-    /// Whether links are assumed reliable, so that messages are neither acknowledged nor retransmitted.
+    /// Whether links are assumed lossless, so that messages are neither acknowledged nor retransmitted.
     pub(super) fn assumes_lossless_links(&self) -> bool {
         self.links == Links::Lossless
     }

@@ -14,7 +14,7 @@ use quorate_check::order::{Property, Scope};
 use serde_json::{Value, json};
 
 /// Property BEB1 of best-effort broadcast (Cachin, Guerraoui and Rodrigues 2011, Module 3.1).
-pub(super) const VALIDITY: CheckInfo =
+pub(super) const VALIDITY_CHECK: CheckInfo =
     CheckInfo::new("validity", "every correct process delivers every message that a correct process broadcasts");
 
 const HELD_BACK: MetricInfo =
@@ -29,13 +29,13 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         let has_correct_origin = |id: MessageId, correct: &BTreeSet<u32>| correct.contains(&id.origin.0);
         let properties = [Property::Validity, Property::Agreement(Scope::All)];
         let verdict = checks::check_history(run, Scope::All, &properties, has_correct_origin);
-        report.checks.push(Check { name: VALIDITY.name, verdict });
+        report.checks.push(Check { name: VALIDITY_CHECK.name, verdict });
     }
     let has_lost_messages = report.outcome.ledger.between_replicas().lost() > 0;
     let has_injected_faults = !report.outcome.strikes.is_empty();
     if options.assumes_lossless_links() && (has_lost_messages || has_injected_faults) {
-        // These checks assume that every message arrives, which nothing ensures without retransmission.
-        let liveness_checks = [CONVERGES.name, AGREEMENT, VALIDITY.name];
+        // The liveness checks assume that every message arrives. Without retransmission, that assumption has just failed.
+        let liveness_checks = [CONVERGES.name, AGREEMENT, VALIDITY_CHECK.name];
         let reason = "links were configured as lossless, but messages were lost or nodes failed";
         for check in report.checks.iter_mut().filter(|check| liveness_checks.contains(&check.name)) {
             check.verdict = Verdict::NotJudged(reason.to_string());
@@ -47,10 +47,10 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     report.metrics.push((HELD_BACK.name, held_back_count as f64));
     report.evidence = run.with_evidence(|| {
         json!({
-            "promised": describe_guarantee(options),
+            "promised": describe_guarantee(options), // the guarantee, in words
             "links": options.links.name(),
             "asked_by_clients": crate::order::request::count_broadcast_requests(run),
-            "not_everywhere": timelines.describe_missing_deliveries(run),
+            "not_everywhere": timelines.describe_missing_deliveries(run), // messages that a correct process lacks
             "processes": costs::describe_processes(run, |process: &Process| process.delivered.clone()),
             "sent": costs::sent_by_kind(report),
             "closed_form": theoretical_cost(options, u64::from(run.job.setup.nodes)),

@@ -1,5 +1,5 @@
-//! The id allocator, which runs on node 0 and issues consecutive ids, singly or in blocks. It reserves ids before issuing them,
-//! by raising a high-water mark on disk.
+//! The id allocator, which runs on node 0 and issues consecutive ids, singly or in blocks. Before issuing ids, the allocator
+//! *reserves* them by raising a high-water mark on disk.
 
 use super::high_water_mark::HighWaterMark;
 use super::message::AllocationRequest;
@@ -18,12 +18,12 @@ pub(super) struct Grant {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Allocator {
-    /// The highest id that has been granted, alone or as part of a block.
+    /// The highest id that has been issued, alone or as part of a block.
     highest_issued: u64,
     /// Requests that wait until more ids are reserved.
     queued_requests: VecDeque<(NodeId, AllocationRequest)>,
-    /// Each node's last block request and the first id granted for it, so that a retry gets the same block. A restart clears
-    /// this map, which may waste a block but never issues one twice.
+    /// Each node's last block request and the first id granted for that request, so that a retry gets the same block. A restart
+    /// clears this map, so a retry may then get a new block. That wastes ids, but never issues an id twice.
     last_block_grants: BTreeMap<NodeId, (AllocationRequest, u64)>,
 }
 
@@ -55,7 +55,7 @@ impl Allocator {
         self.serve_queued_requests(ctx, high_water_mark)
     }
 
-    /// Serves the waiting requests, and raises the high-water mark if it does not cover them all.
+    /// Serves the queued requests, and raises the high-water mark if too few ids are reserved for all of them.
     pub(super) fn serve_queued_requests(&mut self, ctx: &mut Ctx<'_>, high_water_mark: &mut HighWaterMark) -> Vec<Grant> {
         let options = ctx.options();
         let (ids_per_request, reservation_size) = match options.scheme {
@@ -67,13 +67,13 @@ impl Allocator {
         if highest_needed > high_water_mark.appended {
             let increase = (highest_needed - high_water_mark.appended).max(reservation_size);
             high_water_mark.raise(ctx, high_water_mark.appended + increase);
-            // This grants further ids only under `Mistake::IssuesBeforeDurable`, which does not wait for the disk.
+            // The new mark is not durable yet, so this grants nothing unless `Mistake::IssuesBeforeDurable` is planted.
             grants.extend(self.grant_reserved_ids(options, high_water_mark, ids_per_request));
         }
         grants
     }
 
-    /// Grants ids to the waiting requests in order, until the high-water mark is reached.
+    /// Grants ids to the queued requests in order, until the high-water mark is reached.
     fn grant_reserved_ids(&mut self, options: &Options, high_water_mark: &HighWaterMark, ids_per_request: u64) -> Vec<Grant> {
         let waits_for_disk = options.mistake != Some(Mistake::IssuesBeforeDurable);
         let highest_usable = if waits_for_disk { high_water_mark.durable } else { high_water_mark.appended };

@@ -1,12 +1,12 @@
-//! A persistent upper bound on the ids that a node has issued. Logging a bound instead of every id saves forced writes: after a
-//! crash, the node simply continues above the bound.
+//! A persistent upper bound on the ids that a node has issued. Logging a bound instead of every id saves forced writes (fsyncs).
+//! After a crash, the node continues above the bound.
 
 use super::node::Ctx;
 use crate::order::log::Log;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct HighWaterMark {
-    /// Each record is a new high-water mark, which takes effect once it is durable.
+    /// A log whose records are marks. Each record's deferred action is the same mark, which is handed back once it is durable.
     log: Log<u64>,
     /// The latest mark on disk. Ids up to and including this value may be issued.
     pub(super) durable: u64,
@@ -21,11 +21,11 @@ impl HighWaterMark {
         HighWaterMark { log: Log::recovered(records.len()), durable: mark, appended: mark }
     }
 
-    /// Logs a higher mark. The new mark may be used only once it is durable.
+    /// Logs `mark` if it is higher than the latest mark. The new mark may be used only once it is durable.
     pub(super) fn raise(&mut self, ctx: &mut Ctx<'_>, mark: u64) {
         if mark > self.appended {
             self.appended = mark;
-            // Log the mark, and queue it so that `handle_synced` adopts it once it is durable.
+            // The first `mark` is the record. The second is the action, which `handle_synced` copies to `self.durable`.
             self.log.append_and_defer(ctx, mark, mark);
             self.log.force_if_needed(ctx);
         }

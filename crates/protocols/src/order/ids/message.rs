@@ -1,4 +1,5 @@
-//! Client requests, messages and timers of the unique-id protocol. The allocator is the node that hands out ids and blocks.
+//! Client requests, messages and timers of the unique-id protocol. The *allocator* is the node that hands out ids and blocks of
+//! ids. A string in `#[kind]` is the message's name in reports; the field patterns after it select when that name applies.
 
 use quorate::prelude::*;
 
@@ -16,17 +17,17 @@ pub enum Response {
     IssuedCount(u64),
 }
 
-/// A request to the allocator. Retries carry the same value, so that the allocator can recognise them.
+/// A request to the allocator. A retry is equal to the original request, so that the allocator can recognise the retry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 #[wire(untagged)]
 pub enum AllocationRequest {
     /// Requests one id for a client operation.
     Id(OpId),
-    /// Requests a block of ids. The two fields identify the request across restarts.
+    /// Requests a block of ids. Together, the two fields are unique across restarts.
     Block {
         /// The requesting node's restart count.
         restarts: u32,
-        /// The node's 1-based count of block requests since its last restart.
+        /// Numbers the node's block requests since its last restart, starting at 1.
         number: u64,
     },
 }
@@ -61,7 +62,7 @@ impl Message {
     }
 }
 
-/// The first byte also encodes the variant of [`AllocationRequest`], which is untagged on the wire.
+/// Implemented by hand, because the first byte also encodes the variant of [`AllocationRequest`], which has no tag of its own.
 impl Wire for Message {
     fn encode(&self, sink: &mut impl Sink) {
         let (Message::Allocate { request, .. } | Message::Allocated(request, _)) = self;

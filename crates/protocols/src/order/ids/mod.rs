@@ -1,4 +1,5 @@
-//! Unique id generation. The option `scheme` selects one of three schemes; `reserve`, `block` and `ahead` are their options.
+//! Unique id generation. The option `scheme` selects one of three schemes. The options `reserve` and `block` are numbers of ids
+//! that are reserved at once, and `ahead` is how far ahead of its clock a node reserves timestamps.
 //!
 //! | `scheme` | cost per id | order of ids | unavailable after |
 //! |---|---|---|---|
@@ -9,8 +10,8 @@
 //! Allocating in blocks is also known as "hi/lo" (Ambler, "Mapping objects to relational databases", 2000). A crash wastes the
 //! rest of the current block.
 //!
-//! Instead of logging every id, a node persists a high-water mark and continues above it after a crash. A retried
-//! operation may be assigned a second id, in which case the first is never used.
+//! Instead of logging every id, a node persists an upper bound (a high-water mark) and continues above the bound after a crash. A
+//! retried operation may be assigned a second id, in which case the first id is never used.
 //!
 //! | Twitter Snowflake, `IdWorker.scala` | here |
 //! |---|---|
@@ -18,7 +19,7 @@
 //! | `workerId`, 10 bits, including the data centre id | the node id |
 //! | `sequence`, 12 bits | `last_sequence` of [`snowflake::SnowflakeGenerator`] |
 //! | "Clock moved backwards. Refusing to generate id" | the node waits: metric `ids.waited` |
-//! | `tilNextMillis` | the same wait |
+//! | `tilNextMillis` | the node waits for the next millisecond: also `ids.waited` |
 //!
 //! Twitter's Snowflake keeps nothing on disk, so it can repeat an id if the clock steps back across a restart. Here each node
 //! also persists a high-water mark for its timestamps. A node whose disk was replaced or damaged stops issuing ids.
@@ -50,7 +51,7 @@ const IDS_WASTED: MetricInfo =
 const CLOCK_WAIT: MetricInfo =
     MetricInfo::seconds("ids.waited", "total time that nodes waited for their clocks to catch up before issuing ids");
 const OUT_OF_ORDER_SHARE: MetricInfo =
-    MetricInfo::ratio("ids.disorder", "share of ids that are lower than an id returned before they were requested");
+    MetricInfo::ratio("ids.disorder", "share of ids that are lower than an id that an earlier, completed request received");
 
 struct UniqueIds;
 
@@ -89,6 +90,7 @@ impl Object for UniqueIds {
         })
     }
 
+    /// Only `Generate` requests are recorded in the history.
     fn concerns(request: &Request) -> bool {
         *request == Request::Generate
     }

@@ -1,4 +1,4 @@
-//! The facts of the unique-id protocol, and a monitor that checks that no id is issued twice.
+//! The facts of the unique-id protocol (events that nodes report), and a monitor that checks that no id is issued twice.
 
 use super::node::Node;
 use super::options::Options;
@@ -7,13 +7,13 @@ use quorate::prelude::*;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node issued an id.
-    // `unkept`: only the monitor sees this fact, and the report reads the ids from there.
+    // `unkept`: the run does not store this fact. The report reads the ids from the monitor instead.
     #[fact("gave", unkept)]
     Issued(u64),
-    /// The allocator reserved ids on disk.
+    /// The allocator reserved this many more ids on disk.
     #[fact("set-aside")]
     Reserved(u64),
-    /// A node finished waiting for its clock to catch up.
+    /// A node finished waiting for its clock to catch up, after this long.
     Waited(Nanos),
     /// A node lost its disk, and with it the record of its ids, so it stops issuing ids.
     #[fact("stays-out")]

@@ -1,5 +1,5 @@
-//! The actor of the unique-id protocol. It issues ids to clients, either locally or by asking the allocator on node 0. The names
-//! `counter-service`, `blocks` and `snowflake` below are the values of the option `scheme`.
+//! The actor of the unique-id protocol. A node issues ids to clients, either locally or by asking the allocator on node 0. The
+//! option `scheme` selects how: `counter-service` (ask for every id), `blocks` (ask for ranges) or `snowflake` (use the clock).
 
 use super::allocator::{Allocator, Grant};
 use super::high_water_mark::HighWaterMark;
@@ -20,7 +20,7 @@ pub const ALLOCATOR: NodeId = NodeId(0);
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Node {
-    /// Logged upper bound on what may have been issued: ids on the allocator, or timestamps (ms) with `snowflake`.
+    /// A logged upper bound on the ids that the allocator has issued or, with `snowflake`, on the timestamps (ms) in issued ids.
     pub(super) high_water_mark: HighWaterMark,
     allocator: Option<Allocator>,
     /// With `blocks`: the unused part of the current block, as an inclusive range (first, last).
@@ -68,7 +68,7 @@ impl Node {
         }
     }
 
-    /// Handles a request for ids. Nodes other than the allocator ignore it.
+    /// Handles a request for ids. Does nothing unless this node is the allocator.
     fn handle_allocate(&mut self, ctx: &mut Ctx<'_>, from: NodeId, request: AllocationRequest) {
         if let Some(allocator) = &mut self.allocator {
             let grants = allocator.handle_request(ctx, &mut self.high_water_mark, from, request);
@@ -91,14 +91,14 @@ impl Node {
     }
 
     /// Handles the allocator's response. Duplicates are ignored.
-    fn handle_allocated(&mut self, ctx: &mut Ctx<'_>, request: AllocationRequest, id: u64) {
+    fn handle_allocated(&mut self, ctx: &mut Ctx<'_>, request: AllocationRequest, first_id: u64) {
         if self.pending_requests.remove(&request).is_none() {
             return;
         }
         match request {
-            AllocationRequest::Id(operation) => self.reply_with_id(ctx, operation, id),
+            AllocationRequest::Id(operation) => self.reply_with_id(ctx, operation, first_id),
             AllocationRequest::Block { .. } => {
-                self.unused_block = Some((id, id + ctx.options().block_size - 1));
+                self.unused_block = Some((first_id, first_id + ctx.options().block_size - 1));
                 self.issue_ids(ctx);
             }
         }
@@ -113,7 +113,7 @@ impl Node {
         }
     }
 
-    /// With `blocks`: issues ids from the current block, and requests a new one when it is used up.
+    /// With `blocks`: issues ids from the current block, and requests a new block if clients are still waiting.
     fn issue_from_block(&mut self, ctx: &mut Ctx<'_>) {
         while let Some((first, last)) = self.unused_block
             && let Some(operation) = self.waiting_clients.pop_front()
@@ -124,8 +124,8 @@ impl Node {
         }
         if !self.waiting_clients.is_empty() && self.pending_requests.is_empty() {
             self.block_request_count += 1;
-            // Without the restart count, the allocator takes a new request for a retry.
-            let restarts = if ctx.options().mistake == Some(Mistake::BlockReused) { 0 } else { ctx.restarts() };
+            // `ReusesRequestNumbers` omits the restart count, so the allocator can mistake a new request for a retry.
+            let restarts = if ctx.options().mistake == Some(Mistake::ReusesRequestNumbers) { 0 } else { ctx.restarts() };
             self.request_from_allocator(ctx, AllocationRequest::Block { restarts, number: self.block_request_count });
         }
     }
@@ -136,7 +136,7 @@ impl Node {
             let wall_ns = ctx.wall_clock();
             let now_ms = snowflake::to_timestamp_ms(wall_ns);
             let ahead_ms = ctx.options().reserve_ahead / MILLISECOND;
-            // Raise the high-water mark well before it is reached, so that clients rarely wait for the disk.
+            // Raise the high-water mark well before the clock reaches it, so that clients rarely wait for the disk.
             if now_ms + ahead_ms / 2 > self.high_water_mark.appended {
                 self.high_water_mark.raise(ctx, now_ms + ahead_ms);
             }
@@ -179,7 +179,7 @@ impl Actor for Node {
         Node::default()
     }
 
-    /// Each record is a high-water mark. Ids up to the last high-water mark may have been issued, so the node continues above it.
+    /// Each record is a high-water mark. Ids up to the last mark may have been issued, so the node continues above that mark.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[u64]) {
         let persists_high_water_mark = ctx.node() == ALLOCATOR || ctx.options().scheme == Scheme::Snowflake;
         self.has_lost_disk = persists_high_water_mark && is_disk_lost(ctx);

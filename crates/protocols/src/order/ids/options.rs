@@ -1,4 +1,4 @@
-//! Options of the unique-id protocol, and its planted mistakes.
+//! Options of the unique-id protocol, and its planted mistakes. Strings in attributes are the names that scenarios use.
 
 use super::monitor::ISSUED_ONCE;
 use super::snowflake::WORKERS_MAX;
@@ -35,7 +35,7 @@ pub enum Scheme {
     CounterService,
     /// Node 0 assigns blocks of ids, and each node issues ids from its block.
     Blocks,
-    /// Each node combines its wall clock, its worker number, and a counter within the millisecond.
+    /// Each node combines its wall clock, its worker number (the node id), and a counter within the millisecond.
     Snowflake,
 }
 
@@ -44,15 +44,15 @@ pub enum Mistake {
     /// The allocator issues ids that are not reserved on disk yet, and issues them again after a crash.
     #[variant("counter-not-forced", caught_by = ISSUED_ONCE)]
     IssuesBeforeDurable,
-    /// A restarted node reuses the ids of its earlier requests, so the allocator grants it the same block again.
-    #[variant(caught_by = ISSUED_ONCE)]
-    BlockReused,
+    /// A restarted node numbers its block requests from 1 again, so the allocator sees a retry and grants the same block again.
+    #[variant("block-reused", caught_by = ISSUED_ONCE)]
+    ReusesRequestNumbers,
     /// A node keeps issuing ids from its clock after the clock has jumped back.
-    #[variant(caught_by = ISSUED_ONCE)]
-    SnowflakeStepsBack,
+    #[variant("snowflake-steps-back", caught_by = ISSUED_ONCE)]
+    IgnoresBackwardClockStep,
     /// Two nodes have the same worker number.
-    #[variant(caught_by = ISSUED_ONCE)]
-    WorkerReused,
+    #[variant("worker-reused", caught_by = ISSUED_ONCE)]
+    SharedWorkerNumber,
 }
 
 impl Options {

@@ -11,10 +11,10 @@ use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{SECOND, seconds};
 use serde_json::{Value, json};
 
-/// An id that a client received. `requested` and `received` are (time, event number); the event number breaks ties.
+/// An id that a client received. `requested_at` and `received_at` are (time, event number); the event number breaks ties.
 struct ReceivedId {
-    requested: (Time, u32),
-    received: (Time, u32),
+    requested_at: (Time, u32),
+    received_at: (Time, u32),
     id: u64,
 }
 
@@ -24,14 +24,14 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let received = received_ids(run, report);
     let received_count = received.len() as u64;
     let ledger = &report.outcome.ledger;
-    let (messages, retries) = (count_sent(ledger, MessagePurpose::Protocol), count_sent(ledger, MessagePurpose::Retry));
+    let (message_count, retry_count) = (count_sent(ledger, MessagePurpose::Protocol), count_sent(ledger, MessagePurpose::Retry));
     let forced_writes = ledger.forced_writes;
     let scheme = run.options.scheme;
     let (reserved_count, unissued_count) = if scheme == Scheme::Snowflake {
         (run.monitor.issuer_by_id.len() as u64, 0)
     } else {
         let reserved_in_facts = sum_facts(run, |fact| if let Fact::Reserved(count) = fact { Some(*count) } else { None });
-        // A high-water mark may have become durable just before a crash, and so be missing from the facts.
+        // A crash may come before a `Reserved` fact is reported, so also consult the allocator's durable high-water mark.
         let durable_mark = run.replicas[ALLOCATOR.index()].as_ref().map_or(0, |node| node.high_water_mark.durable);
         (reserved_in_facts.max(durable_mark), run.live().map(|(_, node)| node.unissued_count()).sum::<u64>())
     };
@@ -42,7 +42,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         (IDS_RECEIVED.name, Some(received_count as f64)),
         (IDS_WASTED.name, Some(wasted_count as f64)),
         (CLOCK_WAIT.name, Some(clock_wait_ns as f64 / SECOND as f64)),
-        (MESSAGES_PER_ID.name, ratio(messages, received_count)),
+        (MESSAGES_PER_ID.name, ratio(message_count, received_count)),
         (FORCED_WRITES_PER_ID.name, ratio(forced_writes, received_count)),
         (OUT_OF_ORDER_SHARE.name, ratio(out_of_order_count, received_count)),
     ]));
@@ -51,18 +51,18 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     report.evidence = run.with_evidence(|| {
         json!({
             "scheme": scheme.name(),
-            "ids_told": received_count,
-            "ids_given": run.monitor.issuer_by_id.len(),
+            "ids_told": received_count, // received by clients
+            "ids_given": run.monitor.issuer_by_id.len(), // issued by nodes, even if the response was lost
             "ids_set_aside": if scheme == Scheme::Snowflake { Value::Null } else { json!(reserved_count) },
             "ids_left_at_end": if scheme == Scheme::Snowflake { Value::Null } else { json!(unissued_count) },
             "ids_wasted": wasted_count,
-            "less_than_one_told_before": out_of_order_count,
+            "less_than_one_told_before": out_of_order_count, // see `count_out_of_order`
             "waited_for_clocks_sec": seconds(clock_wait_ns),
-            "messages": messages,
-            "asked_again": retries,
+            "messages": message_count,
+            "asked_again": retry_count,
             "forced_writes": forced_writes,
-            "stay_out": nodes_without_disk,
-            "closed_form": {
+            "stay_out": nodes_without_disk, // nodes that have stopped issuing ids
+            "closed_form": { // the theoretical cost at a node other than the allocator
                 "messages_per_id_of_another_node": match scheme {
                     Scheme::CounterService => json!(2),
                     Scheme::Blocks => json!(2.0 / run.options.block_size as f64),
@@ -92,22 +92,22 @@ fn received_ids(run: &RunView<'_, Node>, report: &Report) -> Vec<ReceivedId> {
     let to_received_id = |(operation, (_, answer)): (&quorate_engine::outcome::OperationOutcome, &(_, Option<Response>))| {
         let (OperationStatus::Ok, Some(Response::Id(id))) = (operation.status, answer) else { return None };
         let (request_number, response_number) = operation.client_event_numbers();
-        let requested = (operation.invoked()?, request_number);
-        Some(ReceivedId { requested, received: (operation.completed()?, response_number), id: *id })
+        let requested_at = (operation.invoked()?, request_number);
+        Some(ReceivedId { requested_at, received_at: (operation.completed()?, response_number), id: *id })
     };
     let mut ids: Vec<ReceivedId> = exchanges_with_outcome.filter_map(to_received_id).collect();
-    ids.sort_by_key(|received| received.requested);
+    ids.sort_by_key(|received| received.requested_at);
     ids
 }
 
-/// Counts the ids that are lower than some id that was returned before they were requested.
+/// Counts the requests that received a lower id than some request that had completed before they began.
 fn count_out_of_order(received: &[ReceivedId]) -> u64 {
-    let mut by_response_time: Vec<(&(Time, u32), u64)> = received.iter().map(|entry| (&entry.received, entry.id)).collect();
+    let mut by_response_time: Vec<(&(Time, u32), u64)> = received.iter().map(|entry| (&entry.received_at, entry.id)).collect();
     by_response_time.sort_unstable();
     let mut responses = by_response_time.into_iter().peekable();
     let (mut highest_received, mut count) = (0, 0);
     for entry in received {
-        while let Some((_, id)) = responses.next_if(|(received_at, _)| **received_at < entry.requested) {
+        while let Some((_, id)) = responses.next_if(|(received_at, _)| **received_at < entry.requested_at) {
             highest_received = highest_received.max(id);
         }
         count += u64::from(entry.id < highest_received);

@@ -11,7 +11,7 @@ const SEQUENCE_BITS: u32 = 12;
 pub(super) const WORKERS_MAX: u32 = 1 << WORKER_BITS;
 /// A node can issue at most this many ids in one millisecond.
 const IDS_PER_MILLISECOND: u64 = 1 << SEQUENCE_BITS;
-/// Timestamps count from 24 hours before the run starts, so that they stay positive on clocks that are behind.
+/// Timestamps count from 24 hours before the run starts, so that they stay positive even if a node's clock is behind.
 const EPOCH_MS: i64 = -86_400_000;
 
 /// Converts a wall-clock reading to ms since `EPOCH_MS`.
@@ -20,7 +20,7 @@ pub fn to_timestamp_ms(wall_ns: i64) -> u64 {
     elapsed_ms.max(0).cast_unsigned()
 }
 
-/// Nanoseconds until the wall clock reaches `timestamp_ms`, but at least 1.
+/// Nanoseconds until the wall clock reaches `timestamp_ms`. Returns at least 1.
 pub(super) fn nanos_until(wall_ns: i64, timestamp_ms: u64) -> u64 {
     let target_ns = (timestamp_ms.cast_signed() + EPOCH_MS).saturating_mul(MILLISECOND.cast_signed());
     target_ns.saturating_sub(wall_ns).max(1).cast_unsigned()
@@ -32,7 +32,7 @@ pub fn split_id(id: u64) -> (u64, u64, u64) {
     (id >> (WORKER_BITS + SEQUENCE_BITS), worker, id & (IDS_PER_MILLISECOND - 1))
 }
 
-/// One node's generator. It remembers the timestamp and the sequence number of its last id.
+/// One node's generator. It remembers the timestamp and the sequence number of the last id that it issued.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 pub struct SnowflakeGenerator {
     last_timestamp_ms: u64,
@@ -44,12 +44,12 @@ pub struct SnowflakeGenerator {
 pub(super) enum WaitReason {
     /// The clock must reach this millisecond first.
     Clock(u64),
-    /// The high-water mark, the bound on timestamps that is kept on disk, must be raised first.
+    /// The clock is past the high-water mark (the bound on timestamps that is kept on disk), so a higher mark must be logged.
     Disk,
 }
 
 impl SnowflakeGenerator {
-    /// Resumes after a restart. Treats every id up to the durable high-water mark as already issued.
+    /// Resumes after a restart. Treats every id with a timestamp up to the durable high-water mark as already issued.
     pub(super) fn recovered(high_water_mark: &HighWaterMark) -> SnowflakeGenerator {
         SnowflakeGenerator { last_timestamp_ms: high_water_mark.durable, last_sequence: IDS_PER_MILLISECOND - 1 }
     }
@@ -63,11 +63,11 @@ impl SnowflakeGenerator {
         now_ms: u64,
     ) -> Result<u64, WaitReason> {
         // If the clock has stepped back, wait until it has caught up.
-        if now_ms < self.last_timestamp_ms && options.mistake != Some(Mistake::SnowflakeStepsBack) {
+        if now_ms < self.last_timestamp_ms && options.mistake != Some(Mistake::IgnoresBackwardClockStep) {
             return Err(WaitReason::Clock(self.last_timestamp_ms));
         }
         let is_same_millisecond = now_ms == self.last_timestamp_ms;
-        // This millisecond's sequence numbers are exhausted.
+        // If this millisecond's sequence numbers are exhausted, wait for the next millisecond.
         if is_same_millisecond && self.last_sequence + 1 == IDS_PER_MILLISECOND {
             return Err(WaitReason::Clock(now_ms + 1));
         }
@@ -76,7 +76,7 @@ impl SnowflakeGenerator {
         }
         self.last_timestamp_ms = now_ms;
         self.last_sequence = if is_same_millisecond { self.last_sequence + 1 } else { 0 };
-        let worker = if options.mistake == Some(Mistake::WorkerReused) { worker / 2 } else { worker };
+        let worker = if options.mistake == Some(Mistake::SharedWorkerNumber) { worker / 2 } else { worker };
         Ok(now_ms << (WORKER_BITS + SEQUENCE_BITS) | u64::from(worker) << SEQUENCE_BITS | self.last_sequence)
     }
 }

@@ -1,6 +1,6 @@
 //! Lamport's mutual exclusion algorithm. Every node keeps all requests in a queue ordered by timestamp, and acknowledges each
-//! request. A node enters when its own request is at the head of the queue and it has received a later message from every other
-//! node. Because links are FIFO, no older request can then be in flight.
+//! request. A node enters the critical section when its own request is at the head of the queue and every other node has sent it
+//! a message with a higher timestamp. Because links are FIFO, no older request can then be in flight.
 //!
 //! | Lamport 1978, p. 561 | here |
 //! |---|---|
@@ -36,7 +36,7 @@ pub enum Message {
     Request(u64),
     /// Acknowledges a request.
     Reply(u64),
-    /// Withdraws the sender's request, because it has left the critical section.
+    /// The sender has left the critical section, so its request must be removed from the queue.
     Release(u64),
 }
 

@@ -1,6 +1,6 @@
 //! Maekawa's mutual exclusion algorithm. Each node has one vote, and needs the votes of its whole quorum to enter the critical
-//! section. Any two quorums intersect, so two nodes can never both hold all their votes. To prevent deadlock, a voter that
-//! receives a request older than the one it voted for asks for its vote back, and the holder returns the vote if it cannot win.
+//! section. Any two quorums intersect, so two nodes can never both have all the votes that they need. To prevent deadlock, a
+//! voter asks for its vote back when an older request arrives. The holder returns the vote if another voter has refused it.
 //!
 //! | Maekawa 1985, §3 | here |
 //! |---|---|
@@ -24,8 +24,8 @@ pub enum Mistake {
     /// Voters never ask for their votes back, so nodes that each hold some of the votes deadlock.
     #[variant(caught_by = NO_STARVATION)]
     NoInquiry,
-    /// When an older request overtakes a waiting one, the voter does not notify the overtaken node, which keeps its other votes.
-    /// The published algorithm has this flaw.
+    /// When an older request overtakes a waiting request, the voter does not notify the overtaken node, so that node never
+    /// returns the votes that it holds. The published algorithm has this flaw.
     #[variant("overtaken-untold", caught_by = NO_STARVATION)]
     OmitsFailed,
     /// A quorum is only a column of the grid instead of a row and a column, so two quorums may not intersect.
@@ -45,7 +45,7 @@ pub enum Message {
     Locked,
     /// Denies the vote for now, because another request has priority.
     Failed,
-    /// Asks for the vote back, unless the receiver can still win. Contains the logical time of the request that has the vote.
+    /// Asks for the vote back, unless the receiver can still enter. Contains the logical time of the request that holds the vote.
     Inquire(u64),
     /// Returns the vote.
     Relinquish,
@@ -62,10 +62,10 @@ pub struct Maekawa {
     /// The highest logical time seen in any request.
     highest_clock: u64,
     /// Voters that have granted their vote to `own_request`.
-    granted_votes: BTreeSet<NodeId>,
-    /// Voters known to prefer another request. Invariant: disjoint from `granted_votes`.
+    granting_voters: BTreeSet<NodeId>,
+    /// Voters known to prefer another request. Invariant: disjoint from `granting_voters`.
     refusing_voters: BTreeSet<NodeId>,
-    /// Voters that have sent `Inquire`. They get their votes back once this node knows that it cannot win.
+    /// Voters that have sent `Inquire`. They get their votes back as soon as any voter is in `refusing_voters`.
     inquiring_voters: BTreeSet<NodeId>,
     quorum_size: usize,
     voter: VoterState,
@@ -79,7 +79,7 @@ struct VoterState {
     /// Whether this voter has asked for the vote back.
     has_inquired: bool,
     /// Requests waiting for the vote, oldest first. Invariant: every waiting node has been sent `Failed` or has returned the
-    /// vote. The only exception is the first request, if it is older than `voted_for`.
+    /// vote, except the first waiting node if its request is older than `voted_for`.
     waiting_requests: BTreeSet<Timestamp>,
 }
 
@@ -98,7 +98,7 @@ impl VoterState {
                 self.has_inquired = true;
                 ctx.send(voted_for.node, Message::Inquire(voted_for.clock));
             }
-            // Notify the node whose request was first in the queue until now, since it has not been sent `Failed` (Sanders 1987).
+            // If the overtaken request is older than `voted_for`, its node has not been sent `Failed`, so send it (Sanders 1987).
             let omits_failed = ctx.options.mistake == Some(Mistake::OmitsFailed);
             if let Some(overtaken) = oldest_waiting.filter(|oldest| *oldest < voted_for && !omits_failed) {
                 ctx.send(overtaken.node, Message::Failed);
@@ -144,7 +144,7 @@ impl Maekawa {
             return;
         }
         for voter in std::mem::take(&mut self.inquiring_voters) {
-            self.granted_votes.remove(&voter);
+            self.granting_voters.remove(&voter);
             self.refusing_voters.insert(voter);
             ctx.send(voter, Message::Relinquish);
         }
@@ -167,7 +167,7 @@ impl MutexAlgorithm for Maekawa {
         let (min, max) = (sizes.iter().min().copied().unwrap_or(0), sizes.iter().max().copied().unwrap_or(0));
         json!({
             "quorum_size": { "least": min, "most": max },
-            "messages_per_entry_alone": { "least": 3 * min.saturating_sub(1), "most": 3 * max.saturating_sub(1) },
+            "messages_per_entry_alone": { "least": 3 * min.saturating_sub(1), "most": 3 * max.saturating_sub(1) }, // uncontended
             "sync_delay_in_message_delays": 2,
         })
     }
@@ -193,7 +193,7 @@ impl MutexAlgorithm for Maekawa {
             }
             Message::Locked => {
                 self.refusing_voters.remove(&from);
-                self.granted_votes.insert(from);
+                self.granting_voters.insert(from);
             }
             Message::Failed => {
                 self.refusing_voters.insert(from);
@@ -202,7 +202,7 @@ impl MutexAlgorithm for Maekawa {
             Message::Inquire(clock) => {
                 // Ignore the inquiry if this node has already entered, or if the inquiry refers to an earlier request.
                 let is_waiting = !self.is_in_critical_section && self.own_request.is_some_and(|request| request.clock == clock);
-                if is_waiting && self.granted_votes.contains(&from) {
+                if is_waiting && self.granting_voters.contains(&from) {
                     self.inquiring_voters.insert(from);
                     self.relinquish_if_failed(ctx);
                 }
@@ -213,7 +213,7 @@ impl MutexAlgorithm for Maekawa {
     }
 
     fn may_enter(&self, _: &Options<Mistake>) -> bool {
-        self.granted_votes.len() == self.quorum_size
+        self.granting_voters.len() == self.quorum_size
     }
 
     fn enter(&mut self) {
@@ -224,7 +224,7 @@ impl MutexAlgorithm for Maekawa {
     fn leave(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>) {
         self.own_request = None;
         self.is_in_critical_section = false;
-        self.granted_votes.clear();
+        self.granting_voters.clear();
         ctx.multicast(Maekawa::own_quorum(ctx), Message::Release);
     }
 }

@@ -11,12 +11,12 @@
 //! The synchronization delay is the time from one node's exit to the next node's entry. T is the delay of a message, and K is the
 //! size of a quorum. A node's own vote costs no message.
 //!
-//! Each algorithm implements [`MutexAlgorithm`]; the rest is shared. The actor in [`node`] serves client requests one at a time.
-//! [`monitor`] checks every step of a run, and `report` checks the whole history.
+//! Each algorithm implements [`MutexAlgorithm`], and all share the remaining modules. The actor in [`node`] serves client
+//! requests one at a time. [`monitor`] checks every step of a run, and `report` checks the whole history.
 //!
-//! All algorithms assume reliable links, and Lamport's also assumes FIFO links; [`quorate_harness::links`] provides both. They
-//! also assume that nodes do not crash. Here a restarted node leaves the protocol, because it has forgotten the permissions that
-//! it granted. Other nodes may then wait forever, but mutual exclusion still holds.
+//! All algorithms assume reliable links, and Lamport's also assumes FIFO links; [`quorate_harness::links`] provides both. The
+//! algorithms also assume that nodes do not crash. Here a restarted node leaves the protocol, because it has forgotten the
+//! permissions that it granted. Other nodes may then wait forever, but mutual exclusion still holds.
 
 pub mod lamport;
 pub mod maekawa;
@@ -44,11 +44,12 @@ pub const RICART_AGRAWALA: Protocol = Protocol::erased::<Node<ricart_agrawala::R
 pub const SUZUKI_KASAMI: Protocol = Protocol::erased::<Node<suzuki_kasami::SuzukiKasami>>();
 pub const MAEKAWA: Protocol = Protocol::erased::<Node<maekawa::Maekawa>>();
 
-/// A mutual exclusion algorithm, which decides when a node may enter and which messages it sends. [`Node`] handles clients, links
-/// and timers.
+/// A mutual exclusion algorithm, which decides when a node may enter and which messages the node sends. [`Node`] handles clients,
+/// links and timers.
 pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
     /// The algorithm's messages. The enum also declares the message kinds of the link layer.
     type Message: Message;
+    /// The algorithm's planted mistakes: deliberate bugs that the checks must catch.
     type Mistake: Variants + Clone + 'static;
 
     /// `NAME`, `SUMMARY`, `SOURCE` and `SCENARIOS` are copied into the protocol's [`Declaration`].
@@ -75,9 +76,10 @@ pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
     /// Whether the node may enter the critical section. Called only after `request_entry`.
     fn may_enter(&self, options: &Options<Self::Mistake>) -> bool;
 
+    /// Called when the node enters the critical section.
     fn enter(&mut self) {}
 
-    /// Releases the critical section.
+    /// Called when the node leaves the critical section.
     fn leave(&mut self, ctx: &mut AlgorithmContext<'_, Self>);
 }
 
@@ -172,6 +174,7 @@ impl Object for CriticalSection {
         })
     }
 
+    /// Only `Enter` requests are recorded in the history.
     fn concerns(request: &Request) -> bool {
         *request == Request::Enter
     }

@@ -1,4 +1,4 @@
-//! The facts about the critical section, and a monitor that checks mutual exclusion.
+//! The facts (reported events) about the critical section, and a monitor that checks mutual exclusion.
 
 use super::MutexAlgorithm;
 use super::node::Node;
@@ -22,8 +22,8 @@ pub enum Fact {
 /// The name of the check that at most one node is in the critical section.
 pub const MUTUAL_EXCLUSION: &str = "mutual-exclusion";
 
-/// Tracks the nodes in the critical section. A node that crashes inside stays in the set, because no other node can know that it
-/// has left.
+/// Tracks the nodes in the critical section. A node that crashes there remains an occupant, because no other node can know that
+/// it has stopped.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct MutualExclusionMonitor {
     occupants: BTreeSet<NodeId>,

@@ -48,7 +48,7 @@ pub struct Node<A: MutexAlgorithm> {
     links: Links<A::Message>,
     algorithm: A,
     state: NodeState,
-    /// Pending `Enter` operations, oldest first. The first one is being served.
+    /// Pending `Enter` operations, oldest first. The node is serving the first one.
     pending_operations: VecDeque<OpId>,
     /// Completed operations, kept so that a client retry does not cause a second entry.
     completed_operations: BTreeSet<OpId>,
@@ -78,8 +78,8 @@ impl<A: MutexAlgorithm> Node<A> {
         }
     }
 
-    /// If idle, requests the critical section for the next pending operation. Then enters if the algorithm allows it.
-    fn request_or_enter(&mut self, ctx: &mut Ctx<'_, A>) {
+    /// If this node is idle, requests the critical section for the next pending operation. Then enters if the algorithm allows.
+    fn request_and_try_enter(&mut self, ctx: &mut Ctx<'_, A>) {
         if self.state == NodeState::Idle && !self.pending_operations.is_empty() {
             self.state = NodeState::Waiting;
             ctx.fact(Fact::Requested);
@@ -125,10 +125,10 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
         StateSummary { role, is_highlighted: self.state == NodeState::InCriticalSection, values }
     }
 
-    fn new(node: NodeId, nodes: u32, _: &Options<A::Mistake>) -> Node<A> {
+    fn new(node: NodeId, node_count: u32, _: &Options<A::Mistake>) -> Node<A> {
         Node {
             links: Links::default(),
-            algorithm: A::new(node, nodes),
+            algorithm: A::new(node, node_count),
             state: NodeState::Idle,
             pending_operations: VecDeque::new(),
             completed_operations: BTreeSet::new(),
@@ -149,7 +149,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
         }
         for message in self.links.receive(ctx, &Self::link_options(ctx.options()), from, packet) {
             self.run_algorithm(ctx, |algorithm, algorithm_ctx| algorithm.handle_message(algorithm_ctx, from, message));
-            self.request_or_enter(ctx);
+            self.request_and_try_enter(ctx);
         }
     }
 
@@ -158,7 +158,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
             Timer::Resend => self.links.resend(ctx, &Self::link_options(ctx.options())),
             Timer::Leave => {
                 self.leave(ctx);
-                self.request_or_enter(ctx);
+                self.request_and_try_enter(ctx);
             }
         }
     }
@@ -171,7 +171,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
             Request::Enter if self.pending_operations.contains(&operation) => {}
             Request::Enter => {
                 self.pending_operations.push_back(operation);
-                self.request_or_enter(ctx);
+                self.request_and_try_enter(ctx);
             }
         }
     }

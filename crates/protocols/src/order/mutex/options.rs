@@ -1,4 +1,4 @@
-//! Options: how long nodes hold the critical section, and whether links are lossy.
+//! Options of the mutual exclusion protocols: how long nodes hold the critical section, and whether links are lossy.
 
 use crate::options::Variants;
 pub use crate::order::broadcast::options::Links;
@@ -10,11 +10,11 @@ pub struct Options<M: Variants + Clone + 'static> {
     /// How long a node stays in the critical section.
     #[option(name = "hold", default = "10ms")]
     pub hold_duration: Nanos,
-    /// Whether the protocol tolerates message loss. With either value, it drops duplicates and restores the order of messages.
+    /// Whether the protocol tolerates message loss. In both modes, the link layer drops duplicates and restores message order.
     #[option(default = Links::Lossy)]
     pub links: Links,
-    /// Interval between checks for unacknowledged messages. A message is retransmitted at the 2nd, 4th and 8th check, and then at
-    /// every 16th.
+    /// Interval between checks for unacknowledged messages. A message is retransmitted at the 2nd, 4th and 8th check after it was
+    /// sent, and then at every 16th check.
     #[option(name = "resend", default = "100ms")]
     pub resend_interval: Nanos,
     #[option(mistake)]

@@ -1,7 +1,7 @@
 //! Grid quorums for Maekawa's algorithm. Maekawa (1985) suggests a grid when no finite projective plane has n points; this
-//! implementation always uses one. Rows have ⌈√n⌉ nodes, and the last row may be shorter. A node's quorum is its row plus its
-//! column, which is 2√n - 1 nodes in a full square. Any two quorums intersect: either they share a row, or one has a full row
-//! that crosses the other's column.
+//! implementation always uses a grid. Rows have ⌈√n⌉ nodes, and the last row may be shorter. A node's quorum is its row plus its
+//! column, which makes 2√n - 1 nodes in a full square. Any two quorums intersect: either they share a row, or one of them has a
+//! full row, which crosses the column of the other.
 
 use quorate_engine::NodeId;
 

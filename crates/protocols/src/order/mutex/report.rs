@@ -16,13 +16,13 @@ const NODES_SHOWN_MAX: usize = 100;
 /// Maximum number of nodes named in a verdict.
 const NODES_NAMED_MAX: usize = 5;
 
-/// How long the critical section may stay free while a node waits, counted from the last fault, before liveness is violated.
+/// A node starves if, while it waits, the critical section is free for longer than this in total after the last injected fault.
 const IDLE_TIME_MAX: Nanos = 5 * SECOND;
-/// A second such limit, in resend intervals; the longer of the two applies. It is generous because links back off for up to 16
-/// intervals and may then lose the retransmission too.
+/// The same limit in resend intervals; the longer of the two limits applies. The value is generous because links back off for up
+/// to 16 intervals and may then lose the retransmission too.
 const IDLE_TIME_MAX_IN_RESENDS: u64 = 50;
 
-/// The timeline of the critical section, reconstructed from the facts that the nodes reported.
+/// The timeline of the critical section, reconstructed from the facts (events) that the nodes reported.
 #[derive(Default)]
 struct Timeline {
     /// One element per entry into the critical section.
@@ -33,11 +33,11 @@ struct Timeline {
     wait_durations: Vec<Nanos>,
     /// Synchronization delays: the time from an exit to the next entry, if the entering node was already waiting at the exit.
     sync_delays: Vec<Nanos>,
-    /// Intervals in which the critical section was empty.
+    /// Intervals in which the critical section was free.
     idle_intervals: Vec<(Time, Time)>,
     entry_counts: BTreeMap<NodeId, u64>,
     /// Nodes that restarted after a crash, and therefore withdrew.
-    crashed: Vec<NodeId>,
+    withdrawn: Vec<NodeId>,
 }
 
 fn collect_timeline<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, end: Time) -> Timeline {
@@ -69,7 +69,7 @@ fn collect_timeline<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, end: Time) ->
             }
             Fact::Withdrew => {
                 timeline.waiting_since.remove(&node);
-                timeline.crashed.push(node);
+                timeline.withdrawn.push(node);
             }
         }
     }
@@ -86,9 +86,10 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     report.checks.push(Check { name: NO_STARVATION, verdict: check_no_starvation(run, report, &timeline) });
     let entry_count = timeline.sections.len();
     let messages_per_entry = ratio(count_sent(&report.outcome.ledger, MessagePurpose::Protocol), entry_count as u64);
-    let (wait, sync_delay) = (mean_seconds(&timeline.wait_durations), mean_seconds(&timeline.sync_delays));
+    let (mean_wait, mean_sync_delay) = (mean_seconds(&timeline.wait_durations), mean_seconds(&timeline.sync_delays));
     report.metrics.push((ENTRY_COUNT.name, entry_count as f64));
-    let means = [(MESSAGES_PER_ENTRY.name, messages_per_entry), (MEAN_WAIT.name, wait), (MEAN_SYNC_DELAY.name, sync_delay)];
+    let means =
+        [(MESSAGES_PER_ENTRY.name, messages_per_entry), (MEAN_WAIT.name, mean_wait), (MEAN_SYNC_DELAY.name, mean_sync_delay)];
     report.metrics.extend(with_value(means));
     report.evidence = run.with_evidence(|| {
         let inter_node_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.role != MessagePurpose::Client);
@@ -97,14 +98,14 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
             "entries": entry_count,
             "entries_by_node": json_by_node(timeline.entry_counts.iter().map(|(node, count)| (*node, json!(count)))),
             "waiting_at_end_since_sec": json_by_node(timeline.waiting_since.iter().map(|(node, since)| (*node, json!(seconds(since.0))))),
-            "crashed_and_out": timeline.crashed.iter().map(|node| node.0).collect::<Vec<u32>>(),
+            "crashed_and_out": timeline.withdrawn.iter().map(|node| node.0).collect::<Vec<u32>>(),
             "messages": inter_node_kinds.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect::<Map<_, _>>(),
             "closed_form": A::theoretical_cost(run.job.setup.nodes),
             "measured": {
                 "messages_per_entry": messages_per_entry,
-                "wait_sec": { "mean": wait, "most": timeline.wait_durations.iter().max().map(|wait| seconds(*wait)) },
-                "sync_delay_sec": { "mean": sync_delay, "most": timeline.sync_delays.iter().max().map(|delay| seconds(*delay)) },
-                "handed_on_to_one_that_waited": timeline.sync_delays.len(),
+                "wait_sec": { "mean": mean_wait, "most": timeline.wait_durations.iter().max().map(|wait| seconds(*wait)) },
+                "sync_delay_sec": { "mean": mean_sync_delay, "most": timeline.sync_delays.iter().copied().max().map(seconds) },
+                "handed_on_to_one_that_waited": timeline.sync_delays.len(), // entries that have a sync delay
             },
         })
     });
@@ -128,13 +129,13 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
     }
     let is_down = |node: &NodeId| run.replicas[node.index()].is_none();
     let down = (0..run.job.setup.nodes).map(NodeId).filter(is_down);
-    let crashed: BTreeSet<NodeId> = down.chain(timeline.crashed.iter().copied()).collect();
+    let crashed: BTreeSet<NodeId> = down.chain(timeline.withdrawn.iter().copied()).collect();
     if !crashed.is_empty() {
         let waiting: Vec<(&NodeId, &Time)> = timeline.waiting_since.iter().filter(|(node, _)| !is_down(node)).collect();
-        let Some((_, first_request)) = waiting.iter().min_by_key(|(_, requested_at)| **requested_at) else { return Verdict::Ok };
-        let who_waits = if waiting.len() == 1 { "1 node is".to_string() } else { format!("{} nodes are", waiting.len()) };
+        let Some((_, earliest)) = waiting.iter().min_by_key(|(_, requested_at)| **requested_at) else { return Verdict::Ok };
+        let waiting_phrase = if waiting.len() == 1 { "1 node is".to_string() } else { format!("{} nodes are", waiting.len()) };
         return Verdict::NotJudged(format!(
-            "{} crashed, and the algorithm does not promise progress after a crash; {who_waits} waiting at the end, the earliest since {first_request}",
+            "{} crashed, and the algorithm does not promise progress after a crash; {waiting_phrase} waiting at the end, the earliest since {earliest}",
             format_nodes(&crashed),
         ));
     }

@@ -1,13 +1,13 @@
 //! The Ricart-Agrawala mutual exclusion algorithm, in which one reply replaces Lamport's acknowledgement and release. A node asks
 //! all others for permission and enters once all have replied. A node that is in the critical section, or is waiting with an
-//! older request, defers its reply until it leaves. The resulting 2(n-1) messages are the minimum for a symmetric algorithm in
-//! which all nodes decide concurrently.
+//! older request, defers its reply until it leaves the critical section. The resulting 2(n-1) messages per entry are the minimum
+//! for a symmetric algorithm in which all nodes decide concurrently.
 //!
 //! | pseudocode in Ricart and Agrawala 1981 | here |
 //! |---|---|
 //! | `Our_Sequence_Number`, `Requesting_Critical_Section` | `own_request` |
 //! | `Highest_Sequence_Number` | `highest_sequence_number` |
-//! | `Outstanding_Reply_Count` | `outstanding_replies` |
+//! | `Outstanding_Reply_Count` | `outstanding_reply_count` |
 //! | `Reply_Deferred` | `deferred_requesters` |
 //! | `REQUEST`, `REPLY` | [`Message`](enum@Message) |
 
@@ -46,8 +46,8 @@ pub struct RicartAgrawala {
     own_request: Option<Timestamp>,
     is_in_critical_section: bool,
     highest_sequence_number: u64,
-    outstanding_replies: u32,
-    /// Nodes whose replies are deferred until this node leaves the critical section.
+    outstanding_reply_count: u32,
+    /// Nodes to which this node replies only after it leaves the critical section.
     deferred_requesters: BTreeSet<NodeId>,
 }
 
@@ -84,28 +84,28 @@ impl MutexAlgorithm for RicartAgrawala {
     }
 
     fn request_entry(&mut self, ctx: &mut AlgorithmContext<'_, RicartAgrawala>) {
-        let clock = self.highest_sequence_number.saturating_add(1);
-        self.own_request = Some(Timestamp { clock, node: ctx.node });
-        self.outstanding_replies = ctx.node_count - 1;
-        ctx.broadcast(Message::Request(clock));
+        let sequence_number = self.highest_sequence_number.saturating_add(1);
+        self.own_request = Some(Timestamp { clock: sequence_number, node: ctx.node });
+        self.outstanding_reply_count = ctx.node_count - 1;
+        ctx.broadcast(Message::Request(sequence_number));
     }
 
     fn handle_message(&mut self, ctx: &mut AlgorithmContext<'_, RicartAgrawala>, from: NodeId, message: Message) {
         match message {
-            Message::Request(clock) => {
-                self.highest_sequence_number = self.highest_sequence_number.max(clock);
-                if self.must_defer(ctx.options, Timestamp { clock, node: from }) {
+            Message::Request(sequence_number) => {
+                self.highest_sequence_number = self.highest_sequence_number.max(sequence_number);
+                if self.must_defer(ctx.options, Timestamp { clock: sequence_number, node: from }) {
                     self.deferred_requesters.insert(from);
                 } else {
                     ctx.send(from, Message::Reply);
                 }
             }
-            Message::Reply => self.outstanding_replies = self.outstanding_replies.saturating_sub(1),
+            Message::Reply => self.outstanding_reply_count = self.outstanding_reply_count.saturating_sub(1),
         }
     }
 
     fn may_enter(&self, _: &Options<Mistake>) -> bool {
-        self.outstanding_replies == 0
+        self.outstanding_reply_count == 0
     }
 
     fn enter(&mut self) {
@@ -122,7 +122,7 @@ impl MutexAlgorithm for RicartAgrawala {
 impl Message {
     /// Returns a request with a sequence number that is too high, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
-        let Message::Request(clock) = self else { return None };
-        Some(Message::Request(clock.saturating_add(1 + choice % 1024)))
+        let Message::Request(sequence_number) = self else { return None };
+        Some(Message::Request(sequence_number.saturating_add(1 + choice % 1024)))
     }
 }

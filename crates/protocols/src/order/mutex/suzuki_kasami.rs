@@ -1,13 +1,13 @@
-//! The Suzuki-Kasami mutual exclusion algorithm. A single token starts at node 0, and its holder may enter any number of times
-//! without sending messages. Other nodes do not know the holder, so they broadcast their requests. The token carries the last
-//! request served for each node and a queue of waiting nodes.
+//! The Suzuki-Kasami mutual exclusion algorithm. A single token starts at node 0, and its holder may enter the critical section
+//! any number of times without sending messages. Other nodes do not know the holder, so they broadcast their requests. The token
+//! carries the number of each node's last served request, and a queue of waiting nodes.
 //!
 //! | pseudocode in Suzuki and Kasami 1985 | here |
 //! |---|---|
 //! | `RN`, the largest request number received from each node | `highest_request_numbers` |
-//! | `LN`, the request of each node that was served last | [`Token::served`] |
+//! | `LN`, the request of each node that was served last | [`Token::last_served`] |
 //! | `Q` | [`Token::queue`] |
-//! | `HavePrivilege` | `token` is present |
+//! | `HavePrivilege` | `token.is_some()` |
 //! | `REQUEST(j, n)`, `PRIVILEGE(Q, LN)` | [`Message`](enum@Message) |
 
 use super::monitor::MUTUAL_EXCLUSION;
@@ -20,8 +20,8 @@ use std::collections::VecDeque;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// A node that passes the token on keeps a copy.
-    #[variant(caught_by = MUTUAL_EXCLUSION)]
-    TokenDoubled,
+    #[variant("token-doubled", caught_by = MUTUAL_EXCLUSION)]
+    KeepsTokenCopy,
     /// A node that leaves the critical section does not queue the requests that arrived meanwhile, so the token sits idle.
     #[variant("forgetful", caught_by = NO_STARVATION)]
     IgnoresNewRequests,
@@ -33,7 +33,7 @@ pub struct Token {
     /// The nodes that receive the token next, in order.
     pub queue: VecDeque<NodeId>,
     /// The number of each node's last served request, indexed by node.
-    pub served: Vec<u64>,
+    pub last_served: Vec<u64>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
@@ -42,7 +42,7 @@ pub enum Message {
     /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
     Links(LinkKinds),
-    /// Requests the token. Contains the sender's sequence number for this request.
+    /// Requests the token. Contains the request number, which counts the sender's requests.
     Request(u64),
     Token(Token),
 }
@@ -59,11 +59,11 @@ pub struct SuzukiKasami {
 impl SuzukiKasami {
     /// Whether `node`'s latest known request has not been served yet.
     fn has_unserved_request(&self, token: &Token, node: NodeId) -> bool {
-        self.highest_request_numbers[node.index()] == token.served[node.index()].saturating_add(1)
+        self.highest_request_numbers[node.index()] == token.last_served[node.index()].saturating_add(1)
     }
 
     fn send_token(&mut self, ctx: &mut AlgorithmContext<'_, SuzukiKasami>, to: NodeId) {
-        let keeps_copy = ctx.options.mistake == Some(Mistake::TokenDoubled);
+        let keeps_copy = ctx.options.mistake == Some(Mistake::KeepsTokenCopy);
         if let Some(token) = if keeps_copy { self.token.clone() } else { self.token.take() } {
             ctx.send(to, Message::Token(token));
         }
@@ -90,7 +90,7 @@ impl MutexAlgorithm for SuzukiKasami {
 
     fn new(node: NodeId, node_count: u32) -> SuzukiKasami {
         let zeros = vec![0; node_count as usize];
-        let token = (node == NodeId(0)).then(|| Token { queue: VecDeque::new(), served: zeros.clone() });
+        let token = (node == NodeId(0)).then(|| Token { queue: VecDeque::new(), last_served: zeros.clone() });
         SuzukiKasami { highest_request_numbers: zeros, token, is_requesting: false }
     }
 
@@ -123,7 +123,7 @@ impl MutexAlgorithm for SuzukiKasami {
     fn leave(&mut self, ctx: &mut AlgorithmContext<'_, SuzukiKasami>) {
         self.is_requesting = false;
         let Some(mut token) = self.token.take() else { return };
-        token.served[ctx.node.index()] = self.highest_request_numbers[ctx.node.index()];
+        token.last_served[ctx.node.index()] = self.highest_request_numbers[ctx.node.index()];
         if ctx.options.mistake != Some(Mistake::IgnoresNewRequests) {
             for node in (0..ctx.node_count).map(NodeId) {
                 if self.has_unserved_request(&token, node) && !token.queue.contains(&node) {
@@ -146,7 +146,7 @@ impl Message {
         let mut corrupted = self.clone();
         match corrupted {
             Message::Request(ref mut number) => advance(number),
-            Message::Token(ref mut token) => token.served.iter_mut().for_each(advance),
+            Message::Token(ref mut token) => token.last_served.iter_mut().for_each(advance),
         }
         Some(corrupted)
     }

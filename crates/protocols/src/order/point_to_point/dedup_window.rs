@@ -1,14 +1,14 @@
-//! The receiver's deduplication window. It is rebuilt from the log after a restart.
+//! The receiver's deduplication window: a sliding range of `window_size` sequence numbers. A restart rebuilds it from the log.
 
 use std::collections::{BTreeMap, VecDeque};
 
-/// The sequence numbers recently delivered from one sender. Numbers at least a full window below the highest count as delivered,
-/// because the sender advances its window only past acknowledged messages.
+/// The sequence numbers recently delivered from one sender. A number that is `window_size` or more below `highest_number` counts
+/// as delivered, because the sender advances its own window only past acknowledged messages.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct DedupWindow {
-    /// Delivery time of each sequence number, in ns on the node's monotonic clock. Holds at most one window of numbers.
+    /// Delivery time of each sequence number, in ns on the node's monotonic clock. Holds at most `window_size` entries.
     delivered_at: BTreeMap<u32, u64>,
-    /// Expiry queue of (delivery time, sequence number), oldest first. May contain numbers that have already left `delivered_at`.
+    /// (delivery time, sequence number), oldest first. May contain stale numbers that were already removed from `delivered_at`.
     expiry_queue: VecDeque<(u64, u32)>,
     highest_number: u32,
 }
@@ -31,7 +31,7 @@ impl DedupWindow {
         self.delivered_at = self.delivered_at.split_off(&(last_before_window + 1));
     }
 
-    /// Forgets deliveries that are more than `dedup_ttl` ns old.
+    /// Forgets deliveries that are more than `dedup_ttl` ns old, and drops stale entries from the front of `expiry_queue`.
     pub(super) fn expire(&mut self, now: u64, dedup_ttl: u64) {
         while let Some((delivered_at, number)) = self.expiry_queue.front().copied()
             && (now.saturating_sub(delivered_at) > dedup_ttl || self.delivered_at.get(&number) != Some(&delivered_at))

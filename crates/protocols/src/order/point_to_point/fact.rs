@@ -1,5 +1,5 @@
-//! The facts of point-to-point delivery. The shared [`crate::order::checks::DeliveryMonitor`] checks them by treating each
-//! message as a broadcast on a channel that only its receiver subscribes to.
+//! The facts of point-to-point delivery (events that nodes report). The shared [`crate::order::checks::DeliveryMonitor`] checks
+//! them by treating each message as a broadcast on a channel whose only subscriber is the receiver.
 
 use super::node::Node;
 use super::options::{Guarantee, Options};
@@ -7,7 +7,7 @@ use crate::order::MessageId;
 use crate::order::checks::{BroadcastActor, BroadcastEvent, Guarantees, Order};
 use quorate::prelude::*;
 
-/// `to` is the receiver of the message.
+/// In each variant, `to` is the receiver of the message. A string in `#[fact]` is the name that scenarios use.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node sent a client's message.

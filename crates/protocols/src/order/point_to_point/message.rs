@@ -1,4 +1,4 @@
-//! Messages, log records and the timer of point-to-point delivery.
+//! Messages, log records and the timer of point-to-point delivery. A string in `#[kind]` is the message's name in reports.
 
 use crate::order::MessageId;
 use quorate::prelude::*;
@@ -8,7 +8,7 @@ use quorate::prelude::*;
 pub struct Envelope {
     /// Globally unique message id.
     pub id: MessageId,
-    /// The 1-based sequence number for this sender and receiver. Always 0 with fire and forget.
+    /// The 1-based sequence number, counted separately for each pair of sender and receiver. Always 0 with fire and forget.
     pub number: u32,
     pub value: u64,
 }
@@ -30,7 +30,7 @@ pub enum Message {
 pub enum Record {
     /// This node is about to send the message.
     Sent { operation: OpId, to: NodeId, envelope: Envelope },
-    /// This node delivered the message, at this time on its monotonic clock.
+    /// This node delivered the message when its monotonic clock read `at_ns`.
     Delivered { envelope: Envelope, at_ns: u64 },
     /// The message with this sequence number was acknowledged and need not be retransmitted.
     Acknowledged { receiver: NodeId, number: u32 },

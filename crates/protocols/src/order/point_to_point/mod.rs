@@ -1,12 +1,12 @@
 //! Point-to-point delivery with a choice of three guarantees: fire and forget, at least once, or exactly once. Each message has
 //! one receiver, selected by the key in the client's request.
 //!
-//! Over lossy links, a sender that gets no acknowledgement cannot tell whether the message or the acknowledgement was lost. It
-//! can give up (at most once, unless the network duplicates the message) or retransmit until acknowledged (at least once). For
-//! exactly once, the receiver must also persist the message's id atomically with the delivery (Birrell and Nelson 1984; Halpern
-//! 1987; Cachin, Guerraoui and Rodrigues 2011, §2.4). This deduplication state is bounded: the sender numbers its messages per
-//! receiver and keeps at most `window` of them in flight, so older numbers must be duplicates. With a window of 1 this is the
-//! alternating bit protocol (Bartlett, Scantlebury and Wilkinson 1969).
+//! Over lossy links, a sender that gets no acknowledgement cannot tell whether the message or the acknowledgement was lost. The
+//! sender can give up (at most once, unless the network duplicates the message) or retransmit until acknowledged (at least once).
+//! For exactly once, the receiver must also persist the message's id atomically with the delivery (Birrell and Nelson 1984;
+//! Halpern 1987; Cachin, Guerraoui and Rodrigues 2011, §2.4). This deduplication state is bounded: the sender numbers its
+//! messages per receiver and keeps at most `window` (an option) in flight, so numbers below the window must be duplicates. With a
+//! window of 1, this is the alternating bit protocol (Bartlett, Scantlebury and Wilkinson 1969).
 //!
 //! | Cachin, Guerraoui and Rodrigues 2011 | here |
 //! |---|---|
@@ -44,7 +44,7 @@ impl Declaration for Node {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &["order/delivery.toml", "order/delivery-cost.toml", "order/delivery-swarm.toml"];
 
-    /// Records no client history: a node answers a read of any key with its own deliveries, so reads are not comparable.
+    /// Filters out every request: a read returns only the contacted node's deliveries, so a client history cannot be checked.
     fn history(_: &Options) -> HistoryAdapter<Node> {
         HistoryAdapter { concerns: |_| false, ..HistoryAdapter::of::<ChannelBroadcast>() }
     }

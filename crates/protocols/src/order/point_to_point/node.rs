@@ -20,7 +20,7 @@ pub struct Node {
     log: Log<AfterSync>,
     /// Outgoing messages per receiver.
     send_queues: BTreeMap<NodeId, SendQueue>,
-    /// Whether the receiver has acknowledged each client operation's message. Used to recognise client retries.
+    /// For each client operation: whether the receiver has acknowledged the message. Used to recognise client retries.
     is_acked_by_operation: BTreeMap<OpId, bool>,
     /// The deduplication window for each sender.
     pub(super) dedup_windows: BTreeMap<NodeId, DedupWindow>,
@@ -61,7 +61,7 @@ struct OutgoingMessage {
 enum SendState {
     /// The message's log record is not durable yet.
     Logging,
-    /// Durable, but not sent: the window is full.
+    /// The record is durable, but the message is not sent yet because the send window is full.
     Queued,
     /// Sent during the current resend interval.
     RecentlySent,
@@ -70,7 +70,7 @@ enum SendState {
 }
 
 impl SendQueue {
-    /// The unacknowledged messages within the window, which starts at the oldest one.
+    /// The unacknowledged messages in the send window: `window_size` sequence numbers, from the oldest unacknowledged one.
     fn window_mut(&mut self, window_size: u32) -> impl Iterator<Item = &mut OutgoingMessage> {
         let start = self.unacked.first_key_value().map_or(0, |(number, _)| *number);
         self.unacked.range_mut(start..start.saturating_add(window_size)).map(|(_, outgoing)| outgoing)
@@ -87,7 +87,7 @@ impl Node {
         let me = ctx.node();
         if !ctx.options().uses_acks() {
             self.fire_and_forget_count += 1;
-            // `fire_and_forget_count` is not logged and resets on restart, so the restart count keeps the id unique.
+            // `fire_and_forget_count` resets on restart, so put the restart count in the upper bits to keep the id unique.
             let id = MessageId { origin: me, number: ctx.restarts() << 20 | self.fire_and_forget_count };
             ctx.fact(Fact::Sent { id, to });
             ctx.send(to, Message::Data(Envelope { id, number: 0, value }));
@@ -95,7 +95,7 @@ impl Node {
         }
         match self.is_acked_by_operation.get(&operation) {
             Some(true) => return ctx.reply(operation, Response::Done),
-            // A client retry of a message that is still in flight.
+            // The client retried while its message is still in flight. The acknowledgement will trigger the reply.
             Some(false) => return,
             None => {}
         }
@@ -123,7 +123,7 @@ impl Node {
         }
     }
 
-    /// Handles a message from another node: delivers it unless it is a known duplicate, and acknowledges it.
+    /// Delivers a message from another node unless it is a known duplicate, and acknowledges the message in either case.
     fn handle_data(&mut self, ctx: &mut Ctx<'_>, from: NodeId, envelope: Envelope) {
         let options = ctx.options();
         if !options.uses_acks() {
@@ -235,7 +235,7 @@ impl Actor for Node {
                 Record::LostDisk => {}
             }
         }
-        // The log does not say whether these messages were sent before the crash, so retransmit them.
+        // The log does not say whether the unacknowledged messages were sent before the crash, so retransmit them all.
         for outgoing in self.send_queues.values_mut().flat_map(|queue| queue.unacked.values_mut()) {
             outgoing.state = SendState::Overdue;
         }
@@ -272,7 +272,7 @@ impl Actor for Node {
         match request {
             Request::Read { .. } if !self.has_lost_disk => ctx.reply(operation, Response::Values(self.delivered_values.clone())),
             Request::Broadcast { channel, value } if !self.has_lost_disk && ctx.nodes() > 1 => {
-                // The client's key selects the receiver among the other nodes.
+                // The channel (the client's key) selects the receiver among the other nodes.
                 let to = ctx.others().get((ctx.node().0 + channel) % (ctx.nodes() - 1));
                 self.handle_send_request(ctx, operation, to, value);
                 self.run_durable_actions(ctx);

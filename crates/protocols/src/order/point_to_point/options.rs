@@ -1,4 +1,4 @@
-//! Options of point-to-point delivery, and its planted mistakes.
+//! Options of point-to-point delivery, and its planted mistakes. Strings in attributes are the names that scenarios use.
 
 use crate::order::checks::NO_DUPLICATION;
 use quorate::prelude::*;
@@ -11,12 +11,12 @@ pub struct Options {
     /// How long a sender waits for an acknowledgement before it retransmits a message.
     #[option(name = "resend", default = "200ms")]
     pub resend_interval: Nanos,
-    /// Maximum number of unacknowledged messages in flight to one receiver; further messages are queued. This is also how many
-    /// sequence numbers a receiver keeps per sender to detect duplicates.
+    /// Maximum number of unacknowledged messages in flight to one receiver; further messages are queued. A receiver keeps the
+    /// same number of sequence numbers per sender to detect duplicates.
     #[option(name = "window", default = 64, range = 1..=65_536)]
     pub window_size: u32,
-    /// How long a receiver remembers a delivered message to detect duplicates. Must be longer than any retransmission or delayed
-    /// copy can take to arrive.
+    /// How long a receiver remembers a delivered message to detect duplicates. Must exceed the time within which a retransmission
+    /// or a delayed copy can still arrive.
     #[option(name = "remember", default = "24h", range = "1ms"..="8760h")]
     pub dedup_retention: Nanos,
     #[option(mistake)]
@@ -28,7 +28,8 @@ pub enum Guarantee {
     /// Fire and forget: a message is sent once.
     FireAndForget,
     /// At least once: a message is retransmitted until the receiver acknowledges it.
-    Acknowledged,
+    #[choice("acknowledged")]
+    AtLeastOnce,
     /// Exactly once: messages are retransmitted, and the receiver drops duplicates.
     ExactlyOnce,
 }
@@ -44,10 +45,10 @@ pub enum Mistake {
 }
 
 impl Options {
-    /// How long a receiver remembers a delivery for deduplication, in ns. `None` disables deduplication.
+    /// How long a receiver remembers a delivery, in ns, with planted mistakes applied. `None` disables deduplication.
     pub(super) fn dedup_ttl(&self) -> Option<Nanos> {
         match (self.guarantee, self.mistake) {
-            (Guarantee::FireAndForget | Guarantee::Acknowledged, _) | (_, Some(Mistake::NoDedup)) => None,
+            (Guarantee::FireAndForget | Guarantee::AtLeastOnce, _) | (_, Some(Mistake::NoDedup)) => None,
             (_, Some(Mistake::ExpiresEarly)) => Some(self.resend_interval / 2),
             (_, None) => Some(self.dedup_retention),
         }

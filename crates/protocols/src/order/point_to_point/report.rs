@@ -15,10 +15,11 @@ pub(super) const ARRIVAL_CHECK: CheckInfo = CheckInfo::new(
     "every acknowledged message was delivered, and so was every message whose sender and receiver are up at the end",
 );
 
-const SENT: MetricInfo = MetricInfo::count("delivery.sent", "Messages that nodes sent for their clients");
-const ARRIVED: MetricInfo = MetricInfo::count("delivery.arrived", "Client messages that were delivered");
-const LOST: MetricInfo = MetricInfo::count("delivery.lost", "Client messages still undelivered at the end of the run");
-const DUPLICATES: MetricInfo = MetricInfo::count("delivery.duplicates", "Repeated deliveries of the same message");
+const SENT_COUNT: MetricInfo = MetricInfo::count("delivery.sent", "Messages that nodes sent for their clients");
+const DELIVERED_COUNT: MetricInfo = MetricInfo::count("delivery.arrived", "Client messages that were delivered");
+const UNDELIVERED_COUNT: MetricInfo =
+    MetricInfo::count("delivery.lost", "Client messages still undelivered at the end of the run");
+const DUPLICATE_DELIVERIES: MetricInfo = MetricInfo::count("delivery.duplicates", "Repeated deliveries of the same message");
 const DUPLICATES_DROPPED: MetricInfo =
     MetricInfo::count("delivery.turned_away", "Duplicates that the receiver recognised and dropped");
 const PACKETS_PER_MESSAGE: MetricInfo = MetricInfo::count("delivery.messages", "Network messages per client message");
@@ -32,10 +33,10 @@ const DEDUP_ENTRIES: MetricInfo =
     MetricInfo::count("delivery.remembered", "Entries in the deduplication windows of all nodes at the end");
 
 pub(super) const METRICS: &[MetricInfo] = &[
-    SENT,
-    ARRIVED,
-    LOST,
-    DUPLICATES,
+    SENT_COUNT,
+    DELIVERED_COUNT,
+    UNDELIVERED_COUNT,
+    DUPLICATE_DELIVERIES,
     DUPLICATES_DROPPED,
     PACKETS_PER_MESSAGE,
     BYTES_PER_MESSAGE,
@@ -47,10 +48,10 @@ pub(super) const METRICS: &[MetricInfo] = &[
 
 const MESSAGES_SHOWN_MAX: usize = 10;
 
-/// What happened to one message, reconstructed from the facts that the nodes reported.
+/// What happened to one message, reconstructed from the facts (events) that the nodes reported.
 struct MessageTimeline {
     to: NodeId,
-    /// The causal depth of the send: the length of the message chain that led to it.
+    /// The causal depth of the send: the length of the message chain that led to the send.
     sent_depth: u16,
     delivery_count: u64,
     /// Causal depth at which the sender received the acknowledgement.
@@ -66,8 +67,8 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let count_messages =
         |condition: fn(&MessageTimeline) -> bool| timelines.values().filter(|timeline| condition(timeline)).count();
     let delivered_count = count_messages(|timeline| timeline.delivery_count > 0);
-    let duplicates: u64 = timelines.values().map(|timeline| timeline.delivery_count.saturating_sub(1)).sum();
-    let dropped_duplicates = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::DuplicateDropped(_))).count();
+    let duplicate_delivery_count: u64 = timelines.values().map(|timeline| timeline.delivery_count.saturating_sub(1)).sum();
+    let dropped_duplicate_count = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::DuplicateDropped(_))).count();
     let dedup_entry_count: usize = run.live().flat_map(|(_, node)| node.dedup_windows.values()).map(DedupWindow::len).sum();
     let delays_until_ack = |timeline: &MessageTimeline| {
         // With fire and forget, the sender waits for nothing.
@@ -76,11 +77,11 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     };
     let per_message = |amount: u64| ratio(amount, timelines.len() as u64);
     report.metrics.extend([
-        (SENT.name, timelines.len() as f64),
-        (ARRIVED.name, delivered_count as f64),
-        (LOST.name, (timelines.len() - delivered_count) as f64),
-        (DUPLICATES.name, duplicates as f64),
-        (DUPLICATES_DROPPED.name, dropped_duplicates as f64),
+        (SENT_COUNT.name, timelines.len() as f64),
+        (DELIVERED_COUNT.name, delivered_count as f64),
+        (UNDELIVERED_COUNT.name, (timelines.len() - delivered_count) as f64),
+        (DUPLICATE_DELIVERIES.name, duplicate_delivery_count as f64),
+        (DUPLICATES_DROPPED.name, dropped_duplicate_count as f64),
         (DEDUP_ENTRIES.name, dedup_entry_count as f64),
     ]);
     report.metrics.extend(with_value([
@@ -100,20 +101,21 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         json!({
             "guarantee": match run.options.guarantee {
                 Guarantee::FireAndForget => "fire and forget",
-                Guarantee::Acknowledged => "acknowledged: at least once",
+                Guarantee::AtLeastOnce => "acknowledged: at least once",
                 Guarantee::ExactlyOnce => "exactly once",
             },
             "messages": {
                 "sent": timelines.len(),
                 "delivered": delivered_count,
                 "delivered_more_than_once": count_messages(|timeline| timeline.delivery_count > 1),
-                "confirmed": count_messages(|timeline| timeline.acked_depth.is_some()),
-                "turned_away": dropped_duplicates,
-                "tried_still": unacked_count,
+                "confirmed": count_messages(|timeline| timeline.acked_depth.is_some()), // acknowledged
+                "turned_away": dropped_duplicate_count,
+                "tried_still": unacked_count, // still being retransmitted at the end
             },
             "never_delivered": list_messages(|timeline| timeline.delivery_count == 0),
             "delivered_again": list_messages(|timeline| timeline.delivery_count > 1),
             "sent": costs::sent_by_kind(report),
+            // Rules of thumb for the relative cost of each guarantee, to compare with the measured `RELATIVE_COST`.
             "s2_claims": { "fire_and_forget": 1, "acknowledged": 2, "exactly_once": 5 },
             "measured": metrics_as_json(&report.metrics),
         })
@@ -128,7 +130,7 @@ fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<MessageId, MessageTime
                 timelines.entry(id).or_insert(MessageTimeline { to, sent_depth: *depth, delivery_count: 0, acked_depth: None });
             }
             Fact::Delivered { id, .. } => _ = timelines.entry(id).and_modify(|timeline| timeline.delivery_count += 1),
-            // A delivery recovered from the log is not a duplicate. Count it only if the node crashed before reporting it.
+            // Replaying a delivery from the log is not a duplicate. It counts only if a crash suppressed the `Delivered` fact.
             Fact::RecoveredDelivery { id, .. } => {
                 timelines.entry(id).and_modify(|timeline| timeline.delivery_count = timeline.delivery_count.max(1));
             }

@@ -1,7 +1,7 @@
-//! The data path of the token ring: broadcasts messages, accepts their sequence numbers, and delivers them. Each token has its
-//! own *epoch*. A message is *stable* once a majority has accepted it, which makes its sequence number final.
+//! The data path of the token ring: broadcasts messages, accepts their sequence numbers, and delivers the messages. Each token
+//! has its own *epoch*. A message is *stable* once a majority has accepted it, which makes its sequence number final.
 
-use super::message::{Entry, Envelope, Message, NumberedMessage, Record, TokenPosition};
+use super::message::{Entry, Envelope, Message, Record, SequencedMessage, TokenPosition};
 use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{Mistake, SequencingMode};
@@ -19,8 +19,8 @@ impl Process {
         }
     }
 
-    /// Starts to broadcast one of this process's messages once it is durable. With a moving sequencer the message is sent
-    /// to all processes now; otherwise it waits for the token.
+    /// Starts to broadcast one of this process's messages. Called once the message is durable. With a moving sequencer, the
+    /// message is sent to all processes now; otherwise it waits for the token.
     pub(super) fn start_broadcast(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         ctx.report_accepted(envelope.operation, envelope.id);
         ctx.fact(Fact::Broadcast(envelope.id));
@@ -31,7 +31,7 @@ impl Process {
         self.process_held_token(ctx);
     }
 
-    /// Moving sequencer only: handles a message body, which may arrive after its sequence number.
+    /// Moving sequencer only: handles a message body, which may arrive before or after its sequence number.
     pub(super) fn handle_data(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         if self.total_order.is_delivered(envelope.id) {
             return;
@@ -44,9 +44,9 @@ impl Process {
         self.process_held_token(ctx);
     }
 
-    /// Returns whether a message from `position.epoch` should be handled. If so, records the token position and the stable
-    /// sequence number that the message carries.
-    pub(super) fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition, stable_upto: u64) -> bool {
+    /// Returns `false` if `position.epoch` is outdated. Otherwise adopts that epoch, records the token position and the highest
+    /// stable sequence number, and returns `true`.
+    pub(super) fn adopt_epoch_unless_outdated(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition, stable_upto: u64) -> bool {
         if position.epoch < self.promised_epoch {
             return false;
         }
@@ -57,15 +57,15 @@ impl Process {
     }
 
     /// Accepts a message with its sequence number. A stable message is final, so it is accepted even from an outdated epoch.
-    pub(super) fn handle_numbered(&mut self, ctx: &mut Ctx<'_>, message: NumberedMessage) {
-        let NumberedMessage { position, stable_upto, entry } = message;
-        let is_current_epoch = self.check_message_epoch(ctx, position, stable_upto);
+    pub(super) fn handle_sequenced(&mut self, ctx: &mut Ctx<'_>, message: SequencedMessage) {
+        let SequencedMessage { position, stable_upto, entry } = message;
+        let is_current_epoch = self.adopt_epoch_unless_outdated(ctx, position, stable_upto);
         let stability = Stability::of(&entry);
         if is_current_epoch || stability == Stability::Stable {
             self.numbers_awaiting_body.remove(&entry.number);
             self.accept(ctx, entry.number, position.epoch, entry.envelope, stability);
         }
-        self.run_durable_actions(ctx);
+        self.make_progress(ctx);
     }
 
     /// Moving sequencer only: handles a sequence number, which may arrive before the message body.
@@ -75,13 +75,13 @@ impl Process {
             None if self.total_order.is_delivered(id) => {}
             None => _ = self.numbers_awaiting_body.insert(number, (epoch, id)),
         }
-        self.run_durable_actions(ctx);
+        self.make_progress(ctx);
     }
 
-    /// Wraps an entry for sending, piggybacking the token's last known position and the stable sequence number.
-    pub(super) fn to_numbered_message(&self, entry: Entry) -> NumberedMessage {
+    /// Wraps an entry for sending, piggybacking the token's last known position and the highest stable sequence number.
+    pub(super) fn to_sequenced_message(&self, entry: Entry) -> SequencedMessage {
         let position = TokenPosition { epoch: self.promised_epoch, hop: self.last_seen_position.hop };
-        NumberedMessage { position, stable_upto: self.total_order.highest_stable(), entry }
+        SequencedMessage { position, stable_upto: self.total_order.highest_stable(), entry }
     }
 
     /// Delivers the messages that are ready. Each delivery is logged before it is reported.
@@ -94,7 +94,7 @@ impl Process {
         }
     }
 
-    /// Reports a durable delivery, and replies to the client if the message originated here.
+    /// Reports a durable delivery, and replies to the client if this process broadcast the message.
     pub(super) fn report_delivery(&mut self, ctx: &mut Ctx<'_>, number: u64, envelope: Envelope) {
         ctx.add_cause(envelope.operation);
         self.record_delivery(ctx, envelope);

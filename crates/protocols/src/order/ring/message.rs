@@ -1,5 +1,6 @@
 //! The token, messages, log records and timers of the ring protocols. Each token has its own *epoch*. To replace a lost token, a
-//! process *seals* the old epochs at a majority, as in phase 1 of Paxos. A message is *stable* once a majority has accepted it.
+//! process *seals* the old epochs: a majority promises to reject them, as in phase 1 of Paxos. A message is *stable* once a
+//! majority has accepted it. A string in `#[kind]` is the message's name in reports.
 
 use crate::order::MessageId;
 use crate::order::sequencer::epoch::{self, Epoch};
@@ -21,7 +22,7 @@ pub type Entry = epoch::Entry<Envelope>;
 /// The token's logical position: its epoch and hop count. Later positions compare greater.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Wire)]
 pub struct TokenPosition {
-    /// Identifies the token from its creation until it is lost.
+    /// Identifies the token. A token that replaces a lost one has a later epoch.
     pub epoch: Epoch,
     /// Number of times the token has been passed in this epoch.
     pub hop: u64,
@@ -34,7 +35,7 @@ pub struct Member {
     pub restarts: u32,
 }
 
-/// The right to assign sequence numbers, and the state that travels with it.
+/// The right to assign sequence numbers, and the state that travels with that right.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Token {
     pub position: TokenPosition,
@@ -49,22 +50,22 @@ pub struct Token {
     /// The members, sorted by node id. The token visits them in this order.
     pub ring: Vec<Member>,
     /// Indexed by node: the sequence number up to which the node has durably accepted every message of this epoch.
-    pub accepted: Vec<u64>,
-    /// Retransmission requests, as (requester, missing sequence number).
-    pub missing: Vec<(NodeId, u64)>,
+    pub accepted_upto: Vec<u64>,
+    /// Each request is (requester, missing sequence number).
+    pub retransmit_requests: Vec<(NodeId, u64)>,
 }
 
 impl Token {
     pub(super) fn new(epoch: Epoch, first_number: u64, stable_upto: u64, ring: Vec<Member>, node_count: u32) -> Token {
         let (position, next_number) = (TokenPosition { epoch, hop: 0 }, first_number);
-        let (accepted, missing) = (vec![0; node_count as usize], Vec::new());
-        Token { position, next_number, first_number, stable_upto, rotation_count: 0, ring, accepted, missing }
+        let (accepted_upto, retransmit_requests) = (vec![0; node_count as usize], Vec::new());
+        Token { position, next_number, first_number, stable_upto, rotation_count: 0, ring, accepted_upto, retransmit_requests }
     }
 }
 
 /// A message with its sequence number. It also carries what the sender knows about the token.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
-pub struct NumberedMessage {
+pub struct SequencedMessage {
     /// The latest token position known to the sender.
     pub position: TokenPosition,
     /// Highest number that the sender knows to be stable.
@@ -79,7 +80,8 @@ pub enum Message {
     #[kind("posted")]
     Data(Envelope),
     /// A message to which the sender has just assigned a sequence number.
-    Numbered(NumberedMessage),
+    #[kind("numbered")]
+    Sequenced(SequencedMessage),
     /// Moving sequencer only: the sequence number of a message that was already broadcast as `Data`.
     #[kind("number")]
     SequenceNumber {
@@ -96,18 +98,18 @@ pub enum Message {
     TokenRetransmission(Token),
     #[kind("posted-again", retry)]
     DataRetransmission(Envelope),
-    /// Retransmits a numbered message to a process that lacks it.
+    /// Retransmits a sequenced message to a process that lacks it.
     #[kind("numbered-again", retry)]
-    NumberedRetransmission(NumberedMessage),
-    /// A message that a majority may have accepted in an earlier epoch, rebroadcast by the creator of a new token.
+    SequencedRetransmission(SequencedMessage),
+    /// A message from an earlier epoch that may be stable. The creator of a new token rebroadcasts it.
     #[kind(recovery)]
-    Recovered(NumberedMessage),
+    Recovered(SequencedMessage),
     /// Rejects a token or a `Seal`.
     #[kind("refused", recovery)]
     Rejected {
-        /// The position of the rejected token.
+        /// The position of the rejected token, or the start of the rejected `Seal`'s epoch.
         position: TokenPosition,
-        /// The sender rejects tokens of earlier epochs.
+        /// The sender has promised to reject tokens of epochs before this one.
         promised: Epoch,
     },
     /// Asks to rejoin the ring, after a restart or because the token no longer visits the sender.
@@ -115,10 +117,10 @@ pub enum Message {
     Join {
         /// The sender's restart count.
         restarts: u32,
-        /// The sender rejects tokens of earlier epochs.
+        /// The sender has promised to reject tokens of epochs before this one.
         promised: Epoch,
     },
-    /// Asks whether a process has seen the token beyond this position.
+    /// Asks whether the receiver has seen the token beyond this position, to find out whether the token is lost.
     #[kind(recovery)]
     Probe(TokenPosition),
     /// Answers `Probe`: the sender has not seen the token beyond this position.
@@ -147,8 +149,8 @@ pub enum Message {
 }
 
 impl Message {
-    /// Without message loss, a broadcast uses only the first three message kinds: `Data`, `Numbered` and `SequenceNumber`.
-    pub(super) const FAULT_FREE_KIND_COUNT: usize = 3;
+    /// The number of leading message kinds (`Data`, `Sequenced`, `SequenceNumber`) that a broadcast needs if nothing is lost.
+    pub(super) const BROADCAST_KIND_COUNT: usize = 3;
 
     /// Returns a copy with a wrong payload or sequence number, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
@@ -157,9 +159,9 @@ impl Message {
         match &mut corrupted {
             Message::Data(envelope)
             | Message::DataRetransmission(envelope)
-            | Message::Numbered(NumberedMessage { entry: Entry { envelope, .. }, .. })
-            | Message::NumberedRetransmission(NumberedMessage { entry: Entry { envelope, .. }, .. })
-            | Message::Recovered(NumberedMessage { entry: Entry { envelope, .. }, .. }) => {
+            | Message::Sequenced(SequencedMessage { entry: Entry { envelope, .. }, .. })
+            | Message::SequencedRetransmission(SequencedMessage { entry: Entry { envelope, .. }, .. })
+            | Message::Recovered(SequencedMessage { entry: Entry { envelope, .. }, .. }) => {
                 envelope.value = envelope.value.wrapping_add(increment)
             }
             Message::SequenceNumber { number, .. } => *number += increment,
@@ -188,7 +190,7 @@ pub enum Record {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
-    /// Fires when a holder with nothing to sequence should pass the token on.
+    /// Fires when a token holder with nothing to sequence should pass the token on.
     PassIdleToken,
     /// Sends the token again if it was not acknowledged.
     ResendToken,

@@ -1,17 +1,17 @@
 //! Total order broadcast with a token that circulates on a ring. Only the token holder assigns sequence numbers. Two protocols
 //! share one actor:
 //!
-//! - `token-ring`: the holder numbers and broadcasts its own messages (Amir, Moser, Melliar-Smith, Agarwal and Ciarfella, "The
+//! - `token-ring`: the holder sequences and broadcasts its own messages (Amir, Moser, Melliar-Smith, Agarwal and Ciarfella, "The
 //!   Totem single-ring ordering and membership protocol", ACM TOCS 13(4), 1995; privilege-based in Défago, Schiper and Urbán,
 //!   "Total order broadcast and multicast algorithms", ACM Computing Surveys 36(4), 2004, §4.3);
-//! - `moving-sequencer`: messages are broadcast at once, and the holder numbers all messages that it has, from any sender
+//! - `moving-sequencer`: messages are broadcast at once, and the holder sequences all messages that it has, from any sender
 //!   (Chang and Maxemchuk, "Reliable broadcast protocols", ACM TOCS 2(3), 1984; Défago, Schiper and Urbán, §4.2).
 //!
 //! | paper | here |
 //! |---|---|
 //! | Totem: `token.seq` | [`message::Token::next_number`] minus 1 |
 //! | Totem: `token.aru`, all received up to | [`message::Token::stable_upto`], which needs only a majority |
-//! | Totem: `token.rtr`, retransmission requests | [`message::Token::missing`] |
+//! | Totem: `token.rtr`, retransmission requests | [`message::Token::retransmit_requests`] |
 //! | Totem: the token's hop count | [`message::TokenPosition::hop`] |
 //! | Totem: safe delivery; agreed delivery | `regeneration = "quorum"`; `regeneration = "none"` |
 //! | Totem: ring identifier; Chang and Maxemchuk: version of the token list | [`Epoch`](super::sequencer::epoch::Epoch) |
@@ -21,12 +21,12 @@
 //!
 //! Processes crash and recover with their disks; links lose and duplicate messages. The token is presumed lost when its holder
 //! crashes or is unreachable. An unreachable process may still hold the token, so a new token must fence off the old one. As in
-//! Paxos, each token has an epoch, and its creator makes a majority promise to reject earlier epochs. It then continues after
-//! everything that a majority may have accepted. A message is therefore delivered only once a majority has accepted it, and all
-//! earlier messages, in the same epoch.
+//! Paxos, each token has an epoch, and the token's creator makes a majority promise to reject earlier epochs. The new token
+//! continues after every sequence number that a majority may have accepted. A message is therefore delivered only once a majority
+//! has accepted that message and all earlier ones in the same epoch.
 //!
 //! With `regeneration = "none"` no new token is created: processes log the token, and the ring stops while the holder is down.
-//! Messages are then delivered as soon as they and all earlier ones have arrived. If the holder loses its disk, the ring stops
+//! Messages are then delivered as soon as they arrive without a gap. If the holder loses its disk, the ring stops
 //! forever.
 //!
 //! Not implemented from Totem: extended virtual synchrony (both sides of a partition continue), ring-wide flow control, multiple
@@ -62,7 +62,7 @@ const ROTATION_TIME: MetricInfo =
     MetricInfo::seconds("ring.rotation", "mean time of one rotation of the token, excluding regenerations");
 const REGENERATIONS: MetricInfo = MetricInfo::count("ring.regenerations", "number of times that a lost token was replaced");
 const MESSAGES_PER_BROADCAST: MetricInfo =
-    MetricInfo::count("ring.messages", "messages per broadcast, excluding the token, its acknowledgements and retransmissions");
+    MetricInfo::count("ring.messages", "messages per broadcast, excluding the token, token acknowledgements and retransmissions");
 const TOKEN_HOPS: MetricInfo = MetricInfo::count("ring.token_hops", "number of times that a process received the token");
 const BUSIEST_SHARE: MetricInfo = MetricInfo::ratio(
     "ring.busiest_share",

@@ -1,5 +1,5 @@
-//! The facts of the ring protocols, and a monitor that checks the broadcast properties and that no token assigns a sequence
-//! number twice. An *epoch* identifies one token.
+//! The facts of the ring protocols (events that processes report), and a monitor that checks the broadcast properties and that no
+//! token assigns a sequence number twice. An *epoch* identifies one token. A string in `#[fact]` is the name that scenarios use.
 
 use super::node::Process;
 use super::options::Options;
@@ -12,21 +12,22 @@ use quorate::prelude::*;
 pub enum Fact {
     /// A process logged its own message, which now waits for a sequence number.
     Broadcast(MessageId),
-    /// The token holder assigned a sequence number to a message and logged it.
-    Numbered { epoch: Epoch, number: u64, id: MessageId },
+    /// The token holder assigned a sequence number to a message and logged the assignment.
+    #[fact("numbered")]
+    Sequenced { epoch: Epoch, number: u64, id: MessageId },
     /// A process delivered a message.
     Delivered { number: u64, id: MessageId },
     /// A restarted process found this delivery in its log.
     #[fact(unnamed)]
     RecoveredDelivery { number: u64, id: MessageId },
     /// A process received the token.
-    // `unkept`: these facts are too frequent to store for the report, so the monitor counts them.
+    // `leads = 0`: the holder counts as the leader, with field 0 as its term. `unkept`: too frequent to store for the report.
     #[fact("took-token", leads = 0, unkept)]
     TokenReceived(Epoch),
     /// The next process did not acknowledge the token, so the token may be lost.
     #[fact(unnamed, steps_down, unkept)]
     TokenUnacknowledged,
-    /// The token reached the first member of the ring, and has now completed `rotation_count` rotations.
+    /// The token reached the first member of the ring for the `rotation_count`th time. Only some rotations are reported.
     #[fact(unnamed)]
     Rotated { epoch: Epoch, rotation_count: u64 },
     /// A process created a new token to replace a lost one.
@@ -34,8 +35,8 @@ pub enum Fact {
         epoch: Epoch,
         /// The first number that the token assigns.
         first_number: u64,
-        /// Number of recovered messages that were not known to be accepted by a majority.
-        unstable: u64,
+        /// How many messages carried over from earlier epochs were not known to be accepted by a majority.
+        unstable_count: u64,
     },
 }
 
@@ -63,7 +64,7 @@ pub struct RingMonitor {
     delivery_monitor: DeliveryMonitor,
     /// The first message to which each (epoch, sequence number) was assigned.
     pub(super) id_by_epoch_and_number: BTreeMap<(Epoch, u64), MessageId>,
-    /// How many numbers each process assigned.
+    /// How many sequence numbers each process assigned.
     pub(super) assigned_counts: BTreeMap<NodeId, u64>,
     /// Number of times that any process received the token.
     pub(super) hop_count: u64,
@@ -80,7 +81,7 @@ impl Monitor<Process> for RingMonitor {
 
     fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
-            Fact::Numbered { epoch, number, id } => {
+            Fact::Sequenced { epoch, number, id } => {
                 *self.assigned_counts.entry(node).or_default() += 1;
                 let first_id = *self.id_by_epoch_and_number.entry((*epoch, *number)).or_insert(*id);
                 if first_id != *id {

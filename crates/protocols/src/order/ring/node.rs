@@ -1,6 +1,6 @@
 //! The actor of the ring protocols: its state, recovery and event dispatch. The module `data_path` broadcasts and delivers
-//! messages, `token` circulates the token, and `regeneration` replaces a lost token. Each token has its own *epoch*, and `Seal`
-//! asks a process to promise to reject earlier epochs.
+//! messages, `token` circulates the token, and `regeneration` replaces a lost token. Each token has its own *epoch*. The message
+//! `Seal` asks a process to *promise* an epoch, that is, to reject tokens of earlier epochs.
 
 use super::data_path::extend_digest;
 use super::message::{Envelope, Member, Message, Record, Timer, TokenPosition};
@@ -40,18 +40,19 @@ pub struct Process {
     pub(super) promised_epoch: Epoch,
     /// The token's latest known position (epoch and hop count).
     pub(super) last_seen_position: TokenPosition,
-    /// The token's position when this process last received it. Used to detect duplicates; reset by a restart.
+    /// The token's position when this process last received the token. Used to detect duplicates; reset by a restart.
     pub(super) last_received_position: Option<TokenPosition>,
     /// The token, while this process has it.
     pub(super) held_token: Option<HeldToken>,
-    /// The token that was sent on and is awaiting acknowledgement.
+    /// The token that this process has passed on, until the receiver acknowledges it.
     pub(super) passed_token: Option<PassedToken>,
     /// Pending requests to join the ring: the requester's (restart count, promised epoch).
     pub(super) join_requests: BTreeMap<NodeId, (u32, Epoch)>,
     /// Whether the token was seen within the last `Options::token_timeout`.
     pub(super) saw_token_recently: bool,
+    /// The current attempt to replace a lost token, if any.
     pub(super) regeneration: Option<Regeneration>,
-    /// The token's `next_number` at its previous visit. At the next visit, missing messages below this number are presumed lost.
+    /// The token's `next_number` at its previous visit. Messages below this number that are still missing are presumed lost.
     pub(super) next_number_at_last_visit: u64,
 }
 
@@ -65,7 +66,7 @@ pub(super) enum AfterSync {
     /// Broadcast the sequence numbers assigned during this visit of the token, then pass the token on.
     BroadcastNumbers(TokenPosition),
     SendSeal(Epoch),
-    /// Reply with `Sealed` and the entries that the requester has not delivered.
+    /// Answer a `Seal` with `Sealed`, which carries the entries after `delivered_upto`.
     AnswerSeal {
         to: NodeId,
         epoch: Epoch,
@@ -78,7 +79,7 @@ pub(super) enum AfterSync {
 }
 
 impl Process {
-    /// Adopts `epoch` if it is later than the promised epoch. Discards the old epoch's token and aborts any regeneration attempt.
+    /// Adopts `epoch` if it is later than the promised epoch, discarding the old epoch's token and any regeneration attempt.
     pub(super) fn adopt_epoch(&mut self, ctx: &mut Ctx<'_>, epoch: Epoch) {
         if epoch <= self.promised_epoch {
             return;
@@ -97,7 +98,7 @@ impl Process {
     }
 
     /// Delivers messages that are ready, and runs the actions whose records are durable.
-    pub(super) fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
+    pub(super) fn make_progress(&mut self, ctx: &mut Ctx<'_>) {
         self.deliver_ready(ctx);
         self.log.force_if_needed(ctx);
         while let Some(action) = self.log.pop_ready_action() {
@@ -118,7 +119,7 @@ impl Process {
     }
 
     /// Replays the log. Returns the last token record, if any; the token is logged only when regeneration is off.
-    fn restore(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) -> Option<Record> {
+    fn replay_log(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) -> Option<Record> {
         let mut token_record = None;
         for record in records {
             match *record {
@@ -143,7 +144,8 @@ impl Process {
         token_record
     }
 
-    /// Reports the recovered state and rebroadcasts undelivered messages, in case the crash came before they were announced.
+    /// Reports the recovered broadcasts and deliveries again, in case the crash preceded the first report. With a moving
+    /// sequencer, also rebroadcasts the undelivered messages.
     fn reannounce_after_restart(&self, ctx: &mut Ctx<'_>) {
         for (operation, number) in &self.message_number_by_operation {
             let id = MessageId { origin: ctx.node(), number: *number };
@@ -186,11 +188,11 @@ impl Actor for Process {
             return ctx.withdraw();
         }
         self.log = Log::recovered(records.len());
-        let token_record = self.restore(ctx, records);
+        let token_record = self.replay_log(ctx, records);
         self.last_seen_position.epoch = self.promised_epoch;
         self.reannounce_after_restart(ctx);
         self.join_ring(ctx, token_record);
-        self.run_durable_actions(ctx);
+        self.make_progress(ctx);
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
@@ -199,11 +201,11 @@ impl Actor for Process {
         }
         match message {
             Message::Data(envelope) | Message::DataRetransmission(envelope) => self.handle_data(ctx, envelope),
-            Message::Numbered(message) | Message::NumberedRetransmission(message) | Message::Recovered(message) => {
-                self.handle_numbered(ctx, message);
+            Message::Sequenced(message) | Message::SequencedRetransmission(message) | Message::Recovered(message) => {
+                self.handle_sequenced(ctx, message);
             }
             Message::SequenceNumber { position, stable_upto, number, id } => {
-                if self.check_message_epoch(ctx, position, stable_upto) {
+                if self.adopt_epoch_unless_outdated(ctx, position, stable_upto) {
                     self.handle_sequence_number(ctx, number, position.epoch, id);
                 }
             }
@@ -222,7 +224,7 @@ impl Actor for Process {
                 self.handle_sealed(ctx, Member { node: from, restarts }, epoch, entries);
             }
         }
-        self.run_durable_actions(ctx);
+        self.make_progress(ctx);
     }
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
@@ -231,19 +233,19 @@ impl Actor for Process {
             Timer::ResendToken => self.resend_token(ctx),
             Timer::TokenTimeout => {
                 self.saw_token_recently = false;
-                // The random delay keeps processes from starting attempts at the same moment.
+                // The random delay keeps processes from starting to regenerate the token at the same moment.
                 ctx.set_timer_within(Timer::Regenerate, 0, ctx.options().token_timeout);
             }
             Timer::Regenerate if self.held_token.is_some() => self.reset_token_timeout(ctx),
             Timer::Regenerate => self.start_probe(ctx),
             Timer::ResendProbeOrSeal => self.resend_probe_or_seal(ctx),
         }
-        self.run_durable_actions(ctx);
+        self.make_progress(ctx);
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.log.handle_synced(upto);
-        self.run_durable_actions(ctx);
+        self.make_progress(ctx);
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
@@ -263,7 +265,7 @@ impl Actor for Process {
                 if number == next_number {
                     let envelope = Envelope { id, operation, channel, value };
                     self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::StartBroadcast(envelope));
-                    self.run_durable_actions(ctx);
+                    self.make_progress(ctx);
                 } else if self.delivered.iter().any(|envelope| envelope.id == id) {
                     ctx.reply(operation, Response::Done);
                 }

@@ -1,4 +1,4 @@
-//! Options of the ring protocols, and their planted mistakes.
+//! Options of the ring protocols, and their planted mistakes. Strings in attributes are the names that scenarios use.
 
 use super::monitor::ASSIGNED_ONCE;
 use crate::order::checks::ORDERED;
@@ -6,12 +6,13 @@ use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
+    /// Determined by the protocol's name; a scenario cannot set it.
     #[option(computed, default = SequencingMode::PrivilegeBased)]
     pub sequencing: SequencingMode,
     /// Whether a lost token is replaced.
     #[option(default = RegenerationPolicy::Quorum)]
     pub regeneration: RegenerationPolicy,
-    /// How long a process keeps the token when it has no messages to sequence. With 0ns it passes the token on at once.
+    /// How long a process keeps the token when there are no messages to sequence. With 0ns, the token is passed on at once.
     #[option(name = "pace", default = "1ms", range = "0ns"..="1h")]
     pub idle_hold_time: Nanos,
     /// Maximum number of sequence numbers that a process assigns before it passes the token on (Totem's flow control).
@@ -20,7 +21,7 @@ pub struct Options {
     /// How long a process waits for a reply before it retransmits the token or a request to regenerate the token.
     #[option(default = "100ms")]
     pub ack_timeout: Nanos,
-    /// How many times the token is sent to an unresponsive process before that process is removed from the ring.
+    /// How many times a process sends the token to an unresponsive member before giving up and trying to regenerate the token.
     #[option(name = "tries", default = 5, range = 1..=100)]
     pub send_attempts_max: u64,
     /// How long a process waits for the token before it considers the token lost. After a random delay of up to the same length,
@@ -34,7 +35,7 @@ pub struct Options {
 /// Selects which process assigns a message's sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SequencingMode {
-    /// Privilege-based: the token holder sequences only its own messages.
+    /// The token holder sequences only its own messages, so the token is the privilege to broadcast.
     PrivilegeBased,
     /// The token holder sequences all messages that it has received.
     MovingSequencer,
@@ -44,7 +45,7 @@ pub enum SequencingMode {
 pub enum RegenerationPolicy {
     /// A majority agrees to replace a lost token. A message is delivered once a majority has accepted it.
     Quorum,
-    /// The token is never replaced: its holder logs it and resumes after a restart. A message is delivered once it is numbered.
+    /// The token is never replaced: its holder logs it and resumes after a restart. A message is delivered once it is sequenced.
     None,
 }
 
@@ -53,11 +54,10 @@ pub enum Mistake {
     /// A process ignores the token's hop count, and so accepts an old copy of the token.
     #[variant("token-doubled", caught_by = ASSIGNED_ONCE)]
     AcceptsDuplicateToken,
-    /// A new token continues from the last sequence number that its creator accepted, even if a majority has accepted higher
-    /// ones.
-    #[variant(caught_by = ORDERED)]
-    RegeneratesFromOwn,
-    /// A message is delivered as soon as it is numbered, before a majority has accepted it.
+    /// A new token continues from the last sequence number that its creator accepted, even if a majority has accepted more.
+    #[variant("regenerates-from-own", caught_by = ORDERED)]
+    RegeneratesFromOwnLog,
+    /// A message is delivered as soon as it is sequenced, before a majority has accepted it.
     #[variant(caught_by = ORDERED)]
     DeliversUnstable,
     /// A process delivers a message even though earlier ones are missing.

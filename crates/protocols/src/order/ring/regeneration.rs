@@ -1,8 +1,8 @@
-//! Replaces a lost token. A process that has not seen the token for too long, or cannot pass it on, probes all other processes.
-//! If a majority has not seen the token either, the process runs phase 1 of Paxos for all sequence numbers at once: a majority
-//! promises to reject tokens of earlier epochs (`Seal`) and reports its accepted entries (Lamport, "The part-time parliament",
-//! ACM TOCS 1998). Chang and Maxemchuk's reformation phase also needs a majority. Unlike Totem's membership protocol, this
-//! protocol does not let both sides of a partition continue.
+//! Replaces a lost token. A process that has not seen the token for too long, or cannot pass it on, *probes*: it asks all other
+//! processes whether they have seen the token. If a majority has not, the process starts a new *epoch* by running phase 1 of
+//! Paxos for all sequence numbers at once. It sends `Seal`, and a majority promises to reject tokens of earlier epochs and
+//! reports its accepted entries (Lamport, "The part-time parliament", ACM TOCS 1998). Chang and Maxemchuk's reformation phase
+//! also needs a majority. Unlike Totem's membership protocol, this protocol does not let both sides of a partition continue.
 
 use super::message::{Entry, Member, Message, Record, Timer, Token, TokenPosition};
 use super::monitor::Fact;
@@ -25,7 +25,7 @@ pub(super) enum Regeneration {
     },
     /// Collects promises to reject all tokens before `epoch`.
     Sealing { epoch: Epoch, promises: BTreeMap<NodeId, Promise> },
-    /// A majority has promised. The new token starts once the recovered entries are durable.
+    /// A majority has promised. The new token starts once the entries `recovered` from the promises are durable.
     Logging { token: Token, recovered: Vec<Entry> },
 }
 
@@ -74,7 +74,7 @@ impl Process {
         ctx.set_timer_within(Timer::Regenerate, options.token_timeout, 2 * options.token_timeout);
     }
 
-    /// Replies whether this process holds the token or has recently seen it beyond `position`.
+    /// Replies `TokenSeen` if this process holds the token or has recently seen it beyond `position`, else `TokenNotSeen`.
     pub(super) fn handle_probe(&mut self, ctx: &mut Ctx<'_>, from: NodeId, position: TokenPosition) {
         let has_seen_token = self.held_token.is_some() || (self.saw_token_recently && self.last_seen_position > position);
         ctx.send(from, if has_seen_token { Message::TokenSeen(position) } else { Message::TokenNotSeen(position) });
@@ -90,7 +90,7 @@ impl Process {
         }
     }
 
-    /// Handles a `TokenSeen` reply to the current probe. The token is alive but bypasses this process, which asks to rejoin.
+    /// Handles a `TokenSeen` reply to the current probe. The token exists but skips this process, so asks to rejoin the ring.
     pub(super) fn handle_token_seen(&mut self, ctx: &mut Ctx<'_>, from: NodeId, probed_position: TokenPosition) {
         let is_this_probe = |attempt: &mut Regeneration| matches!(attempt, Regeneration::Probing { position, .. } if *position == probed_position);
         if self.regeneration.take_if(is_this_probe).is_some() {
@@ -100,7 +100,7 @@ impl Process {
         }
     }
 
-    /// Starts a new epoch once a majority has not seen the token.
+    /// Starts a new epoch if a majority has replied that it has not seen the token.
     fn start_epoch_if_lost(&mut self, ctx: &mut Ctx<'_>) {
         if let Some(Regeneration::Probing { not_seen_by, .. }) = &self.regeneration
             && not_seen_by.len() as u32 >= majority(ctx.nodes())
@@ -152,15 +152,16 @@ impl Process {
         }
     }
 
-    /// Handles `Rejected`: a receiver has promised a later epoch, or has restarted and is no longer a member of the ring.
+    /// Handles `Rejected`, whose sender has promised a later epoch, or has restarted and is no longer a member of the ring.
     pub(super) fn handle_rejected(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition, promised: Epoch) {
-        let is_own_pass_rejected = self.passed_token.take_if(|passed_token| passed_token.token.position == position).is_some();
-        if is_own_pass_rejected {
+        let is_passed_token_rejected =
+            self.passed_token.take_if(|passed_token| passed_token.token.position == position).is_some();
+        if is_passed_token_rejected {
             ctx.cancel_timer(Timer::ResendToken);
         }
         // Promising a later epoch aborts any attempt in progress; `Timer::Regenerate` will retry.
         self.adopt_epoch(ctx, promised);
-        if is_own_pass_rejected {
+        if is_passed_token_rejected {
             self.start_probe(ctx);
         }
     }
@@ -175,7 +176,7 @@ impl Process {
     }
 
     /// Creates the token if `quorum_size` processes have promised, including this one. Processes that have not promised are left
-    /// out of the ring, so callers settle for a majority only after a timeout.
+    /// out of the ring, so callers first require all processes, and settle for a majority only after a timeout.
     fn create_token_if_sealed(&mut self, ctx: &mut Ctx<'_>, quorum_size: u32) {
         let Some(Regeneration::Sealing { epoch, promises }) = &self.regeneration else { return };
         if promises.contains_key(&ctx.node()) && promises.len() as u32 >= quorum_size {
@@ -207,8 +208,8 @@ impl Process {
     fn create_token(&mut self, ctx: &mut Ctx<'_>, epoch: Epoch, promises: &BTreeMap<NodeId, Promise>) {
         let delivered_upto = self.total_order.delivered_upto;
         let own_entries = self.total_order.entries_after(delivered_upto);
-        // `Mistake::RegeneratesFromOwn` ignores the entries of all other processes.
-        let promises_used = promises.values().filter(|_| ctx.options().mistake != Some(Mistake::RegeneratesFromOwn));
+        // `Mistake::RegeneratesFromOwnLog` ignores the entries of all other processes.
+        let promises_used = promises.values().filter(|_| ctx.options().mistake != Some(Mistake::RegeneratesFromOwnLog));
         let recovered =
             self.total_order.recover_order(promises_used.flat_map(|promise| promise.entries.iter()).chain(&own_entries));
         let stable_upto =
@@ -222,17 +223,18 @@ impl Process {
         self.log.defer_until_durable(AfterSync::StartToken(epoch));
     }
 
-    /// Broadcasts the recovered messages and starts circulating the new token. Called once the messages are durable.
+    /// Broadcasts the recovered messages and starts circulating the new token. Called once those messages are durable.
     pub(super) fn start_token(&mut self, ctx: &mut Ctx<'_>, epoch: Epoch) {
         let is_this_epoch =
             |attempt: &mut Regeneration| matches!(attempt, Regeneration::Logging { token, .. } if token.position.epoch == epoch);
         let Some(Regeneration::Logging { token, recovered }) = self.regeneration.take_if(is_this_epoch) else { return };
-        let unstable = recovered.iter().filter(|entry| Stability::of(entry) == Stability::Tentative).count() as u64;
-        ctx.fact(Fact::Regenerated { epoch, first_number: token.next_number, unstable });
+        let unstable_count = recovered.iter().filter(|entry| Stability::of(entry) == Stability::Tentative).count() as u64;
+        ctx.fact(Fact::Regenerated { epoch, first_number: token.next_number, unstable_count });
         self.total_order.mark_stable(epoch, token.stable_upto);
         for entry in recovered {
+            // Move a tentative entry to the new epoch. A stable entry has no epoch, and stays that way.
             let entry = Entry { epoch: entry.epoch.map(|_| epoch), ..entry };
-            ctx.broadcast(Message::Recovered(self.to_numbered_message(entry)));
+            ctx.broadcast(Message::Recovered(self.to_sequenced_message(entry)));
         }
         self.last_received_position = Some(token.position);
         self.observe_token(ctx, token.position);

@@ -1,4 +1,5 @@
-//! The report of a ring run: token wait, messages per broadcast, each process's share of the sequencing, and regenerations.
+//! The report of a ring run: the wait for the token, messages per broadcast, each process's share of the sequencing, and
+//! regenerations (replacements of a lost token). Each token has its own *epoch*.
 
 use super::message::Message;
 use super::monitor::Fact;
@@ -13,9 +14,9 @@ use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 
-const TOKENS_SHOWN_MAX: usize = 20;
+const REGENERATIONS_SHOWN_MAX: usize = 20;
 
-/// When messages were broadcast and sequenced, and when tokens rotated. Collected from the facts that the processes reported.
+/// When messages were broadcast and sequenced, and when tokens rotated, according to the events that processes reported.
 #[derive(Default)]
 struct Timeline {
     /// When each message became durable at its sender.
@@ -24,7 +25,7 @@ struct Timeline {
     sequenced: BTreeMap<MessageId, (Time, u64)>,
     /// Per token epoch: samples of (arrival time at the ring's first member, rotation count).
     rotations: BTreeMap<Epoch, Vec<(Time, u64)>>,
-    /// One JSON description per regenerated token, for the report's evidence.
+    /// One JSON description per regenerated token.
     regenerations: Vec<Value>,
 }
 
@@ -34,7 +35,7 @@ impl Timeline {
         let (mut total_ns, mut rotation_count) = (0, 0);
         for pair in self.rotations.values().flat_map(|samples| samples.windows(2)) {
             let ((start, start_count), (end, end_count)) = (pair[0], pair[1]);
-            // Skip pairs whose count did not increase: a planted mistake can duplicate the token within an epoch.
+            // Skip pairs whose count did not increase. Such pairs occur if a planted mistake duplicates the token.
             if end_count > start_count {
                 total_ns += end.0 - start.0;
                 rotation_count += end_count - start_count;
@@ -53,7 +54,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let assigned_total: u64 = run.monitor.assigned_counts.values().sum();
     let busiest_share = run.monitor.assigned_counts.values().max().map(|count| *count as f64 / assigned_total as f64);
     let sent_count: u64 =
-        report.outcome.ledger.by_kind().take(Message::FAULT_FREE_KIND_COUNT).map(|(_, counts)| counts.sent).sum();
+        report.outcome.ledger.by_kind().take(Message::BROADCAST_KIND_COUNT).map(|(_, counts)| counts.sent).sum();
     let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<BTreeSet<&MessageId>>().len();
     report.metrics.extend(with_value([
         (TOKEN_WAIT.name, mean(token_waits_sec())),
@@ -70,25 +71,26 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
             SequencingMode::PrivilegeBased => "privilege-based: the token holder sequences its own messages",
             SequencingMode::MovingSequencer => "moving sequencer: the token holder sequences all messages that it has received",
         },
-        "delivery": if run.options.waits_for_majority() { "when a majority has it" } else { "when it has a number" },
+        "delivery": if run.options.waits_for_majority() { "once a majority has accepted the message" } else { "once the message is sequenced" },
         "messages": {
             "asked_by_clients": request::count_broadcast_requests(run),
             "broadcast": timeline.durable_at.len(),
-            "numbered": sequenced_count,
+            "numbered": sequenced_count, // messages that were given a sequence number
             "numbered_again_by_a_later_token": timeline.sequenced.values().filter(|(_, sequencing_count)| *sequencing_count > 1).count(),
-            "delivered_most": run.live().map(delivered_count).max(),
+            "delivered_most": run.live().map(delivered_count).max(), // the most deliveries at any one process
             "delivered_least": run.live().filter(|(_, process)| !process.has_lost_disk).map(delivered_count).min(),
         },
         "wait_for_a_number_sec": { "mean": mean(token_waits_sec()), "most": token_waits_sec().reduce(f64::max) },
         "token": {
             "hops": run.monitor.hop_count,
             "rotation_sec": mean_rotation_sec,
-            "generations": timeline.rotations.len(),
+            "generations": timeline.rotations.len(), // the number of epochs in which a token circulated
             "last": last_position.map(|position| json!({ "round": position.epoch.round, "made_by": position.epoch.node.0, "hop": position.hop })),
-            "made_anew": timeline.regenerations.iter().take(TOKENS_SHOWN_MAX).collect::<Vec<_>>(),
+            "made_anew": timeline.regenerations.iter().take(REGENERATIONS_SHOWN_MAX).collect::<Vec<_>>(), // regenerations
         },
+        // How many sequence numbers each process assigned.
         "numbers_given": run.monitor.assigned_counts.iter().map(|(node, count)| (node.to_string(), json!(count))).collect::<serde_json::Map<_, _>>(),
-        "out": run.live().filter(|(_, process)| process.has_lost_disk).map(|(node, _)| node).collect::<Vec<u32>>(),
+        "out": run.live().filter(|(_, process)| process.has_lost_disk).map(|(node, _)| node).collect::<Vec<u32>>(), // withdrawn
     }));
 }
 
@@ -97,14 +99,14 @@ fn collect_timeline(run: &RunView<'_, Process>) -> Timeline {
     for (time, node, fact) in run.facts {
         match *fact {
             Fact::Broadcast(id) => _ = timeline.durable_at.entry(id).or_insert(*time),
-            Fact::Numbered { id, .. } => timeline.sequenced.entry(id).or_insert((*time, 0)).1 += 1,
+            Fact::Sequenced { id, .. } => timeline.sequenced.entry(id).or_insert((*time, 0)).1 += 1,
             Fact::Rotated { epoch, rotation_count } => timeline.rotations.entry(epoch).or_default().push((*time, rotation_count)),
-            Fact::Regenerated { epoch, first_number, unstable } => timeline.regenerations.push(json!({
+            Fact::Regenerated { epoch, first_number, unstable_count } => timeline.regenerations.push(json!({
                 "at_sec": seconds(time.0),
                 "by": node.0,
                 "round": epoch.round,
                 "next_number": first_number,
-                "found_unstable": unstable,
+                "found_unstable": unstable_count, // messages carried over that were not known to be stable
             })),
             _ => {}
         }

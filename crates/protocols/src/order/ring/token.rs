@@ -1,6 +1,7 @@
 //! Receives, uses and passes the token (Amir et al., "The Totem single-ring ordering and membership protocol", 1995, §4; Chang
-//! and Maxemchuk 1984). With *regeneration*, a lost token is replaced by one of a later epoch; a process that has *promised* an
-//! epoch rejects tokens of earlier ones. Without regeneration, a process logs each hand-over of the token.
+//! and Maxemchuk 1984). The holder *sequences* messages: it assigns their sequence numbers. With *regeneration*, a lost token is
+//! replaced by a token of a later epoch, and a process that has *promised* an epoch rejects tokens of earlier epochs. Without
+//! regeneration, a process logs each hand-over of the token.
 
 use super::message::{Envelope, Member, Message, Record, Timer, Token, TokenPosition};
 use super::monitor::Fact;
@@ -43,8 +44,8 @@ pub(super) struct PassedToken {
 }
 
 impl Process {
-    /// Joins the ring at startup. `token_record` is the last token record in the log. It shows whether this process was holding
-    /// or passing the token when it crashed.
+    /// Joins the ring at startup. `token_record` is the last token record in the log, which shows whether this process was
+    /// holding or passing the token at the time of a crash.
     pub(super) fn join_ring(&mut self, ctx: &mut Ctx<'_>, token_record: Option<Record>) {
         let regenerates_token = ctx.options().regenerates_token();
         if regenerates_token {
@@ -58,8 +59,7 @@ impl Process {
         match token_record {
             Some(Record::TokenReceived { hop, next_number }) => {
                 token.position.hop = hop;
-                // Continue after the numbers that this process assigned before the crash. No other process has assigned any
-                // since.
+                // Continue after the numbers that this process assigned before the crash; nobody else had the token since.
                 let last_assigned = self.total_order.entries_after(next_number - 1).last().map(|entry| entry.number);
                 token.next_number = last_assigned.map_or(next_number, |number| number + 1);
                 self.last_received_position = Some(token.position);
@@ -94,7 +94,7 @@ impl Process {
             self.adopt_epoch(ctx, position.epoch);
             return self.receive_token(ctx, from, token);
         }
-        // Acknowledge the duplicate, unless the receipt is still being logged: the sender must keep the token until then.
+        // Acknowledge the duplicate, unless the receipt is not durable yet: until then, the sender must keep retransmitting.
         let is_logging = self.held_token.as_ref().is_some_and(|held| held.token.position == position && held.is_waiting_for_disk);
         if regenerates_token || !is_logging {
             ctx.send(from, Message::TokenAck(position));
@@ -118,7 +118,7 @@ impl Process {
         }
     }
 
-    /// Without regeneration: acknowledges and uses the token once its receipt is durable.
+    /// Without regeneration: acknowledges and uses the token. Called once the `TokenReceived` record is durable.
     pub(super) fn acknowledge_token(&mut self, ctx: &mut Ctx<'_>, from: NodeId, position: TokenPosition) {
         if from != ctx.node() {
             ctx.send(from, Message::TokenAck(position));
@@ -149,9 +149,9 @@ impl Process {
         if let Err(higher_epoch) = self.admit_members(ctx, &mut held.token) {
             return self.start_epoch(ctx, higher_epoch);
         }
-        self.update_stable(ctx, &mut held.token);
+        self.advance_stable_and_deliver(ctx, &mut held.token);
         if !held.is_idle {
-            self.handle_retransmissions(ctx, &mut held.token);
+            self.serve_and_request_retransmissions(ctx, &mut held.token);
         }
         let numbers = self.assign_numbers(ctx, &mut held.token);
         let (position, is_only_member, has_assigned_numbers) =
@@ -169,7 +169,7 @@ impl Process {
         }
     }
 
-    /// Admits the processes that have sent a join request. Fails if one has promised a later epoch, and returns that epoch.
+    /// Admits the processes that have sent a join request. If a requester has promised a later epoch, fails with that epoch.
     fn admit_members(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) -> Result<(), Epoch> {
         for (node, (restarts, promised)) in std::mem::take(&mut self.join_requests) {
             if promised > token.position.epoch {
@@ -179,8 +179,8 @@ impl Process {
                 Ok(index) => token.ring[index].restarts = token.ring[index].restarts.max(restarts),
                 Err(index) => {
                     token.ring.insert(index, Member { node, restarts });
-                    // The new member's earlier acceptances must not count towards a majority.
-                    token.accepted[node.index()] = 0;
+                    // The new member has not reported any accepted messages to this token yet.
+                    token.accepted_upto[node.index()] = 0;
                 }
             }
         }
@@ -188,15 +188,15 @@ impl Process {
         Ok(())
     }
 
-    /// Advances the token's stable sequence number to the highest one that a majority has accepted, and delivers up to it. Totem
-    /// requires all members instead of a majority.
-    fn update_stable(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) {
+    /// Advances `token.stable_upto` to the highest sequence number that a majority has accepted, and delivers the messages up to
+    /// that number. Totem requires all members instead of a majority.
+    fn advance_stable_and_deliver(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) {
         if !ctx.options().regenerates_token() {
             return;
         }
         let epoch = token.position.epoch;
-        token.accepted[ctx.node().index()] = self.total_order.durable_upto(epoch);
-        let mut accepted_upto = token.accepted.clone();
+        token.accepted_upto[ctx.node().index()] = self.total_order.durable_upto(epoch);
+        let mut accepted_upto = token.accepted_upto.clone();
         accepted_upto.sort_unstable_by(|left, right| right.cmp(left));
         // The median is the highest sequence number that a majority has accepted.
         token.stable_upto = token.stable_upto.max(accepted_upto[accepted_upto.len() / 2]);
@@ -205,22 +205,22 @@ impl Process {
     }
 
     /// Serves the retransmission requests that the token carries, and adds requests for the messages that are missing locally.
-    fn handle_retransmissions(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) {
+    fn serve_and_request_retransmissions(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) {
         let (me, epoch) = (ctx.node(), token.position.epoch);
-        for (node, number) in std::mem::take(&mut token.missing) {
+        for (node, number) in std::mem::take(&mut token.retransmit_requests) {
             match self.total_order.entry(number, epoch) {
                 _ if node == me => {}
-                Some(entry) => ctx.send(node, Message::NumberedRetransmission(self.to_numbered_message(entry))),
-                None => token.missing.push((node, number)),
+                Some(entry) => ctx.send(node, Message::SequencedRetransmission(self.to_sequenced_message(entry))),
+                None => token.retransmit_requests.push((node, number)),
             }
         }
         let locally_missing = self.total_order.missing_numbers(epoch, self.next_number_at_last_visit.max(token.first_number));
-        token.missing.extend(locally_missing.take(RETRANSMIT_REQUESTS_MAX).map(|number| (me, number)));
+        token.retransmit_requests.extend(locally_missing.take(RETRANSMIT_REQUESTS_MAX).map(|number| (me, number)));
         self.next_number_at_last_visit = token.next_number;
     }
 
-    /// Assigns sequence numbers to the waiting messages and returns the numbers. Assigns none while this process is missing a
-    /// numbered message, because the missing message could be a waiting one, which would then get two numbers.
+    /// Sequences the waiting messages and returns their numbers. Sequences nothing while this process lacks an already sequenced
+    /// message, because that message could be among the waiting ones and would then get a second number.
     fn assign_numbers(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) -> Vec<u64> {
         let (options, epoch) = (ctx.options(), token.position.epoch);
         // The local order must have no gap below this sequence number.
@@ -245,7 +245,7 @@ impl Process {
         (first_number..token.next_number).collect()
     }
 
-    /// Broadcasts the assigned sequence numbers once they are durable, then passes the token on.
+    /// Broadcasts the sequence numbers assigned during this visit, then passes the token on. Called once they are durable.
     pub(super) fn broadcast_numbers(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition) {
         let Some(mut held) = self.held_token.take_if(|held| held.token.position == position) else { return };
         held.is_waiting_for_disk = false;
@@ -253,15 +253,15 @@ impl Process {
             let Some(entry) = self.total_order.entry(number, position.epoch) else { continue };
             let Envelope { id, operation, .. } = entry.envelope;
             ctx.add_cause(operation);
-            ctx.fact(Fact::Numbered { epoch: position.epoch, number, id });
+            ctx.fact(Fact::Sequenced { epoch: position.epoch, number, id });
             ctx.broadcast(match ctx.options().sequencing {
-                SequencingMode::PrivilegeBased => Message::Numbered(self.to_numbered_message(entry)),
+                SequencingMode::PrivilegeBased => Message::Sequenced(self.to_sequenced_message(entry)),
                 SequencingMode::MovingSequencer => {
                     Message::SequenceNumber { position, stable_upto: self.total_order.highest_stable(), number, id }
                 }
             });
         }
-        self.update_stable(ctx, &mut held.token);
+        self.advance_stable_and_deliver(ctx, &mut held.token);
         self.held_token = Some(held);
         self.pass_token(ctx);
     }
@@ -296,11 +296,12 @@ impl Process {
         self.passed_token = Some(PassedToken { token, to, send_attempts: 1 });
     }
 
-    /// Retransmits an unacknowledged token. After `send_attempts_max` attempts, asks all processes if they have seen it.
+    /// Retransmits an unacknowledged token. After `send_attempts_max` attempts, starts a probe instead: asks all processes
+    /// whether they have seen the token, and regenerates the token if a majority has not.
     pub(super) fn resend_token(&mut self, ctx: &mut Ctx<'_>) {
         let Some(passed_token) = &mut self.passed_token else { return };
         if ctx.options().regenerates_token() && passed_token.send_attempts >= ctx.options().send_attempts_max {
-            // The token may have arrived after all, so it cannot be passed to another member. Only regeneration is safe.
+            // The token may have arrived after all, so passing it to another member could create two tokens.
             self.passed_token = None;
             ctx.fact(Fact::TokenUnacknowledged);
             return self.start_probe(ctx);

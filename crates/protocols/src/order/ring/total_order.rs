@@ -1,9 +1,9 @@
-//! One process's view of the total order: the message at each sequence number, the epoch in which it was accepted, and the
-//! delivered prefix.
+//! One process's view of the total order: the message at each sequence number, the epoch in which each message was accepted, and
+//! the delivered prefix.
 //!
-//! Each regenerated token starts a new epoch and may reassign a sequence number, until a majority has accepted that number and
-//! all lower numbers in one epoch. The message is then *stable*: every later recovery sees the message, because any two
-//! majorities intersect.
+//! Each regenerated token starts a new *epoch*. A new epoch may reassign a sequence number, unless a majority has accepted that
+//! number and all lower numbers within one epoch. The message with such a number is *stable*: every later regeneration finds the
+//! message, because any two majorities intersect.
 
 use super::message::{Entry, Envelope};
 use crate::order::MessageId;
@@ -47,7 +47,7 @@ pub(super) struct TotalOrder {
     pub(super) delivered_upto: u64,
     /// Ids of the messages up to `delivered_upto`.
     delivered_ids: BTreeSet<MessageId>,
-    /// The latest epoch for which this process has learned a stable sequence number.
+    /// The latest epoch for which this process has learned how far messages are stable.
     stable_epoch: Epoch,
     /// Messages accepted in `stable_epoch` are stable up to this sequence number.
     stable_upto: u64,
@@ -73,7 +73,7 @@ impl TotalOrder {
         match self.accepted.get_mut(&number) {
             // A stable message is final.
             Some(accepted) if accepted.is_stable => return false,
-            // The stored message has become stable, and is in the log already.
+            // The same message is already in the log, so only record that it is now stable.
             Some(accepted) if is_stable && accepted.envelope == envelope => {
                 accepted.is_stable = true;
                 return false;
@@ -93,7 +93,7 @@ impl TotalOrder {
         }
     }
 
-    /// Marks the messages that were accepted in this epoch as stable, up to the number `upto`.
+    /// Marks the messages that were accepted in `epoch` as stable, up to sequence number `upto`.
     pub(super) fn mark_stable(&mut self, epoch: Epoch, upto: u64) {
         if (epoch, upto) <= (self.stable_epoch, self.stable_upto) {
             return;
@@ -110,7 +110,7 @@ impl TotalOrder {
         Entry { number, epoch: (!is_stable).then_some(accepted.epoch), envelope: accepted.envelope }
     }
 
-    /// The message with this number, if it is stable or was accepted in this epoch.
+    /// The message at `number`, if that message is stable or was accepted in `epoch`.
     pub(super) fn entry(&self, number: u64, epoch: Epoch) -> Option<Entry> {
         let entry = self.to_entry(number, self.accepted.get(&number)?);
         entry.epoch.is_none_or(|accepted_in| accepted_in == epoch).then_some(entry)
@@ -137,7 +137,7 @@ impl TotalOrder {
         upto
     }
 
-    /// The numbers below `end` that this process lacks.
+    /// The sequence numbers below `end` for which this process has no message that is valid in `epoch`.
     pub(super) fn missing_numbers(&self, epoch: Epoch, end: u64) -> impl Iterator<Item = u64> {
         (self.delivered_upto + 1..end).filter(move |number| self.entry(*number, epoch).is_none())
     }
@@ -150,7 +150,7 @@ impl TotalOrder {
         (*number == self.delivered_upto + 1 || on_gap == OnGap::Skip).then_some((*number, accepted.envelope))
     }
 
-    /// Marks the message with this number as delivered. The record of the delivery need not be durable yet.
+    /// Marks the message at `number` as delivered and returns it. The record of the delivery need not be durable yet.
     pub(super) fn mark_delivered(&mut self, number: u64) -> Option<Envelope> {
         let envelope = self.accepted.get(&number)?.envelope;
         self.delivered_upto = number;
@@ -158,7 +158,7 @@ impl TotalOrder {
         Some(envelope)
     }
 
-    /// Computes which of the `accepted` entries after the locally delivered prefix a new token must preserve.
+    /// Computes the entries that a new token must preserve, from the `accepted` entries that a majority has reported.
     pub(super) fn recover_order<'a>(&self, accepted: impl Iterator<Item = &'a Entry>) -> Vec<Entry> {
         recover_order(self.delivered_upto, self.delivered_ids.clone(), accepted, |envelope| envelope.id)
     }

@@ -1,5 +1,5 @@
-//! The state that a process keeps for one channel, which is an independently ordered stream of messages. An *epoch* is the term
-//! of one sequencer. A message is *accepted* once it is stored under a sequence number, and *stable* once a majority stores it.
+//! The state that a process keeps for one *channel*, an independently ordered stream of messages. An *epoch* is the term of one
+//! sequencer. A message is *accepted* once it is stored under a sequence number, and *stable* once a majority has accepted it.
 
 use super::epoch::{Epoch, OnGap};
 use super::message::{Entry, Envelope, Progress};
@@ -22,10 +22,10 @@ pub(super) struct Channel {
     /// The commit point: a majority stores every message up to this sequence number.
     pub(super) stable_upto: u64,
     /// The highest sequence number known to have been assigned in this epoch.
-    pub(super) highest_known: u64,
-    /// Highest sequence number requested for retransmission in the current heartbeat interval. Suppresses repeated requests.
+    pub(super) highest_known_number: u64,
+    /// The highest sequence number whose retransmission was requested in this heartbeat interval. Prevents repeated requests.
     pub(super) requested_upto: u64,
-    /// Highest sequence number that was locally durable without gaps when the sequencer's last heartbeat arrived.
+    /// The value of [`Channel::durable_upto`] when the sequencer's last heartbeat arrived. Used to detect a lost `Ack`.
     pub(super) durable_at_last_heartbeat: u64,
     /// Message bodies that are waiting for their sequence numbers.
     pub(super) unsequenced_bodies: BTreeMap<MessageId, Envelope>,
@@ -48,7 +48,7 @@ pub(super) struct AcceptedMessage {
 pub(super) enum Role {
     #[default]
     Follower,
-    /// Collecting promises in order to become the sequencer.
+    /// Collecting promises to reject earlier epochs, in order to become the sequencer.
     TakingOver(Box<Takeover>),
     Sequencer(Box<SequencerState>),
 }
@@ -57,7 +57,7 @@ pub(super) enum Role {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Takeover {
     pub(super) epoch: Epoch,
-    /// The entries that each node reported with its promise.
+    /// The accepted messages that each node reported with its promise.
     pub(super) promises: BTreeMap<NodeId, Vec<Entry>>,
     /// Heartbeat intervals since the takeover began.
     pub(super) elapsed_intervals: u32,
@@ -69,12 +69,12 @@ pub(super) struct SequencerState {
     /// The first sequence number assigned in this epoch.
     pub(super) first_number: u64,
     pub(super) next_number: u64,
-    /// The highest sequence number that each replica has acknowledged (cumulative).
+    /// The sequence number up to which each replica has acknowledged all messages.
     pub(super) acked_upto: BTreeMap<NodeId, u64>,
-    /// Messages waiting for the batch to fill. `batch_ids` holds their ids.
+    /// Messages waiting for the batch to fill. `batch_ids` holds their ids, to detect duplicates.
     pub(super) batch: Vec<Envelope>,
     pub(super) batch_ids: BTreeSet<MessageId>,
-    /// Sequence numbers granted to senders whose messages have not arrived yet.
+    /// Sequence numbers reserved (granted) at a sender's request, for messages that have not arrived yet.
     pub(super) unused_grants: BTreeMap<MessageId, u64>,
     /// The first sequence number whose message was missing at the last heartbeat.
     pub(super) stalled_number: u64,
@@ -127,9 +127,9 @@ impl Channel {
         upto
     }
 
-    /// Builds the progress report for this channel, whose index is `channel`.
+    /// Builds the progress report that the sequencer sends. `channel` is the index of this channel.
     pub(super) fn progress(&self, channel: u32) -> Progress {
-        Progress { channel, epoch: self.epoch, last: self.durable_upto(self.epoch), stable: self.stable_upto }
+        Progress { channel, epoch: self.epoch, durable_upto: self.durable_upto(self.epoch), stable_upto: self.stable_upto }
     }
 
     /// Whether `number` is still undelivered and has no message from `epoch` or a later epoch.
@@ -143,7 +143,7 @@ impl Channel {
         self.number_by_id.insert(accepted.envelope.id, number);
         self.unsequenced_bodies.remove(&accepted.envelope.id);
         self.numbers_awaiting_body.remove(&number);
-        self.highest_known = self.highest_known.max(number);
+        self.highest_known_number = self.highest_known_number.max(number);
         if let Some(sequencer) = self.sequencer_state_mut() {
             sequencer.unused_grants.remove(&accepted.envelope.id);
         }
@@ -159,7 +159,7 @@ impl Channel {
         }
     }
 
-    /// The message with this number, if it is delivered or was accepted in the current epoch.
+    /// The message at `number`, if that message is delivered or was accepted in the current epoch.
     pub(super) fn message_at(&self, number: u64) -> Option<Envelope> {
         let delivered = self.deliveries.binary_search_by_key(&number, |(number, _)| *number).ok();
         let accepted = self.accepted.get(&number).filter(|accepted| accepted.epoch == self.epoch);
@@ -180,7 +180,7 @@ impl Channel {
         self.deliveries.len() > length_before
     }
 
-    /// All delivered and accepted entries with a sequence number above `number`.
+    /// All delivered and accepted entries with a sequence number above `number`. Delivered entries are final, and have no epoch.
     pub(super) fn entries_after(&self, number: u64) -> Vec<Entry> {
         let first = self.deliveries.partition_point(|(delivered, _)| *delivered <= number);
         let delivered = self.deliveries[first..].iter().map(|&(number, envelope)| Entry { number, epoch: None, envelope });
@@ -197,7 +197,7 @@ impl Channel {
         self.missed_heartbeats = 0;
         self.requested_upto = 0;
         self.durable_at_last_heartbeat = 0;
-        self.highest_known = self.last_delivered();
+        self.highest_known_number = self.last_delivered();
         self.numbers_awaiting_body.clear();
     }
 

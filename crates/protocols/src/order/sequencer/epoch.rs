@@ -8,7 +8,7 @@ use quorate::prelude::*;
 /// comes from CORFU (Balakrishnan et al., NSDI 2012).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Epoch {
-    /// One more than the highest round that `node` had seen.
+    /// One more than the highest round that `node` had seen when it started this epoch.
     pub round: u32,
     /// The sequencer, or the process that created the token.
     pub node: NodeId,
@@ -33,12 +33,12 @@ impl From<Epoch> for u128 {
 pub struct Entry<E> {
     /// The sequence number, starting at 1.
     pub number: u64,
-    /// The epoch in which the message was accepted. `None` if it is stable and cannot be replaced.
+    /// The epoch in which the message was accepted. `None` if the message is stable and cannot be replaced.
     pub epoch: Option<Epoch>,
     pub envelope: E,
 }
 
-/// What delivery does when the next sequence number is missing.
+/// Whether delivery stops or skips ahead when the next sequence number is missing.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OnGap {
     Stop,
@@ -49,8 +49,8 @@ pub(crate) enum OnGap {
 /// and `reported` are the entries of a majority. As in Paxos, each sequence number keeps its stable message, or else the message
 /// accepted in the latest epoch.
 ///
-/// The result ends at the first gap, because nothing after a gap can be stable. It also ends before a message that already has a
-/// lower number, because its second number cannot be stable. Senders retransmit the omitted messages.
+/// The result ends at the first gap, because nothing after a gap can be stable. The result also ends before any message that
+/// already appears under a lower number, because the message's second number cannot be stable. Senders retransmit the rest.
 pub fn recover_order<'a, E: Copy + 'a>(
     delivered_upto: u64,
     mut delivered_ids: BTreeSet<MessageId>,
@@ -73,7 +73,7 @@ pub fn recover_order<'a, E: Copy + 'a>(
 mod tests {
     use super::*;
 
-    /// `accepted` holds (sequence number, epoch round or `None` if stable, message).
+    /// Each element of `accepted` is (sequence number, epoch round or `None` if stable, message). `expected` lists messages.
     fn assert_recovers(delivered_upto: u64, accepted: &[(u64, Option<u32>, u32)], expected: &[u32]) {
         let epoch = |round| Epoch { round, node: NodeId(1) };
         let to_entry = |&(number, round, envelope): &(u64, Option<u32>, u32)| Entry { number, epoch: round.map(epoch), envelope };

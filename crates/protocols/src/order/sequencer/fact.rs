@@ -1,4 +1,5 @@
-//! The facts of the sequencer protocols, and their translation for the shared broadcast monitor.
+//! The facts of the sequencer protocols (events that processes report), and their translation for the shared broadcast monitor.
+//! An *epoch* is the term of one sequencer. A string in `#[fact]` is the name that scenarios use.
 
 use super::epoch::Epoch;
 use super::message::Envelope;
@@ -9,14 +10,14 @@ use quorate::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A node became the sequencer of a channel.
-    // Epochs are per channel. The sequencer with the latest epoch across all channels counts as the leader.
+    /// A process became the sequencer of a channel.
+    // `leads`: the simulator has only one leader, so it picks the sequencer with the latest epoch across all channels.
     #[fact("sequences", leads = epoch)]
     BecameSequencer { channel: u32, epoch: Epoch },
-    /// A node promised to reject messages from a channel's earlier sequencers.
+    /// A process promised to reject messages from a channel's earlier sequencers.
     #[fact("seals")]
     SealedEpoch { channel: u32, epoch: Epoch },
-    /// A node delivered a message.
+    /// A process delivered a message.
     Delivered { number: u64, envelope: Envelope },
     /// A process is about to send one of its own messages for the first time.
     #[fact(unnamed)]

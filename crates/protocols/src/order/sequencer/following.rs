@@ -1,5 +1,5 @@
 //! The receiver role, which every process plays: accepts sequenced messages, requests missing ones, and delivers in order. An
-//! *epoch* is the term of one sequencer, and a message is *stable* once a majority stores it.
+//! *epoch* is the term of one sequencer. A message is *stable* once a majority has accepted it under its sequence number.
 
 use super::channel::AcceptedMessage;
 use super::epoch::{Epoch, OnGap};
@@ -17,9 +17,9 @@ pub(super) struct Slot {
 }
 
 impl Process {
-    /// Returns whether a message from `epoch` should be handled. Adopts a later epoch, and rejects an earlier one with
-    /// `OutdatedEpoch`.
-    pub(super) fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, epoch: Epoch) -> bool {
+    /// Adopts `epoch` if it is later than the channel's epoch. If it is earlier, replies `OutdatedEpoch` and returns `false`, and
+    /// the caller must ignore the message.
+    pub(super) fn adopt_or_reject_epoch(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, epoch: Epoch) -> bool {
         let channel_state = self.channel_mut(channel);
         if epoch < channel_state.epoch && ctx.options().mistake != Some(Mistake::SkipsSeal) {
             if from != ctx.node() {
@@ -36,7 +36,7 @@ impl Process {
     /// Accepts `messages` under consecutive sequence numbers starting at `first`.
     pub(super) fn handle_sequenced(&mut self, ctx: &mut Ctx<'_>, from: NodeId, first: Slot, messages: &[Envelope]) {
         let Slot { channel, epoch, number: first_number } = first;
-        if !self.check_message_epoch(ctx, from, channel, epoch) {
+        if !self.adopt_or_reject_epoch(ctx, from, channel, epoch) {
             return;
         }
         if from == epoch.node {
@@ -50,10 +50,10 @@ impl Process {
         self.request_missing(ctx, channel);
     }
 
-    /// Matches sequence numbers, starting at `first`, with the message bodies that their senders broadcast separately.
+    /// Pairs consecutive sequence numbers, starting at `first`, with the message bodies that were broadcast separately.
     pub(super) fn handle_sequence_numbers(&mut self, ctx: &mut Ctx<'_>, from: NodeId, first: Slot, ids: &[MessageId]) {
         let Slot { channel, epoch, number: first_number } = first;
-        if !self.check_message_epoch(ctx, from, channel, epoch) {
+        if !self.adopt_or_reject_epoch(ctx, from, channel, epoch) {
             return;
         }
         let channel_state = self.channel_mut(channel);
@@ -94,13 +94,13 @@ impl Process {
         let own_message = self.own_undelivered.get(&id).map(|own| own.envelope);
         let stored_message = || self.channels[channel as usize].message_at(number).filter(|envelope| envelope.id == id);
         let Some(envelope) = own_message.or_else(stored_message) else { return };
-        if !self.check_message_epoch(ctx, from, channel, epoch) {
+        if !self.adopt_or_reject_epoch(ctx, from, channel, epoch) {
             return;
         }
-        // The sequencer repeats a grant if it has not received the message.
+        // The sequencer repeats a grant until it receives the message. If the number is already accepted, this is such a repeat.
         let is_retry = !self.channel_mut(channel).can_accept(number, epoch);
-        let order = Message::Sequenced { channel, epoch, first: number, messages: [envelope].into(), is_retry };
-        Process::send_to_channel(ctx, channel, order);
+        let message = Message::Sequenced { channel, epoch, first: number, messages: [envelope].into(), is_retry };
+        Process::send_to_channel(ctx, channel, message);
         if !is_retry {
             self.accept_message(ctx, number, epoch, envelope);
         }
@@ -108,45 +108,45 @@ impl Process {
 
     /// Handles the sequencer's heartbeat for one channel.
     pub(super) fn handle_progress(&mut self, ctx: &mut Ctx<'_>, from: NodeId, progress: Progress) {
-        let Progress { channel, epoch, last, .. } = progress;
-        if !ctx.options().placement.is_receiver(channel, ctx.node()) || !self.check_message_epoch(ctx, from, channel, epoch) {
+        let Progress { channel, epoch, durable_upto: sequencer_upto, .. } = progress;
+        if !ctx.options().placement.is_receiver(channel, ctx.node()) || !self.adopt_or_reject_epoch(ctx, from, channel, epoch) {
             return;
         }
         let channel_state = self.channel_mut(channel);
-        channel_state.highest_known = channel_state.highest_known.max(last);
+        channel_state.highest_known_number = channel_state.highest_known_number.max(sequencer_upto);
         let durable_upto = channel_state.durable_upto(epoch);
         let previously_durable_upto = std::mem::replace(&mut channel_state.durable_at_last_heartbeat, durable_upto);
         self.handle_stable(ctx, from, progress);
-        // Messages that were durable a whole heartbeat ago are still not stable, so the acknowledgement may have been lost.
-        if progress.stable < previously_durable_upto {
-            self.acknowledge(ctx, channel);
+        // If messages that were durable a heartbeat ago are still not stable, the acknowledgement may have been lost. Repeat it.
+        if progress.stable_upto < previously_durable_upto {
+            self.acknowledge_and_deliver(ctx, channel);
         }
         self.request_missing(ctx, channel);
     }
 
-    /// Advances the stable sequence number and delivers the messages up to it.
+    /// Advances the highest stable sequence number, and delivers the messages up to that number.
     pub(super) fn handle_stable(&mut self, ctx: &mut Ctx<'_>, from: NodeId, progress: Progress) {
-        let Progress { channel, epoch, last, stable } = progress;
-        if !self.check_message_epoch(ctx, from, channel, epoch) {
+        let Progress { channel, epoch, durable_upto, stable_upto } = progress;
+        if !self.adopt_or_reject_epoch(ctx, from, channel, epoch) {
             return;
         }
         let channel_state = self.channel_mut(channel);
         channel_state.missed_heartbeats = 0;
-        channel_state.highest_known = channel_state.highest_known.max(last);
-        channel_state.stable_upto = channel_state.stable_upto.max(stable);
+        channel_state.highest_known_number = channel_state.highest_known_number.max(durable_upto);
+        channel_state.stable_upto = channel_state.stable_upto.max(stable_upto);
         self.deliver_ready(ctx, channel, epoch);
     }
 
     /// Requests missing messages from the sequencer, at most once per heartbeat interval.
     pub(super) fn request_missing(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
         let channel_state = self.channel_mut(channel);
-        let (epoch, highest_known) = (channel_state.epoch, channel_state.highest_known);
+        let (epoch, highest_known_number) = (channel_state.epoch, channel_state.highest_known_number);
         let first_missing = channel_state.accepted_upto(epoch) + 1;
-        // A message counts as missing only if a later message has arrived or the sequencer has announced its number. Otherwise it
-        // may still be in flight.
+        // A message counts as missing only if a later message has arrived or the sequencer has announced the message's number.
+        // Any other message may still be in flight.
         let next_accepted = channel_state.accepted.range(first_missing..).find(|(_, accepted)| accepted.epoch == epoch);
-        let gap_end = next_accepted.map_or(highest_known + 1, |(number, _)| *number);
-        let last_missing = gap_end.min(highest_known + 1) - 1;
+        let gap_end = next_accepted.map_or(highest_known_number + 1, |(number, _)| *number);
+        let last_missing = gap_end.min(highest_known_number + 1) - 1;
         if epoch.node == ctx.node() || last_missing < first_missing || channel_state.requested_upto >= last_missing {
             return;
         }
@@ -155,7 +155,7 @@ impl Process {
     }
 
     /// Sends the sequencer a cumulative acknowledgement of the durable messages, then delivers any that are ready.
-    pub(super) fn acknowledge(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
+    pub(super) fn acknowledge_and_deliver(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
         let (me, options) = (ctx.node(), ctx.options());
         let channel_state = self.channel_mut(channel);
         let epoch = channel_state.epoch;
@@ -175,10 +175,10 @@ impl Process {
         let (allows_takeover, mistake) = (ctx.options().allows_takeover(), ctx.options().mistake);
         let needs_majority = allows_takeover && mistake != Some(Mistake::DeliversUnstable);
         let channel_state = self.channel_mut(channel);
-        let stable = channel_state.stable_upto;
+        let stable_upto = channel_state.stable_upto;
         let may_deliver = |number: u64, accepted: &AcceptedMessage| {
-            // Without takeovers, an accepted message is final once it is durable.
-            if needs_majority { number <= stable && accepted.epoch == epoch } else { accepted.is_durable }
+            // Unless another node may take over as the sequencer, an accepted message is final once it is durable.
+            if needs_majority { number <= stable_upto && accepted.epoch == epoch } else { accepted.is_durable }
         };
         let on_gap = if mistake == Some(Mistake::SkipsGaps) { OnGap::Skip } else { OnGap::Stop };
         if !channel_state.deliver_accepted(on_gap, may_deliver) {

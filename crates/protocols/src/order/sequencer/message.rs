@@ -1,5 +1,5 @@
 //! Messages, log records and timers of the sequencer protocols. An *epoch* is the term of one sequencer. A new sequencer *seals*
-//! the earlier epochs by making a majority promise to reject them.
+//! the earlier epochs by making a majority promise to reject them. A string in `#[kind]` is the message's name in reports.
 
 use super::epoch::{self, Epoch};
 use crate::order::MessageId;
@@ -21,16 +21,16 @@ pub type Entry = epoch::Entry<Envelope>;
 pub struct Progress {
     pub channel: u32,
     pub epoch: Epoch,
-    /// The sequencer stores all messages up to this number.
-    pub last: u64,
-    /// A majority stores all messages up to this number.
-    pub stable: u64,
+    /// The sequencer has all messages up to this sequence number on disk.
+    pub durable_upto: u64,
+    /// A majority has all messages up to this sequence number on disk, which makes them *stable*.
+    pub stable_upto: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::corrupt)]
 pub enum Message {
-    /// Asks the sequencer to number and broadcast a message.
+    /// Asks the sequencer to sequence and broadcast a message.
     #[kind("submit")]
     #[kind("submit-again", retry, is_retry: true)]
     Submit {
@@ -38,7 +38,7 @@ pub enum Message {
         #[wire(skip)]
         is_retry: bool,
     },
-    /// A message that its sender broadcasts without a sequence number. The sequencer sends the number in `SequenceNumbers`.
+    /// A message body, broadcast without a sequence number. The sequencer sends the number separately, in `SequenceNumbers`.
     #[kind("body")]
     #[kind("body-again", retry, is_retry: true)]
     Body {
@@ -73,12 +73,12 @@ pub enum Message {
     SequenceNumbers { channel: u32, epoch: Epoch, first: u64, ids: Rc<[MessageId]> },
     /// Tells the sequencer that the sender has all messages up to number `upto` on disk.
     Ack { channel: u32, epoch: Epoch, upto: u64 },
-    /// Announces that a majority stores all messages up to [`Progress::stable`].
+    /// Announces that a majority stores all messages up to [`Progress::stable_upto`].
     Stable(Progress),
     /// Requests the messages with the numbers `first` to `upto` from the sequencer.
     #[kind("missing", retry)]
     RequestMissing { channel: u32, first: u64, upto: u64 },
-    /// Asks the receiver to promise to reject earlier epochs, and to report its entries.
+    /// Asks the receiver to promise to reject earlier epochs, and to report the messages that it has accepted.
     #[kind(recovery)]
     Seal {
         channel: u32,
@@ -97,7 +97,7 @@ pub enum Message {
     /// Rejects a message from an earlier epoch, and names the latest epoch that the sender has promised.
     #[kind("refused", recovery)]
     OutdatedEpoch { channel: u32, epoch: Epoch },
-    /// The heartbeat of a node, with the progress of each channel that it sequences.
+    /// A heartbeat, with the progress of each channel for which the sender is the sequencer.
     #[kind("beat", heartbeat)]
     Heartbeat(Rc<[Progress]>),
 }
@@ -111,7 +111,7 @@ impl Message {
             Message::Grant { number, .. } => *number += 1 + choice % 4,
             Message::Sequenced { first, .. } | Message::SequenceNumbers { first, .. } => *first += 1 + choice % 4,
             Message::Ack { upto, .. } => *upto += 1 + choice % 4,
-            Message::Stable(progress) => progress.stable += 1 + choice % 4,
+            Message::Stable(progress) => progress.stable_upto += 1 + choice % 4,
             _ => return None,
         }
         Some(corrupted)
@@ -126,7 +126,7 @@ pub enum Record {
     Promised { channel: u32, epoch: Epoch },
     /// This process has accepted the message under the entry's sequence number.
     Accepted(Entry),
-    /// The sequencer has granted this number to the sender of the message.
+    /// The sequencer has granted this sequence number to the sender of the message.
     Granted { channel: u32, number: u64, id: MessageId },
     /// All messages up to this number are delivered.
     Delivered { channel: u32, upto: u64 },

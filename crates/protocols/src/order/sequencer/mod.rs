@@ -1,28 +1,28 @@
 //! Total order broadcast by a fixed sequencer (Défago, Schiper and Urbán, "Total order broadcast and multicast algorithms", ACM
 //! Computing Surveys 36(4), 2004, §4.1; Kaashoek and Tanenbaum, "Group communication in the Amoeba distributed operating system",
-//! 1991): one node numbers all messages, and all nodes deliver in that order. A node that misses a message holds back later ones
-//! and requests the missing one.
+//! 1991): one node assigns sequence numbers to all messages, and all nodes deliver in that order. A node that misses a message
+//! holds back later messages and requests the missing one.
 //!
-//! **Message patterns.** The option `form` selects one of three. In unicast-broadcast, the sequencer broadcasts the message for
-//! its sender (n messages, 2 delays). In broadcast-broadcast, the sender broadcasts the message and the sequencer broadcasts only
-//! the number (2(n-1) messages, 2 delays). In unicast-unicast-broadcast, the sender first requests a number (n+1 messages, 3
-//! delays).
+//! **Message patterns.** The option `form` selects one of three patterns. In unicast-broadcast, the sender sends the message to
+//! the sequencer, which broadcasts it (n messages, 2 message delays). In broadcast-broadcast, the sender broadcasts the message
+//! and the sequencer broadcasts only the number (2(n-1) messages, 2 delays). In unicast-unicast-broadcast, the sender requests a
+//! number and then broadcasts the message itself (n+1 messages, 3 delays).
 //!
 //! **Takeover.** With `takeover = "none"`, messages are delivered on arrival, and delivery stops while the sequencer is down.
-//! With `"quorum"`, another node takes over: it seals a majority of the replicas, which then reject the old sequencer, and
+//! With `"quorum"`, another node takes over. It *seals* a majority of the replicas, making them reject the old sequencer, and
 //! continues from the highest sequence number that they report (Balakrishnan et al., "CORFU", NSDI 2012). Delivery must then wait
-//! until a majority stores the message, which costs 2(n-1) more messages and 2 more delays. In the faulty variant
+//! until a majority stores the message, which costs 2(n-1) more messages and 2 more delays. With the planted mistake
 //! `sequencer-failover`, the new sequencer continues from its own counter instead.
 //!
-//! **Channels.** Messages need an order only within their channel, so each channel has its own sequencer, chosen by consistent
-//! hashing with bounded loads ([`placement`]). A failed sequencer does not affect other channels.
+//! **Channels.** A *channel* is an independently ordered stream of messages. Each channel can have its own sequencer, chosen by
+//! consistent hashing with bounded loads ([`placement`]). A failed sequencer does not affect other channels.
 //!
 //! | papers | here |
 //! |---|---|
 //! | epoch, seal (CORFU) | [`epoch::Epoch`], [`message::Message::Seal`] |
 //! | consistent hashing with bounded loads | [`placement`], `candidate_for_attempt` in [`takeover`] |
 //!
-//! A process logs a message before sending it, an accepted message before acknowledging it, and a delivery before reporting it.
+//! A process logs a broadcast before sending it, a sequenced message before acknowledging it, and a delivery before reporting it.
 
 mod channel;
 pub mod epoch;

@@ -1,6 +1,6 @@
 //! The actor of the sequencer protocols: its state and event dispatch. [`super::ordering`] implements the sequencer role and
-//! [`super::following`] the receiver role. In [`super::takeover`], a candidate replaces a failed sequencer: it starts a new
-//! *epoch* and sends `Seal`, which asks replicas to reject earlier epochs. Each *channel* is ordered independently.
+//! [`super::following`] the receiver role. Each *channel* is ordered independently. In [`super::takeover`], a candidate replaces
+//! a failed sequencer: the candidate starts a new *epoch* and sends `Seal`, which asks replicas to reject earlier epochs.
 
 use super::channel::Channel;
 use super::epoch::Epoch;
@@ -45,11 +45,11 @@ pub struct Process {
     channel_digests: Vec<u64>,
 }
 
-/// A message that this process resubmits until it is delivered.
+/// One of this process's broadcasts, which the process resubmits until the message is delivered.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct OwnMessage {
     pub(super) envelope: Envelope,
-    /// Set if the message was first sent during the current resend interval, so that the next resend skips it.
+    /// If true, the message was first sent during the current resend interval, and the next resend skips it.
     pub(super) was_sent_recently: bool,
 }
 
@@ -95,13 +95,13 @@ impl Process {
         let me = ctx.node();
         let placement = &ctx.options().placement;
         if !placement.is_receiver(channel, me) {
-            // Redirect the client to a receiver that is not a sequencer. The payload is unique, so it spreads the load evenly.
+            // Redirect the client to a receiver that is not a sequencer. Choosing by the unique `value` spreads clients evenly.
             let targets: Vec<NodeId> =
                 placement.receivers(channel).iter().copied().filter(|node| !placement.may_sequence(*node)).collect();
             return ctx.redirect(operation, targets[(value % targets.len() as u64) as usize]);
         }
         if self.message_by_operation.contains_key(&operation) {
-            return;
+            return; // A client retry. The delivery of the original will trigger the reply.
         }
         self.broadcast_count += 1;
         let id = MessageId { origin: me, number: self.broadcast_count };
@@ -112,11 +112,11 @@ impl Process {
         self.run_durable_actions(ctx);
     }
 
-    /// Submits one of this process's messages for sequencing, by the route that the `form` option selects.
+    /// Submits one of this process's messages for sequencing, using the configured `MessagePattern`.
     fn submit(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, is_retry: bool) {
         let (channel, id) = (envelope.channel, envelope.id);
         let sequencer = self.channel_mut(channel).epoch.node;
-        match ctx.options().form {
+        match ctx.options().pattern {
             MessagePattern::UnicastBroadcast => self.send_or_handle(ctx, sequencer, Message::Submit { envelope, is_retry }),
             MessagePattern::BroadcastBroadcast => {
                 Process::send_to_channel(ctx, channel, Message::Body { envelope, is_retry });
@@ -165,13 +165,13 @@ impl Process {
             }
         }
         while let Some(channel) = self.unacknowledged_channels.pop_first() {
-            self.acknowledge(ctx, channel);
+            self.acknowledge_and_deliver(ctx, channel);
         }
         self.log.force_if_needed(ctx);
     }
 
-    /// Reports the channel's deliveries up to `delivery_count`, which are now durable, and replies to the waiting clients. If all
-    /// nodes deliver every message, also tells the simulator what this node holds, so that it can measure convergence.
+    /// Reports the channel's first `delivery_count` deliveries, which are now durable, and replies to the waiting clients. If all
+    /// nodes deliver every message, also reports this node's state to the simulator's convergence check.
     pub(super) fn report_deliveries(&mut self, ctx: &mut Ctx<'_>, channel: u32, delivery_count: usize) {
         while self.channel_mut(channel).durable_delivery_count < delivery_count {
             let channel_state = self.channel_mut(channel);
@@ -226,8 +226,8 @@ impl Process {
 
     /// Resubmits this process's messages that have stayed undelivered for a whole resend interval.
     fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
-        let if_overdue = |own: &mut OwnMessage| (!std::mem::take(&mut own.was_sent_recently)).then_some(own.envelope);
-        let overdue = self.own_undelivered.values_mut().filter_map(if_overdue).collect();
+        let envelope_if_overdue = |own: &mut OwnMessage| (!std::mem::take(&mut own.was_sent_recently)).then_some(own.envelope);
+        let overdue = self.own_undelivered.values_mut().filter_map(envelope_if_overdue).collect();
         self.resubmit(ctx, overdue);
         self.run_durable_actions(ctx);
         ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
@@ -257,12 +257,12 @@ impl Actor for Process {
         StateSummary { role, is_highlighted: is_sequencer, values: [("epoch", epoch), ("delivered", delivered), ("", 0)] }
     }
 
-    fn new(_: NodeId, nodes: u32, options: &Options) -> Process {
-        let channels = options.placement.channel_count();
+    fn new(_: NodeId, node_count: u32, options: &Options) -> Process {
+        let channel_count = options.placement.channel_count();
         Process {
-            channels: (0..channels).map(|channel| Channel::new(options.placement.replicas(channel)[0])).collect(),
-            missed_heartbeats: vec![0; nodes as usize],
-            channel_digests: vec![0; channels as usize],
+            channels: (0..channel_count).map(|channel| Channel::new(options.placement.replicas(channel)[0])).collect(),
+            missed_heartbeats: vec![0; node_count as usize],
+            channel_digests: vec![0; channel_count as usize],
             ..Process::default()
         }
     }
@@ -297,11 +297,11 @@ impl Actor for Process {
             Message::RequestMissing { channel, first, upto } => self.retransmit(ctx, from, channel, first, upto),
             Message::Seal { channel, epoch, delivered_upto } => self.handle_seal(ctx, from, channel, epoch, delivered_upto),
             Message::Sealed { channel, epoch, entries } => self.handle_sealed(ctx, from, channel, epoch, &entries),
-            // Called only for its side effect of adopting the later epoch.
-            Message::OutdatedEpoch { channel, epoch } => _ = self.check_message_epoch(ctx, from, channel, epoch),
-            Message::Heartbeat(channels) => {
+            // Adopt the sender's later epoch. There is nothing else to handle.
+            Message::OutdatedEpoch { channel, epoch } => _ = self.adopt_or_reject_epoch(ctx, from, channel, epoch),
+            Message::Heartbeat(progress_by_channel) => {
                 self.missed_heartbeats[from.index()] = 0;
-                channels.iter().for_each(|progress| self.handle_progress(ctx, from, *progress));
+                progress_by_channel.iter().for_each(|progress| self.handle_progress(ctx, from, *progress));
             }
         }
         self.run_durable_actions(ctx);

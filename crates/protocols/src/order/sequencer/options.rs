@@ -1,4 +1,4 @@
-//! Options of the sequencer protocols, and their planted mistakes.
+//! Options of the sequencer protocols, and their planted mistakes. Strings in attributes are the names that scenarios use.
 
 use super::placement::{Placement, PlacementOptions};
 use crate::options::OptionError;
@@ -11,15 +11,15 @@ use std::rc::Rc;
 #[options(complete = Options::place_single_channel)]
 pub struct Options {
     /// How a message and its sequence number travel between the nodes.
-    #[option(default = MessagePattern::UnicastBroadcast)]
-    pub form: MessagePattern,
+    #[option(name = "form", default = MessagePattern::UnicastBroadcast)]
+    pub pattern: MessagePattern,
     /// Whether another node takes over when a sequencer fails.
     #[option(default = TakeoverPolicy::Quorum)]
     pub takeover: TakeoverPolicy,
-    /// Maximum number of messages that the sequencer numbers and broadcasts together.
+    /// Maximum number of messages that the sequencer orders and broadcasts together.
     #[option(name = "batch", default = 1, range = 1..=10_000)]
     pub batch_size: u32,
-    /// How long the sequencer waits for a batch to fill before it sends the batch. Applies only if `batch` is above 1.
+    /// How long the sequencer waits for a batch to fill before sending an incomplete batch. Applies only if `batch` is above 1.
     #[option(name = "linger", default = "5ms")]
     pub batch_linger: Nanos,
     /// How long a sender waits for its own message to be delivered before it resends the message.
@@ -51,9 +51,9 @@ pub struct PerChannelOptions {
 /// How a message and its number reach all nodes (Défago, Schiper and Urbán 2004, §4.1).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum MessagePattern {
-    /// The sender sends the message to the sequencer, which broadcasts it with its number.
+    /// The sender sends the message to the sequencer, which broadcasts the message with a sequence number.
     UnicastBroadcast,
-    /// The sender broadcasts the message, and the sequencer broadcasts its number.
+    /// The sender broadcasts the message, and the sequencer broadcasts the message's sequence number.
     BroadcastBroadcast,
     /// The sender requests a number from the sequencer, then broadcasts the message with that number.
     UnicastUnicastBroadcast,
@@ -61,8 +61,8 @@ pub enum MessagePattern {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum TakeoverPolicy {
-    /// Another node takes over and continues after the highest number that a majority reports. A message is delivered once a
-    /// majority has it.
+    /// Another node takes over and continues after the highest sequence number that a majority reports. A message is delivered
+    /// once a majority has stored it.
     Quorum,
     /// Nodes wait until the sequencer restarts from its log. A message is delivered on arrival.
     None,
@@ -70,7 +70,7 @@ pub enum TakeoverPolicy {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A new sequencer continues from its own highest number, even if a majority has accepted more.
+    /// A new sequencer continues from its own highest sequence number, even if a majority has accepted higher numbers.
     #[variant("sequencer-failover", caught_by = ORDERED)]
     ContinuesFromOwnCounter,
     /// Nodes still accept messages from the old sequencer after a takeover.
@@ -79,7 +79,7 @@ pub enum Mistake {
     /// After a takeover, a retransmitted message gets a second sequence number.
     #[variant("numbers-again", caught_by = NO_DUPLICATION)]
     SequencesTwice,
-    /// A message is delivered before a majority has it, so a takeover can give its number to another message.
+    /// A message is delivered before a majority has stored it, so a takeover can reassign its sequence number.
     #[variant(caught_by = ORDERED)]
     DeliversUnstable,
     /// A node skips a missing sequence number instead of waiting for it.
@@ -88,10 +88,12 @@ pub enum Mistake {
 }
 
 impl Options {
-    /// The default placement: a single channel that every node replicates.
+    /// Sets the default placement: a single channel that every node replicates.
     fn place_single_channel(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
-        let nodes = job.setup.nodes;
-        let placement_options = PlacementOptions { channels: 1, sequencers: nodes, replicas: nodes, members: 0, slack: 0, nodes };
+        let node_count = job.setup.nodes;
+        let (sequencer_count, replica_count) = (node_count, node_count);
+        let placement_options =
+            PlacementOptions { channel_count: 1, sequencer_count, replica_count, member_count: 0, slack_percent: 0, node_count };
         self.placement = Rc::new(Placement::new(placement_options));
         Ok(())
     }

@@ -13,7 +13,7 @@ use quorate_engine::NodeId;
 const RETRANSMIT_BATCH_MAX: usize = 64;
 
 impl Process {
-    /// Adds a message to the current batch. If the message is already numbered, retransmits it to its origin instead.
+    /// Adds a message to the current batch. A message that is already sequenced is instead retransmitted to its origin.
     pub(super) fn sequence_message(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         let Envelope { id, channel, .. } = envelope;
         if let Some(number) = self.assigned_number(ctx, channel, id) {
@@ -41,7 +41,7 @@ impl Process {
         channel_state.number_by_id.get(&id).copied().filter(|number| !ignores_earlier_epochs || *number >= first_number)
     }
 
-    /// Assigns sequence numbers to the current batch and broadcasts it once it is durable.
+    /// Assigns sequence numbers to the current batch, and broadcasts the batch once it is durable.
     pub(super) fn flush_batch(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
         let epoch = self.channel_mut(channel).epoch;
         let Some(sequencer) = self.channel_mut(channel).sequencer_state_mut() else { return };
@@ -55,8 +55,8 @@ impl Process {
         for (number, envelope) in (first..).zip(&batch) {
             self.accept_message(ctx, number, epoch, *envelope);
         }
-        let message = if ctx.options().form == MessagePattern::BroadcastBroadcast {
-            // The senders have already broadcast the payloads, so send only the numbers.
+        let message = if ctx.options().pattern == MessagePattern::BroadcastBroadcast {
+            // The senders have already broadcast the message bodies, so send only the numbers.
             Message::SequenceNumbers { channel, epoch, first, ids: batch.iter().map(|envelope| envelope.id).collect() }
         } else {
             Message::Sequenced { channel, epoch, first, messages: batch.into(), is_retry: false }
@@ -73,7 +73,7 @@ impl Process {
         self.log.force_if_needed(ctx);
     }
 
-    /// Grants the sender a sequence number for its message. A retry gets the same number.
+    /// Grants (reserves) a sequence number for the sender's message. A retry gets the same number.
     pub(super) fn handle_request_number(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, id: MessageId) {
         if let Some(number) = self.assigned_number(ctx, channel, id) {
             return self.retransmit(ctx, from, channel, number, number);
@@ -83,7 +83,7 @@ impl Process {
         let earlier_grant = sequencer.unused_grants.get(&id).copied();
         let number = earlier_grant.unwrap_or(sequencer.next_number);
         sequencer.record_grant(id, number);
-        // If no other node may take over, the sequencer resumes its epoch after a restart, so it must remember the grant.
+        // If no other node may take over, the sequencer resumes its epoch after a restart, so log the grant.
         if earlier_grant.is_none() && !ctx.options().allows_takeover() {
             self.log.append(ctx, Record::Granted { channel, number, id });
         }
@@ -91,23 +91,23 @@ impl Process {
         self.log.force_if_needed(ctx);
     }
 
-    /// Records a replica's cumulative acknowledgement, and announces the stable sequence number if it has advanced.
+    /// Records a replica's cumulative acknowledgement. If more messages are now stable, announces and delivers them.
     pub(super) fn handle_ack(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, epoch: Epoch, upto: u64) {
         let replicas = ctx.options().placement.replicas(channel);
         let channel_state = self.channel_mut(channel);
         if channel_state.epoch != epoch || !replicas.contains(&from) {
             return;
         }
-        let old_stable = channel_state.stable_upto;
+        let old_stable_upto = channel_state.stable_upto;
         let Some(sequencer) = channel_state.sequencer_state_mut() else { return };
         let acked_upto = sequencer.acked_upto.entry(from).or_default();
         *acked_upto = (*acked_upto).max(upto);
         let mut acked_numbers: Vec<u64> = sequencer.acked_upto.values().copied().collect();
         acked_numbers.sort_unstable_by(|a, b| b.cmp(a));
         // The median is the highest sequence number that a majority has acknowledged.
-        let stable = acked_numbers.get(replicas.len() / 2).copied().unwrap_or(0);
-        if stable > old_stable {
-            channel_state.stable_upto = stable;
+        let stable_upto = acked_numbers.get(replicas.len() / 2).copied().unwrap_or(0);
+        if stable_upto > old_stable_upto {
+            channel_state.stable_upto = stable_upto;
             Process::send_to_channel(ctx, channel, Message::Stable(channel_state.progress(channel)));
             self.deliver_ready(ctx, channel, epoch);
         }

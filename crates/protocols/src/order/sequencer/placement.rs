@@ -1,6 +1,7 @@
-//! Assigns channels to sequencers by consistent hashing (Karger et al. 1997) with bounded loads (Mirrokni, Thorup and
-//! Zadimoghaddam, "Consistent hashing with bounded loads", SODA 2018). Channels and sequencers have positions on a hash ring, and
-//! a channel belongs to the next sequencer with spare capacity. None of n sequencers gets more than ⌈(1+ε)m/n⌉ of m channels.
+//! Assigns channels (independently ordered message streams) to sequencers by consistent hashing (Karger et al. 1997) with bounded
+//! loads (Mirrokni, Thorup and Zadimoghaddam, "Consistent hashing with bounded loads", SODA 2018). Channels and sequencers have
+//! positions on a hash ring, and a channel belongs to the next sequencer with spare capacity. With n sequencers and m channels,
+//! no sequencer gets more than ⌈(1+ε)m/n⌉ channels.
 
 use crate::options::OptionError;
 use crate::registry::Job;
@@ -25,69 +26,71 @@ pub struct Placement {
 #[options(complete = PlacementOptions::fit_to_node_count)]
 pub struct PlacementOptions {
     /// Number of channels. Workload keys map to channels modulo this number.
-    #[option(default = 16, range = 1..=4_096)]
-    pub channels: u32,
+    #[option(name = "channels", default = 16, range = 1..=4_096)]
+    pub channel_count: u32,
     /// Number of nodes that can be sequencers, counted from node 0. The remaining nodes only send and deliver. 0 means all nodes.
-    #[option(default = 3, range = 0..=4_096)]
-    pub sequencers: u32,
+    #[option(name = "sequencers", default = 3, range = 0..=4_096)]
+    pub sequencer_count: u32,
     /// Number of sequencers that store a channel's order, including the channel's own sequencer.
-    #[option(default = 3, range = 1..=9)]
-    pub replicas: u32,
+    #[option(name = "replicas", default = 3, range = 1..=9)]
+    pub replica_count: u32,
     /// Number of non-sequencer nodes that subscribe to each channel; clients are redirected to one of them. 0 means all nodes.
-    #[option(default = 0, range = 0..=4_096)]
-    pub members: u32,
+    #[option(name = "members", default = 0, range = 0..=4_096)]
+    pub member_count: u32,
     /// How far a sequencer's load may exceed the average, in percent. This is the ε of consistent hashing with bounded loads.
-    #[option(default = 25, range = 0..=1_000)]
-    pub slack: u32,
-    /// The total number of nodes.
+    #[option(name = "slack", default = 25, range = 0..=1_000)]
+    pub slack_percent: u32,
     #[option(computed)]
-    pub nodes: u32,
+    pub node_count: u32,
 }
 
 impl PlacementOptions {
     fn fit_to_node_count(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
-        self.nodes = job.setup.nodes;
-        self.sequencers = if self.sequencers == 0 { self.nodes } else { self.sequencers.min(self.nodes) };
-        self.replicas = self.replicas.min(self.sequencers);
-        if self.members > 0 && self.sequencers == self.nodes {
-            let nodes = self.nodes;
+        let node_count = job.setup.nodes;
+        self.node_count = node_count;
+        self.sequencer_count = if self.sequencer_count == 0 { node_count } else { self.sequencer_count.min(node_count) };
+        self.replica_count = self.replica_count.min(self.sequencer_count);
+        if self.member_count > 0 && self.sequencer_count == node_count {
             let message =
-                format!("all {nodes} nodes are sequencers, so none can be a member; lower `sequencers` or omit `members`");
+                format!("all {node_count} nodes are sequencers, so none can be a member; lower `sequencers` or omit `members`");
             return Err(OptionError { field: "members", message });
         }
         Ok(())
     }
 
-    /// Maximum number of channels per sequencer when `sequencers` nodes share the load.
-    pub(super) fn capacity(&self, sequencers: u32) -> u32 {
-        let load_with_slack_percent = u64::from(100 + self.slack) * u64::from(self.channels);
-        u32::try_from(load_with_slack_percent.div_ceil(100 * u64::from(sequencers.max(1)))).unwrap_or(u32::MAX)
+    /// Maximum number of channels per sequencer when `sequencer_count` nodes share the load.
+    pub(super) fn capacity(&self, sequencer_count: u32) -> u32 {
+        let load_with_slack_percent = u64::from(100 + self.slack_percent) * u64::from(self.channel_count);
+        u32::try_from(load_with_slack_percent.div_ceil(100 * u64::from(sequencer_count.max(1)))).unwrap_or(u32::MAX)
     }
 }
 
 impl Placement {
     pub fn new(options: PlacementOptions) -> Placement {
-        let all_nodes: Vec<NodeId> = (0..options.nodes).map(NodeId).collect();
-        if options.channels == 1 && options.replicas == options.nodes {
+        let all_nodes: Vec<NodeId> = (0..options.node_count).map(NodeId).collect();
+        if options.channel_count == 1 && options.replica_count == options.node_count {
             // With one fully replicated channel, node 0 is the sequencer and the other nodes succeed it in id order.
             return Placement { replicas: vec![all_nodes.clone()], receivers: vec![all_nodes], options };
         }
-        let sequencer_ring = build_hash_ring(0..options.sequencers);
-        let member_ring = if options.members > 0 { build_hash_ring(options.sequencers..options.nodes) } else { BTreeMap::new() };
-        let capacity = options.capacity(options.sequencers);
-        let mut loads = vec![0; options.sequencers as usize];
+        let sequencer_ring = build_hash_ring(0..options.sequencer_count);
+        let member_ring =
+            if options.member_count > 0 { build_hash_ring(options.sequencer_count..options.node_count) } else { BTreeMap::new() };
+        let capacity = options.capacity(options.sequencer_count);
+        let mut loads = vec![0; options.sequencer_count as usize];
         let (mut replicas, mut receivers) = (Vec::new(), Vec::new());
-        for channel in 0..options.channels {
-            // The first argument of `mix` is a domain separator: 1 for channels, 2 for nodes.
+        for channel in 0..options.channel_count {
+            // The first argument of the hash function `mix` is a domain separator: 1 for channels, 2 for nodes.
             let position = mix(1, u64::from(channel));
-            let mut channel_replicas = nodes_clockwise(&sequencer_ring, position, options.sequencers);
+            let mut channel_replicas = nodes_clockwise(&sequencer_ring, position, options.sequencer_count);
             // The first node with spare capacity becomes the sequencer and moves to the front.
-            let owner_index = channel_replicas.iter().position(|node| loads[node.index()] < capacity).unwrap_or(0);
-            channel_replicas[..=owner_index].rotate_right(1);
+            let sequencer_index = channel_replicas.iter().position(|node| loads[node.index()] < capacity).unwrap_or(0);
+            channel_replicas[..=sequencer_index].rotate_right(1);
             loads[channel_replicas[0].index()] += 1;
-            channel_replicas.truncate(options.replicas as usize);
-            let subscribers =
-                if options.members > 0 { nodes_clockwise(&member_ring, position, options.members) } else { all_nodes.clone() };
+            channel_replicas.truncate(options.replica_count as usize);
+            let subscribers = match options.member_count {
+                0 => all_nodes.clone(),
+                member_count => nodes_clockwise(&member_ring, position, member_count),
+            };
             let channel_receivers: BTreeSet<NodeId> = subscribers.iter().chain(&channel_replicas).copied().collect();
             replicas.push(channel_replicas);
             receivers.push(channel_receivers.into_iter().collect());
@@ -110,16 +113,16 @@ impl Placement {
     }
 
     pub fn sequencers(&self) -> impl Iterator<Item = NodeId> {
-        (0..self.options.sequencers).map(NodeId)
+        (0..self.options.sequencer_count).map(NodeId)
     }
 
     pub fn may_sequence(&self, node: NodeId) -> bool {
-        node.0 < self.options.sequencers
+        node.0 < self.options.sequencer_count
     }
 
     /// Whether every node delivers the messages of every channel.
     pub fn all_nodes_deliver(&self) -> bool {
-        self.options.members == 0
+        self.options.member_count == 0
     }
 
     pub fn is_receiver(&self, channel: u32, node: NodeId) -> bool {
@@ -144,38 +147,44 @@ fn nodes_clockwise(ring: &BTreeMap<u64, NodeId>, position: u64, nodes_max: u32) 
 mod tests {
     use super::*;
 
-    const OPTIONS: PlacementOptions =
-        PlacementOptions { channels: 256, sequencers: 16, replicas: 3, members: 4, slack: 25, nodes: 48 };
+    const OPTIONS: PlacementOptions = PlacementOptions {
+        channel_count: 256,
+        sequencer_count: 16,
+        replica_count: 3,
+        member_count: 4,
+        slack_percent: 25,
+        node_count: 48,
+    };
 
     #[test]
     fn no_sequencer_exceeds_its_capacity() {
-        for (channels, sequencers) in [(1, 1), (7, 3), (256, 16), (1_000, 7)] {
-            let placement = Placement::new(PlacementOptions { channels, sequencers, ..OPTIONS });
-            let mut loads = vec![0; sequencers as usize];
-            (0..channels).for_each(|channel| loads[placement.replicas(channel)[0].index()] += 1);
-            let capacity = placement.options.capacity(sequencers);
-            assert!(loads.iter().all(|load| *load <= capacity), "{channels} channels overload a sequencer: {loads:?}");
-            assert_eq!(capacity, (channels * 5).div_ceil(sequencers * 4));
+        for (channel_count, sequencer_count) in [(1, 1), (7, 3), (256, 16), (1_000, 7)] {
+            let placement = Placement::new(PlacementOptions { channel_count, sequencer_count, ..OPTIONS });
+            let mut loads = vec![0; sequencer_count as usize];
+            (0..channel_count).for_each(|channel| loads[placement.replicas(channel)[0].index()] += 1);
+            let capacity = placement.options.capacity(sequencer_count);
+            assert!(loads.iter().all(|load| *load <= capacity), "{channel_count} channels overload a sequencer: {loads:?}");
+            assert_eq!(capacity, (channel_count * 5).div_ceil(sequencer_count * 4));
         }
     }
 
     #[test]
     fn replicas_of_a_channel_are_distinct_and_are_receivers() {
         let placement = Placement::new(OPTIONS);
-        for channel in 0..OPTIONS.channels {
+        for channel in 0..OPTIONS.channel_count {
             let replicas = placement.replicas(channel);
             assert!(replicas.len() == 3 && replicas.iter().all(|node| node.0 < 16 && placement.is_receiver(channel, *node)));
             assert!(replicas[0] != replicas[1] && replicas[1] != replicas[2] && replicas[0] != replicas[2]);
             assert_eq!(placement.receivers(channel).len(), 7);
         }
-        let without_members = Placement::new(PlacementOptions { members: 0, ..OPTIONS });
+        let without_members = Placement::new(PlacementOptions { member_count: 0, ..OPTIONS });
         assert_eq!(without_members.receivers(9).len(), 48);
     }
 
     #[test]
     fn removing_a_sequencer_moves_few_other_channels() {
-        let (original, reduced) = (Placement::new(OPTIONS), Placement::new(PlacementOptions { sequencers: 15, ..OPTIONS }));
-        let owners = (0..OPTIONS.channels).map(|channel| (original.replicas(channel)[0], reduced.replicas(channel)[0]));
+        let (original, reduced) = (Placement::new(OPTIONS), Placement::new(PlacementOptions { sequencer_count: 15, ..OPTIONS }));
+        let owners = (0..OPTIONS.channel_count).map(|channel| (original.replicas(channel)[0], reduced.replicas(channel)[0]));
         let moved = owners.filter(|(before, after)| before.0 != 15 && before != after).count();
         assert!(moved < 60, "{moved} of 256 channels moved although their sequencer was not removed");
     }

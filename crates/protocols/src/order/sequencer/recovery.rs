@@ -8,7 +8,7 @@ use super::node::{Ctx, OwnMessage, Process};
 use crate::order::log::Log;
 
 impl Process {
-    /// Restores this process's roles, deliveries and undelivered broadcasts. On the first start, `records` is empty.
+    /// Restores this process's roles, deliveries and undelivered broadcasts from the log. On the first start, the log is empty.
     pub(super) fn restore(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         let is_first_start = ctx.restarts() == 0 && records.is_empty();
         self.assume_initial_roles(ctx, is_first_start);
@@ -31,7 +31,7 @@ impl Process {
         }
     }
 
-    /// Becomes the sequencer of the channels initially assigned to this node, unless another node may have taken over by now.
+    /// Becomes the sequencer of the channels initially assigned to this node, unless another node may have taken over since.
     fn assume_initial_roles(&mut self, ctx: &mut Ctx<'_>, is_first_start: bool) {
         let (me, options) = (ctx.node(), ctx.options());
         for (channel_id, channel) in (0..).zip(&mut self.channels) {
@@ -39,8 +39,8 @@ impl Process {
                 channel.role = Role::Sequencer(Box::new(SequencerState::new(1)));
                 ctx.fact(Fact::BecameSequencer { channel: channel_id, epoch: channel.epoch });
             } else if channel.epoch.node == me {
-                // The log may lack sequence numbers that this node assigned, so it must not resume the old epoch. Mark the
-                // sequencer as timed out to trigger a takeover.
+                // The log may lack sequence numbers that this node assigned, so resuming as the sequencer could reuse them.
+                // Mark the sequencer as timed out instead, which triggers a takeover.
                 channel.missed_heartbeats = options.missed_heartbeats_max;
             }
         }
@@ -50,11 +50,11 @@ impl Process {
     fn restore_deliveries(&mut self, ctx: &mut Ctx<'_>, channel_id: u32) {
         let channel = self.channel_mut(channel_id);
         if !ctx.options().allows_takeover() {
-            // Without takeovers, accepted messages are final, so deliver up to the first gap.
+            // If no other node may take over as the sequencer, accepted messages are final, so deliver up to the first gap.
             channel.deliver_accepted(OnGap::Stop, |_, _| true);
         }
         channel.durable_delivery_count = channel.deliveries.len();
-        // Delivered messages are stable.
+        // Delivered messages are stable: their sequence numbers are final.
         channel.stable_upto = channel.last_delivered();
         let highest_stored = channel.accepted.last_key_value().map_or(channel.last_delivered(), |(number, _)| *number);
         if let Some(sequencer) = channel.sequencer_state_mut() {
@@ -91,7 +91,7 @@ impl Process {
                 channel.sequencer_state_mut().expect("only a channel's sequencer logs Granted records").record_grant(id, number);
             }
             Record::Delivered { channel, upto } => {
-                // Skip gaps, so that replay reproduces exactly the deliveries made before the crash.
+                // `OnGap::Skip` also reproduces the deliveries of `Mistake::SkipsGaps`. Without that mistake there are no gaps.
                 self.channel_mut(channel).deliver_accepted(OnGap::Skip, |number, _| number <= upto);
             }
         }

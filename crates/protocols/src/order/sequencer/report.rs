@@ -1,4 +1,4 @@
-//! The report of a sequencer run: how the sequencing load is spread over the nodes, and how takeovers delay deliveries.
+//! The report of a sequencer run: how the sequencing load is spread, and how takeovers from failed sequencers delay deliveries.
 
 use super::channel::Channel;
 use super::epoch::Epoch;
@@ -31,7 +31,7 @@ const DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER: MetricInfo = MetricInfo::seconds(
 pub(super) const METRICS: [MetricInfo; 5] =
     [TAKEOVERS, MOVED_CHANNELS, BUSIEST_SHARE, DELIVERY_WAIT_MAX, DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER];
 
-const ENTRIES_SHOWN_MAX: usize = 20;
+const LIST_LENGTH_MAX: usize = 20;
 
 struct Takeover {
     channel: u32,
@@ -53,7 +53,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let mut broadcast_at: BTreeMap<MessageId, Time> = BTreeMap::new();
     // The longest time from a broadcast until its first delivery, per channel.
     let mut longest_waits: BTreeMap<u32, Nanos> = BTreeMap::new();
-    // Number of sequence numbers assigned, per (channel, sequencer).
+    // How many sequence numbers each (channel, sequencer) assigned.
     let mut assigned_counts: BTreeMap<(u32, NodeId), u64> = BTreeMap::new();
     let mut delivered_ids: BTreeSet<MessageId> = BTreeSet::new();
     for (time, _, fact) in run.facts {
@@ -80,7 +80,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let moved_channel_count =
         (0..).zip(&current_sequencers).filter(|(channel, sequencer)| **sequencer != initial_sequencer(*channel)).count();
     let assigned_by_node = count_assigned_numbers(run, &assigned_counts, &takeovers);
-    let highest_count = assigned_by_node.values().copied().max().unwrap_or(0);
+    let assigned_by_busiest = assigned_by_node.values().copied().max().unwrap_or(0);
     let assigned_total: u64 = assigned_by_node.values().sum();
     let longest_wait = longest_waits.values().copied().max();
     longest_waits.retain(|channel, _| takeovers.iter().all(|takeover| takeover.channel != *channel));
@@ -88,7 +88,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     report.metrics.extend([
         (TAKEOVERS.name, takeovers.len() as f64),
         (MOVED_CHANNELS.name, moved_channel_count as f64),
-        (BUSIEST_SHARE.name, if assigned_total == 0 { 0.0 } else { highest_count as f64 / assigned_total as f64 }),
+        (BUSIEST_SHARE.name, if assigned_total == 0 { 0.0 } else { assigned_by_busiest as f64 / assigned_total as f64 }),
         (DELIVERY_WAIT_MAX.name, longest_wait.map_or(0.0, seconds)),
         (DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER.name, longest_wait_without_takeover.map_or(0.0, seconds)),
     ]);
@@ -96,17 +96,17 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     report.evidence = run.with_evidence(|| json!({
         "channels": placement.channel_count(),
         "sequencers": placement.sequencers().count(),
-        "most_channels_for_one": placement.options.capacity(placement.sequencers().count() as u32),
+        "most_channels_for_one": placement.options.capacity(placement.sequencers().count() as u32), // a sequencer's capacity
         "broadcasts": request::count_broadcast_requests(run),
-        "numbers_given_by": assigned_by_node.iter().take(ENTRIES_SHOWN_MAX).map(|(node, count)| json!({ "node": node.0, "numbers": count })).collect::<Vec<Value>>(),
-        "takeovers": takeovers.iter().take(ENTRIES_SHOWN_MAX).map(describe_takeover).collect::<Vec<Value>>(),
+        "numbers_given_by": assigned_by_node.iter().take(LIST_LENGTH_MAX).map(|(node, count)| json!({ "node": node.0, "numbers": count })).collect::<Vec<Value>>(),
+        "takeovers": takeovers.iter().take(LIST_LENGTH_MAX).map(describe_takeover).collect::<Vec<Value>>(),
         "channels_moved": moved_channel_count,
-        "behind_at_the_end": describe_lagging_nodes(run).take(ENTRIES_SHOWN_MAX).collect::<Vec<Value>>(),
+        "behind_at_the_end": describe_lagging_nodes(run).take(LIST_LENGTH_MAX).collect::<Vec<Value>>(),
     }));
 }
 
-/// Counts the sequence numbers that each node assigned. Channels without a takeover are counted from the final node state, which
-/// is complete even if the run was too long to keep all reported facts.
+/// Counts the sequence numbers that each node assigned. For a channel without a takeover, uses the nodes' final state instead of
+/// `assigned_counts`, which is incomplete if the run was too long to store all reported events.
 fn count_assigned_numbers(
     run: &RunView<'_, Process>,
     assigned_counts: &BTreeMap<(u32, NodeId), u64>,
@@ -115,8 +115,8 @@ fn count_assigned_numbers(
     let mut by_node: BTreeMap<NodeId, u64> = BTreeMap::new();
     for channel in 0..run.options.placement.channel_count() {
         if takeovers.iter().any(|takeover| takeover.channel == channel) {
-            for ((_, node), numbers) in assigned_counts.range((channel, NodeId(0))..=(channel, NodeId(u32::MAX))) {
-                *by_node.entry(*node).or_default() += numbers;
+            for ((_, node), count) in assigned_counts.range((channel, NodeId(0))..=(channel, NodeId(u32::MAX))) {
+                *by_node.entry(*node).or_default() += count;
             }
         } else {
             let delivered = run.live().map(|(_, process)| process.channels[channel as usize].durable_deliveries().len()).max();
@@ -124,7 +124,7 @@ fn count_assigned_numbers(
             *by_node.entry(node).or_default() += delivered.unwrap_or(0) as u64;
         }
     }
-    by_node.retain(|_, numbers| *numbers > 0);
+    by_node.retain(|_, count| *count > 0);
     by_node
 }
 
@@ -137,17 +137,19 @@ fn describe_lagging_nodes<'a>(run: &'a RunView<'_, Process>) -> impl Iterator<It
         run.live().filter(is_receiver).map(move |(node, process)| (node, &process.channels[channel as usize]))
     };
     (0..placement.channel_count()).flat_map(move |channel| {
-        let delivered_count = |view: &Channel| view.durable_deliveries().len();
-        let highest_count = receivers(channel).map(|(_, view)| delivered_count(view)).max().unwrap_or(0);
-        receivers(channel).filter(move |(_, view)| delivered_count(view) < highest_count).map(move |(node, view)| {
-            json!({
-                "node": node,
-                "channel": channel,
-                "delivered": delivered_count(view),
-                "of": highest_count,
-                "sequencer": view.epoch.node.0,
-                "epoch": view.epoch.round,
-            })
-        })
+        let delivered_count = |channel_state: &Channel| channel_state.durable_deliveries().len();
+        let highest_count = receivers(channel).map(|(_, channel_state)| delivered_count(channel_state)).max().unwrap_or(0);
+        receivers(channel).filter(move |(_, channel_state)| delivered_count(channel_state) < highest_count).map(
+            move |(node, channel_state)| {
+                json!({
+                    "node": node,
+                    "channel": channel,
+                    "delivered": delivered_count(channel_state),
+                    "of": highest_count, // deliveries at the receiver that is furthest ahead
+                    "sequencer": channel_state.epoch.node.0,
+                    "epoch": channel_state.epoch.round,
+                })
+            },
+        )
     })
 }

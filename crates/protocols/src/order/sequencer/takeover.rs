@@ -1,7 +1,7 @@
-//! Replaces a channel's failed sequencer. As in CORFU (Balakrishnan et al. 2012, §2.4), the candidate *seals* a majority of the
-//! channel's replicas, which promise to reject earlier epochs, and continues from the entries that they report. A majority has
-//! accepted every delivered message, and any two majorities intersect, so delivered messages keep their sequence numbers
-//! (Lamport, "Paxos made simple", 2001).
+//! Replaces a channel's failed sequencer with a *candidate*, which starts a new *epoch*. As in CORFU (Balakrishnan et al. 2012,
+//! §2.4), the candidate *seals* a majority of the channel's replicas: they promise to reject earlier epochs, and report their
+//! entries. The candidate continues after those entries. A majority has accepted every delivered message, and any two majorities
+//! intersect, so delivered messages keep their sequence numbers (Lamport, "Paxos made simple", 2001).
 
 use super::channel::{Role, SequencerState, Takeover};
 use super::epoch::{Epoch, recover_order};
@@ -43,8 +43,8 @@ impl Process {
         }
     }
 
-    /// Runs once per heartbeat interval on the sequencer. Resends each `Grant` (a sequence number given to a sender) whose
-    /// message has not arrived. If a message stays missing, starts a new epoch to close the gap.
+    /// Runs once per heartbeat interval on the sequencer. A `Grant` reserves a sequence number for a sender's message; resends
+    /// each `Grant` whose message has not arrived. If a message stays missing, starts a new epoch to close the gap.
     pub(super) fn resend_stalled_grants(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
         let (timeout_intervals, allows_takeover) = (ctx.options().missed_heartbeats_max, ctx.options().allows_takeover());
         let channel_state = self.channel_mut(channel);
@@ -65,8 +65,8 @@ impl Process {
         }
     }
 
-    /// Returns the candidate for the given takeover attempt. Live replicas take turns, starting with those that have spare
-    /// capacity.
+    /// Returns the candidate for the given takeover attempt, counted from 0. Live replicas take turns, starting with those that
+    /// have capacity for another channel.
     fn candidate_for_attempt(&self, ctx: &mut Ctx<'_>, channel: u32, attempt: u32) -> NodeId {
         let (me, options) = (ctx.node(), ctx.options());
         let is_up = |node: &NodeId| *node == me || self.missed_heartbeats[node.index()] <= options.missed_heartbeats_max;
@@ -104,7 +104,7 @@ impl Process {
         if epoch < current_epoch {
             return ctx.send(from, Message::OutdatedEpoch { channel, epoch: current_epoch });
         }
-        // While the sequencer sends heartbeats, accept a higher epoch only from the sequencer itself.
+        // Do not let a candidate depose a live sequencer. Only the sequencer itself may then start a later epoch.
         let is_sequencer_alive = channel_state.missed_heartbeats <= options.missed_heartbeats_max / 2;
         if epoch > current_epoch && from != current_epoch.node && is_sequencer_alive {
             return;
@@ -127,23 +127,23 @@ impl Process {
         }
     }
 
-    /// Starts the new epoch once a majority has promised. The candidate logs its own promise only at this point, so that it can
-    /// follow another sequencer while it waits.
+    /// Starts the new epoch if a majority has promised. The candidate logs its own promise only now, so that it remains free to
+    /// follow another sequencer while it waits for promises.
     fn start_epoch_if_sealed(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
         let replica_count = ctx.options().placement.replicas(channel).len() as u32;
-        let ignores_promised_entries = ctx.options().mistake == Some(Mistake::ContinuesFromOwnCounter);
+        let ignores_reported_entries = ctx.options().mistake == Some(Mistake::ContinuesFromOwnCounter);
         let channel_state = self.channel_mut(channel);
         let Role::TakingOver(takeover) = &channel_state.role else { return };
-        // This node counts towards the majority.
+        // The `1 +` counts this node's own promise.
         if 1 + (takeover.promises.len() as u32) < majority(replica_count) {
             return;
         }
         let (epoch, delivered_upto) = (takeover.epoch, channel_state.last_delivered());
         let own_entries = channel_state.entries_after(delivered_upto);
         let delivered_ids: BTreeSet<MessageId> = channel_state.deliveries.iter().map(|(_, envelope)| envelope.id).collect();
-        let promised_entries = takeover.promises.values().flatten().filter(|_| !ignores_promised_entries);
+        let reported_entries = takeover.promises.values().flatten().filter(|_| !ignores_reported_entries);
         let recovered_entries =
-            recover_order(delivered_upto, delivered_ids, own_entries.iter().chain(promised_entries), |envelope| envelope.id);
+            recover_order(delivered_upto, delivered_ids, own_entries.iter().chain(reported_entries), |envelope| envelope.id);
         channel_state.follow_epoch(epoch);
         let accepted_numbers: Vec<u64> = channel_state.accepted.keys().copied().collect();
         accepted_numbers.into_iter().for_each(|number| channel_state.discard_accepted(number));

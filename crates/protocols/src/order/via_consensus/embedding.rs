@@ -6,7 +6,7 @@ use super::message::{Message, Record, Timer};
 use super::node::Process;
 use super::options::Options;
 use crate::consensus::raft::message as raft;
-use crate::consensus::raft::monitor as raft_facts;
+use crate::consensus::raft::monitor as raft_monitor;
 use crate::consensus::raft::options::Options as RaftOptions;
 use crate::consensus::raft::server::Raft;
 use crate::order::request::Response;
@@ -14,6 +14,7 @@ use crate::replication::machine;
 use quorate_engine::Embeds;
 
 impl Embeds<Raft> for Process {
+    /// Raft's replies to requests are dropped, so `wrap_response` is never called.
     const FORWARDS_RESULTS: bool = false;
 
     fn inner_options(options: &Options) -> &RaftOptions {
@@ -32,10 +33,10 @@ impl Embeds<Raft> for Process {
         Record::Raft(inner)
     }
 
-    fn wrap_fact(inner: raft_facts::Fact) -> Option<Fact> {
+    fn wrap_fact(inner: raft_monitor::Fact) -> Option<Fact> {
         match inner {
-            raft_facts::Fact::Elected(term) => Some(Fact::Elected(term)),
-            raft_facts::Fact::Deposed(_) => Some(Fact::Deposed),
+            raft_monitor::Fact::Elected(term) => Some(Fact::Elected(term)),
+            raft_monitor::Fact::Deposed(_) => Some(Fact::Deposed),
             _ => None,
         }
     }

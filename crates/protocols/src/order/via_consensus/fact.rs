@@ -1,11 +1,11 @@
-//! The facts of consensus-based broadcast, and their translation for the shared [`crate::order::checks::DeliveryMonitor`].
+//! The facts (reported events) of consensus-based broadcast, and their translation for [`crate::order::checks::DeliveryMonitor`].
 
 use super::node::Process;
 use crate::order::MessageId;
 use crate::order::checks::{BroadcastActor, BroadcastEvent};
 use quorate::prelude::*;
 
-/// A process emits broadcast and delivery facts only once they are durable. `number` is the sequence number in the channel.
+/// A process reports a broadcast or a delivery only once it is durable. `number` is the sequence number within the channel.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A process proposed one of its own messages.
@@ -16,6 +16,7 @@ pub enum Fact {
     #[fact(unnamed)]
     RecoveredDelivery { id: MessageId, channel: u32, number: u64 },
     /// A process became the Raft leader, whose log determines the delivery order.
+    // `leads = 0`: the process is now the leader, and field 0 holds the term.
     #[fact(leads = 0)]
     Elected(u64),
     /// A process is no longer the leader.

@@ -8,7 +8,7 @@ use quorate_engine::Message as _;
 /// An application message with its id and channel.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Envelope {
-    /// The process that broadcast the message, and its 1-based sequence number there.
+    /// The process that broadcast the message, and the message's 1-based number at that process.
     pub id: MessageId,
     pub channel: u32,
     /// The payload: the client's operation id plus 1.
@@ -71,14 +71,14 @@ pub enum Timer {
 }
 
 impl Message {
-    /// Returns a corrupted copy for a Byzantine node to send. A proposal is moved to a channel to which no client sent it.
+    /// Returns a corrupted copy for a Byzantine node to send. A proposal is corrupted by changing its channel.
     fn corrupt(&self, choice: u64) -> Option<Message> {
-        let moved =
+        let with_wrong_channel =
             |envelope: &Envelope| Envelope { channel: envelope.channel.wrapping_add(1 + (choice % 8) as u32), ..*envelope };
         match self {
             Message::Raft(inner) => inner.forge(choice).map(Message::Raft),
-            Message::Propose(envelope) => Some(Message::Propose(moved(envelope))),
-            Message::ProposeRetry(envelope) => Some(Message::ProposeRetry(moved(envelope))),
+            Message::Propose(envelope) => Some(Message::Propose(with_wrong_channel(envelope))),
+            Message::ProposeRetry(envelope) => Some(Message::ProposeRetry(with_wrong_channel(envelope))),
         }
     }
 }

@@ -1,10 +1,11 @@
 //! Total order broadcast by consensus: processes agree on a log and deliver its messages in order (Chandra and Toueg, "Unreliable
 //! failure detectors for reliable distributed systems", JACM 1996, §7; Hadzilacos and Toueg 1994, §5; Cachin, Guerraoui and
-//! Rodrigues 2011, §6.1). The log is that of an embedded [`Raft`](crate::consensus::raft) cluster, with one list per channel.
+//! Rodrigues 2011, §6.1). An embedded [`Raft`](crate::consensus::raft) cluster maintains the log. Raft's state machine holds one
+//! list of messages per *channel* (an independently ordered stream).
 //!
 //! | Cachin, Guerraoui and Rodrigues 2011, Algorithm 6.1 | here |
 //! |---|---|
-//! | to-broadcast | `broadcast` of [`node::Process`] logs the message, then proposes it until it is delivered |
+//! | to-broadcast | `broadcast` of [`node::Process`] logs the message, then keeps proposing it until delivery |
 //! | `unordered` | `own_undelivered` of [`node::Process`] |
 //! | one round of consensus | one entry of Raft's log |
 //! | to-deliver | `deliver_committed` of [`node::Process`], once the entry is committed |
@@ -56,9 +57,10 @@ impl Declaration for Process {
             json!({
                 "promised": "all processes deliver the same messages in the same order, as long as a majority is up",
                 "asked_by_clients": request::count_broadcast_requests(run),
-                "not_everywhere": timelines.describe_missing_deliveries(run),
+                "not_everywhere": timelines.describe_missing_deliveries(run), // messages that a correct process lacks
                 "processes": costs::describe_processes(run, |process| process.delivered.iter().map(|envelope| envelope.id).collect()),
                 "sent": costs::sent_by_kind(report),
+                // The theoretical cost of a broadcast by the leader, and by any other process.
                 "closed_form": { "messages": 2 * (node_count - 1), "messages_when_another_leads": 2 * (node_count - 1) + 1 },
                 "measured": metrics_as_json(&report.metrics),
             })

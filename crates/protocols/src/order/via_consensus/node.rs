@@ -1,5 +1,5 @@
-//! The actor of consensus-based broadcast. It proposes client messages to an embedded Raft server and delivers them in commit
-//! order. Each *channel* is a separate list in Raft's state machine.
+//! The actor of consensus-based broadcast. A process proposes client messages to an embedded Raft server, and delivers the
+//! messages in commit order. Each *channel* is a separate list of messages in Raft's state machine.
 
 use super::fact::Fact;
 use super::log::{AfterSync, SharedLog};
@@ -23,9 +23,9 @@ pub struct Process {
     pub(super) has_lost_disk: bool,
     log: SharedLog,
     raft: Raft,
-    /// Digest of Raft's state machine at the last check. A different digest means that new entries were applied.
+    /// The digest of Raft's state machine after the last Raft handler. A different digest means that new entries were applied.
     last_machine_digest: u64,
-    /// This process's own broadcasts, used to recognise client retries.
+    /// The message that this process broadcast for each client operation. Used to recognise client retries.
     envelope_by_operation: BTreeMap<OpId, Envelope>,
     /// Own messages that are durable but not yet delivered locally, keyed by `id.number`.
     own_undelivered: BTreeMap<u32, Envelope>,
@@ -44,7 +44,7 @@ pub struct Process {
 
 impl Process {
     /// Runs a handler of the embedded Raft, then delivers what Raft has committed.
-    fn with_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
+    fn run_raft_and_deliver(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
         let records_before = self.raft.records();
         ctx.embed(|ctx| handler(&mut self.raft, ctx));
         self.log.record_raft_appends(self.raft.records() - records_before);
@@ -74,7 +74,7 @@ impl Process {
         self.log.append_and_defer(ctx, Record::Delivered(envelope), AfterSync::Deliver(envelope));
     }
 
-    /// Applies a durable delivery to the in-memory state. Returns its sequence number in the channel.
+    /// Applies a durable delivery to the in-memory state. Returns the message's sequence number in its channel.
     fn apply_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) -> u64 {
         self.delivered.push(envelope);
         if envelope.id.origin == ctx.node() {
@@ -93,7 +93,7 @@ impl Process {
         channel_digests.fold(0, u64::wrapping_add)
     }
 
-    /// Handles a client's broadcast request. A retry is not broadcast again, but answered once the original is delivered.
+    /// Handles a client's broadcast request. A retry is not broadcast again; it is answered once the original is delivered.
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
         self.waiting_clients.insert(operation);
         if let Some(envelope) = self.envelope_by_operation.get(&operation) {
@@ -127,10 +127,10 @@ impl Process {
             self.log_delivery(ctx, envelope);
         }
         let MessageId { origin, number } = envelope.id;
-        // Raft deduplicates by operation id, so derive a unique one from the message id.
+        // Raft deduplicates by operation id, so derive a unique operation id from the message id.
         let raft_operation = OpId(number * ctx.nodes() + origin.0);
         let write = machine::Request::Write(envelope.channel, envelope.pack());
-        self.with_raft(ctx, |raft, ctx| raft.request(ctx, raft_operation, write));
+        self.run_raft_and_deliver(ctx, |raft, ctx| raft.request(ctx, raft_operation, write));
     }
 
     /// Replies to the client of a delivered message, at most once.
@@ -198,8 +198,8 @@ impl Actor for Process {
         self.raft.summary()
     }
 
-    fn new(node: NodeId, nodes: u32, options: &Options) -> Process {
-        let raft = Raft::new(node, nodes, &options.raft.0);
+    fn new(node: NodeId, node_count: u32, options: &Options) -> Process {
+        let raft = Raft::new(node, node_count, &options.raft.0);
         Process {
             has_lost_disk: false,
             log: SharedLog::recovered(0, 0),
@@ -232,8 +232,8 @@ impl Actor for Process {
         ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
         self.log.record_raft_appends(self.raft.records() - raft_records.len() as u64);
         ctx.report_digest(self.combined_digest());
-        // The empty handler only triggers delivery of the entries that Raft has applied but that have no `Delivered` record yet.
-        self.with_raft(ctx, |_, _| {});
+        // Deliver the entries that Raft has applied but that have no `Delivered` record yet. No Raft handler needs to run.
+        self.run_raft_and_deliver(ctx, |_, _| {});
         self.run_durable_actions(ctx);
     }
 
@@ -242,7 +242,7 @@ impl Actor for Process {
             return;
         }
         match message {
-            Message::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
+            Message::Raft(inner) => self.run_raft_and_deliver(ctx, |raft, ctx| raft.message(ctx, from, inner)),
             Message::Propose(envelope) | Message::ProposeRetry(envelope) => self.submit_to_raft(ctx, envelope),
         }
         self.run_durable_actions(ctx);
@@ -250,7 +250,7 @@ impl Actor for Process {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.timer(ctx, inner)),
+            Timer::Raft(inner) => self.run_raft_and_deliver(ctx, |raft, ctx| raft.timer(ctx, inner)),
             Timer::Retry => {
                 self.is_retry_timer_set = false;
                 for envelope in self.own_undelivered.clone().into_values() {
@@ -279,7 +279,7 @@ impl Actor for Process {
         }
         self.log.handle_synced(upto);
         let raft_durable_count = self.log.raft_durable_count;
-        self.with_raft(ctx, |raft, ctx| raft.synced(ctx, raft_durable_count));
+        self.run_raft_and_deliver(ctx, |raft, ctx| raft.synced(ctx, raft_durable_count));
         self.run_durable_actions(ctx);
     }
 

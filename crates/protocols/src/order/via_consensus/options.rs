@@ -1,4 +1,4 @@
-//! Options: the retry interval for proposals, and the timeouts of the embedded Raft server.
+//! Options of consensus-based broadcast: the retry interval for proposals, and the timeouts of the embedded Raft server.
 
 use crate::consensus::raft::options as raft;
 use crate::options::{Field, OptionError, Value, Values};
@@ -17,7 +17,7 @@ pub struct Options {
     pub mistake: Option<Mistake>,
 }
 
-/// Options of the embedded Raft server. Scenarios can set only its timeouts.
+/// Options of the embedded Raft server. Scenarios can set only the timeouts; all other options are fixed.
 #[derive(Clone, Debug)]
 pub struct RaftOptions(pub raft::Options);
 
@@ -38,6 +38,6 @@ impl crate::options::Options for RaftOptions {
         }
         // Each channel is a list in Raft's state machine.
         values.set("object", Value::Choice("list-append"));
-        raft::options(&Job { options: &values, variant: "right", ..job.clone() }).map(RaftOptions)
+        raft::options(&Job { options: &values, variant: "right", ..job.clone() }).map(RaftOptions) // "right": no planted mistake
     }
 }
