@@ -1,14 +1,16 @@
 //! The trait that the actors of all commit protocols implement. It provides write-ahead logging: an actor defers a task, such as
 //! sending a vote, until the log records that the task depends on are durable.
 
-use crate::commit::{CommitMonitor, Committed, CommonOptions, Fact, Part, Store, Timer, Transaction, TxId};
+use crate::commit::{Access, CommitMonitor, Committed, CommonOptions, Fact, Store, Timer, Transaction, TxId};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate_engine::trace::StateSummary;
 use quorate_engine::{Actor, Context, NodeId};
 
-/// Summarises a node for traces. `role` is empty unless the node is in doubt about a transaction.
-pub(super) fn summarize(role: &'static str, locked: usize, (label, count): (&'static str, usize)) -> StateSummary {
-    StateSummary { role, is_highlighted: !role.is_empty(), values: [("locked", locked as u64), (label, count as u64), ("", 0)] }
+/// Summarises a node for traces. `role` is empty unless the node is in doubt: it has voted yes and awaits the decision.
+/// `undecided_count` counts its undecided transactions as a participant, and `extra` is a protocol-specific (label, count).
+pub(super) fn summarize(role: &'static str, undecided_count: usize, extra: (&'static str, usize)) -> StateSummary {
+    let values = [("locked", undecided_count as u64), (extra.0, extra.1 as u64), ("", 0)];
+    StateSummary { role, is_highlighted: !role.is_empty(), values }
 }
 
 pub trait CommitActor:
@@ -19,8 +21,8 @@ pub trait CommitActor:
 
     fn common(options: &Self::Options) -> &CommonOptions;
 
-    /// Whether all records appended during a forced write are batched into the next forced write.
-    fn group_commit(options: &Self::Options) -> bool;
+    /// Whether all records appended during a forced write (`fsync`) are batched into the next forced write.
+    fn uses_group_commit(options: &Self::Options) -> bool;
 
     fn journal_and_tasks(&mut self) -> (&mut Journal, &mut SyncQueue<Self::Task>);
 
@@ -30,7 +32,7 @@ pub trait CommitActor:
     fn store(&self) -> &Store;
 
     /// Lists the transactions that are undecided on this participant, as (id, local accesses, name of the current stage).
-    fn undecided_parts(&self) -> impl Iterator<Item = (TxId, &[Part], &'static str)>;
+    fn undecided_transactions(&self) -> impl Iterator<Item = (TxId, &[Access], &'static str)>;
 
     /// Runs `task` as soon as every record appended so far is durable.
     fn when_durable(&mut self, ctx: &mut Context<'_, Self>, task: Self::Task) {
@@ -39,10 +41,10 @@ pub trait CommitActor:
             return self.run_task(ctx, task);
         }
         tasks.push(journal, task);
-        journal.force_for(ctx, Self::group_commit(ctx.options()));
+        journal.force_for(ctx, Self::uses_group_commit(ctx.options()));
     }
 
-    /// Called when the first `upto` records are durable. Runs the tasks that waited for them.
+    /// Called when the first `upto` records are durable. Runs the waiting tasks, and forces the log again if any task remains.
     fn handle_synced(&mut self, ctx: &mut Context<'_, Self>, upto: u64) {
         self.journal_and_tasks().0.synced(upto);
         loop {

@@ -1,5 +1,5 @@
 //! Tracks the client operations that a node has received. The table deduplicates repeated requests and decides whether to retry
-//! an aborted transaction.
+//! an aborted transaction. Each attempt to execute an operation is a separate transaction with its own [`TxId`].
 
 use crate::commit::{
     AbortReason, CommitActor, Committed, Decision, Fact, Reads, RetryOptions, TimerId, TimerQueue, Transaction, TxId,
@@ -13,24 +13,24 @@ pub struct ClientTable {
     /// Responses to committed operations, cached for repeated requests.
     cached_responses: BTreeMap<OpId, Committed>,
     attempt_numbers: UniqueNumbers,
-    retry: RetryOptions,
+    retry_options: RetryOptions,
 }
 
 /// An operation whose client is waiting for a response.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct OpenOperation {
     transaction: Transaction,
-    /// Number of retries after conflicts so far.
-    retries: u32,
+    /// How often the operation has been retried after a conflict or a timeout.
+    retry_count: u32,
     latest_attempt: Option<TxId>,
 }
 
 impl ClientTable {
-    pub fn new(retry: RetryOptions) -> ClientTable {
-        ClientTable { retry, ..ClientTable::default() }
+    pub fn new(retry_options: RetryOptions) -> ClientTable {
+        ClientTable { retry_options, ..ClientTable::default() }
     }
 
-    /// Returns whether the operation is already open or committed on this node. If it has committed, resends the cached response.
+    /// Returns whether the operation is already open or committed on this node. For a committed operation, resends the response.
     pub fn handle_duplicate<A: CommitActor>(&self, ctx: &mut Context<'_, A>, operation: OpId) -> bool {
         if let Some(response) = self.cached_responses.get(&operation) {
             ctx.reply(operation, response.clone());
@@ -40,7 +40,7 @@ impl ClientTable {
     }
 
     pub fn add(&mut self, operation: OpId, transaction: Transaction) {
-        self.open_operations.insert(operation, OpenOperation { transaction, retries: 0, latest_attempt: None });
+        self.open_operations.insert(operation, OpenOperation { transaction, retry_count: 0, latest_attempt: None });
     }
 
     /// Returns the requested transaction, or `None` if the operation is no longer open.
@@ -48,7 +48,7 @@ impl ClientTable {
         self.open_operations.get(&operation).map(|open| &open.transaction)
     }
 
-    /// Starts a new attempt at an operation, and returns its transaction id. `voters` are the participants that must vote.
+    /// Starts a new attempt at an operation, and returns the new transaction's id. `voters` are the participants that must vote.
     pub fn begin<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, operation: OpId, voters: &[NodeId]) -> TxId {
         let tx = TxId { operation, origin: ctx.node(), attempt: self.attempt_numbers.next(ctx) };
         if let Some(open) = self.open_operations.get_mut(&operation) {
@@ -61,13 +61,13 @@ impl ClientTable {
     /// Sends the client the combined read results of its committed transaction.
     pub fn reply<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, operation: OpId, reads: &Reads) {
         let Some(open) = self.open_operations.remove(&operation) else { return };
-        // A crash may lose the read results while the decision survives. The client then gets no response.
+        // A crash may lose the read results although the decision survives. In that case, send no response.
         let Some(values) = open.transaction.merge_reads(A::common(ctx.options()).participant_count, reads) else { return };
         self.cached_responses.insert(operation, Committed(values.clone()));
         ctx.reply(operation, Committed(values));
     }
 
-    /// Tells the client that `tx` was aborted. Ignores a duplicate abort that arrives after a newer attempt has started.
+    /// Tells the client that `tx` was aborted. Does nothing if a newer attempt at the operation has started.
     pub fn refuse_aborted<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, tx: TxId) {
         if self.open_operations.get(&tx.operation).is_some_and(|open| open.latest_attempt == Some(tx)) {
             self.open_operations.remove(&tx.operation);
@@ -75,7 +75,7 @@ impl ClientTable {
         }
     }
 
-    /// Answers the client of a decided transaction, or schedules a retry. Only conflicts are retried.
+    /// Answers the client of a decided transaction, or schedules a retry. Only conflicts and timeouts are retried.
     pub fn finish<A: CommitActor>(
         &mut self,
         ctx: &mut Context<'_, A>,
@@ -89,11 +89,11 @@ impl ClientTable {
             Decision::Commit => self.reply(ctx, tx.operation, reads),
             // Another transaction is executing the same operation and will answer the client.
             Decision::Abort(Some(AbortReason::DuplicateOperation)) => _ = self.open_operations.remove(&tx.operation),
-            Decision::CONFLICT if open.retries < self.retry.retries => {
-                let wait = self.retry.backoff_after(self.retry.backoff, open.retries);
-                open.retries += 1;
-                // Add jitter (50% to 100% of the back-off), so that the same transactions do not collide again.
-                let delay = wait / 2 + wait / 16 * ctx.choose(9);
+            Decision::RETRYABLE_ABORT if open.retry_count < self.retry_options.max_retries => {
+                let backoff = self.retry_options.backoff_delay(self.retry_options.initial_backoff, open.retry_count);
+                open.retry_count += 1;
+                // Wait a random 50% to 100% of the back-off, so that the same transactions do not collide again.
+                let delay = backoff / 2 + backoff / 16 * ctx.choose(9);
                 timers.set(ctx, TimerId::Retry(tx.operation), delay);
             }
             Decision::Abort(_) => {

@@ -1,7 +1,7 @@
 //! Atomic commitment: a transaction that spans several nodes takes effect on all of them or on none. The protocols differ in
 //! their cost and in the failures that block them.
 //!
-//! All of them share the [`transaction`] types, the [`store`] with its locks, the correctness conditions ([`monitor`]) and most
+//! All protocols share the [`transaction`] types, the [`store`] with its locks, the correctness conditions ([`monitor`]) and most
 //! of the report. Each protocol has its own folder with its actor, messages and options.
 
 mod actor;
@@ -27,13 +27,13 @@ pub use resource::ResourceManager;
 pub use store::{LockOutcome, LockPolicy, Store, WaitPolicy};
 pub use timers::{Timer, TimerId, TimerQueue};
 pub use transaction::{
-    AbortReason, Action, Committed, Decision, Object, Part, Reads, Transaction, TxId, Value, Work, participant_of,
+    AbortReason, Access, Action, Committed, Decision, ObjectType, Reads, Transaction, TxId, Value, Work, participant_of,
 };
 
 use crate::history::{intern_key, intern_optional_value, intern_value};
 use quorate::options::Options;
 use quorate::prelude::*;
-use quorate_check::history::{self, Access, ReadResult};
+use quorate_check::history::{self, ReadResult};
 
 /// The protocol-specific part of a commit protocol's declaration.
 pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
@@ -43,7 +43,7 @@ pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
     const SOURCE: &'static str;
     const SCENARIOS: &'static [&'static str];
 
-    /// Returns the cost, according to the published formulas, of a committed transaction that writes on every participant.
+    /// Returns the published cost (messages, message delays, forced writes) of a commit that writes on every participant.
     fn closed_form(options: &Self::Options) -> serde_json::Value;
 }
 
@@ -67,12 +67,12 @@ impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
     }
 
     fn history(options: &A::Options) -> HistoryAdapter<A> {
-        let registers = HistoryAdapter::of::<Transactions>();
+        let adapter = HistoryAdapter::of::<Transactions>();
         match A::common(options).object {
-            Object::Kv => registers,
-            Object::ListAppend => HistoryAdapter { model: Model::ListAppend, ..registers },
-            // No history checker models accounts, so record no operations. The check `money-conserved` covers this workload.
-            Object::Bank => HistoryAdapter { concerns: |_| false, ..registers },
+            ObjectType::Kv => adapter,
+            ObjectType::ListAppend => HistoryAdapter { model: Model::ListAppend, ..adapter },
+            // No history checker models accounts, so `concerns` filters out every operation. `money-conserved` checks the bank.
+            ObjectType::Bank => HistoryAdapter { concerns: |_| false, ..adapter },
         }
     }
 
@@ -89,23 +89,23 @@ impl objects::Object for Transactions {
     type Response = Committed;
 
     const MODEL: Model = Model::MultiRegister;
-    /// Empty, because the applicable checks depend on the option `object`. `report::report` selects and runs them.
+    /// Empty, because the applicable checks depend on the option `object`. [`report::report`] selects and runs them.
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(number: u64, operation: &ClientOperation) -> Result<Transaction, String> {
-        Object::Kv.request(number, operation)
+        ObjectType::Kv.request(number, operation)
     }
 
     fn call(transaction: &Transaction, names: &mut ValueTable) -> (history::Value, Call) {
-        let access = |part: &Part| Access {
-            key: intern_key(part.key, names),
-            act: match part.action {
+        let to_history_access = |access: &Access| history::Access {
+            key: intern_key(access.key, names),
+            act: match access.action {
                 Action::Write(value) => history::Act::Write(intern_value(value, names)),
-                // Only the bank uses `Add`, and its history is not recorded.
+                // Only the bank workload uses `Add`, and that workload records no history.
                 Action::Read | Action::Add(_) => history::Act::Read,
             },
         };
-        (history::Value::NULL, Call::Transaction(transaction.0.iter().map(access).collect()))
+        (history::Value::NULL, Call::Transaction(transaction.0.iter().map(to_history_access).collect()))
     }
 
     fn answer(response: &Committed, names: &mut ValueTable) -> Option<Answer> {

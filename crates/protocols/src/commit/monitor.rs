@@ -1,5 +1,5 @@
 //! Checks the conditions of atomic commitment, AC1 to AC4 (Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery
-//! in Database Systems", 1987, §7.3), on the facts that the nodes report.
+//! in Database Systems", 1987, §7.3), against the *facts* (votes, decisions and other events) that the nodes report.
 
 use crate::commit::{CommitActor, TxId};
 use quorate::prelude::*;
@@ -25,26 +25,27 @@ pub enum Fact {
     #[fact("ended")]
     Applied { tx: TxId, commit: bool },
     /// A participant timed out waiting for a decision and guessed it (a heuristic decision).
-    Guessed { tx: TxId, commit: bool },
+    #[fact("guessed")]
+    HeuristicDecision { tx: TxId, commit: bool },
     /// A participant's heuristic decision turned out to be wrong.
     #[fact("damaged")]
-    GuessedWrong(TxId),
-    /// The node timed out on another node and suspects that it has failed. An abort then no longer violates AC4.
+    HeuristicDamage(TxId),
+    /// The node timed out and suspects that another node has failed. From then on, an abort does not violate AC4.
     #[fact(unnamed, unkept)]
     Suspected(TxId),
-    /// The node restarted and lost every no vote that was not durable. Next, it reports the decisions that it has recovered.
+    /// The node restarted and lost every no vote that was not durable. A `Recovered` fact follows for each logged decision.
     #[fact(unnamed, unkept)]
     Restarted,
-    /// The node recovered this decision from its log after a restart. The monitor compares it with earlier decisions.
+    /// The node recovered this decision from its log after a restart. It must match the decisions from before the restart.
     #[fact(unnamed, unkept)]
     Recovered { tx: TxId, commit: bool },
 }
 
 /// All nodes that decide a transaction reach the same decision (AC1).
 pub const AGREEMENT: &str = "atomic-agreement";
-/// No node reverses a decision (AC2) or a vote, even across a restart. There is one exception: presumed abort does not force a no
-/// vote to disk, so a participant that loses the vote in a crash may vote again. If another node acted on the lost vote,
-/// [`AGREEMENT`] is violated.
+/// No node reverses a decision (AC2) or a vote, even across a restart. There is one exception: under the presumed-abort
+/// optimisation, a no vote is not forced to disk, so a participant that loses the vote in a crash may vote again. If another node
+/// acted on the lost vote, [`AGREEMENT`] is violated.
 pub const IRREVOCABILITY: &str = "decisions-kept";
 /// A transaction is committed only if all participants voted yes (AC3).
 pub const UNANIMITY: &str = "unanimous-commit";
@@ -55,34 +56,36 @@ pub const NON_TRIVIALITY: &str = "commit-when-calm";
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct CommitMonitor {
     open_transactions: BTreeMap<TxId, OpenTransaction>,
-    /// The outcome (`true` for commit) of each transaction whose decision every participant has applied.
+    /// The outcome (`true` for commit) of each transaction that all participants have finished.
     finished_transactions: BTreeMap<TxId, bool>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct OpenTransaction {
     participants: NodeSet,
+    /// Each participant's vote: `true` for yes.
     votes: BTreeMap<NodeId, bool>,
+    /// Each node's decision: `true` for commit.
     decisions: BTreeMap<NodeId, bool>,
     /// The first node to decide, and whether it decided to commit.
     first_decision: Option<(NodeId, bool)>,
-    /// Whether any node timed out on another during this transaction, even if the suspicion was false.
+    /// Whether any node suspected another node of failure during this transaction, even if the suspicion was false.
     was_node_suspected: bool,
     applied_by: BTreeSet<NodeId>,
-    /// Participants that voted no, and may have lost that vote in a restart.
-    lost_no_votes: BTreeSet<NodeId>,
+    /// Participants that voted no and may have lost that vote in a restart.
+    may_have_lost_no_vote: BTreeSet<NodeId>,
 }
 
 impl OpenTransaction {
-    /// Whether all participants have applied a decision that is final. An abort is not final while only nodes that voted no have
-    /// decided, because restarts may still erase all of their votes.
+    /// Whether all participants have applied a decision that is final. An abort becomes final only when a node that did not vote
+    /// no has decided. Until then, restarts may still erase every no vote, and the transaction may yet commit.
     fn is_finished(&self) -> bool {
         self.applied_by.len() as u64 == self.participants.len()
             && self.decisions.keys().any(|node| self.votes.get(node) != Some(&false))
     }
 
     /// Lets `node` vote again after a restart lost its no vote. Also forgets the abort that followed from that vote.
-    fn accept_revised_vote(&mut self, node: NodeId) {
+    fn allow_revote(&mut self, node: NodeId) {
         self.decisions.remove(&node);
         self.applied_by.remove(&node);
         if self.first_decision.is_some_and(|(decider, _)| decider == node) {
@@ -102,14 +105,14 @@ fn violation(property: &'static str, evidence: String) -> CheckResult {
 }
 
 impl CommitMonitor {
-    /// Returns the numbers of (decided, committed) transactions, going by the first decision on each.
+    /// Returns the numbers of (decided, committed) transactions, classified by the first decision on each.
     pub(super) fn count_decisions(&self) -> (usize, usize) {
         let open_decisions = self.open_transactions.values().filter_map(|transaction| Some(transaction.first_decision?.1));
         let all_decisions = open_decisions.chain(self.finished_transactions.values().copied());
         all_decisions.fold((0, 0), |(decided, committed), commit| (decided + 1, committed + usize::from(commit)))
     }
 
-    /// Lists the transactions whose first decision was commit, as (id, has voters). A read-only transaction may have no voters.
+    /// Lists the transactions first decided as a commit, as (id, whether it has voters). Only read-only ones can lack voters.
     pub(super) fn committed_transactions(&self) -> impl Iterator<Item = (TxId, bool)> {
         let is_committed = |open: &OpenTransaction| open.first_decision.is_some_and(|(_, commit)| commit);
         let open = self.open_transactions.iter().filter(move |(_, open)| is_committed(open));
@@ -120,7 +123,7 @@ impl CommitMonitor {
     /// Marks the no votes of a restarted node as possibly lost.
     fn handle_restart(&mut self, node: NodeId) {
         for transaction in self.open_transactions.values_mut().filter(|open| open.votes.get(&node) == Some(&false)) {
-            transaction.lost_no_votes.insert(node);
+            transaction.may_have_lost_no_vote.insert(node);
         }
     }
 
@@ -131,7 +134,7 @@ impl CommitMonitor {
         }
         let transaction = self.open_transactions.entry(tx).or_default();
         match transaction.votes.insert(node, yes) {
-            Some(false) if yes && transaction.lost_no_votes.remove(&node) => transaction.accept_revised_vote(node),
+            Some(false) if yes && transaction.may_have_lost_no_vote.remove(&node) => transaction.allow_revote(node),
             Some(previous_vote) if previous_vote != yes => {
                 let [old, new] = [previous_vote, yes].map(|vote| if vote { "yes" } else { "no" });
                 return violation(IRREVOCABILITY, format!("{node} voted {old} on {tx} and now votes {new}"));
@@ -141,8 +144,7 @@ impl CommitMonitor {
         Ok(())
     }
 
-    /// Checks a decision against the votes and all earlier decisions. `is_applied` is set if the node has also applied the
-    /// decision.
+    /// Checks a decision against the votes and all earlier decisions. `is_applied` is true if the node also released its locks.
     fn check_decision(&mut self, is_failure_free: bool, node: NodeId, tx: TxId, commit: bool, is_applied: bool) -> CheckResult {
         match self.finished_transactions.get(&tx) {
             Some(outcome) if *outcome == commit => return Ok(()),
@@ -203,13 +205,13 @@ impl<A: CommitActor> Monitor<A> for CommitMonitor {
             Fact::Restarted => self.handle_restart(node),
             Fact::Voted { tx, yes } => return self.check_vote(node, tx, yes),
             Fact::Recovered { tx, commit } => {
-                self.open_transactions.entry(tx).and_modify(|open| _ = open.lost_no_votes.remove(&node));
+                self.open_transactions.entry(tx).and_modify(|open| _ = open.may_have_lost_no_vote.remove(&node));
                 return self.check_decision(is_failure_free, node, tx, commit, false);
             }
             Fact::Decided { tx, commit } => return self.check_decision(is_failure_free, node, tx, commit, false),
             Fact::Applied { tx, commit } => return self.check_decision(is_failure_free, node, tx, commit, true),
             // AC1 to AC4 do not apply to heuristic decisions. The metric `commit.damaged` counts the wrong ones.
-            Fact::Locked(_) | Fact::Precommitted(_) | Fact::Guessed { .. } | Fact::GuessedWrong(_) => {}
+            Fact::Locked(_) | Fact::Precommitted(_) | Fact::HeuristicDecision { .. } | Fact::HeuristicDamage(_) => {}
         }
         Ok(())
     }
@@ -221,7 +223,7 @@ mod tests {
 
     const TX: TxId = TxId { operation: OpId(0), origin: NodeId(0), attempt: 1 };
 
-    /// Replays the events of one transaction on nodes 0 and 1, and asserts which property they violate. An event is a node number
+    /// Replays the events of a transaction with participants 0 and 1, and asserts the violated property. An event is a node id
     /// and a letter: `y` and `n` vote yes and no, `c` and `a` apply a commit and an abort, and `r` restarts the node.
     fn check(events: &str, expected: Option<&str>) {
         let mut monitor = CommitMonitor::default();
@@ -252,7 +254,7 @@ mod tests {
         check("0y 1y 1r 1n", Some(IRREVOCABILITY));
     }
 
-    /// Node 2 is the coordinator.
+    /// Node 2 is the coordinator, which does not vote.
     #[test]
     fn all_participants_may_lose_their_no_votes() {
         check("0n 0a 1n 1a 0r 1r 0y 1y 0c 1c", None);

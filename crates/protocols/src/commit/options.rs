@@ -1,12 +1,12 @@
 //! Options that all commit protocols share.
 
-use crate::commit::Object;
+use crate::commit::ObjectType;
 use crate::options::OptionError;
 use crate::registry::Job;
 use quorate::prelude::*;
 use quorate_engine::random::Probability;
 
-/// The data that the nodes store, and properties of the run that the protocols need.
+/// Describes the stored data and its placement. Also holds properties of the run that are computed from the scenario.
 #[derive(Clone, Debug, Options)]
 #[options(complete = CommonOptions::complete_from_setup)]
 pub struct CommonOptions {
@@ -14,13 +14,13 @@ pub struct CommonOptions {
     #[option(name = "participants", default = 0, range = 0..=1_000_000)]
     pub participant_count: u32,
     /// The type of value stored under each key.
-    #[option(default = Object::Bank)]
-    pub object: Object,
+    #[option(default = ObjectType::Bank)]
+    pub object: ObjectType,
     /// Initial balance of every account. A transaction that would overdraw an account is refused.
-    #[option(default = 100, range = 0..=1_000_000_000_000)]
-    pub balance: u64,
+    #[option(name = "balance", default = 100, range = 0..=1_000_000_000_000)]
+    pub initial_balance: u64,
     #[option(computed)]
-    pub nodes: u32,
+    pub node_count: u32,
     /// Whether the run has no faults, no message loss, and no option that aborts a transaction despite unanimous yes votes.
     #[option(computed)]
     pub is_failure_free: bool,
@@ -28,15 +28,17 @@ pub struct CommonOptions {
 
 impl CommonOptions {
     fn complete_from_setup(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
-        let (count, nodes) = (self.participant_count, job.setup.nodes);
-        if count > nodes {
-            let message = format!("participants = {count} exceeds the number of nodes ({nodes}); use fewer, or 0 for all nodes");
+        let (participant_count, node_count) = (self.participant_count, job.setup.nodes);
+        if participant_count > node_count {
+            let message = format!(
+                "participants = {participant_count} exceeds the number of nodes ({node_count}); use fewer, or 0 for all nodes"
+            );
             return Err(OptionError { field: "participants", message });
         }
-        if count == 0 {
-            self.participant_count = nodes;
+        if participant_count == 0 {
+            self.participant_count = node_count;
         }
-        self.nodes = nodes;
+        self.node_count = node_count;
         let is_lossless = job.setup.network.links.iter().all(|link| link.loss == Probability::never());
         self.is_failure_free = is_lossless && job.setup.faults.is_empty();
         Ok(())
@@ -46,9 +48,9 @@ impl CommonOptions {
         node.0 < self.participant_count
     }
 
-    /// Picks the coordinator of an operation: a node that stores no keys if the cluster has any, otherwise the contacted node.
+    /// Picks the coordinator of an operation: preferably a node that stores no keys, otherwise the `contacted` node.
     pub(super) fn coordinator(&self, contacted: NodeId, operation: OpId) -> NodeId {
-        let coordinator_count = self.nodes - self.participant_count;
+        let coordinator_count = self.node_count - self.participant_count;
         if coordinator_count == 0 || !self.stores_keys(contacted) {
             return contacted;
         }
@@ -60,16 +62,16 @@ impl CommonOptions {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug, Options)]
 pub struct RetryOptions {
     /// How many times a coordinator retries a transaction that was aborted by a timeout or a conflict.
-    #[option(default = 3, range = 0..=16)]
-    pub retries: u32,
+    #[option(name = "retries", default = 3, range = 0..=16)]
+    pub max_retries: u32,
     /// Delay before the first retry. The delay doubles with each further retry.
-    #[option(default = "1s")]
-    pub backoff: Nanos,
+    #[option(name = "backoff", default = "1s")]
+    pub initial_backoff: Nanos,
 }
 
 impl RetryOptions {
-    /// Exponential back-off: returns `wait * 2^doublings`, where the exponent is capped at `self.retries`.
-    pub(super) fn backoff_after(&self, wait: Nanos, doublings: u32) -> Nanos {
-        wait.saturating_mul(1 << doublings.min(self.retries))
+    /// Returns `base_delay * 2^exponent`, where the exponent is capped at `max_retries`.
+    pub(super) fn backoff_delay(&self, base_delay: Nanos, exponent: u32) -> Nanos {
+        base_delay.saturating_mul(1 << exponent.min(self.max_retries))
     }
 }

@@ -1,7 +1,8 @@
-//! The report that all commit protocols share: checks, the cost of a transaction, and how long participants were blocked.
+//! The report that all commit protocols share: checks, the cost of a transaction, and how long participants were blocked. A
+//! participant is *in doubt* from its yes vote until it applies the decision. AC1 to AC4 are defined in [`super::monitor`].
 
 use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
-use crate::commit::{CommitActor, CommitDeclaration, CommitProtocol, Fact, Object, Part, TxId};
+use crate::commit::{Access, CommitActor, CommitDeclaration, CommitProtocol, Fact, ObjectType, TxId};
 use crate::consensus::liveness::count_unserved;
 use crate::history;
 use crate::replication::judge::{LINEARIZABLE, STRICT, run_history_check};
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 pub(super) const MONEY_CONSERVED: CheckInfo =
     CheckInfo::new("money-conserved", "once all transactions are decided, the sum of all balances is unchanged");
 
-const ANSWERS_TRUE: CheckInfo =
+const RESPONSES_MATCH_DECISIONS: CheckInfo =
     CheckInfo::new("answers-true", "a confirmed operation commits exactly once, and a refused one never commits");
 
 pub(super) const CHECKS: [CheckInfo; 8] = [
@@ -25,7 +26,7 @@ pub(super) const CHECKS: [CheckInfo; 8] = [
         "a transaction is committed if every participant voted yes and no node failed or was suspected (AC4)",
     ),
     MONEY_CONSERVED,
-    ANSWERS_TRUE,
+    RESPONSES_MATCH_DECISIONS,
     LINEARIZABLE,
     STRICT,
 ];
@@ -42,9 +43,9 @@ const LATENCY: &str = "commit.latency";
 const IN_DOUBT_TIME_MEAN: &str = "commit.in_doubt";
 const IN_DOUBT_TIME_MAX: &str = "commit.blocked";
 const LOCK_TIME: &str = "commit.lock_time";
-const UNDECIDED: &str = "commit.undecided";
+const UNDECIDED_TRANSACTIONS: &str = "commit.undecided";
 const LOCKED_KEYS: &str = "commit.locked";
-const WRONG_GUESSES: &str = "commit.damaged";
+const WRONG_HEURISTICS: &str = "commit.damaged";
 const UNSERVED_OPERATIONS: &str = "commit.unserved";
 
 pub(super) const METRICS: [MetricInfo; 16] = [
@@ -53,7 +54,7 @@ pub(super) const METRICS: [MetricInfo; 16] = [
     MetricInfo::ratio(ABORT_RATE, "Share of the decided transactions that were aborted"),
     MetricInfo::count(
         MESSAGES_PER_TRANSACTION,
-        "Messages between replicas per decided transaction, excluding the work phase before the vote and recovery",
+        "Messages between replicas per decided transaction, excluding recovery and the work phase before the vote",
     ),
     MetricInfo::count(FORCED_WRITES, "Forced writes per decided transaction"),
     MetricInfo::count(
@@ -75,9 +76,9 @@ pub(super) const METRICS: [MetricInfo; 16] = [
         "Longest time from a participant's yes vote until it applies the decision, or until the run ends",
     ),
     MetricInfo::seconds(LOCK_TIME, "Mean time for which a participant holds a transaction's locks"),
-    MetricInfo::count(UNDECIDED, "Transactions still undecided at the end, summed over the live participants"),
+    MetricInfo::count(UNDECIDED_TRANSACTIONS, "Transactions still undecided at the end, summed over the live participants"),
     MetricInfo::count(LOCKED_KEYS, "Keys that are still locked on live participants at the end"),
-    MetricInfo::count(WRONG_GUESSES, "Heuristic decisions that turned out to be wrong"),
+    MetricInfo::count(WRONG_HEURISTICS, "Heuristic decisions that turned out to be wrong"),
     MetricInfo::count(UNSERVED_OPERATIONS, "Operations started after the last fault whose outcome the client never learned"),
 ];
 
@@ -87,14 +88,14 @@ struct Timeline {
     /// The time and depth at which the transaction began.
     began: Option<(Nanos, u16)>,
     /// `true` for commit, `false` for abort, `None` while undecided.
-    commit: Option<bool>,
+    is_committed: Option<bool>,
     /// The greatest depth of any yes vote.
     last_yes_depth: u16,
     /// The time and the depth at which the last participant applied the decision.
     ended: Option<(Nanos, u16)>,
 }
 
-/// The costs of all transactions, computed from the recorded facts.
+/// The costs of all transactions, computed from the facts (events) that the nodes reported.
 #[derive(Default)]
 struct Costs {
     transactions: BTreeMap<TxId, Timeline>,
@@ -104,7 +105,7 @@ struct Costs {
     in_doubt_since: BTreeMap<(TxId, NodeId), Nanos>,
     /// How long participants held the locks of a transaction.
     lock_durations: Vec<Nanos>,
-    wrong_guesses: usize,
+    wrong_guess_count: usize,
 }
 
 impl Costs {
@@ -121,10 +122,10 @@ impl Costs {
                     let timeline = costs.transactions.entry(tx).or_default();
                     timeline.last_yes_depth = timeline.last_yes_depth.max(*depth);
                 }
-                Fact::Decided { tx, commit } => _ = costs.transactions.entry(tx).or_default().commit.get_or_insert(commit),
+                Fact::Decided { tx, commit } => _ = costs.transactions.entry(tx).or_default().is_committed.get_or_insert(commit),
                 Fact::Applied { tx, commit } => {
                     let timeline = costs.transactions.entry(tx).or_default();
-                    timeline.commit.get_or_insert(commit);
+                    timeline.is_committed.get_or_insert(commit);
                     if let Some(voted_at) = costs.in_doubt_since.remove(&(tx, *node)) {
                         costs.in_doubt_durations.push(elapsed(voted_at));
                         let (last_time, max_depth) = timeline.ended.unwrap_or_default();
@@ -132,8 +133,8 @@ impl Costs {
                     }
                     costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed));
                 }
-                Fact::Guessed { tx, .. } => costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed)),
-                Fact::GuessedWrong(_) => costs.wrong_guesses += 1,
+                Fact::HeuristicDecision { tx, .. } => costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed)),
+                Fact::HeuristicDamage(_) => costs.wrong_guess_count += 1,
                 Fact::Voted { .. } | Fact::Precommitted(_) | Fact::Suspected(_) | Fact::Restarted | Fact::Recovered { .. } => {}
             }
         }
@@ -150,9 +151,9 @@ fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
 pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Report) {
     let common = A::common(run.options);
     let history = history::history(&CommitDeclaration::<A>::history(run.options), run, &report.outcome.operations);
-    let judge_history = |info: &CheckInfo, judged_object: Object, reason: &str| match common.object == judged_object {
+    let check_history = |info: &CheckInfo, object_type: ObjectType, skip_reason: &str| match common.object == object_type {
         true => run_history_check(info.name, &history),
-        false => Check { name: info.name, verdict: Verdict::NotJudged(reason.to_string()) },
+        false => Check { name: info.name, verdict: Verdict::NotJudged(skip_reason.to_string()) },
     };
     if let Some(check) = report.checks.iter_mut().find(|check| check.name == NON_TRIVIALITY && check.verdict == Verdict::Ok)
         && !common.is_failure_free
@@ -160,25 +161,27 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
         check.verdict = Verdict::NotJudged("it applies only to runs without faults, message loss or forced aborts".to_string());
     }
     let costs = Costs::from_facts(run);
-    let undecided_parts: Vec<(u32, _)> =
-        run.live().flat_map(|(number, node)| node.undecided_parts().map(move |part| (number, part))).collect();
-    let undecided_writes = undecided_parts.iter().filter(|(_, (_, parts, _))| parts.iter().any(|part| part.is_write())).count();
-    let locked_keys: usize = run.live().map(|(_, node)| node.store().locks.len()).sum();
-    report.checks.push(Check { name: MONEY_CONSERVED.name, verdict: check_money(run, undecided_writes, &costs) });
-    report.checks.push(Check { name: ANSWERS_TRUE.name, verdict: check_answers(run, report) });
-    report.checks.push(judge_history(&LINEARIZABLE, Object::Kv, "the workload has no registers; set object = \"kv\""));
-    report.checks.push(judge_history(&STRICT, Object::ListAppend, "the workload has no lists; set object = \"list-append\""));
+    let undecided: Vec<(u32, _)> =
+        run.live().flat_map(|(id, node)| node.undecided_transactions().map(move |entry| (id, entry))).collect();
+    let undecided_writer_count =
+        undecided.iter().filter(|(_, (_, accesses, _))| accesses.iter().any(|access| access.is_write())).count();
+    let locked_key_count: usize = run.live().map(|(_, node)| node.store().locks.len()).sum();
+    report.checks.push(Check { name: MONEY_CONSERVED.name, verdict: check_money_conserved(run, undecided_writer_count, &costs) });
+    report.checks.push(Check { name: RESPONSES_MATCH_DECISIONS.name, verdict: check_responses(run, report) });
+    report.checks.push(check_history(&LINEARIZABLE, ObjectType::Kv, "the workload has no registers; set object = \"kv\""));
+    report.checks.push(check_history(&STRICT, ObjectType::ListAppend, "the workload has no lists; set object = \"list-append\""));
 
     let ledger = &report.outcome.ledger;
+    // `work` and `worked` are the request and the response of the work phase, which precedes the commit protocol.
     let is_commit_protocol_message =
         |kind: &MessageKind| kind.role == MessagePurpose::Protocol && !["work", "worked"].contains(&kind.name);
-    let messages: u64 = ledger.by_kind().filter(|(kind, _)| is_commit_protocol_message(kind)).map(|(_, tally)| tally.sent).sum();
+    let sent: u64 = ledger.by_kind().filter(|(kind, _)| is_commit_protocol_message(kind)).map(|(_, tally)| tally.sent).sum();
     // A long run records only the facts of its first transactions, so take the totals from the monitor.
     let (decided, committed) = run.monitor.count_decisions();
     let end = report.outcome.ended.0;
     let per_transaction = |amount: u64| (decided > 0).then(|| amount as f64 / decided as f64);
     let mean_delays = |commit: bool, start_depth: fn(&Timeline) -> Option<u16>| {
-        let transactions = costs.transactions.values().filter(move |timeline| timeline.commit == Some(commit));
+        let transactions = costs.transactions.values().filter(move |timeline| timeline.is_committed == Some(commit));
         mean(transactions.filter_map(|timeline| Some(f64::from(timeline.ended?.1.saturating_sub(start_depth(timeline)?)))))
     };
     let began_depth = |timeline: &Timeline| timeline.began.map(|(_, depth)| depth);
@@ -187,12 +190,12 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
     let optional_metrics = [
         (DECIDED_TRANSACTIONS, Some(decided as f64)),
         (COMMITTED_TRANSACTIONS, Some(committed as f64)),
-        (UNDECIDED, Some(undecided_parts.len() as f64)),
-        (LOCKED_KEYS, Some(locked_keys as f64)),
-        (WRONG_GUESSES, Some(costs.wrong_guesses as f64)),
+        (UNDECIDED_TRANSACTIONS, Some(undecided.len() as f64)),
+        (LOCKED_KEYS, Some(locked_key_count as f64)),
+        (WRONG_HEURISTICS, Some(costs.wrong_guess_count as f64)),
         (UNSERVED_OPERATIONS, Some(count_unserved(run, report, |_, _| true))),
         (ABORT_RATE, per_transaction((decided - committed) as u64)),
-        (MESSAGES_PER_TRANSACTION, per_transaction(messages)),
+        (MESSAGES_PER_TRANSACTION, per_transaction(sent)),
         (FORCED_WRITES, per_transaction(ledger.forced_writes)),
         (COMMIT_DELAYS, mean_delays(true, began_depth)),
         (ABORT_DELAYS, mean_delays(false, began_depth)),
@@ -205,14 +208,15 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
     let metrics: Vec<_> = optional_metrics.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
     report.evidence = run.with_evidence(|| {
         let by_kind = ledger.by_kind().filter(|(_, tally)| tally.sent > 0);
-        let describe_undecided = |(node, (tx, _, stage)): &(u32, (TxId, &[Part], &str))| {
+        let describe_undecided = |(node, (tx, _, stage)): &(u32, (TxId, &[Access], &str))| {
             json!({ "node": format!("n{node}"), "transaction": tx.to_string(), "stage": stage })
         };
         json!({
             "transactions": decided,
             "committed": committed,
             "aborted": decided - committed,
-            "undecided_at_end": undecided_parts.iter().take(UNDECIDED_LISTED_MAX).map(describe_undecided).collect::<Vec<Value>>(),
+            "undecided_at_end": undecided.iter().take(UNDECIDED_LISTED_MAX).map(describe_undecided).collect::<Vec<Value>>(),
+            // The cost according to the published formulas, for comparison with `measured`.
             "closed_form": A::closed_form(run.options),
             "sent": by_kind.map(|(kind, tally)| (kind.name.to_string(), json!(tally.sent))).collect::<serde_json::Map<_, _>>(),
             "measured": metrics.iter().map(|(name, value)| (name.to_string(), json!(value))).collect::<serde_json::Map<_, _>>(),
@@ -224,14 +228,14 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
 const UNDECIDED_LISTED_MAX: usize = 20;
 
 /// Checks that each client's response agrees with the decision, and that no operation committed twice.
-fn check_answers<A: CommitActor>(run: &RunView<'_, A>, report: &Report) -> Verdict {
+fn check_responses<A: CommitActor>(run: &RunView<'_, A>, report: &Report) -> Verdict {
     // Counts, for each operation, its committed transactions that were not read-only.
-    let mut committed: BTreeMap<OpId, u32> = BTreeMap::new();
+    let mut commit_counts: BTreeMap<OpId, u32> = BTreeMap::new();
     for (tx, has_voters) in run.monitor.committed_transactions() {
-        *committed.entry(tx.operation).or_default() += u32::from(has_voters);
+        *commit_counts.entry(tx.operation).or_default() += u32::from(has_voters);
     }
     let first_mismatch = (0..).map(OpId).zip(&report.outcome.operations).find_map(|(operation, outcome)| {
-        let problem = match (outcome.status, committed.get(&operation)) {
+        let problem = match (outcome.status, commit_counts.get(&operation)) {
             (_, Some(2..)) => "was committed more than once",
             (OperationStatus::Ok, None) => "was confirmed, but never committed",
             (OperationStatus::Refused, Some(1)) => "was refused, but committed",
@@ -242,21 +246,21 @@ fn check_answers<A: CommitActor>(run: &RunView<'_, A>, report: &Report) -> Verdi
     first_mismatch.map_or(Verdict::Ok, Verdict::Violation)
 }
 
-/// Checks that the sum of all balances is unchanged. `undecided_writes` counts the undecided transactions with writes, once per
-/// participant. The sum is meaningful only if there are none.
-fn check_money<A: CommitActor>(run: &RunView<'_, A>, undecided_writes: usize, costs: &Costs) -> Verdict {
-    if A::common(run.options).object != Object::Bank {
+/// Checks that the sum of all balances is unchanged. The check is skipped while writing transactions are undecided.
+/// `undecided_writer_count` counts those transactions, once per participant.
+fn check_money_conserved<A: CommitActor>(run: &RunView<'_, A>, undecided_writer_count: usize, costs: &Costs) -> Verdict {
+    if A::common(run.options).object != ObjectType::Bank {
         return Verdict::NotJudged("the workload has no accounts; set object = \"bank\"".to_string());
     }
     if run.replicas.iter().any(Option::is_none) {
         return Verdict::NotJudged("a node is down, so its balances are unknown".to_string());
     }
-    if undecided_writes > 0 {
-        let parts = if undecided_writes == 1 { "part of a transaction is" } else { "parts of transactions are" };
-        return Verdict::NotJudged(format!("{undecided_writes} {parts} undecided and may still change balances"));
+    if undecided_writer_count > 0 {
+        let subject = if undecided_writer_count == 1 { "part of a transaction is" } else { "parts of transactions are" };
+        return Verdict::NotJudged(format!("{undecided_writer_count} {subject} undecided and may still change balances"));
     }
-    if costs.wrong_guesses > 0 {
-        return Verdict::NotJudged(format!("heuristic decisions were wrong ({WRONG_GUESSES} = {})", costs.wrong_guesses));
+    if costs.wrong_guess_count > 0 {
+        return Verdict::NotJudged(format!("heuristic decisions were wrong ({WRONG_HEURISTICS} = {})", costs.wrong_guess_count));
     }
     let balance_change: i64 = run.replicas.iter().flatten().map(|node| node.store().balance_change()).sum();
     if balance_change == 0 {

@@ -9,7 +9,7 @@ pub struct TxId {
     pub operation: OpId,
     /// The node that started the transaction.
     pub origin: NodeId,
-    /// Unique per `origin`: its restart count in the upper 32 bits and a counter in the lower 32. See [`UniqueNumbers`].
+    /// Unique per `origin`: the node's restart count in the upper 32 bits and a counter in the lower 32. See [`UniqueNumbers`].
     pub attempt: u64,
 }
 
@@ -47,38 +47,38 @@ pub enum Action {
     Add(i64),
 }
 
-/// One access to one key within a transaction.
+/// A read or write of one key within a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
-pub struct Part {
+pub struct Access {
     pub key: u32,
     pub action: Action,
 }
 
-impl Part {
+impl Access {
     pub fn is_write(self) -> bool {
         self.action != Action::Read
     }
 }
 
-/// A client's request. All parts take effect, or none.
+/// A client's request. Either all accesses take effect, or none does.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
-pub struct Transaction(pub Vec<Part>);
+pub struct Transaction(pub Vec<Access>);
 
 impl Transaction {
-    /// Groups the parts by the node that stores their key.
-    pub fn by_participant(&self, participant_count: u32) -> BTreeMap<NodeId, Vec<Part>> {
-        let mut parts: BTreeMap<NodeId, Vec<Part>> = BTreeMap::new();
-        for part in &self.0 {
-            parts.entry(participant_of(part.key, participant_count)).or_default().push(*part);
+    /// Groups the accesses by the node that stores their key.
+    pub fn by_participant(&self, participant_count: u32) -> BTreeMap<NodeId, Vec<Access>> {
+        let mut accesses: BTreeMap<NodeId, Vec<Access>> = BTreeMap::new();
+        for access in &self.0 {
+            accesses.entry(participant_of(access.key, participant_count)).or_default().push(*access);
         }
-        parts
+        accesses
     }
 
     /// Merges the participants' read results into the order of the transaction's reads. Returns `None` if a result is missing.
     pub fn merge_reads(&self, participant_count: u32, reads_by_node: &Reads) -> Option<Vec<Value>> {
         let mut next_read_index: BTreeMap<NodeId, usize> = BTreeMap::new();
-        let reads = self.0.iter().filter(|part| part.action == Action::Read).map(|part| {
-            let participant = participant_of(part.key, participant_count);
+        let reads = self.0.iter().filter(|access| access.action == Action::Read).map(|access| {
+            let participant = participant_of(access.key, participant_count);
             let read_index = next_read_index.entry(participant).or_default();
             *read_index += 1;
             reads_by_node.get(&participant)?.get(*read_index - 1).cloned()
@@ -87,7 +87,7 @@ impl Transaction {
     }
 }
 
-/// The node that stores a key, if `participant_count` nodes store keys.
+/// Returns the node that stores `key`. Keys are spread round robin over the participants.
 pub fn participant_of(key: u32, participant_count: u32) -> NodeId {
     NodeId(key % participant_count)
 }
@@ -95,7 +95,7 @@ pub fn participant_of(key: u32, participant_count: u32) -> NodeId {
 /// Why a participant votes no, or a coordinator aborts.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum AbortReason {
-    /// A conflict with another transaction. A retry may succeed.
+    /// A conflict with another transaction, or a timeout. A retry may succeed.
     Conflict,
     /// An account would fall below 0.
     InsufficientFunds,
@@ -111,8 +111,7 @@ pub enum Decision {
 }
 
 impl Decision {
-    /// An abort after which the operation may be retried.
-    pub const CONFLICT: Decision = Decision::abort(AbortReason::Conflict);
+    pub const RETRYABLE_ABORT: Decision = Decision::abort(AbortReason::Conflict);
 
     pub const fn abort(abort_reason: AbortReason) -> Decision {
         Decision::Abort(Some(abort_reason))
@@ -142,10 +141,10 @@ impl Wire for Decision {
     }
 }
 
-/// A participant's share of a transaction.
+/// What one participant must execute for a transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct Work {
-    pub parts: Vec<Part>,
+    pub accesses: Vec<Access>,
     /// With optimistic concurrency, the results that the reads must still return. Empty if there is nothing to validate.
     pub expected_reads: Vec<Value>,
     /// All participants, in ascending order.
@@ -153,22 +152,22 @@ pub struct Work {
 }
 
 impl Work {
-    pub fn new(parts: Vec<Part>, participants: Vec<NodeId>) -> Work {
-        Work { parts, expected_reads: Vec::new(), participants }
+    pub fn new(accesses: Vec<Access>, participants: Vec<NodeId>) -> Work {
+        Work { accesses, expected_reads: Vec::new(), participants }
     }
 }
 
 /// Each participant's read results, in the order of its reads.
 pub type Reads = BTreeMap<NodeId, Vec<Value>>;
 
-/// The response to a committed transaction: the values read. Aborted transactions are refused.
+/// The response to a committed transaction: the values read. An aborted transaction gets a refusal instead.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Committed(pub Vec<Value>);
 
 /// The type of value stored under each key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Choice)]
-pub enum Object {
-    /// Bank accounts; a transaction moves money from its first account to the others, and a single update to the next account.
+pub enum ObjectType {
+    /// Bank accounts; a transaction moves money from its first account to the others, and an update of key k pays key k + 1.
     Bank,
     /// Read/write registers.
     Kv,
@@ -176,58 +175,58 @@ pub enum Object {
     ListAppend,
 }
 
-/// The step between successive values that one transaction writes to a key. It exceeds every operation number, which keeps all
-/// written values unique.
+/// The step between successive values that one transaction writes to a key. The step exceeds every operation number, so all
+/// written values are unique.
 const VALUE_STRIDE: u64 = 10_000_000_000;
 
-impl Object {
+impl ObjectType {
     /// The initial value of a key. Accounts start with `balance`.
     pub(super) fn initial_value(self, balance: i64) -> Value {
         match self {
-            Object::Kv => Value::Register(None),
-            Object::ListAppend => Value::List(Vec::new()),
-            Object::Bank => Value::Balance(balance),
+            ObjectType::Kv => Value::Register(None),
+            ObjectType::ListAppend => Value::List(Vec::new()),
+            ObjectType::Bank => Value::Balance(balance),
         }
     }
 
-    /// Builds the transaction for a scenario's operation. Writes store `number + 1`, so that all written values are unique. In a
-    /// bank, the first updated account pays what the others receive, and a single update transfers money to the next account.
+    /// Builds the transaction for the scenario's operation with this `number`. Writes store `number + 1`, so that all written
+    /// values are unique. In a bank, the first updated account pays the others, and a lone update of key k pays key k + 1.
     pub(super) fn request(self, number: u64, operation: &ClientOperation) -> Result<Transaction, String> {
         let steps = match operation {
             ClientOperation::Transaction(steps) => steps.as_slice(),
-            ClientOperation::Update { key, amount } if self == Object::Bank => &[
+            ClientOperation::Update { key, amount } if self == ObjectType::Bank => &[
                 ClientOperation::Update { key: *key, amount: 0 },
                 ClientOperation::Update { key: key.wrapping_add(1), amount: *amount },
             ][..],
             ClientOperation::Update { .. } | ClientOperation::Read { .. } => std::slice::from_ref(operation),
             _ => return Err(format!("the protocol does not support {}; use reads, updates and transactions", operation.name())),
         };
-        let mut parts: Vec<Part> = Vec::with_capacity(steps.len());
+        let mut accesses: Vec<Access> = Vec::with_capacity(steps.len());
         for step in steps {
             let (key, action) = match *step {
                 ClientOperation::Read { key } => (key, Action::Read),
-                ClientOperation::Update { key, amount } if self == Object::Bank => (key, Action::Add(amount)),
+                ClientOperation::Update { key, amount } if self == ObjectType::Bank => (key, Action::Add(amount)),
                 ClientOperation::Update { key, .. } => {
-                    let earlier_writes = parts.iter().filter(|part| part.key == key && part.is_write()).count();
+                    let earlier_writes = accesses.iter().filter(|access| access.key == key && access.is_write()).count();
                     (key, Action::Write(number + 1 + earlier_writes as u64 * VALUE_STRIDE))
                 }
                 _ => return Err(format!("a transaction may contain only reads and updates, not {}", step.name())),
             };
-            parts.push(Part { key, action });
+            accesses.push(Access { key, action });
         }
-        if self == Object::Bank {
-            debit_first_account(&mut parts);
+        if self == ObjectType::Bank {
+            debit_first_account(&mut accesses);
         }
-        Ok(Transaction(parts))
+        Ok(Transaction(accesses))
     }
 }
 
 /// Debits the first updated account by the sum credited to the other accounts, so that the total balance is unchanged.
-fn debit_first_account(parts: &mut [Part]) {
-    let amount_of = |part: &Part| if let Action::Add(amount) = part.action { amount } else { 0 };
-    let mut updates: Vec<&mut Part> = parts.iter_mut().filter(|part| part.is_write()).collect();
+fn debit_first_account(accesses: &mut [Access]) {
+    let amount_of = |access: &Access| if let Action::Add(amount) = access.action { amount } else { 0 };
+    let mut updates: Vec<&mut Access> = accesses.iter_mut().filter(|access| access.is_write()).collect();
     if let Some((first, others)) = updates.split_first_mut() {
-        let total: i64 = others.iter().map(|part| amount_of(part)).sum();
+        let total: i64 = others.iter().map(|access| amount_of(access)).sum();
         first.action = Action::Add(-total);
     }
 }

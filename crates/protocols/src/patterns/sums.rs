@@ -1,4 +1,4 @@
-//! The client-visible object of the patterns: one grow-only counter per key.
+//! A client interface that several protocols share: one grow-only counter (a *sum*) per key.
 
 use crate::harness::unsupported_message;
 use crate::history::intern_key;
@@ -27,7 +27,7 @@ impl<AddResult: 'static> Object for Sums<AddResult> {
     type Response = Response<AddResult>;
 
     const MODEL: Model = Model::Counter;
-    // No guarantees: a read may miss additions made at other nodes, and may include unfinished ones.
+    // No guarantees: a read may miss additions made at other nodes, and may include unfinished additions.
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(_: u64, operation: &ClientOperation) -> Result<Request, String> {

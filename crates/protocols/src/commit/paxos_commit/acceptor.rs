@@ -9,7 +9,7 @@ use crate::consensus::paxos::acceptor::Acceptor;
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use quorate_engine::NodeId;
 
-/// What a participant proposes for itself in ballot 0.
+/// A yes vote. Ballot 0 of each instance is reserved for the participant, which proposes its own vote without a phase 1.
 const YES_VOTE: Proposal<Vote> = Proposal { ballot: Ballot { round: 0, proposer: 0 }, value: Vote::Prepared };
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -17,7 +17,7 @@ pub(super) struct AcceptorState {
     pub(super) participants: Vec<NodeId>,
     /// The promised ballot, and the vote accepted for each participant.
     acceptor: Acceptor<NodeId, Vote>,
-    /// Each participant's read results. Volatile: a restart loses them.
+    /// Each participant's read results. They are not logged, so a restart loses them.
     pub(super) reads: Reads,
 }
 
@@ -52,7 +52,7 @@ impl Node {
         self.acceptor_states.entry(tx).or_insert_with(new_state)
     }
 
-    /// Handles a yes vote (phase 2a of ballot 0). All votes are batched into one log write (Gray and Lamport 2006, §4.2).
+    /// Handles a yes vote (phase 2a of ballot 0). Waits for all participants' votes, and logs them in one write (§4.2).
     pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, participants: &[NodeId], values: Vec<Value>) {
         let ignores_promise = ctx.options().mistake == Some(Mistake::VoteAfterPromise);
         let state = self.acceptor_state(tx, participants);
@@ -60,7 +60,7 @@ impl Node {
             return;
         }
         if !state.acceptor.accept(from, YES_VOTE, 0, None) {
-            // This acceptor has promised a higher ballot, so it must reject the vote, unless the planted mistake is enabled.
+            // This acceptor has promised a higher ballot, so it rejects the vote unless the deliberate bug is enabled.
             if !ignores_promise {
                 return;
             }
@@ -69,7 +69,7 @@ impl Node {
         state.reads.insert(from, values);
         if state.has_all_yes_votes() {
             self.log_acceptor_state(ctx, tx);
-            match ctx.options().mistake == Some(Mistake::AcceptorForgets) {
+            match ctx.options().mistake == Some(Mistake::AckBeforeSync) {
                 true => self.run_task(ctx, Task::SendAccepted(tx)),
                 false => self.when_durable(ctx, Task::SendAccepted(tx)),
             }
@@ -77,7 +77,7 @@ impl Node {
     }
 
     /// Called once the accepted votes are durable. Sends phase 2b of ballot 0 to the leader or, in Faster Paxos Commit, to every
-    /// participant.
+    /// participant. Only `tx.origin` answers the client, so only that participant receives the read results.
     pub(super) fn send_accepted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.acceptor_states.get(&tx) else { return };
         let options = ctx.options();
@@ -111,6 +111,7 @@ impl Node {
         self.when_durable(ctx, Task::Send(from, Message::Phase1b(tx, ballot, accepted)));
     }
 
+    /// Handles phase 2a of a later ballot: accepts all proposed votes, unless this acceptor has promised a higher ballot.
     pub(super) fn handle_phase_2a(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, ballot: Ballot, votes: &[(NodeId, Vote)]) {
         let participants: Vec<NodeId> = votes.iter().map(|(participant, _)| *participant).collect();
         let state = self.acceptor_state(tx, &participants);

@@ -1,6 +1,6 @@
 //! The leader role of Paxos Commit. The leader of ballot 0 asks all participants to prepare, collects the acceptors' phase 2b
 //! messages and announces the decision. The leader of a later ballot recovers the votes from a quorum of acceptors, and proposes
-//! `Aborted` for every vote that none of them has accepted.
+//! `Aborted` for every participant whose vote no acceptor in that quorum has accepted.
 
 use super::acceptor::AcceptorState;
 use super::message::{Message, Proposals, Vote};
@@ -16,15 +16,15 @@ use std::collections::btree_map::Entry;
 pub(super) struct LeaderState {
     participants: Vec<NodeId>,
     stage: Stage,
-    /// The highest ballot round that this leader has seen.
-    pub(super) round: u64,
-    /// Number of ballots that this leader has started, which determines the back-off.
+    /// The highest round number in any ballot that this leader has seen.
+    pub(super) highest_round: u64,
+    /// How many ballots this leader has started. The timeout doubles with each.
     ballots_started: u32,
 }
 
 impl LeaderState {
     fn new(participants: Vec<NodeId>, stage: Stage) -> LeaderState {
-        LeaderState { participants, stage, round: 0, ballots_started: 0 }
+        LeaderState { participants, stage, highest_round: 0, ballots_started: 0 }
     }
 }
 
@@ -38,31 +38,30 @@ enum Stage {
     AwaitingAcceptances { ballot: Ballot, votes: Vec<(NodeId, Vote)>, accepted_by: BTreeSet<NodeId> },
 }
 
-/// Turns an outcome into a decision. An abort is reported as a conflict, so that the operation can be retried.
-fn commit_or_conflict(commit: bool) -> Decision {
-    if commit { Decision::Commit } else { Decision::CONFLICT }
+fn commit_or_retryable_abort(commit: bool) -> Decision {
+    if commit { Decision::Commit } else { Decision::RETRYABLE_ABORT }
 }
 
 impl Node {
-    /// Handles `Begin`: asks the other participants to prepare.
+    /// Handles `Begin`: asks the other participants to prepare, and accepts the sender's yes vote with its read `values`.
     pub(super) fn handle_begin(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, request: &Transaction, values: Vec<Value>) {
         let options = ctx.options();
-        let parts = request.by_participant(options.common.participant_count);
-        let participants: Vec<NodeId> = parts.keys().copied().collect();
-        // `Begin` may be a duplicate, or may arrive after a later ballot has determined the outcome.
+        let accesses = request.by_participant(options.common.participant_count);
+        let participants: Vec<NodeId> = accesses.keys().copied().collect();
+        // `Begin` may be a duplicate, or may arrive after a later ballot has determined the outcome. Then send no `Prepare`.
         let is_known = self.leader_states.contains_key(&tx) || self.known_outcomes.contains_key(&tx);
         if !is_known && !self.acceptor_states.contains_key(&tx) {
             self.leader_states.insert(tx, LeaderState::new(participants.clone(), Stage::Voting(BTreeSet::new())));
             self.timers.set(ctx, TimerId::BallotTimeout(tx), options.prepare_timeout);
-            for (node, parts) in parts.into_iter().filter(|(node, _)| *node != from) {
-                self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(Work::new(parts, participants.clone()))));
+            for (node, accesses) in accesses.into_iter().filter(|(node, _)| *node != from) {
+                self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(Work::new(accesses, participants.clone()))));
             }
         }
         self.handle_vote(ctx, from, tx, &participants, values);
     }
 
-    /// Handles a no vote. Only the participant can propose `Prepared` for its own instance, so aborting is safe without the
-    /// acceptors.
+    /// Handles a no vote by aborting without the acceptors. This is safe because only the participant itself may propose
+    /// `Prepared` in its Paxos instance, so no ballot can choose a yes vote.
     pub(super) fn handle_no_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, abort_reason: AbortReason) {
         let Some(LeaderState { stage: Stage::Voting(_), participants, .. }) = self.leader_states.get_mut(&tx) else { return };
         // The sender has already aborted, so it needs no decision.
@@ -74,7 +73,7 @@ impl Node {
     pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
         let Some(LeaderState { stage: Stage::Voting(acceptors), .. }) = self.leader_states.get_mut(&tx) else { return };
         acceptors.insert(from);
-        if acceptors.len() >= ctx.options().quorum() {
+        if acceptors.len() >= ctx.options().quorum_size() {
             self.decide(ctx, tx, Decision::Commit);
         }
     }
@@ -101,7 +100,7 @@ impl Node {
         }
     }
 
-    /// Sends a decision. The transaction's origin answers the client, so a commit sent there includes the read results.
+    /// Sends a decision. `tx.origin` answers the client, so a commit sent to that node includes the read results.
     fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, decision: Decision, is_recovery: bool) {
         let state = self.acceptor_states.get(&tx).filter(|_| to == tx.origin && decision.is_commit());
         let reads = state.map_or_else(Reads::new, |state| state.reads.clone());
@@ -111,8 +110,8 @@ impl Node {
     /// Handles `Inquire`: replies with the decision if this node knows it, and otherwise starts a new ballot.
     pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, participants: Vec<NodeId>) {
         if let Some(commit) = self.known_outcomes.get(&tx) {
-            // The reason for an abort is not stored. Report a conflict, so that the transaction's origin retries.
-            return self.send_decision(ctx, from, tx, commit_or_conflict(*commit), true);
+            // The reason for an abort is not stored. Report a retryable abort, so that the node that started `tx` retries.
+            return self.send_decision(ctx, from, tx, commit_or_retryable_abort(*commit), true);
         }
         if let Entry::Vacant(vacant) = self.leader_states.entry(tx) {
             let stage = Stage::AwaitingPromises { ballot: Ballot::default(), promises: BTreeMap::new() };
@@ -122,11 +121,11 @@ impl Node {
         }
     }
 
-    /// Handles a timeout while waiting for votes or acceptors: starts a higher ballot.
+    /// Starts a higher ballot, because votes or responses from acceptors did not arrive in time.
     pub(super) fn handle_ballot_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         ctx.fact(Fact::Suspected(tx));
         match ctx.options().mistake == Some(Mistake::LeaderAbortsAlone) {
-            true => self.decide(ctx, tx, Decision::CONFLICT),
+            true => self.decide(ctx, tx, Decision::RETRYABLE_ABORT),
             false => self.start_ballot(ctx, tx),
         }
     }
@@ -137,15 +136,15 @@ impl Node {
         let options = ctx.options();
         let promised = self.acceptor_states.get(&tx).map_or(Ballot::default(), AcceptorState::promised_ballot);
         let Some(state) = self.leader_states.get_mut(&tx) else { return };
-        let ballot = Ballot::above(state.round.max(promised.round), ctx.node(), None);
-        state.round = ballot.round;
+        let ballot = Ballot::above(state.highest_round.max(promised.round), ctx.node(), None);
+        state.highest_round = ballot.round;
         state.stage = Stage::AwaitingPromises { ballot, promises: BTreeMap::new() };
-        let wait = options.retry.backoff_after(options.commit_timeout, state.ballots_started);
+        let delay = options.retry.backoff_delay(options.commit_timeout, state.ballots_started);
         state.ballots_started += 1;
         let participants = state.participants.clone();
-        // Stagger the timeout by acceptor, so that two leaders do not keep preempting each other.
+        // Give each acceptor a different timeout, so that two leaders do not keep preempting each other.
         let acceptor_index = u64::from(options.acceptor_index(ctx.node()).unwrap_or_default());
-        self.timers.set(ctx, TimerId::BallotTimeout(tx), wait + wait / u64::from(options.acceptor_count()) * acceptor_index);
+        self.timers.set(ctx, TimerId::BallotTimeout(tx), delay + delay / u64::from(options.acceptor_count()) * acceptor_index);
         self.handle_phase_1a(ctx, ctx.node(), tx, ballot, &participants);
     }
 
@@ -159,8 +158,8 @@ impl Node {
             return;
         }
         promises.insert(from, accepted);
-        if promises.len() < options.quorum() {
-            // Ask the other acceptors only once the local acceptor has promised.
+        if promises.len() < options.quorum_size() {
+            // Ask the other acceptors only once the local acceptor's promise is durable, so that the ballot is never reused.
             if from == ctx.node() {
                 for acceptor in options.acceptors().filter(|acceptor| *acceptor != from) {
                     ctx.send(acceptor, Message::Phase1a(tx, ballot, state.participants.clone()));
@@ -168,16 +167,16 @@ impl Node {
             }
             return;
         }
-        let reported = promises.values().flatten().filter(|_| options.mistake != Some(Mistake::PhaseOneIgnored));
+        let reported_proposals = promises.values().flatten().filter(|_| options.mistake != Some(Mistake::PhaseOneIgnored));
         let mut highest_proposals: BTreeMap<NodeId, Option<Proposal<Vote>>> = BTreeMap::new();
-        for (participant, proposal) in reported {
+        for (participant, proposal) in reported_proposals {
             Proposal::keep_higher(highest_proposals.entry(*participant).or_default(), proposal.clone());
         }
-        let vote = |participant: &NodeId| {
+        let choose_vote = |participant: &NodeId| {
             let highest = highest_proposals.get(participant).and_then(Option::as_ref);
             (*participant, highest.map_or(Vote::Aborted, |proposal| proposal.value))
         };
-        let votes: Vec<(NodeId, Vote)> = state.participants.iter().map(vote).collect();
+        let votes: Vec<(NodeId, Vote)> = state.participants.iter().map(choose_vote).collect();
         state.stage = Stage::AwaitingAcceptances { ballot, votes: votes.clone(), accepted_by: BTreeSet::new() };
         for acceptor in options.acceptors() {
             self.send_or_handle(ctx, acceptor, Message::Phase2a(tx, ballot, votes.clone()));
@@ -192,9 +191,9 @@ impl Node {
             return;
         }
         accepted_by.insert(from);
-        if accepted_by.len() >= ctx.options().quorum() {
+        if accepted_by.len() >= ctx.options().quorum_size() {
             let commit = votes.iter().all(|(_, vote)| *vote == Vote::Prepared);
-            self.decide(ctx, tx, commit_or_conflict(commit));
+            self.decide(ctx, tx, commit_or_retryable_abort(commit));
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The messages and log records of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006).
+//! The messages and log records of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006). One Paxos instance
+//! decides each participant's vote (§4). Ballot 0 is the normal case; later ballots recover from failures.
 
 use crate::commit::{AbortReason, Decision, Reads, Transaction, TxId, Value, Work};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
@@ -14,21 +15,21 @@ pub enum Vote {
 /// The proposal that an acceptor has accepted for each participant.
 pub type Proposals = Vec<(NodeId, Proposal<Vote>)>;
 
-/// One Paxos instance decides each participant's vote (§4). Phases and ballots refer to these instances.
+/// In reports, the `#[kind]` attribute names a message; `recovery` marks messages that only failures or timeouts cause.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    /// BeginCommit: the participant that the client contacted votes yes, and asks the leader to prepare the other participants.
-    /// `values` are its read results.
+    /// The paper's BeginCommit, which doubles as a yes vote. The participant that the client contacted asks the leader to prepare
+    /// the other participants. `values` are the sender's read results.
     Begin { tx: TxId, transaction: Transaction, values: Vec<Value> },
     /// The leader asks a participant to vote.
     Prepare(TxId, Box<Work>),
     /// A yes vote: phase 2a of ballot 0 in the sender's instance. `values` are the sender's read results.
     Vote { tx: TxId, participants: Vec<NodeId>, values: Vec<Value> },
-    /// A no vote, sent only to the leader.
+    /// A participant refuses to commit. Only the leader receives a no vote.
     #[kind("refuse")]
     NoVote(TxId, AbortReason),
-    /// Phase 2b of ballot 0 for all instances: every participant voted yes. The reads are empty unless the receiver answers the
-    /// client.
+    /// Phase 2b of ballot 0 for all instances: every participant voted yes. Carries the read results only if the receiver is the
+    /// node that answers the client.
     Accepted(TxId, Reads),
     #[kind("decision")]
     #[kind("decision-again", recovery, is_recovery: true)]
@@ -41,7 +42,7 @@ pub enum Message {
         /// The read results. Empty unless the receiver answers the client.
         reads: Reads,
     },
-    /// A participant asks for the decision and lists all participants. An acceptor without the decision starts a new ballot.
+    /// Asks for the decision, and lists the participants. An acceptor that does not know the decision starts a new ballot.
     #[kind(recovery)]
     Inquire(TxId, Vec<NodeId>),
     /// Phase 1a of a later ballot, for all instances. Lists the participants.
@@ -56,7 +57,7 @@ pub enum Message {
     /// Phase 2b: the acceptor has accepted all proposed votes.
     #[kind("phase-2b", recovery)]
     Phase2b(TxId, Ballot),
-    /// The acceptor rejects a request because it has promised this higher ballot.
+    /// Rejects a phase 1a or 2a request. Holds the higher ballot that the acceptor has promised.
     #[kind(recovery)]
     Preempted(TxId, Ballot),
 }
@@ -65,9 +66,9 @@ pub enum Message {
 pub enum Record {
     /// A participant's yes vote.
     Prepared(TxId, Box<Work>),
-    /// A participant has aborted its part.
+    /// A participant has aborted the transaction locally.
     Aborted(TxId),
-    /// A participant has committed its part.
+    /// A participant has committed the transaction locally.
     Committed(TxId),
     /// An acceptor's complete state for a transaction. Supersedes earlier `Acceptor` records for that transaction.
     Acceptor { tx: TxId, participants: Vec<NodeId>, promised: Ballot, accepted: Proposals },

@@ -2,18 +2,18 @@
 //! so the decision does not depend on one coordinator. No node blocks as long as F + 1 of the 2F + 1 acceptors are up and
 //! connected. With F = 0 this is two-phase commit.
 //!
-//! **Roles.** Nodes `0..participants` store the keys. If at least 2F + 1 further nodes exist, the acceptors run on those.
-//! Otherwise they share the first nodes with the participants, and local messages cost nothing. A client may contact any
+//! **Roles.** Nodes `0..participants` store the keys. If at least 2F + 1 further nodes exist, they run the acceptors. Otherwise
+//! the acceptors share the first nodes with the participants, and local messages cost nothing. A client may contact any
 //! participant. An acceptor leads the first ballot, preferably the acceptor on the contacted node.
 //!
 //! **The first ballot** (ballot 0) skips phase 1: a prepared participant sends its vote, as phase 2a, to F + 1 of the acceptors.
-//! The contacted node piggybacks the start of the transaction on that message. An acceptor waits for all votes, then writes one
-//! record and sends one phase 2b. A participant that votes no tells only the leader. This is safe because no other node may
-//! propose for that participant in ballot 0, so later ballots find no accepted vote.
+//! The contacted node piggybacks the start of the transaction on its vote. An acceptor waits for all votes, then writes one
+//! record and sends one phase 2b. A participant that votes no tells only the leader, which aborts. This is safe because no other
+//! node may propose for that participant in ballot 0, so later ballots find no accepted vote and abort too.
 //!
 //! **Later ballots** start when the leader times out waiting for votes, or a participant times out waiting for the decision. The
-//! new leader queries all acceptors and proposes the votes that they have accepted, or an abort where they have none. Read
-//! results are not replicated: if all acceptors have lost them, the transaction commits but the client gets no response.
+//! new leader queries all acceptors. For each participant, it proposes the accepted vote, or an abort if there is none. Read
+//! results are not logged: if all acceptors have lost them, the transaction commits but the client gets no response.
 //!
 //! | literature | here |
 //! |---|---|
@@ -45,7 +45,8 @@ impl CommitProtocol for Node {
     const SCENARIOS: &'static [&'static str] =
         &["commit/paxos-commit.toml", "commit/paxos-commit-cost.toml", "commit/paxos-commit-swarm.toml", "course/committee.toml"];
 
-    /// The paper's formulas (§5, table II) for N participants and F tolerated acceptor failures.
+    /// The paper's formulas (§5, table II) for N participants and F tolerated acceptor failures. Where they do not apply, the key
+    /// `why_none` gives the reason. The active acceptors are the F + 1 that receive the votes of ballot 0.
     fn closed_form(options: &Options) -> Value {
         let (n, f) = (u64::from(options.common.participant_count), u64::from(options.max_failures));
         let has_separate_acceptors = options.first_acceptor > 0;

@@ -7,7 +7,7 @@ use super::message::{Message, Record};
 use super::options::Options;
 use super::participant::{ParticipantState, Stage};
 use crate::commit::{
-    AbortReason, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store, Timer,
+    AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, ResourceManager, Store, Timer,
     TimerId, TimerQueue, Transaction, TxId, summarize,
 };
 use crate::replication::journal::{Journal, SyncQueue};
@@ -38,11 +38,11 @@ pub struct Node {
     pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
     pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
-    /// As an acceptor: its state for each transaction.
+    /// As an acceptor: the promise and the accepted votes for each transaction.
     pub(super) acceptor_states: BTreeMap<TxId, AcceptorState>,
     /// As a leader: transactions whose outcome is not known yet.
     pub(super) leader_states: BTreeMap<TxId, LeaderState>,
-    /// As a leader: known outcomes (`true` for commit). Volatile, because a new ballot can recover them from the acceptors.
+    /// As a leader: known outcomes (`true` for commit). Not logged, because a new ballot can recover them from the acceptors.
     pub(super) known_outcomes: BTreeMap<TxId, bool>,
 }
 
@@ -99,7 +99,7 @@ impl Actor for Node {
             Message::Phase2b(tx, ballot) => self.handle_phase_2b(ctx, from, tx, ballot),
             // Another node leads a higher ballot. Remember its round, so that this node's next ballot exceeds it.
             Message::Preempted(tx, ballot) => {
-                self.leader_states.entry(tx).and_modify(|state| state.round = state.round.max(ballot.round));
+                self.leader_states.entry(tx).and_modify(|state| state.highest_round = state.highest_round.max(ballot.round));
             }
         }
     }
@@ -111,7 +111,7 @@ impl Actor for Node {
                 TimerId::DecisionTimeout(tx) => self.ask_for_decision(ctx, tx),
                 TimerId::LockTimeout(tx) if self.resource.store.stop_waiting(tx) => self.vote_no(ctx, tx, AbortReason::Conflict),
                 TimerId::Retry(operation) => self.start_transaction(ctx, operation),
-                _ => {} // A lock timeout after the wait has ended. This protocol sets no other timers.
+                _ => {} // Ignore a lock timeout if the transaction no longer waits. No other timer is ever set.
             }
         }
     }
@@ -124,9 +124,10 @@ impl Actor for Node {
         if self.client_table.handle_duplicate(ctx, operation) {
             return;
         }
-        let parts = transaction.by_participant(ctx.options().common.participant_count);
-        match parts.keys().next() {
-            Some(first) if !parts.contains_key(&ctx.node()) => ctx.redirect(operation, *first),
+        let accesses = transaction.by_participant(ctx.options().common.participant_count);
+        // Only a participant may start a transaction, so any other node redirects the client.
+        match accesses.keys().next() {
+            Some(participant) if !accesses.contains_key(&ctx.node()) => ctx.redirect(operation, *participant),
             _ => {
                 self.client_table.add(operation, transaction);
                 self.start_transaction(ctx, operation);
@@ -146,7 +147,7 @@ impl CommitActor for Node {
         &options.common
     }
 
-    fn group_commit(options: &Options) -> bool {
+    fn uses_group_commit(options: &Options) -> bool {
         options.group_commit
     }
 
@@ -156,7 +157,7 @@ impl CommitActor for Node {
 
     fn run_task(&mut self, ctx: Ctx<'_, '_>, task: Task) {
         match task {
-            Task::VoteYes(tx) => self.handle_prepared(ctx, tx),
+            Task::VoteYes(tx) => self.handle_yes_vote_durable(ctx, tx),
             Task::VoteNo(tx, abort_reason) => self.send_durable_no_vote(ctx, tx, abort_reason),
             Task::SendAccepted(tx) => self.send_accepted(ctx, tx),
             Task::Send(to, message) => self.send_or_handle(ctx, to, message),
@@ -167,15 +168,15 @@ impl CommitActor for Node {
         &self.resource.store
     }
 
-    fn undecided_parts(&self) -> impl Iterator<Item = (TxId, &[Part], &'static str)> {
-        self.participant_states.iter().map(|(tx, state)| (*tx, state.work.parts.as_slice(), state.stage.description()))
+    fn undecided_transactions(&self) -> impl Iterator<Item = (TxId, &[Access], &'static str)> {
+        self.participant_states.iter().map(|(tx, state)| (*tx, state.work.accesses.as_slice(), state.stage.description()))
     }
 }
 
 impl Node {
-    /// Commits or aborts this node's part of a transaction.
+    /// Commits or aborts a transaction in the local store, and discards its participant state. The caller releases the locks.
     pub(super) fn record_outcome(&mut self, tx: TxId, commit: bool) {
         let state = self.participant_states.remove(&tx).unwrap_or_default();
-        self.resource.record_outcome(tx, &state.work.parts, commit);
+        self.resource.record_outcome(tx, &state.work.accesses, commit);
     }
 }

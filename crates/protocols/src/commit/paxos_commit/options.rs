@@ -1,4 +1,4 @@
-//! Options and planted mistakes of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006).
+//! Options and planted mistakes (deliberate bugs) of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006).
 
 use crate::commit::{AGREEMENT, CommonOptions, RetryOptions, TxId, WaitPolicy};
 use crate::options::OptionError;
@@ -14,14 +14,14 @@ pub struct Options {
     /// nodes, and otherwise on the first nodes.
     #[option(name = "faults", default = 1, range = 0..=1_000)]
     pub max_failures: u32,
-    /// Faster Paxos Commit: acceptors report to every participant instead of the leader. Saves one message delay, but costs more
-    /// messages.
+    /// If true, runs Faster Paxos Commit: acceptors report to every participant instead of the leader. This saves one message
+    /// delay, but costs more messages.
     #[option(default = false)]
     pub faster: bool,
     /// What happens when a transaction needs a key that another transaction has locked.
     #[option(default = WaitPolicy::WaitDie)]
     pub concurrency: WaitPolicy,
-    /// How long a transaction waits for a lock. Only with concurrency = "timeout".
+    /// How long a transaction waits for a lock. Applies only with concurrency = "timeout".
     #[option(default = "1s")]
     pub lock_timeout: Nanos,
     /// How long the leader waits for all votes before it starts a new ballot.
@@ -33,10 +33,10 @@ pub struct Options {
     pub commit_timeout: Nanos,
     #[option(group)]
     pub retry: RetryOptions,
-    /// Batches all records that are appended during a forced write into the next forced write.
+    /// If true, all records that are appended during a forced write (fsync) are batched into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
-    /// The number of the node that runs the first acceptor. The other acceptors run on the following nodes.
+    /// The id of the node that runs the first acceptor. The other acceptors run on the following nodes.
     #[option(computed)]
     pub first_acceptor: u32,
     #[option(mistake)]
@@ -46,28 +46,29 @@ pub struct Options {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// An acceptor reports accepted votes before they are on disk, so a restart can erase them.
-    #[variant(caught_by = AGREEMENT)]
-    AcceptorForgets,
+    #[variant("acceptor-forgets", caught_by = AGREEMENT)]
+    AckBeforeSync,
     /// A leader that times out waiting for votes aborts without asking the acceptors, as in two-phase commit.
     #[variant(caught_by = AGREEMENT)]
     LeaderAbortsAlone,
     /// The leader of a later ballot ignores the votes that the acceptors have accepted, and always aborts.
     #[variant(caught_by = AGREEMENT)]
     PhaseOneIgnored,
-    /// An acceptor accepts votes in a ballot lower than the one that it has promised.
+    /// An acceptor accepts votes in a ballot lower than its promised ballot.
     #[variant(caught_by = AGREEMENT)]
     VoteAfterPromise,
 }
 
 impl Options {
     fn place_acceptors(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
-        let (faults, acceptors, nodes) = (self.max_failures, self.acceptor_count(), self.common.nodes);
-        if acceptors > nodes {
-            let message =
-                format!("faults = {faults} needs {acceptors} acceptors, but nodes = {nodes}; add nodes or lower faults");
+        let (max_failures, acceptor_count, node_count) = (self.max_failures, self.acceptor_count(), self.common.node_count);
+        if acceptor_count > node_count {
+            let message = format!(
+                "faults = {max_failures} needs {acceptor_count} acceptors, but nodes = {node_count}; add nodes or lower faults"
+            );
             return Err(OptionError { field: "faults", message });
         }
-        if nodes - self.common.participant_count >= acceptors {
+        if node_count - self.common.participant_count >= acceptor_count {
             self.first_acceptor = self.common.participant_count;
         }
         Ok(())
@@ -78,7 +79,7 @@ impl Options {
     }
 
     /// The size of a majority of the 2F + 1 acceptors.
-    pub(super) fn quorum(&self) -> usize {
+    pub(super) fn quorum_size(&self) -> usize {
         self.max_failures as usize + 1
     }
 
@@ -96,7 +97,7 @@ impl Options {
         self.nth_leader(tx, 0)
     }
 
-    /// The acceptor `n` places after the first leader, in cyclic order. Participants try these leaders in turn.
+    /// The acceptor `n` places after the first leader, in cyclic order. A participant that times out asks them in this order.
     pub(super) fn nth_leader(&self, tx: TxId, n: u32) -> NodeId {
         let first_index = self.acceptor_index(tx.origin).unwrap_or(tx.operation.0 % self.acceptor_count());
         NodeId(self.first_acceptor + (first_index + n) % self.acceptor_count())

@@ -1,5 +1,5 @@
 //! The coordinator of three-phase commit collects votes, asks the participants to precommit, and decides. If participants time
-//! out waiting for the coordinator, the termination protocol takes over and the coordinator steps down.
+//! out waiting for the coordinator, the coordinator steps down, and a participant leads a *termination attempt* to decide.
 
 use super::message::{COORDINATOR_EPOCH, Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
@@ -18,8 +18,8 @@ pub(super) struct CoordinatorState {
     /// Participants that have acknowledged a durable precommit.
     precommitted: BTreeSet<NodeId>,
     pub(super) stage: Stage,
-    /// Number of timeouts in this stage, which determines the back-off.
-    timeouts: u32,
+    /// How often the current stage has timed out. The back-off doubles with each timeout.
+    timeout_count: u32,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
@@ -30,7 +30,7 @@ pub(super) enum Stage {
     Precommitting,
     /// The decision is being written to disk.
     Deciding(Decision),
-    /// The termination protocol has taken over, and this node waits for its decision.
+    /// The termination protocol has taken over, and this node waits to learn the decision.
     SteppedDown,
 }
 
@@ -44,15 +44,15 @@ impl CoordinatorState {
 impl Node {
     pub(super) fn start_transaction(&mut self, ctx: Ctx<'_, '_>, operation: OpId) {
         let Some(transaction) = self.client_table.transaction(operation) else { return };
-        let parts = transaction.by_participant(ctx.options().common.participant_count);
-        let participants: Vec<NodeId> = parts.keys().copied().collect();
+        let accesses = transaction.by_participant(ctx.options().common.participant_count);
+        let participants: Vec<NodeId> = accesses.keys().copied().collect();
         ctx.add_cause(operation);
         let tx = self.client_table.begin(ctx, operation, &participants);
         let state = CoordinatorState { participants: participants.clone(), ..CoordinatorState::default() };
         self.coordinator_states.insert(tx, state);
         self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), ctx.options().prepare_timeout);
-        for (node, parts) in parts {
-            self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(Work::new(parts, participants.clone()))));
+        for (node, accesses) in accesses {
+            self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(Work::new(accesses, participants.clone()))));
         }
     }
 
@@ -92,18 +92,18 @@ impl Node {
         let participants = state.participants.clone();
         ctx.fact(Fact::Suspected(tx));
         match state.stage {
-            Stage::Voting => return self.decide(ctx, tx, Decision::CONFLICT),
+            Stage::Voting => return self.decide(ctx, tx, Decision::RETRYABLE_ABORT),
             Stage::Deciding(_) => return,
             Stage::Precommitting if ctx.options().termination == Termination::Skeen => {
-                // Skeen's rule treats silent participants as crashed, so one acknowledged precommit is enough to commit. With
-                // none, the coordinator steps down and leaves the decision to the termination protocol.
+                // Skeen's rule (1981) treats silent participants as crashed, so one acknowledged precommit is enough to commit.
+                // Without any acknowledgement, the coordinator steps down and leaves the decision to the termination protocol.
                 return match state.precommitted.is_empty() {
                     true => self.step_down_as_coordinator(ctx, tx),
                     false => self.decide(ctx, tx, Decision::Commit),
                 };
             }
             Stage::Precommitting => {
-                // Resend the precommit as a `Predecide` in the coordinator's epoch (`commit: false` would be a preabort).
+                // Resend the precommit. Retransmissions use `Predecide` with `commit: true`, and count as recovery traffic.
                 let precommitted = state.precommitted.clone();
                 for node in participants.into_iter().filter(|node| !precommitted.contains(node)) {
                     self.send_or_handle(ctx, node, Message::Predecide { tx, epoch: COORDINATOR_EPOCH, commit: true });
@@ -120,17 +120,17 @@ impl Node {
     /// Restarts the coordinator's timeout with exponential back-off.
     fn restart_coordinator_timer(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
-        state.timeouts += 1;
-        let wait = ctx.options().retry.backoff_after(ctx.options().commit_timeout, state.timeouts);
-        self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), wait);
+        state.timeout_count += 1;
+        let timeout = ctx.options().retry.backoff_delay(ctx.options().commit_timeout, state.timeout_count);
+        self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), timeout);
     }
 
-    /// Steps down as coordinator in favour of the termination protocol, and waits for its decision.
+    /// Steps down as coordinator and leaves the decision to the termination protocol.
     pub(super) fn step_down_as_coordinator(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         if matches!(state.stage, Stage::Voting | Stage::Precommitting) {
             state.stage = Stage::SteppedDown;
-            state.timeouts = 0;
+            state.timeout_count = 0;
             self.restart_coordinator_timer(ctx, tx);
         }
     }
@@ -143,7 +143,7 @@ impl Node {
         self.journal.append(ctx, Record::Decision { tx, commit });
         match commit {
             true => self.when_durable(ctx, Task::AnnounceDecision { tx, commit }),
-            // An abort need not be forced: no participant has precommitted, so no node can commit even if this record is lost.
+            // Announce an abort without waiting for the disk: no participant has precommitted, so no node can commit.
             false => self.announce_decision(ctx, tx, commit),
         }
     }
@@ -159,21 +159,21 @@ impl Node {
         let receivers = deciding_state.map(CoordinatorState::decision_receivers);
         let is_from_termination = receivers.is_none();
         self.highest_epochs.remove(&tx);
-        let attempt_members = self.attempts.remove(&tx).map(|attempt| attempt.members(tx));
+        let attempt_members = self.termination_attempts.remove(&tx).map(|attempt| attempt.members(tx));
         for node in receivers.or(attempt_members).unwrap_or_default() {
             self.send_or_handle(ctx, node, Message::Decision { tx, commit, is_recovery: is_from_termination });
         }
         self.finish_as_coordinator(ctx, tx, commit);
     }
 
-    /// Ends a transaction that this node has started: answers the client, or retries after a conflict.
+    /// Ends a transaction that this node has started: answers the client, or schedules a retry.
     pub(super) fn finish_as_coordinator(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         let Some(state) = self.coordinator_states.remove(&tx) else { return };
         self.timers.cancel(ctx, TimerId::CoordinatorTimeout(tx));
         let decision = match state.stage {
             _ if commit => Decision::Commit,
             Stage::Deciding(own_decision) => Decision::Abort(own_decision.abort_reason()),
-            Stage::Voting | Stage::Precommitting | Stage::SteppedDown => Decision::CONFLICT,
+            Stage::Voting | Stage::Precommitting | Stage::SteppedDown => Decision::RETRYABLE_ABORT,
         };
         self.client_table.finish(ctx, &mut self.timers, tx, decision, &state.reads);
     }

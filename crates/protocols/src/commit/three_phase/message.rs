@@ -1,5 +1,6 @@
 //! The messages and log records of three-phase commit and its termination protocol (Skeen, "Nonblocking commit protocols", 1981).
-//! In a *termination attempt*, one node leads the others to a decision without the coordinator.
+//! In a *termination attempt*, one node leads the others to a decision without the coordinator. To *precommit* is to record that
+//! all participants voted yes. To *preabort* is to promise never to precommit.
 
 use crate::commit::{AbortReason, TxId, Value, Work};
 use quorate::prelude::*;
@@ -14,20 +15,20 @@ pub enum Vote {
 /// Uniquely identifies an attempt of the termination protocol. A higher epoch preempts a lower one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Epoch {
-    /// With `termination = "skeen"`: whether the leader has not crashed since it voted. Nodes that have not crashed follow only
-    /// such a leader, and recovered nodes follow only a recovered leader. With the other rules, every attempt sets `true`.
+    /// With `termination = "skeen"`: whether the leader has stayed up since it voted. Nodes that have stayed up follow only such
+    /// a leader, and recovered nodes follow only a recovered leader. With any other termination rule, this is always `true`.
     pub leader_stayed_up: bool,
     /// One more than the highest attempt number that the leader had seen.
     pub number: u32,
     /// The leader's id and restart count make the epoch unique.
     pub leader: NodeId,
-    pub restarts: u32,
+    pub restart_count: u32,
 }
 
-/// The epoch of the original coordinator. Every termination attempt preempts it.
-pub const COORDINATOR_EPOCH: Epoch = Epoch { leader_stayed_up: false, number: 0, leader: NodeId(0), restarts: 0 };
+/// The epoch of the original coordinator. It is lower than the epoch of every termination attempt.
+pub const COORDINATOR_EPOCH: Epoch = Epoch { leader_stayed_up: false, number: 0, leader: NodeId(0), restart_count: 0 };
 
-/// The state of a node that does not know the decision. The letters in parentheses are Skeen's (1981, §3).
+/// The state of a node that does not know the decision. The letters in parentheses are the paper's names for the states (§3).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum State {
     /// The node is the former coordinator and stores none of the transaction's keys.
@@ -72,19 +73,19 @@ pub enum Message {
     /// rejects lower epochs from then on.
     #[kind("ask", recovery)]
     StateRequest(TxId, Epoch, Vec<NodeId>),
-    /// The response to the `StateRequest` of `epoch`. If the sender's `highest` epoch exceeds it, the leader abandons its attempt.
+    /// The response to the `StateRequest` of `epoch`. The leader gives up if the sender's `highest` epoch exceeds `epoch`.
     #[kind(recovery)]
     State { tx: TxId, epoch: Epoch, highest: Epoch, report: StateReport },
-    /// Asks a participant to precommit (if `commit`) or to preabort. The coordinator also uses this to retransmit `Precommit`.
+    /// Asks a participant to move to the state precommitted (if `commit`) or preaborted. Also retransmits a `Precommit`.
     #[kind("move", recovery)]
     Predecide { tx: TxId, epoch: Epoch, commit: bool },
-    /// The response to `Predecide`: the sender has durably precommitted or preaborted.
+    /// The response to `Predecide`: the sender has durably moved to the requested state.
     #[kind("moved", recovery)]
     Predecided { tx: TxId, epoch: Epoch, commit: bool },
     /// Asks for the decision, and lists the participants.
     #[kind(recovery)]
     Inquire(TxId, Vec<NodeId>),
-    /// The coordinator's response to `Inquire` while it is still waiting for votes.
+    /// The coordinator's response to `Inquire` if votes are still outstanding.
     #[kind("voting", recovery)]
     StillVoting(TxId),
 }
@@ -99,6 +100,6 @@ pub enum Record {
     Preaborted(TxId),
     /// The decision of the coordinator, or of the leader of a termination attempt.
     Decision { tx: TxId, commit: bool },
-    /// A participant has committed or aborted its part.
+    /// A participant has committed or aborted the transaction locally.
     Applied { tx: TxId, commit: bool },
 }

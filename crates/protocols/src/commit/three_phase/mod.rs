@@ -1,18 +1,18 @@
 //! Three-phase commit (Skeen, "Nonblocking commit protocols", SIGMOD 1981): before a transaction is committed, all participants
 //! learn that everyone voted yes, so that the survivors can finish it without the coordinator. This is the centralised form.
-//! Nodes never forget transactions, so commits are not acknowledged.
+//! Nodes never forget transactions, so participants need not acknowledge the decision.
 //!
 //! **Normal case.** The coordinator asks all participants to prepare. When all have voted yes, it asks them to precommit; when
 //! all have precommitted, it commits. With N participants and a separate coordinator, this takes 5N messages and five message
-//! delays. Nodes `0..participants` store the keys. Any further nodes act as coordinators, and participants redirect clients to
-//! them. Without such nodes, the contacted node coordinates.
+//! delays. Nodes `0..participants` store the keys. Any further nodes act as coordinators, and a participant redirects clients to
+//! a coordinator. Without such nodes, the node that the client contacted coordinates.
 //!
-//! **Termination.** A participant that voted yes and times out leads an *attempt*: it collects the states of all other nodes and
-//! decides by the rule that the option `termination` selects. Each attempt has an [`message::Epoch`], and nodes follow only the
-//! highest. A participant that is asked for its state before it has voted votes no. A coordinator that is asked before it has
-//! decided steps down.
+//! **Termination.** A participant that voted yes and times out leads a *termination attempt*: it collects the states of all other
+//! nodes and applies a termination rule. Each attempt has an [`message::Epoch`], and nodes follow only the highest epoch. A
+//! request for its state makes a participant vote no if it has not voted yet, and makes an undecided coordinator step down. The
+//! option `termination` selects the rule:
 //! - `quorum` (Skeen, "A quorum-based commit protocol", 1982) commits once a commit quorum has precommitted on disk, and aborts
-//!   once an abort quorum has preaborted on disk. Any commit quorum intersects any abort quorum, and no participant switches
+//!   once an abort quorum has preaborted (promised never to precommit). The two quorums intersect, and no participant switches
 //!   between the two states. This rule is therefore safe under all failures, but blocks without a quorum. The coordinator, too,
 //!   commits as soon as a commit quorum has precommitted.
 //! - `skeen` (Skeen 1981; rules TR1 to TR4 of Bernstein, Hadzilacos and Goodman 1987, §7.5) decides by the states of all nodes
@@ -23,13 +23,13 @@
 //!   TR1 to TR4.
 //!
 //! Not implemented: the decentralised form, and the election of a new coordinator. Instead, any participant may lead an attempt,
-//! and their timeouts are staggered.
+//! and the participants' timeouts are staggered.
 //!
 //! | literature | here |
 //! |---|---|
 //! | q, w, p, a, c: the states of a participant (Skeen 1981, §3) | [`participant::Stage`]: waiting or preparing, ready, precommitted; and [`super::ResourceManager::outcomes`] |
 //! | prepare to commit, prepare to abort (Skeen 1982, §4) | [`message::Message::Predecide`], states precommitted and preaborted |
-//! | commit quorum, abort quorum (ibid., §3) | `commit-quorum`, [`options::Options::quorum`] |
+//! | commit quorum, abort quorum (ibid., §3) | `commit-quorum`, [`options::Options::quorum_size`] |
 //! | CAN-COMMIT, PRE-COMMIT, ACK, COMMIT (Bernstein et al. 1987, §7.5) | [`message::Message::Prepare`], [`message::Message::Precommit`], [`message::Message::Acknowledge`], [`message::Message::Decision`] |
 //! | STATE-REQ, state report (ibid., §7.5) | [`message::Message::StateRequest`], [`message::Message::State`] |
 //! | termination rules TR1 to TR4 (ibid., §7.5) | [`rules::next_step_without_quorum`] |
@@ -65,8 +65,8 @@ impl CommitProtocol for Node {
         "museum/3pc-partition.toml",
     ];
 
-    /// Assumes a separate coordinator. Each participant exchanges five messages and forces two records; the coordinator forces
-    /// one.
+    /// Each participant exchanges five messages and forces two records; the coordinator forces one. The key `asked` says which
+    /// node the client must contact for the formula to hold: a coordinator that stores no keys.
     fn closed_form(options: &Options) -> Value {
         let n = u64::from(options.common.participant_count);
         json!({ "messages": 5 * n, "delays": 5, "forced_writes": 2 * n + 1, "asked": "a coordinator" })

@@ -1,4 +1,5 @@
-//! The three-phase commit actor: its state, its recovery from the log, and the dispatch of messages and timers.
+//! The three-phase commit actor: its state, its recovery from the log, and the dispatch of messages and timers. If the
+//! coordinator is silent, a participant leads a *termination attempt*; attempts are ordered by their *epochs*.
 
 use super::coordinator::CoordinatorState;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, Vote};
@@ -6,7 +7,7 @@ use super::options::Options;
 use super::participant::{ParticipantState, Stage};
 use super::termination::TerminationAttempt;
 use crate::commit::{
-    AbortReason, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store, Timer,
+    AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, ResourceManager, Store, Timer,
     TimerId, TimerQueue, Transaction, TxId, summarize,
 };
 use crate::replication::journal::{Journal, SyncQueue};
@@ -26,7 +27,7 @@ pub enum Task {
     RepeatNoVote(TxId),
     /// Confirm to `to` that this node has precommitted or preaborted.
     ConfirmPredecision { to: NodeId, tx: TxId, epoch: Epoch, commit: bool },
-    /// Announce the decision of this coordinator or termination attempt.
+    /// Announce the decision that this node has made as the coordinator or as the leader of a termination attempt.
     AnnounceDecision { tx: TxId, commit: bool },
     /// Send `to` the decision, or this node's state if there is no decision yet.
     SendState { to: NodeId, tx: TxId, epoch: Epoch },
@@ -42,13 +43,13 @@ pub struct Node {
     /// As a participant: transactions that wait for locks, the disk or a decision.
     pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
     /// The highest epoch that this node has seen for each transaction. Not logged: after a restart the node may answer an older
-    /// termination attempt, which is safe because it reports only durable state.
+    /// termination attempt, which is safe because the node reports only durable state.
     pub(super) highest_epochs: BTreeMap<TxId, Epoch>,
     /// The termination attempts that this node leads.
-    pub(super) attempts: BTreeMap<TxId, TerminationAttempt>,
+    pub(super) termination_attempts: BTreeMap<TxId, TerminationAttempt>,
     /// As a coordinator: transactions that are not finished.
     pub(super) coordinator_states: BTreeMap<TxId, CoordinatorState>,
-    /// Decisions (`true` for commit) that this node has made, or has learned for transactions that it started.
+    /// The decisions (`true` for commit) that this node has made, and those that it has learned as a former coordinator.
     pub(super) decisions: BTreeMap<TxId, bool>,
     pub(super) client_table: ClientTable,
 }
@@ -116,7 +117,7 @@ impl Actor for Node {
                 TimerId::AttemptTimeout(tx) => self.handle_attempt_timeout(ctx, tx),
                 TimerId::LockTimeout(tx) if self.resource.store.stop_waiting(tx) => self.vote_no(ctx, tx, AbortReason::Conflict),
                 TimerId::Retry(operation) => self.start_transaction(ctx, operation),
-                _ => {} // A lock timeout after the wait has ended. This protocol sets no other timers.
+                _ => {} // Ignore a lock timeout if the transaction no longer waits. No other timer is ever set.
             }
         }
     }
@@ -149,7 +150,7 @@ impl CommitActor for Node {
         &options.common
     }
 
-    fn group_commit(options: &Options) -> bool {
+    fn uses_group_commit(options: &Options) -> bool {
         options.group_commit
     }
 
@@ -159,7 +160,7 @@ impl CommitActor for Node {
 
     fn run_task(&mut self, ctx: Ctx<'_, '_>, task: Task) {
         match task {
-            Task::VoteYes(tx) => self.handle_prepared(ctx, tx),
+            Task::VoteYes(tx) => self.handle_yes_vote_durable(ctx, tx),
             Task::VoteNo(tx, abort_reason) => self.send_durable_no_vote(ctx, tx, abort_reason),
             Task::RepeatNoVote(tx) => self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::No(AbortReason::Conflict))),
             Task::ConfirmPredecision { to, tx, epoch, commit } => self.confirm_predecision(ctx, to, tx, epoch, commit),
@@ -172,8 +173,8 @@ impl CommitActor for Node {
         &self.resource.store
     }
 
-    fn undecided_parts(&self) -> impl Iterator<Item = (TxId, &[Part], &'static str)> {
-        self.participant_states.iter().map(|(tx, state)| (*tx, state.work.parts.as_slice(), state.stage.description()))
+    fn undecided_transactions(&self) -> impl Iterator<Item = (TxId, &[Access], &'static str)> {
+        self.participant_states.iter().map(|(tx, state)| (*tx, state.work.accesses.as_slice(), state.stage.description()))
     }
 }
 
@@ -187,7 +188,7 @@ impl Node {
             Record::Decision { tx, commit } => _ = self.decisions.insert(*tx, *commit),
             Record::Applied { tx, commit } => {
                 let state = self.participant_states.remove(tx).unwrap_or_default();
-                self.resource.record_outcome(*tx, &state.work.parts, *commit);
+                self.resource.record_outcome(*tx, &state.work.accesses, *commit);
             }
         }
     }

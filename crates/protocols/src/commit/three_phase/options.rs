@@ -1,4 +1,4 @@
-//! Options and planted mistakes of three-phase commit.
+//! Options and planted mistakes (deliberate bugs) of three-phase commit.
 
 use crate::commit::{AGREEMENT, CommonOptions, RetryOptions, WaitPolicy};
 use crate::options::OptionError;
@@ -13,14 +13,14 @@ pub struct Options {
     /// How participants finish a transaction when they cannot reach its coordinator.
     #[option(default = Termination::Quorum)]
     pub termination: Termination,
-    /// Number Q of participants that must precommit before a commit, or 0 for a majority. Aborting without the coordinator needs
-    /// N + 1 - Q of the N participants to preabort. Only with termination = "quorum".
+    /// Number Q of participants that must precommit before a commit, or 0 for a majority. To abort without the coordinator,
+    /// N + 1 - Q of the N participants must preabort (promise never to precommit). Applies only with termination = "quorum".
     #[option(default = 0, range = 0..=1_000_000)]
     commit_quorum: usize,
     /// What happens when a transaction needs a key that another transaction has locked.
     #[option(default = WaitPolicy::WaitDie)]
     pub concurrency: WaitPolicy,
-    /// How long a transaction waits for a lock. Only with concurrency = "timeout".
+    /// How long a transaction waits for a lock. Applies only with concurrency = "timeout".
     #[option(default = "1s")]
     pub lock_timeout: Nanos,
     /// How long a coordinator waits for all votes before it aborts.
@@ -32,14 +32,14 @@ pub struct Options {
     pub commit_timeout: Nanos,
     #[option(group)]
     pub retry: RetryOptions,
-    /// Batches all records that are appended during a forced write into the next forced write.
+    /// If true, all records that are appended during a forced write (fsync) are batched into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
 
-/// The termination rule. `Quorum` follows Skeen 1982, and `Skeen` follows Skeen 1981.
+/// The termination rule. `Quorum` is Skeen's quorum-based rule (1982), and `Skeen` is his original rule (1981).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Termination {
     /// A quorum of the participants decides; safe under all failures, but blocks without a quorum.
@@ -56,9 +56,9 @@ pub enum Mistake {
     /// A participant decides alone after commit-timeout: it commits if it has precommitted, and aborts otherwise.
     #[variant("3pc-partition", caught_by = AGREEMENT)]
     DecidesAlone,
-    /// A participant acknowledges a precommit before it is on disk, so a restart can erase it.
-    #[variant(caught_by = AGREEMENT)]
-    PrecommitAmnesia,
+    /// A participant acknowledges a precommit before the record is on disk, so a restart can erase the precommit.
+    #[variant("precommit-amnesia", caught_by = AGREEMENT)]
+    AckBeforeSync,
 }
 
 impl Options {
@@ -66,7 +66,7 @@ impl Options {
         let (quorum, participant_count) = (self.commit_quorum, self.common.participant_count);
         if quorum > participant_count as usize {
             let message = format!(
-                "commit-quorum = {quorum} exceeds the number of participants ({participant_count}); use less, or 0 for a majority"
+                "commit-quorum = {quorum} exceeds the number of participants ({participant_count}); lower it, or 0 for a majority"
             );
             return Err(OptionError { field: "commit-quorum", message });
         }
@@ -74,20 +74,20 @@ impl Options {
     }
 
     /// Returns the size of a commit quorum if `commit`, and of an abort quorum otherwise. The two sizes add up to
-    /// `participants + 1`, so every commit quorum intersects every abort quorum (Skeen 1982, §3).
-    pub fn quorum(&self, participants: usize, commit: bool) -> usize {
+    /// `participant_count + 1`, so every commit quorum intersects every abort quorum (Skeen 1982, §3).
+    pub fn quorum_size(&self, participant_count: usize, commit: bool) -> usize {
         let commit_quorum = match self.commit_quorum {
-            0 => participants / 2 + 1,
-            size => size.min(participants),
+            0 => participant_count / 2 + 1,
+            size => size.min(participant_count),
         };
-        if commit { commit_quorum } else { participants + 1 - commit_quorum }
+        if commit { commit_quorum } else { participant_count + 1 - commit_quorum }
     }
 
     /// The number of participants that must be precommitted before the coordinator commits.
-    pub(super) fn precommits_needed(&self, participants: usize) -> usize {
+    pub(super) fn precommits_needed(&self, participant_count: usize) -> usize {
         match self.termination {
-            Termination::Quorum => self.quorum(participants, true),
-            Termination::Skeen | Termination::WaitForCoordinator => participants,
+            Termination::Quorum => self.quorum_size(participant_count, true),
+            Termination::Skeen | Termination::WaitForCoordinator => participant_count,
         }
     }
 }

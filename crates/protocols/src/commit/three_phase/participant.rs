@@ -1,5 +1,5 @@
-//! The participant of three-phase commit: takes locks, votes, precommits or preaborts, and applies the decision. A transaction's
-//! *parts* are its accesses to keys, and `tx.origin` is its coordinator.
+//! The participant of three-phase commit: takes locks, votes, precommits or preaborts, and applies the decision. `tx.origin` is a
+//! transaction's coordinator. If the coordinator is silent, a participant leads a *termination attempt* in a higher *epoch*.
 
 use super::coordinator::CoordinatorState;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, State, Vote};
@@ -15,8 +15,8 @@ pub(super) struct ParticipantState {
     pub(super) stage: Stage,
     /// Whether the node has crashed since it voted.
     pub(super) has_crashed: bool,
-    /// Number of times that the node has asked for the decision, which determines the back-off.
-    pub(super) inquiries: u32,
+    /// How often the node has asked for the decision. The back-off doubles each time.
+    pub(super) inquiry_count: u32,
     /// Whether the coordinator has yet to answer this node's `Inquire`.
     pub(super) has_open_inquiry: bool,
 }
@@ -25,10 +25,10 @@ pub(super) struct ParticipantState {
 pub enum Stage {
     /// The node is waiting for locks.
     #[default]
-    Waiting,
+    WaitingForLocks,
     /// The node is writing its yes vote to disk.
     Preparing,
-    /// The node has voted yes, and cannot change that.
+    /// The node has voted yes and must wait for the decision.
     Ready,
     /// The node is writing its precommit record to disk.
     Precommitting,
@@ -43,7 +43,7 @@ pub enum Stage {
 impl Stage {
     pub(super) fn description(self) -> &'static str {
         match self {
-            Stage::Waiting => "waits for locks",
+            Stage::WaitingForLocks => "waits for locks",
             Stage::Preparing => "prepares",
             Stage::Ready => "has voted yes",
             Stage::Precommitting => "precommits",
@@ -56,7 +56,7 @@ impl Stage {
     /// The state to report to other nodes. Callers delay the report until any pending record is durable.
     pub(super) fn reported_state(self) -> State {
         match self {
-            Stage::Waiting | Stage::Preparing | Stage::Ready => State::Ready,
+            Stage::WaitingForLocks | Stage::Preparing | Stage::Ready => State::Ready,
             Stage::Precommitting | Stage::Precommitted => State::Precommitted,
             Stage::Preaborting | Stage::Preaborted => State::Preaborted,
         }
@@ -71,7 +71,7 @@ impl Node {
         self.participant_states.insert(tx, state);
     }
 
-    /// Handles `Prepare`: requests the locks, or answers again if the node has voted or knows the decision.
+    /// Handles `Prepare`: requests the locks, or responds at once if the node has already voted or knows the decision.
     pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, tx: TxId, work: Work) {
         match self.known_decision(tx) {
             Some(true) => return self.send_decision(ctx, tx.origin, tx, true),
@@ -79,29 +79,29 @@ impl Node {
             None => {}
         }
         match self.participant_states.get(&tx).map(|state| state.stage) {
-            Some(Stage::Waiting | Stage::Preparing) => return,
-            Some(_) => return self.send_yes(ctx, tx),
+            Some(Stage::WaitingForLocks | Stage::Preparing) => return,
+            Some(_) => return self.send_yes_vote(ctx, tx),
             None => {}
         }
-        let outcome = self.resource.request_locks(tx, &work.parts);
+        let outcome = self.resource.request_locks(tx, &work.accesses);
         self.participant_states.insert(tx, ParticipantState { work, ..ParticipantState::default() });
         match outcome {
             LockOutcome::Granted => self.handle_locks_granted(ctx, tx),
             LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
-            LockOutcome::Waits(_) if ctx.options().concurrency == WaitPolicy::Timeout => {
+            LockOutcome::Queued(_) if ctx.options().concurrency == WaitPolicy::Timeout => {
                 self.timers.set(ctx, TimerId::LockTimeout(tx), ctx.options().lock_timeout);
             }
-            LockOutcome::Waits(_) => {}
+            LockOutcome::Queued(_) => {}
         }
     }
 
-    /// Called once a transaction holds its locks. Executes the reads and logs a yes vote, or votes no if the part cannot commit.
+    /// Called once a transaction holds its locks. Executes the reads and logs a yes vote, or votes no on an overdraft.
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Locked(tx));
         self.timers.cancel(ctx, TimerId::LockTimeout(tx));
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
-        match self.resource.read_values(&state.work.parts, &[]) {
+        match self.resource.read_and_validate(&state.work.accesses, &[]) {
             Ok(values) => state.values_read = values,
             Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
         }
@@ -110,23 +110,23 @@ impl Node {
         self.when_durable(ctx, Task::VoteYes(tx));
     }
 
-    /// Called once the yes vote is durable. Sends it to the coordinator.
-    pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+    /// Called once the yes vote is durable. Sends the vote to the coordinator.
+    pub(super) fn handle_yes_vote_durable(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else { return };
         state.stage = Stage::Ready;
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
         self.restart_decision_timer(ctx, tx);
-        self.send_yes(ctx, tx);
+        self.send_yes_vote(ctx, tx);
     }
 
     /// Sends the yes vote, for the first time or again.
-    fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+    fn send_yes_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get(&tx) else { return };
         self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::Yes(state.values_read.clone())));
     }
 
-    /// Aborts this node's part, and sends the no vote once the abort is durable.
+    /// Aborts the transaction locally, and sends the no vote once the abort is durable.
     pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
         self.resource.outcomes.insert(tx, false);
         self.journal.append(ctx, Record::Applied { tx, commit: false });
@@ -135,7 +135,7 @@ impl Node {
         self.when_durable(ctx, Task::VoteNo(tx, abort_reason));
     }
 
-    /// Called once the abort is durable. Sends the no vote, which a restart can no longer turn into a yes.
+    /// Called once the abort is durable. Sends the no vote; a restart can no longer make this node vote yes.
     pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: false });
@@ -165,7 +165,7 @@ impl Node {
             stage if stage.reported_state() == next_stage.reported_state() => {}
             _ => return,
         }
-        match ctx.options().mistake == Some(Mistake::PrecommitAmnesia) {
+        match ctx.options().mistake == Some(Mistake::AckBeforeSync) {
             true => self.confirm_predecision(ctx, from, tx, epoch, commit),
             false => self.when_durable(ctx, Task::ConfirmPredecision { to: from, tx, epoch, commit }),
         }
@@ -194,15 +194,15 @@ impl Node {
 
     pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, commit: bool) {
         self.apply_decision(ctx, tx, commit);
-        // A decision from another node also ends this node's role as coordinator. The exception is a coordinator that is still
-        // writing its own decision: it finishes in `announce_decision`, once the write completes.
+        // A decision from another node also ends this node's role as coordinator, unless this node is still writing its own
+        // decision. In that case `announce_decision` ends the role once the write completes.
         let state = self.coordinator_states.get(&tx).filter(|_| from != ctx.node() && !self.is_deciding(tx));
         let receivers = state.map(CoordinatorState::decision_receivers);
         let was_coordinator = receivers.is_some();
-        let attempt_members = self.attempts.remove(&tx).map(|attempt| attempt.members(tx));
+        let attempt_members = self.termination_attempts.remove(&tx).map(|attempt| attempt.members(tx));
         // The coordinator or the leader of a termination attempt forwards the decision, because other nodes may be waiting too.
-        let informed = [ctx.node(), from];
-        let others = attempt_members.or(receivers).into_iter().flatten().filter(|node| !informed.contains(node));
+        let already_informed = [ctx.node(), from];
+        let others = attempt_members.or(receivers).into_iter().flatten().filter(|node| !already_informed.contains(node));
         others.for_each(|node| ctx.send(node, Message::Decision { tx, commit, is_recovery: true }));
         if tx.origin == ctx.node() && from != ctx.node() {
             self.decisions.entry(tx).or_insert(commit);
@@ -212,14 +212,14 @@ impl Node {
         }
     }
 
-    /// Applies a decision. Idempotent.
+    /// Commits or aborts the transaction locally and releases its locks. Does nothing if the outcome is already recorded.
     pub(super) fn apply_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         if self.resource.outcomes.contains_key(&tx) {
             return;
         }
         let Some(state) = self.participant_states.get(&tx) else {
-            // The transaction is unknown here. Record an abort, so that a late `Prepare` gets a no vote. A commit needs no
-            // action, since it would have required this participant's vote.
+            // The transaction is unknown here. Record an abort, so that a late `Prepare` gets a no vote. Ignore a commit: this
+            // node never voted, so it is not a participant.
             if !commit && ctx.options().common.stores_keys(ctx.node()) {
                 self.resource.outcomes.insert(tx, false);
                 self.journal.append(ctx, Record::Applied { tx, commit: false });
@@ -228,7 +228,7 @@ impl Node {
         };
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Applied { tx, commit });
-        self.resource.record_outcome(tx, &state.work.parts, commit);
+        self.resource.record_outcome(tx, &state.work.accesses, commit);
         self.journal.append(ctx, Record::Applied { tx, commit });
         self.drop_transaction(ctx, tx);
     }
@@ -240,8 +240,8 @@ impl Node {
         }
         self.highest_epochs.remove(&tx);
         self.timers.cancel_participant_timers(ctx, tx);
-        for granted in self.resource.store.release(tx) {
-            self.handle_locks_granted(ctx, granted);
+        for granted_tx in self.resource.store.release(tx) {
+            self.handle_locks_granted(ctx, granted_tx);
         }
     }
 }

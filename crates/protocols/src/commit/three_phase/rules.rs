@@ -1,9 +1,10 @@
-//! The termination rules of three-phase commit, as pure functions of the participants' states. A node that knows the decision
-//! responds with the decision instead of its state, so the rules only cover undecided participants.
+//! The termination rules of three-phase commit, which decide a transaction without its coordinator. They are pure functions of
+//! the undecided participants' states: *ready* (voted yes), *precommitted* (knows that all voted yes) and *preaborted* (promised
+//! never to precommit). A node that knows the decision responds with the decision, so no rule is needed in that case.
 
 use super::message::State;
 
-/// What the leader of a termination attempt does after it has collected the states.
+/// What the node that leads the termination does after it has collected the states.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NextStep {
     /// Abort immediately.
@@ -12,7 +13,7 @@ pub enum NextStep {
     Precommit,
     /// Ask the ready participants to preabort, then abort.
     Preabort,
-    /// No decision is possible.
+    /// Too few participants have responded to decide.
     Blocked,
 }
 
@@ -28,7 +29,7 @@ pub fn next_step_with_quorum(states: &[State], [commit_quorum, abort_quorum]: [u
 }
 
 /// The rule without quorums (Bernstein, Hadzilacos and Goodman 1987, §7.5, termination rules TR3 and TR4): if no responding
-/// participant has precommitted, no node can have committed, so abort. Otherwise, precommit the rest and commit.
+/// participant has precommitted, no node can have committed, so abort. Otherwise, precommit the other participants and commit.
 pub fn next_step_without_quorum(states: &[State]) -> NextStep {
     match states {
         [] => NextStep::Blocked,
@@ -49,16 +50,16 @@ mod tests {
     }
 
     #[test]
-    fn a_fully_connected_leader_is_never_blocked() {
-        for participants in 1..=6 {
-            for commit_quorum in 1..=participants {
-                let quorums = [commit_quorum, participants + 1 - commit_quorum];
-                for precommitted in 0..=participants {
-                    for preaborted in 0..=participants - precommitted {
-                        let ready = participants - precommitted - preaborted;
+    fn a_leader_that_reaches_all_participants_is_never_blocked() {
+        for participant_count in 1..=6 {
+            for commit_quorum in 1..=participant_count {
+                let quorums = [commit_quorum, participant_count + 1 - commit_quorum];
+                for precommitted in 0..=participant_count {
+                    for preaborted in 0..=participant_count - precommitted {
+                        let ready = participant_count - precommitted - preaborted;
                         let step = next_step(ready, precommitted, preaborted, quorums);
-                        // If a quorum has precommitted (or preaborted), an earlier leader may already have committed (or
-                        // aborted), so this leader must choose the same outcome.
+                        // If a commit quorum has precommitted, an earlier leader may have committed, so this leader must commit
+                        // too. The same holds for an abort quorum and aborts.
                         if precommitted >= quorums[0] {
                             assert_eq!(step, NextStep::Precommit);
                         } else if preaborted >= quorums[1] {

@@ -1,20 +1,23 @@
 //! The coordinator of two-phase commit collects votes, decides, and retransmits the decision until all participants have
 //! acknowledged it. A transaction's *origin* is the node that the client contacted: the coordinator itself, or a participant that
-//! hands the transaction over with `Begin`.
+//! hands the transaction over with `Begin`. The *presumption* is the outcome assumed for a transaction without a log record. The
+//! *form* is the topology: only in the central form does the coordinator decide (see [`super::forms`] for the others).
 
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
 use super::options::{Form, Mistake, Options, Presumption};
-use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockPolicy, Part, Reads, TimerId, Transaction, TxId, Value, Work};
+use crate::commit::{
+    AbortReason, Access, CommitActor, Decision, Fact, LockPolicy, Reads, TimerId, Transaction, TxId, Value, Work,
+};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct CoordinatorState {
     /// The transaction's accesses, grouped by participant.
-    parts: BTreeMap<NodeId, Vec<Part>>,
+    accesses: BTreeMap<NodeId, Vec<Access>>,
     reads: Reads,
     /// Participants that have yet to respond in the current stage.
-    awaited: BTreeSet<NodeId>,
+    awaited_participants: BTreeSet<NodeId>,
     voted_yes: BTreeSet<NodeId>,
     /// Participants that need no decision, because they voted no or only read.
     done_participants: BTreeSet<NodeId>,
@@ -28,55 +31,55 @@ enum Stage {
     Working,
     /// Presumed commit only: the `Collecting` record, which lists the participants, is being written to disk.
     Collecting,
-    /// The node waits for votes or, in the forms without a central coordinator, for the decision.
+    /// The node waits for votes or, in the linear and decentralised forms, for the decision.
     Voting,
     /// The decision is being written to disk.
     Deciding(Decision),
     /// The decision has been sent, and the coordinator waits for acknowledgements.
-    Announced { retransmissions: u32, unacknowledged: BTreeSet<NodeId> },
+    Announced { retransmission_count: u32, unacknowledged: BTreeSet<NodeId> },
 }
 
 impl CoordinatorState {
-    fn new(parts: BTreeMap<NodeId, Vec<Part>>) -> CoordinatorState {
-        CoordinatorState { awaited: parts.keys().copied().collect(), parts, ..CoordinatorState::default() }
+    fn new(accesses: BTreeMap<NodeId, Vec<Access>>) -> CoordinatorState {
+        CoordinatorState { awaited_participants: accesses.keys().copied().collect(), accesses, ..CoordinatorState::default() }
     }
 
     /// The participants that must learn the decision.
     fn decision_receivers(&self, commit: bool) -> Vec<NodeId> {
         match commit {
             true => self.voted_yes.iter().copied().collect(),
-            false => self.parts.keys().copied().filter(|node| !self.done_participants.contains(node)).collect(),
+            false => self.accesses.keys().copied().filter(|node| !self.done_participants.contains(node)).collect(),
         }
     }
 }
 
 /// The participants that must vote and learn the decision.
-fn voters(options: &Options, parts: &BTreeMap<NodeId, Vec<Part>>) -> Vec<NodeId> {
-    parts.iter().filter(|(_, parts)| options.needs_decision(parts)).map(|(node, _)| *node).collect()
+fn voters(options: &Options, accesses: &BTreeMap<NodeId, Vec<Access>>) -> Vec<NodeId> {
+    accesses.iter().filter(|(_, accesses)| options.needs_decision(accesses)).map(|(node, _)| *node).collect()
 }
 
-/// Builds the request for one participant. It lists all voters if the participant may have to contact them directly.
-fn work_for(options: &Options, parts: &BTreeMap<NodeId, Vec<Part>>, node: NodeId) -> Work {
+/// Builds the request for one participant. The request lists all voters if the participant may have to contact them.
+fn work_for(options: &Options, accesses: &BTreeMap<NodeId, Vec<Access>>, node: NodeId) -> Work {
     let lists_participants = options.cooperative || options.form != Form::Central;
-    let participants = if lists_participants { voters(options, parts) } else { Vec::new() };
-    Work::new(parts.get(&node).cloned().unwrap_or_default(), participants)
+    let participants = if lists_participants { voters(options, accesses) } else { Vec::new() };
+    Work::new(accesses.get(&node).cloned().unwrap_or_default(), participants)
 }
 
 impl Node {
-    /// Starts a transaction on the participant that the client contacted. The participant prepares its own part first, and then
-    /// hands the rest to a coordinator (Gray and Lamport 2006, §3).
+    /// Starts a transaction on the participant that the client contacted. The participant prepares first, and then hands the
+    /// transaction to a coordinator (Gray and Lamport 2006, §3).
     pub(super) fn start_as_participant(&mut self, ctx: Ctx<'_, '_>, operation: OpId, transaction: Transaction) {
         let options = ctx.options();
-        let parts = transaction.by_participant(options.common.participant_count);
+        let accesses = transaction.by_participant(options.common.participant_count);
         self.client_table.add(operation, transaction);
-        let tx = self.client_table.begin(ctx, operation, &voters(options, &parts));
-        self.handle_prepare(ctx, tx, work_for(options, &parts, ctx.node()), Reads::new());
+        let tx = self.client_table.begin(ctx, operation, &voters(options, &accesses));
+        self.handle_prepare(ctx, tx, work_for(options, &accesses, ctx.node()), Reads::new());
     }
 
     /// Handles `Begin`: a participant has started a transaction and is ready to commit.
     pub(super) fn handle_begin(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, request: &Transaction, values: Vec<Value>) {
-        // An earlier `Inquire` has caused an abort that is not durable yet. Do not report that abort: a crash could erase it, and
-        // a duplicate `Begin` would then start the transaction.
+        // An earlier `Inquire` has caused an abort that is not durable yet, so send no response. If this node reported the abort
+        // and then lost it in a crash, a duplicate `Begin` would start the transaction after all.
         if self.unsynced_aborts.contains(&tx) {
             return;
         }
@@ -88,54 +91,54 @@ impl Node {
             return;
         }
         let mut state = CoordinatorState::new(request.by_participant(ctx.options().common.participant_count));
-        state.awaited.remove(&from);
+        state.awaited_participants.remove(&from);
         state.voted_yes.insert(from);
         state.reads.insert(from, values);
         if self.wounded_transactions.remove(&tx) {
-            // The transaction was wounded before this `Begin` arrived. The other participants never heard of it, so they need no
-            // decision.
-            state.done_participants = std::mem::take(&mut state.awaited);
+            // An older transaction asked to abort (wound) this one before `Begin` arrived. The other participants never received
+            // `Prepare`, so they need no decision.
+            state.done_participants = std::mem::take(&mut state.awaited_participants);
             self.coordinator_states.insert(tx, state);
-            return self.decide(ctx, tx, Decision::CONFLICT);
+            return self.decide(ctx, tx, Decision::RETRYABLE_ABORT);
         }
         self.coordinator_states.insert(tx, state);
-        self.start_vote(ctx, tx);
+        self.start_voting(ctx, tx);
     }
 
     pub(super) fn start_transaction(&mut self, ctx: Ctx<'_, '_>, operation: OpId) {
         let Some(transaction) = self.client_table.transaction(operation) else { return };
         let options = ctx.options();
-        let parts = transaction.by_participant(options.common.participant_count);
+        let accesses = transaction.by_participant(options.common.participant_count);
         ctx.add_cause(operation);
-        let tx = self.client_table.begin(ctx, operation, &voters(options, &parts));
-        self.coordinator_states.insert(tx, CoordinatorState::new(parts.clone()));
+        let tx = self.client_table.begin(ctx, operation, &voters(options, &accesses));
+        self.coordinator_states.insert(tx, CoordinatorState::new(accesses.clone()));
         if !options.has_work_phase() {
-            return self.start_vote(ctx, tx);
+            return self.start_voting(ctx, tx);
         }
         self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), options.prepare_timeout);
-        for node in parts.keys() {
-            self.send_or_handle(ctx, *node, Message::Work(tx, Box::new(work_for(options, &parts, *node))));
+        for node in accesses.keys() {
+            self.send_or_handle(ctx, *node, Message::Work(tx, Box::new(work_for(options, &accesses, *node))));
         }
     }
 
     /// Handles `WorkDone`: stores a participant's read results, and starts the vote once all have responded.
     pub(super) fn handle_work_done(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, values: Vec<Value>) {
         let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Working) else { return };
-        if state.awaited.remove(&from) {
+        if state.awaited_participants.remove(&from) {
             state.reads.insert(from, values);
-            if state.awaited.is_empty() {
-                state.awaited = state.parts.keys().copied().collect();
-                self.start_vote(ctx, tx);
+            if state.awaited_participants.is_empty() {
+                state.awaited_participants = state.accesses.keys().copied().collect();
+                self.start_voting(ctx, tx);
             }
         }
     }
 
     /// Starts the voting phase. Presumed commit first forces the list of participants to disk.
-    fn start_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+    fn start_voting(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         state.stage = Stage::Collecting;
         if ctx.options().presumption == Presumption::Commit {
-            self.journal.append(ctx, Record::Collecting(tx, state.parts.keys().copied().collect()));
+            self.journal.append(ctx, Record::Collecting(tx, state.accesses.keys().copied().collect()));
             return self.when_durable(ctx, Task::SendPrepares(tx));
         }
         self.send_prepares(ctx, tx);
@@ -145,22 +148,22 @@ impl Node {
     pub(super) fn send_prepares(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Collecting) else { return };
         state.stage = Stage::Voting;
-        let (parts, awaited) = (state.parts.clone(), state.awaited.clone());
+        let (accesses, awaited_participants) = (state.accesses.clone(), state.awaited_participants.clone());
         let options = ctx.options();
         self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), options.prepare_timeout);
         match options.form {
             // The only participant is the transaction's origin, which has already voted with `Begin`.
-            Form::Central if awaited.is_empty() => self.decide(ctx, tx, Decision::Commit),
-            // The head of the chain receives the parts of all participants.
+            Form::Central if awaited_participants.is_empty() => self.decide(ctx, tx, Decision::Commit),
+            // The head of the chain receives the accesses of all participants.
             Form::Linear => {
-                let participants: Vec<NodeId> = parts.keys().copied().collect();
-                let first = participants[0];
-                let work = Work::new(parts.into_values().flatten().collect(), participants);
-                self.send_or_handle(ctx, first, Message::Prepare(tx, Box::new(work), Reads::new()));
+                let participants: Vec<NodeId> = accesses.keys().copied().collect();
+                let head = participants[0];
+                let work = Work::new(accesses.into_values().flatten().collect(), participants);
+                self.send_or_handle(ctx, head, Message::Prepare(tx, Box::new(work), Reads::new()));
             }
             Form::Central | Form::Decentralised => {
-                for node in awaited {
-                    let mut work = work_for(options, &parts, node);
+                for node in awaited_participants {
+                    let mut work = work_for(options, &accesses, node);
                     if options.concurrency == LockPolicy::Optimistic {
                         let state = self.coordinator_states.get(&tx);
                         work.expected_reads = state.and_then(|state| state.reads.get(&node)).cloned().unwrap_or_default();
@@ -178,7 +181,7 @@ impl Node {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         // A participant that fails in the work phase votes no without being asked.
         let is_unsolicited_no = state.stage == Stage::Working && matches!(vote, Vote::No(_));
-        if !(is_unsolicited_no || state.stage == Stage::Voting) || !state.awaited.remove(&from) {
+        if !(is_unsolicited_no || state.stage == Stage::Voting) || !state.awaited_participants.remove(&from) {
             return;
         }
         match vote {
@@ -195,8 +198,8 @@ impl Node {
                 return self.decide(ctx, tx, Decision::abort(abort_reason));
             }
         }
-        if state.awaited.is_empty() {
-            // The option `cancel` borrows `InsufficientFunds` as its abort reason, because that reason is never retried.
+        if state.awaited_participants.is_empty() {
+            // With `always_abort`, report `InsufficientFunds`, because an abort with that reason is never retried.
             let decision =
                 if ctx.options().always_abort { Decision::abort(AbortReason::InsufficientFunds) } else { Decision::Commit };
             self.decide(ctx, tx, decision);
@@ -213,7 +216,7 @@ impl Node {
         }
         let receivers = state.decision_receivers(commit);
         let is_logged = match options.presumption {
-            // No participant will ask for the decision.
+            // No participant will ask for the decision, so it needs no record.
             _ if receivers.is_empty() => false,
             Presumption::Nothing | Presumption::Commit => true,
             // Presumed abort skips the abort record, unless a duplicate `Begin` could restart the transaction.
@@ -222,17 +225,17 @@ impl Node {
         if is_logged {
             self.journal.append(ctx, Record::Decision { tx, commit, receivers });
         } else if options.presumption == Presumption::Commit {
-            // Close the `Collecting` record; recovery would otherwise abort the transaction.
+            // Log `End`, because recovery aborts a transaction that has only a `Collecting` record.
             self.journal.append(ctx, Record::End(tx));
         }
         let is_forced = is_logged && (commit || options.presumption == Presumption::Nothing || !originated_here);
-        match is_forced && options.mistake != Some(Mistake::CoordinatorForgets) {
+        match is_forced && options.mistake != Some(Mistake::AnnounceBeforeSync) {
             true => self.when_durable(ctx, Task::AnnounceDecision { tx, commit }),
             false => self.announce_decision(ctx, tx, commit),
         }
     }
 
-    /// Announces a decision. The caller has already forced it to disk if the presumption requires that.
+    /// Sends the decision to the participants and answers the client. Any forced write of the decision has already completed.
     pub(super) fn announce_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         let options = ctx.options();
         if options.form == Form::Linear {
@@ -245,11 +248,12 @@ impl Node {
         ctx.fact(Fact::Decided { tx, commit });
         self.decisions.insert(tx, commit);
         let (is_central, originated_here) = (options.form == Form::Central, tx.origin == ctx.node());
-        if is_central && options.acknowledges(commit) && !receivers.is_empty() {
-            state.stage = Stage::Announced { retransmissions: 0, unacknowledged: receivers.iter().copied().collect() };
+        if is_central && options.requires_ack(commit) && !receivers.is_empty() {
+            state.stage = Stage::Announced { retransmission_count: 0, unacknowledged: receivers.iter().copied().collect() };
             self.timers.set(ctx, TimerId::ResendDecision(tx), options.commit_timeout);
         } else {
             self.coordinator_states.remove(&tx);
+            // Forget the decision, except an abort that must answer a duplicate `Begin` and a commit under `Remember`.
             let is_abort_for_other_origin = !commit && !originated_here;
             if is_central && !is_abort_for_other_origin && !(commit && options.presumption == Presumption::Remember) {
                 self.decisions.remove(&tx);
@@ -270,18 +274,18 @@ impl Node {
     }
 
     /// Handles a timeout while waiting for votes. A central coordinator aborts. In the other forms the participants decide, so
-    /// the coordinator asks them.
+    /// the coordinator asks the participants for the decision.
     pub(super) fn handle_vote_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get(&tx) else { return };
         ctx.fact(Fact::Suspected(tx));
         if ctx.options().form == Form::Central {
-            // Timers with the same deadline fire as a batch, so an earlier one may just have led to a decision.
+            // Timers with the same deadline fire as a batch, so an earlier timer may just have caused a decision. Keep that one.
             if !matches!(state.stage, Stage::Deciding(_) | Stage::Announced { .. }) {
-                self.decide(ctx, tx, Decision::CONFLICT);
+                self.decide(ctx, tx, Decision::RETRYABLE_ABORT);
             }
             return;
         }
-        for node in state.parts.keys().copied().collect::<Vec<NodeId>>() {
+        for node in state.accesses.keys().copied().collect::<Vec<NodeId>>() {
             self.send_or_handle(ctx, node, Message::Inquire(tx));
         }
         if self.coordinator_states.contains_key(&tx) {
@@ -292,8 +296,8 @@ impl Node {
     /// Adopts a decision that a participant reports. This happens when a duplicate `Begin` has restarted a finished transaction.
     pub(super) fn adopt_known_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Voting) else { return };
-        state.voted_yes = state.parts.keys().copied().collect();
-        state.awaited.clear();
+        state.voted_yes = state.accesses.keys().copied().collect();
+        state.awaited_participants.clear();
         self.decide(ctx, tx, if commit { Decision::Commit } else { Decision::abort(AbortReason::DuplicateOperation) });
     }
 
@@ -301,11 +305,11 @@ impl Node {
     pub(super) fn resend_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(&commit) = self.decisions.get(&tx) else { return };
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
-        let Stage::Announced { retransmissions, unacknowledged } = &mut state.stage else { return };
-        *retransmissions += 1;
+        let Stage::Announced { retransmission_count, unacknowledged } = &mut state.stage else { return };
+        *retransmission_count += 1;
         let (options, receivers) = (ctx.options(), unacknowledged.clone());
-        let wait = options.retry.backoff_after(options.commit_timeout, *retransmissions);
-        self.timers.set(ctx, TimerId::ResendDecision(tx), wait);
+        let timeout = options.retry.backoff_delay(options.commit_timeout, *retransmission_count);
+        self.timers.set(ctx, TimerId::ResendDecision(tx), timeout);
         for node in receivers {
             self.send_decision(ctx, node, tx, commit);
         }
@@ -325,7 +329,7 @@ impl Node {
         }
     }
 
-    /// Marks a transaction of another origin as finished, so that a duplicate `Begin` cannot restart it. Also forgets the
+    /// Marks a transaction that another node started as finished, so that a duplicate `Begin` cannot restart it. Also forgets the
     /// decisions of transactions that are now too old to be restarted (see [`super::finished`]).
     pub(super) fn remember_finished(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         if tx.origin != ctx.node() {
@@ -338,9 +342,9 @@ impl Node {
     /// Handles `Wound` (wound-wait): aborts `tx` in favour of an older transaction, unless `tx` is already decided.
     pub(super) fn handle_wound(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         match self.coordinator_states.get(&tx).map(|state| &state.stage) {
-            Some(Stage::Working | Stage::Collecting | Stage::Voting) => self.decide(ctx, tx, Decision::CONFLICT),
+            Some(Stage::Working | Stage::Collecting | Stage::Voting) => self.decide(ctx, tx, Decision::RETRYABLE_ABORT),
             Some(Stage::Deciding(_) | Stage::Announced { .. }) => {}
-            // The `Wound` overtook the origin's `Begin`.
+            // The `Wound` overtook the origin's `Begin`. Abort when `Begin` arrives.
             None if tx.origin != ctx.node() && !self.finished.contains(&tx) && !self.decisions.contains_key(&tx) => {
                 self.wounded_transactions.insert(tx);
             }
@@ -357,12 +361,12 @@ impl Node {
                 false
             });
             self.decisions.insert(tx, commit);
-            // An abort record without receivers only prevents the transaction from starting; it is not a decision.
+            // An abort record without receivers only prevents the transaction from starting; do not report it as a decision.
             if commit || !receivers.is_empty() {
                 ctx.fact(Fact::Recovered { tx, commit });
             }
-            if options.acknowledges(commit) && !receivers.is_empty() {
-                let stage = Stage::Announced { retransmissions: 0, unacknowledged: receivers.into_iter().collect() };
+            if options.requires_ack(commit) && !receivers.is_empty() {
+                let stage = Stage::Announced { retransmission_count: 0, unacknowledged: receivers.into_iter().collect() };
                 self.coordinator_states.insert(tx, CoordinatorState { stage, ..CoordinatorState::default() });
                 self.resend_decision(ctx, tx);
             } else if options.presumption == Presumption::Commit {

@@ -1,5 +1,6 @@
 //! Linear two-phase commit, in which the last participant of a chain decides, and decentralised two-phase commit, in which every
-//! participant decides. In both forms the coordinator only starts the transaction and answers the client.
+//! participant decides. In both forms the coordinator only starts the transaction and answers the client. The chain consists of
+//! the participants in ascending order.
 
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
@@ -14,7 +15,7 @@ pub(super) fn predecessor(node: NodeId, chain: &[NodeId]) -> Option<NodeId> {
 }
 
 impl Node {
-    /// Logs the commit. Called on the last participant of the chain, whose yes vote decides the transaction.
+    /// Logs the commit. Only the last participant of the chain calls this, because its yes vote decides the transaction.
     pub(super) fn log_linear_commit(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         self.journal.append(ctx, Record::Decision { tx, commit: true, receivers: Vec::new() });
         self.when_durable(ctx, Task::AnnounceDecision { tx, commit: true });
@@ -32,23 +33,23 @@ impl Node {
         self.handle_peer_decision(ctx, tx, Decision::Commit, reads);
     }
 
-    /// Applies a decision in the linear or decentralised form. In the linear form, a participant forwards it to its predecessor.
-    /// The coordinator answers the client.
+    /// Applies a decision in the linear or decentralised form. In the linear form, a participant then forwards the decision to
+    /// its predecessor, or to the coordinator if it is first. The coordinator answers the client.
     pub(super) fn handle_peer_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, decision: Decision, reads: Reads) {
         let options = ctx.options();
         let coordinator = options.coordinator(tx);
         let state = self.participant_states.get(&tx);
-        let previous = state.map(|state| predecessor(ctx.node(), &state.work.participants).unwrap_or(coordinator));
+        let next_hop = state.map(|state| predecessor(ctx.node(), &state.work.participants).unwrap_or(coordinator));
         self.apply_decision(ctx, tx, decision.is_commit());
         if options.form == Form::Linear
-            && let Some(previous) = previous.filter(|previous| *previous != ctx.node())
+            && let Some(next_hop) = next_hop.filter(|next_hop| *next_hop != ctx.node())
         {
-            return self.send_or_handle(ctx, previous, Message::Decision { tx, decision, is_recovery: false, reads });
+            return self.send_or_handle(ctx, next_hop, Message::Decision { tx, decision, is_recovery: false, reads });
         }
         if coordinator == ctx.node() && self.coordinator_states.remove(&tx).is_some() {
             self.timers.cancel(ctx, TimerId::CoordinatorTimeout(tx));
-            // An abort without a reason counts as a conflict, so that the operation is retried.
-            let decision = if decision == Decision::Abort(None) { Decision::CONFLICT } else { decision };
+            // Treat an abort without a reason as retryable, because a conflict may have caused it.
+            let decision = if decision == Decision::Abort(None) { Decision::RETRYABLE_ABORT } else { decision };
             self.client_table.finish(ctx, &mut self.timers, tx, decision, &reads);
         }
     }
@@ -69,8 +70,8 @@ impl Node {
     /// Commits in the decentralised form, if this participant's yes vote is on disk and all others have voted yes.
     pub(super) fn commit_if_unanimous(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get(&tx).filter(|state| state.stage == Stage::Prepared) else { return };
-        let has_voted = |node: &NodeId| self.peers_voted_yes.get(&tx).is_some_and(|peers| peers.contains(node));
-        if state.work.participants.iter().all(|node| *node == ctx.node() || has_voted(node)) {
+        let has_voted_yes = |node: &NodeId| self.peers_voted_yes.get(&tx).is_some_and(|peers| peers.contains(node));
+        if state.work.participants.iter().all(|node| *node == ctx.node() || has_voted_yes(node)) {
             ctx.fact(Fact::Decided { tx, commit: true });
             self.apply_decision(ctx, tx, true);
         }

@@ -1,5 +1,6 @@
 //! In two-phase commit, a participant is *in doubt* from its yes vote until it learns the decision. This module asks for the
-//! decision, answers such inquiries (cooperative termination), makes heuristic decisions, and resumes after a restart.
+//! decision, answers such inquiries (cooperative termination), makes heuristic decisions, and resumes after a restart. A
+//! transaction's *origin* is the node that the client contacted; the *presumption* is the outcome assumed without a log record.
 
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
@@ -16,16 +17,15 @@ impl Node {
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         match state.stage {
             Stage::Prepared if options.mistake == Some(Mistake::UnilateralAbort) => return self.apply_decision(ctx, tx, false),
-            // This node has not voted, so it may abort unilaterally. The timeout counts as a conflict, because a retry may
-            // succeed.
-            Stage::Waiting | Stage::Working => return self.vote_no(ctx, tx, AbortReason::Conflict),
+            // This node has not voted, so it may abort unilaterally. Report a conflict, so that the operation is retried.
+            Stage::WaitingForLocks | Stage::Working => return self.vote_no(ctx, tx, AbortReason::Conflict),
             Stage::Preparing | Stage::Prepared => {}
         }
         match options.form {
             Form::Central => {}
             Form::Decentralised => self.commit_if_unanimous(ctx, tx),
-            // In linear 2PC the last participant decides. Its yes vote survived a crash but its commit record did not, so log the
-            // commit again.
+            // In the linear form, the last participant decides. It only gets here if a crash kept its yes vote and lost its
+            // commit record, so log the commit again.
             Form::Linear if state.work.participants.last() == Some(&me) => {
                 state.stage = Stage::Preparing;
                 return self.log_linear_commit(ctx, tx);
@@ -33,15 +33,15 @@ impl Node {
             Form::Linear => {}
         }
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
-        state.inquiries += 1;
+        state.inquiry_count += 1;
         let participants = state.work.participants.clone();
-        let wait = options.retry.backoff_after(options.commit_timeout, state.inquiries);
+        let wait = options.retry.backoff_delay(options.commit_timeout, state.inquiry_count);
         self.timers.set(ctx, TimerId::DecisionTimeout(tx), wait);
         for node in participants.iter().filter(|node| **node != me) {
             ctx.send(*node, Message::Inquire(tx));
         }
         let coordinator = options.coordinator(tx);
-        // Skip the coordinator if it does not decide in this form, or if it was just asked as a participant.
+        // Ask the coordinator only in the central form, where it decides, and only if the loop above has not asked it.
         if options.form == Form::Central && (coordinator == me || !participants.contains(&coordinator)) {
             self.send_or_handle(ctx, coordinator, Message::Inquire(tx));
         }
@@ -52,14 +52,14 @@ impl Node {
         let options = ctx.options();
         let is_coordinator = options.form == Form::Central && options.coordinator(tx) == ctx.node();
         let coordinates_own_transaction = is_coordinator && tx.origin == ctx.node();
-        // With presumed abort, a participant may lose its no vote in a crash and then vote yes. The no vote must therefore be
-        // durable before another node acts on it. Transactions that originate at the coordinator are exempt, because the
-        // coordinator never runs them again after a crash.
+        // Under presumed abort, a participant may lose its no vote in a crash and then vote yes. So force the abort to disk
+        // before the inquirer acts on it. That is unnecessary if this node is both origin and coordinator, because such a node
+        // never runs the transaction again after a crash.
         if self.unsynced_aborts.contains(&tx) && !coordinates_own_transaction {
             return self.log_abort_and_reply(ctx, from, tx);
         }
-        if let Some(is_commit) = self.decisions.get(&tx).or_else(|| self.resource.outcomes.get(&tx)) {
-            return self.send_decision(ctx, from, tx, *is_commit);
+        if let Some(commit) = self.decisions.get(&tx).or_else(|| self.resource.outcomes.get(&tx)) {
+            return self.send_decision(ctx, from, tx, *commit);
         }
         // A central coordinator that is still working on the transaction will announce the decision itself.
         if options.form == Form::Central && self.coordinator_states.contains_key(&tx) {
@@ -67,22 +67,22 @@ impl Node {
         }
         let state = self.participant_states.get(&tx);
         match state.map(|state| state.stage) {
-            // This node has not voted yet. Voting no settles the outcome for the inquirer too.
-            Some(Stage::Waiting | Stage::Working) => {
+            // This node has not voted yet. It votes no, and can then tell the inquirer to abort.
+            Some(Stage::WaitingForLocks | Stage::Working) => {
                 self.vote_no(ctx, tx, AbortReason::Conflict);
                 self.log_abort_and_reply(ctx, from, tx);
             }
-            // The sender may have missed this node's vote, so send it again.
+            // The sender may have missed this node's vote, so resend the vote.
             Some(stage) if options.form == Form::Decentralised && from != ctx.node() => {
                 if let Some(state) = state.filter(|_| stage == Stage::Prepared) {
                     ctx.send(from, Message::Vote(tx, Vote::Yes(state.values_read.clone())));
                 }
             }
-            // This node is in doubt itself.
+            // This node is in doubt too, so it has no answer.
             Some(_) if !is_coordinator => {}
             // The coordinator has no record of its own transaction, so the presumption determines the outcome.
             _ if coordinates_own_transaction => self.send_decision(ctx, from, tx, options.presumption == Presumption::Commit),
-            // The coordinator has no state for another node's transaction. Log an abort, so that a late `Begin` cannot start it.
+            // The coordinator has no state for another node's transaction. Log an abort, so that a late `Begin` is rejected.
             _ if is_coordinator => {
                 if !self.finished.contains(&tx) {
                     self.decisions.insert(tx, false);
@@ -117,11 +117,11 @@ impl Node {
         let commit = ctx.options().heuristic == Heuristic::Commit;
         let Some(state) = self.participant_states.get(&tx) else { return };
         if commit {
-            self.resource.store.apply(&state.parts);
+            self.resource.store.apply(&state.accesses);
         }
-        ctx.fact(Fact::Guessed { tx, commit });
+        ctx.fact(Fact::HeuristicDecision { tx, commit });
         self.heuristic_decisions.insert(tx, commit);
-        self.journal.append(ctx, Record::Guessed { tx, commit });
+        self.journal.append(ctx, Record::HeuristicDecision { tx, commit });
         self.journal.force(ctx);
         // Release the locks, but keep asking for the real decision in order to detect a wrong guess.
         self.release_locks(ctx, tx);
@@ -129,13 +129,13 @@ impl Node {
 
     /// Called after a restart. Reacquires the locks of prepared transactions and asks for their decisions.
     pub(super) fn resume_in_doubt(&mut self, ctx: Ctx<'_, '_>) {
-        // A participant that has decided heuristically has released its locks.
+        // Skip transactions with a heuristic decision, because that decision released their locks.
         for (tx, state) in self.participant_states.iter_mut().filter(|(tx, _)| !self.heuristic_decisions.contains_key(tx)) {
-            state.values_read = self.resource.reacquire_locks(*tx, &state.parts);
+            state.values_read = self.resource.reacquire_locks(*tx, &state.accesses);
         }
         for tx in self.participant_states.keys().copied().collect::<Vec<TxId>>() {
             match self.decisions.get(&tx) {
-                Some(is_commit) => self.apply_decision(ctx, tx, *is_commit),
+                Some(commit) => self.apply_decision(ctx, tx, *commit),
                 None => {
                     self.schedule_heuristic_decision(ctx, tx);
                     self.ask_for_decision(ctx, tx);

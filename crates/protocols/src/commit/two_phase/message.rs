@@ -1,4 +1,5 @@
-//! The messages and log records of two-phase commit, in its central, linear and decentralised forms.
+//! The messages and log records of two-phase commit. In the *central* form a coordinator decides; in the *linear* form, the last
+//! participant of a chain; in the *decentralised* form, every participant.
 
 use crate::commit::{AbortReason, Decision, Reads, Transaction, TxId, Value, Work};
 use quorate::prelude::*;
@@ -7,21 +8,21 @@ use quorate::prelude::*;
 pub enum Vote {
     /// The participant can commit. Holds its read results.
     Yes(Vec<Value>),
-    /// The participant's part is read-only, so it needs no decision. Holds its read results.
+    /// The participant only reads, so it needs no decision. Holds its read results.
     ReadOnly(Vec<Value>),
     No(AbortReason),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    /// BeginCommit: the participant that the client contacted votes yes, and asks a coordinator to prepare the others. `values`
-    /// are its read results.
+    /// Doubles as a yes vote: the participant that the client contacted asks a coordinator to prepare the other participants.
+    /// `values` are the sender's read results.
     Begin {
         tx: TxId,
         transaction: Transaction,
         values: Vec<Value>,
     },
-    /// Asks a participant to execute its accesses before the vote. With optimistic concurrency, it only reads and takes no locks.
+    /// Asks a participant to execute its accesses before the vote. Under optimistic concurrency, no locks are taken yet.
     Work(TxId, Box<Work>),
     /// The response to `Work`, with the read results.
     #[kind("worked")]
@@ -34,7 +35,7 @@ pub enum Message {
     #[kind("decision-again", recovery, is_recovery: true)]
     Decision {
         tx: TxId,
-        /// Includes the reason for an abort only in the linear form.
+        /// An abort carries its reason only in the linear form.
         decision: Decision,
         /// Whether this message is a retransmission or answers an `Inquire`.
         #[wire(skip)]
@@ -47,7 +48,7 @@ pub enum Message {
     /// Asks for the decision.
     #[kind(recovery)]
     Inquire(TxId),
-    /// Wound-wait: an older transaction waits for this one, so the coordinator should abort it unless it is already decided.
+    /// Wound-wait: asks the coordinator to abort this transaction, if still undecided, because it blocks an older one.
     Wound(TxId),
 }
 
@@ -61,8 +62,8 @@ pub enum Record {
     Decision { tx: TxId, commit: bool, receivers: Vec<NodeId> },
     /// All participants know the decision, so the coordinator has nothing left to do.
     End(TxId),
-    /// A participant has committed or aborted its part.
+    /// A participant has committed or aborted the transaction locally.
     Applied { tx: TxId, commit: bool },
-    /// A participant has made a heuristic decision.
-    Guessed { tx: TxId, commit: bool },
+    /// A participant has committed or aborted without knowing the decision.
+    HeuristicDecision { tx: TxId, commit: bool },
 }

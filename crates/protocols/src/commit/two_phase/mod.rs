@@ -2,16 +2,16 @@
 //! decides. A participant that voted yes is blocked until it learns the decision.
 //!
 //! **Roles.** Nodes `0..participants` store the keys, and any further nodes act as coordinators. A client may contact a
-//! coordinator or a participant; a participant prepares its own part and hands the rest to a coordinator. Without separate
-//! coordinators, the contacted node coordinates, and its own part costs no messages.
+//! coordinator or a participant. A contacted participant prepares first and then hands the transaction to a coordinator. Without
+//! separate coordinators, the contacted node coordinates, and needs no messages for its own keys.
 //!
-//! **Locks.** By default, one message asks a participant both to execute its part and to vote. The participant takes all its
-//! locks at once and holds them until it learns the decision. This rules out deadlocks within a node; the option `concurrency`
+//! **Locks.** By default, one message asks a participant both to execute its reads and writes and to vote. The participant takes
+//! all its locks at once and holds them until the decision. This rules out deadlocks within a node; the option `concurrency`
 //! selects how deadlocks across nodes are handled.
 //!
-//! **Recovery** relies on forced writes: a participant forces its yes vote before sending it, and the coordinator forces a commit
-//! before announcing it. The option `presumption` sets the outcome of transactions without a record. Transaction ids are unique:
-//! they consist of the operation, the node that started the transaction, the number of its restarts, and a counter.
+//! **Recovery** relies on forced writes (`fsync`): a participant forces its yes vote before sending it, and the coordinator
+//! forces a commit before announcing it. The option `presumption` sets the outcome of transactions without a log record.
+//! Transaction ids are unique: they consist of the operation, the starting node, that node's restart count, and a counter.
 //!
 //! | literature | here |
 //! |---|---|
@@ -19,7 +19,7 @@
 //! | BeginCommit, Prepare, Prepared, Commit (ibid., §3) | [`message::Message::Begin`], [`message::Message::Prepare`], [`message::Message::Vote`], [`message::Message::Decision`] |
 //! | presumed nothing, abort, commit; collecting, prepared, commit, abort and end records (Mohan, Lindsay and Obermarck, "Transaction management in the R* distributed database management system", TODS 11(4), 1986, §2 and §3) | [`options::Presumption`], [`message::Record`] |
 //! | read-only optimisation (ibid., §3.1) | `read-only` |
-//! | heuristic decision (ibid., §2.3) | `heuristic`, and its damage in `commit.damaged` |
+//! | heuristic decision (ibid., §2.3) | `heuristic`; the metric `commit.damaged` counts the wrong decisions |
 //! | cooperative termination protocol (Bernstein, Hadzilacos and Goodman 1987, §7.4) | `cooperative`, [`message::Message::Inquire`] |
 //! | linear, decentralised two-phase commit (ibid., §7.4) | `form` |
 
@@ -76,10 +76,10 @@ impl CommitProtocol for Node {
         "course/bill.toml",
     ];
 
-    /// The key `asked` names the kind of node that the client must contact for the formula to hold.
+    /// The formulas for `n` participants. The key `asked` says which kind of node the client must contact for them to hold.
     fn closed_form(options: &Options) -> Value {
         let n = u64::from(options.common.participant_count);
-        let has_separate_coordinators = options.common.nodes > options.common.participant_count;
+        let has_separate_coordinators = options.common.node_count > options.common.participant_count;
         match (options.form, options.presumption) {
             (Form::Linear, _) => json!({ "messages": 2 * n, "delays": 2 * n }),
             (Form::Decentralised, _) => json!({ "messages": n * n + n, "delays": 2 }),

@@ -6,8 +6,8 @@ use super::message::{Message, Record};
 use super::options::{Form, Options, Presumption};
 use super::participant::{ParticipantState, Stage};
 use crate::commit::{
-    AbortReason, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Part, Reads, ResourceManager,
-    Store, Timer, TimerId, TimerQueue, Transaction, TxId, summarize,
+    AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Reads,
+    ResourceManager, Store, Timer, TimerId, TimerQueue, Transaction, TxId, summarize,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -18,7 +18,7 @@ pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 /// Work that is deferred until the log is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Task {
-    /// Send `Prepare` to the participants in the `Collecting` record.
+    /// Send `Prepare` to the participants listed in the `Collecting` record (presumed commit only).
     SendPrepares(TxId),
     /// Send the yes vote.
     VoteYes(TxId),
@@ -43,11 +43,11 @@ pub struct Node {
     pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
     /// As a participant: transactions whose no vote is held back until it is durable.
     pub(super) unsent_no_votes: BTreeSet<TxId>,
-    /// Transactions whose abort may not be durable yet. An inquiry about one is answered only after a forced write.
+    /// Transactions whose abort may not be durable yet. This node forces the log before it answers an inquiry about them.
     pub(super) unsynced_aborts: BTreeSet<TxId>,
     /// As a participant: outcomes (`true` for commit) that this node has guessed instead of waiting for the decision.
     pub(super) heuristic_decisions: BTreeMap<TxId, bool>,
-    /// In the decentralised form: the participants that have voted yes. Their votes may overtake this node's `Prepare`.
+    /// In the decentralised form: the participants that have voted yes. Their votes may arrive before `Prepare` does.
     pub(super) peers_voted_yes: BTreeMap<TxId, BTreeSet<NodeId>>,
     /// As a coordinator: transactions that are not finished.
     pub(super) coordinator_states: BTreeMap<TxId, CoordinatorState>,
@@ -55,7 +55,7 @@ pub struct Node {
     pub(super) decisions: BTreeMap<TxId, bool>,
     /// As a coordinator: finished transactions that other nodes started. A duplicate `Begin` must not restart them.
     pub(super) finished: FinishedTransactions,
-    /// As a coordinator: transactions for which `Wound` arrived before `Begin`. They are aborted when `Begin` arrives.
+    /// As a coordinator: transactions whose `Wound` (an abort request) overtook their `Begin`. They abort when `Begin` arrives.
     pub(super) wounded_transactions: BTreeSet<TxId>,
     pub(super) client_table: ClientTable,
 }
@@ -71,8 +71,8 @@ impl Actor for Node {
     type Monitor = CommitMonitor;
 
     fn summary(&self) -> StateSummary {
-        let in_doubt = self.participant_states.values().any(|state| state.stage == Stage::Prepared);
-        let role = if in_doubt { "in doubt, locks held" } else { "" };
+        let is_in_doubt = self.participant_states.values().any(|state| state.stage == Stage::Prepared);
+        let role = if is_in_doubt { "in doubt, locks held" } else { "" };
         summarize(role, self.participant_states.len(), ("coordinates", self.coordinator_states.len()))
     }
 
@@ -83,12 +83,12 @@ impl Actor for Node {
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
-        let mut receivers: BTreeMap<TxId, Vec<NodeId>> = BTreeMap::new();
-        records.iter().for_each(|record| self.replay_record(ctx, record, &mut receivers));
+        let mut receivers_by_tx: BTreeMap<TxId, Vec<NodeId>> = BTreeMap::new();
+        records.iter().for_each(|record| self.replay_record(ctx, record, &mut receivers_by_tx));
         ctx.fact(Fact::Restarted);
         self.resource.report_recovered(ctx);
         self.participant_states.keys().for_each(|&tx| ctx.fact(Fact::Voted { tx, yes: true }));
-        self.resume_as_coordinator(ctx, receivers);
+        self.resume_as_coordinator(ctx, receivers_by_tx);
         self.resume_in_doubt(ctx);
     }
 
@@ -115,7 +115,7 @@ impl Actor for Node {
                 TimerId::LockTimeout(tx) if self.resource.store.stop_waiting(tx) => self.vote_no(ctx, tx, AbortReason::Conflict),
                 TimerId::DecideHeuristically(tx) => self.decide_heuristically(ctx, tx),
                 TimerId::Retry(operation) => self.start_transaction(ctx, operation),
-                _ => {} // A lock timeout after the wait has ended. This protocol sets no other timers.
+                _ => {} // Ignore a lock timeout if the transaction no longer waits. No other timer is ever set.
             }
         }
     }
@@ -134,10 +134,10 @@ impl Actor for Node {
             self.client_table.add(operation, transaction);
             return self.start_transaction(ctx, operation);
         }
-        // With presumed commit, only a coordinator may start a transaction, because it treats an unknown transaction as
-        // committed.
-        let may_begin = options.form == Form::Central && options.presumption != Presumption::Commit && !options.has_work_phase();
-        match transaction.by_participant(options.common.participant_count).contains_key(&ctx.node()) && may_begin {
+        // A participant may start the transaction itself, except under presumed commit: there, a coordinator that has not yet
+        // heard of the transaction would answer an inquiry with a commit.
+        let may_start = options.form == Form::Central && options.presumption != Presumption::Commit && !options.has_work_phase();
+        match transaction.by_participant(options.common.participant_count).contains_key(&ctx.node()) && may_start {
             true => self.start_as_participant(ctx, operation, transaction),
             false => ctx.redirect(operation, coordinator),
         }
@@ -155,7 +155,7 @@ impl CommitActor for Node {
         &options.common
     }
 
-    fn group_commit(options: &Options) -> bool {
+    fn uses_group_commit(options: &Options) -> bool {
         options.group_commit
     }
 
@@ -166,11 +166,11 @@ impl CommitActor for Node {
     fn run_task(&mut self, ctx: Ctx<'_, '_>, task: Task) {
         match task {
             Task::SendPrepares(tx) => self.send_prepares(ctx, tx),
-            Task::VoteYes(tx) => self.handle_prepared(ctx, tx),
+            Task::VoteYes(tx) => self.handle_yes_vote_durable(ctx, tx),
             Task::VoteNo { tx, participants, abort_reason } => {
                 self.unsynced_aborts.remove(&tx);
                 self.unsent_no_votes.remove(&tx);
-                self.send_no(ctx, tx, &participants, abort_reason);
+                self.send_no_vote(ctx, tx, &participants, abort_reason);
             }
             Task::AnnounceDecision { tx, commit } => self.announce_decision(ctx, tx, commit),
             Task::AcknowledgeDecision(tx) => self.send_or_handle(ctx, ctx.options().coordinator(tx), Message::Acknowledge(tx)),
@@ -185,8 +185,8 @@ impl CommitActor for Node {
         &self.resource.store
     }
 
-    fn undecided_parts(&self) -> impl Iterator<Item = (TxId, &[Part], &'static str)> {
-        self.participant_states.iter().map(|(tx, state)| (*tx, state.parts.as_slice(), state.stage.description()))
+    fn undecided_transactions(&self) -> impl Iterator<Item = (TxId, &[Access], &'static str)> {
+        self.participant_states.iter().map(|(tx, state)| (*tx, state.accesses.as_slice(), state.stage.description()))
     }
 }
 
@@ -207,19 +207,19 @@ impl Node {
             Record::Prepared(tx, work) => self.restore_prepared(*tx, (**work).clone()),
             Record::Applied { tx, commit } => {
                 let state = self.participant_states.remove(tx).filter(|_| !self.heuristic_decisions.contains_key(tx));
-                self.resource.record_outcome(*tx, &state.unwrap_or_default().parts, *commit);
+                self.resource.record_outcome(*tx, &state.unwrap_or_default().accesses, *commit);
             }
-            // The participant remains in doubt: it keeps asking for the decision, and does not answer inquiries with an abort.
-            Record::Guessed { tx, commit } => {
+            // Keep the participant state, so that the node still asks for the real decision and never passes on its guess.
+            Record::HeuristicDecision { tx, commit } => {
                 self.heuristic_decisions.insert(*tx, *commit);
                 if let Some(state) = self.participant_states.get(tx).filter(|_| *commit) {
-                    self.resource.store.apply(&state.parts);
+                    self.resource.store.apply(&state.accesses);
                 }
             }
         }
     }
 
-    /// Sends a decision to a node that has asked for it or has not acknowledged it.
+    /// Sends a decision to a node that has sent `Inquire` or has not acknowledged the decision.
     pub(super) fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, commit: bool) {
         let decision = Decision::without_reason(commit);
         self.send_or_handle(ctx, to, Message::Decision { tx, decision, is_recovery: true, reads: Reads::new() });

@@ -1,7 +1,7 @@
-//! Options and planted mistakes of two-phase commit.
+//! Options and planted mistakes (deliberate bugs) of two-phase commit.
 
 use super::super::report::MONEY_CONSERVED;
-use crate::commit::{AGREEMENT, CommonOptions, LockPolicy, Part, RetryOptions, TxId};
+use crate::commit::{AGREEMENT, Access, CommonOptions, LockPolicy, RetryOptions, TxId};
 use crate::options::OptionError;
 use crate::registry::Job;
 use crate::replication::judge::STRICT;
@@ -12,7 +12,7 @@ use quorate::prelude::*;
 pub struct Options {
     #[option(group)]
     pub common: CommonOptions,
-    /// Which outcome a coordinator presumes when a participant asks about a transaction that it has forgotten.
+    /// Which outcome a coordinator presumes for a transaction that it has forgotten, if a participant asks.
     #[option(default = Presumption::Abort)]
     pub presumption: Presumption,
     /// How votes and decisions travel between the nodes.
@@ -21,35 +21,35 @@ pub struct Options {
     /// What happens when a transaction needs a key that another transaction has locked.
     #[option(default = LockPolicy::WaitDie)]
     pub concurrency: LockPolicy,
-    /// How long a transaction waits for a lock. Only with concurrency = "timeout".
+    /// How long a transaction waits for a lock. Applies only with concurrency = "timeout".
     #[option(default = "1s")]
     pub lock_timeout: Nanos,
-    /// Enables the read-only optimisation: a participant that only reads releases its locks when it votes and needs no decision.
-    /// All participants then execute their parts before the vote, which costs two more messages each.
+    /// If true, a participant that only reads releases its locks when it votes and needs no decision (read-only optimisation).
+    /// All participants then execute their reads and writes before the vote, which costs two more messages per participant.
     #[option(default = false)]
     pub read_only: bool,
     /// How long a coordinator waits for all votes before it aborts.
     #[option(default = "10s")]
     pub prepare_timeout: Nanos,
-    /// How long a participant waits for the decision before it asks for it. Also how long a coordinator waits for
+    /// How long a participant waits for the decision before it sends an inquiry. Also how long a coordinator waits for
     /// acknowledgements before it resends the decision.
     #[option(default = "5s")]
     pub commit_timeout: Nanos,
     #[option(group)]
     pub retry: RetryOptions,
-    /// Cooperative termination: a participant that times out waiting for the decision also asks the other participants.
+    /// If true, a participant that times out waiting for the decision also asks the other participants (cooperative termination).
     #[option(default = true)]
     pub cooperative: bool,
     /// What a participant does if it has voted yes and the decision has not arrived within heuristic-after.
     #[option(default = Heuristic::KeepWaiting)]
     pub heuristic: Heuristic,
-    /// How long a participant that voted yes waits before it makes a heuristic decision.
+    /// How long a participant that voted yes waits before it guesses the outcome (see heuristic).
     #[option(default = "60s")]
     pub heuristic_after: Nanos,
-    /// The coordinator aborts every transaction even if all participants voted yes. Use this to measure the cost of aborts.
+    /// If true, the coordinator aborts every transaction, even if all participants voted yes. Use this to measure aborts.
     #[option(name = "cancel", default = false)]
     pub always_abort: bool,
-    /// Batches all records that are appended during a forced write into the next forced write.
+    /// If true, all records that are appended during a forced write (fsync) are batched into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
     #[option(mistake)]
@@ -89,24 +89,24 @@ pub enum Heuristic {
     /// The participant stays blocked until the decision arrives.
     #[choice("none")]
     KeepWaiting,
-    /// The participant aborts; commit.damaged counts wrong guesses.
+    /// The participant aborts; the metric commit.damaged counts wrong guesses.
     Abort,
-    /// The participant commits; commit.damaged counts wrong guesses.
+    /// The participant commits; the metric commit.damaged counts wrong guesses.
     Commit,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// The coordinator announces its decision before it is on disk, so after a restart it may abort a committed transaction.
-    #[variant(caught_by = AGREEMENT)]
-    CoordinatorForgets,
+    /// The coordinator announces its decision before the record is on disk, so a restart may abort a committed transaction.
+    #[variant("coordinator-forgets", caught_by = AGREEMENT)]
+    AnnounceBeforeSync,
     /// A participant that voted yes aborts on its own after waiting for commit-timeout.
     #[variant(caught_by = AGREEMENT)]
     UnilateralAbort,
-    /// A participant votes yes before the vote is on disk, so a restart can erase it.
-    #[variant(caught_by = MONEY_CONSERVED.name)]
-    PreparedAmnesia,
-    /// A participant releases its locks when it votes, so other transactions can access its keys before it commits or aborts.
+    /// A participant votes yes before the record is on disk, so a restart can erase the vote.
+    #[variant("prepared-amnesia", caught_by = MONEY_CONSERVED.name)]
+    VoteBeforeSync,
+    /// A participant releases its locks when it votes, so other transactions can access the keys before the decision.
     #[variant(caught_by = STRICT.name)]
     EarlyRelease,
 }
@@ -127,27 +127,28 @@ impl Options {
                 "wound-wait needs a central coordinator to abort the wounded transaction; set concurrency = \"wait-die\"";
             return error("concurrency", message);
         }
+        // Both options can abort a transaction despite unanimous yes votes, so the check for such aborts must not apply.
         self.common.is_failure_free &= !self.always_abort && self.concurrency != LockPolicy::WoundWait;
         Ok(())
     }
 
-    /// Whether all participants execute their parts before any is asked to vote. A read-only participant releases its locks with
-    /// its vote, so two-phase locking requires all other participants to hold theirs by then.
+    /// Whether all participants execute their accesses before any is asked to vote. A read-only participant releases its locks
+    /// with its vote, so two-phase locking requires all other participants to hold their locks by then.
     pub(super) fn has_work_phase(&self) -> bool {
         self.read_only || self.concurrency == LockPolicy::Optimistic
     }
 
-    /// Whether a participant with these parts must learn the decision.
-    pub(super) fn needs_decision(&self, parts: &[Part]) -> bool {
-        !self.read_only || parts.iter().any(|part| part.is_write())
+    /// Whether a participant with these accesses must learn the decision.
+    pub(super) fn needs_decision(&self, accesses: &[Access]) -> bool {
+        !self.read_only || accesses.iter().any(|access| access.is_write())
     }
 
     pub(super) fn coordinator(&self, tx: TxId) -> NodeId {
         self.common.coordinator(tx.origin, tx.operation)
     }
 
-    /// Whether participants acknowledge a decision, so that the coordinator may forget it.
-    pub(super) fn acknowledges(&self, commit: bool) -> bool {
+    /// Whether participants must acknowledge a commit (if `commit`) or an abort before the coordinator forgets the transaction.
+    pub(super) fn requires_ack(&self, commit: bool) -> bool {
         match self.presumption {
             Presumption::Nothing => true,
             Presumption::Abort => commit,

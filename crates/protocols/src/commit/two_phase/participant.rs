@@ -1,20 +1,20 @@
-//! The participant of two-phase commit: takes locks, votes, and applies the decision. A transaction's *parts* are its accesses to
-//! keys, and its *origin* is the node that the client contacted.
+//! The participant of two-phase commit: takes locks, votes, and applies the decision. A transaction's *origin* is the node that
+//! the client contacted. The *form* is the topology: central, or linear or decentralised (see [`super::forms`]).
 
 use super::forms::predecessor;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
 use super::options::{Form, Mistake, Presumption};
 use crate::commit::{
-    AbortReason, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Part, Reads, TimerId, TxId, Value, Work, participant_of,
+    AbortReason, Access, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Reads, TimerId, TxId, Value, Work, participant_of,
 };
 use quorate_engine::NodeId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {
     /// The accesses to this node's keys.
-    pub(super) parts: Vec<Part>,
-    /// The request as received. In the linear form, it includes the parts of all later participants.
+    pub(super) accesses: Vec<Access>,
+    /// The request as received. In the linear form, it includes the accesses of all later participants.
     pub(super) work: Work,
     pub(super) values_read: Vec<Value>,
     /// The values read by earlier participants, in the linear form.
@@ -22,27 +22,27 @@ pub(super) struct ParticipantState {
     pub(super) stage: Stage,
     /// Whether the node has already been asked to vote, and so votes as soon as it holds its locks.
     is_vote_requested: bool,
-    /// Number of times that the node has asked for the decision, which determines the back-off.
-    pub(super) inquiries: u32,
+    /// How often the node has asked for the decision. The back-off doubles each time.
+    pub(super) inquiry_count: u32,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) enum Stage {
     /// The node is waiting for locks.
     #[default]
-    Waiting,
+    WaitingForLocks,
     /// The node holds its locks and has executed its reads, but has not been asked to vote yet.
     Working,
     /// The node is writing its yes vote to disk.
     Preparing,
-    /// The node has voted yes, and cannot change that.
+    /// The node has voted yes and must wait for the decision.
     Prepared,
 }
 
 impl Stage {
     pub(super) fn description(self) -> &'static str {
         match self {
-            Stage::Waiting => "waits for locks",
+            Stage::WaitingForLocks => "waits for locks",
             Stage::Working => "has done its work",
             Stage::Preparing => "prepares",
             Stage::Prepared => "has voted yes",
@@ -54,16 +54,17 @@ impl Node {
     /// Replays a `Prepared` record after a restart. [`Node::resume_in_doubt`] reacquires the locks afterwards.
     pub(super) fn restore_prepared(&mut self, tx: TxId, work: Work) {
         self.resource.restore_prepared(tx);
-        let state = ParticipantState { parts: work.parts.clone(), work, stage: Stage::Prepared, ..ParticipantState::default() };
+        let state =
+            ParticipantState { accesses: work.accesses.clone(), work, stage: Stage::Prepared, ..ParticipantState::default() };
         self.participant_states.insert(tx, state);
     }
 
-    /// Handles `Work`: takes the locks and reads the values before the vote. With optimistic concurrency, it only reads.
+    /// Handles `Work`: takes the locks and reads the values before the vote. Under optimistic concurrency, takes no locks.
     pub(super) fn handle_work(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, work: Work) {
         let options = ctx.options();
         if options.concurrency == LockPolicy::Optimistic {
-            // An overdraft yields no values here. The participant detects it again at `Prepare` and then votes no.
-            let values = self.resource.store.evaluate(&work.parts).unwrap_or_default();
+            // An overdraft yields no values here. The participant detects the overdraft again at `Prepare` and then votes no.
+            let values = self.resource.store.dry_run(&work.accesses).unwrap_or_default();
             return self.send_or_handle(ctx, from, Message::WorkDone(tx, values));
         }
         if !self.resource.outcomes.contains_key(&tx) && !self.participant_states.contains_key(&tx) {
@@ -82,24 +83,24 @@ impl Node {
                 // The no vote is already queued, and will be sent once it is durable.
                 (false, _) if self.unsent_no_votes.contains(&tx) => {}
                 // Make the abort durable first, because the coordinator takes a no vote as an acknowledgement and may forget the
-                // transaction. If a crash then erased an abort learned from a peer, a later inquiry would yield a commit.
+                // transaction. If this node then lost the abort in a crash and asked, the coordinator would presume a commit.
                 (false, _) if options.presumption == Presumption::Commit => {
                     let vote = Task::VoteNo { tx, participants: work.participants, abort_reason: AbortReason::Conflict };
                     self.when_durable(ctx, vote);
                 }
-                (false, _) => self.send_no(ctx, tx, &work.participants, AbortReason::Conflict),
+                (false, _) => self.send_no_vote(ctx, tx, &work.participants, AbortReason::Conflict),
                 (true, Form::Central) => self.send_decision(ctx, options.coordinator(tx), tx, true),
                 (true, _) => {}
             }
             return;
         }
         match self.participant_states.get(&tx).map(|state| state.stage) {
-            Some(Stage::Prepared) => self.send_yes(ctx, tx),
+            Some(Stage::Prepared) => self.send_yes_vote(ctx, tx),
             Some(Stage::Working) => self.prepare_to_commit(ctx, tx),
-            Some(Stage::Waiting | Stage::Preparing) => {}
-            // The node no longer has the locks from the work phase, so it cannot vote yes.
+            Some(Stage::WaitingForLocks | Stage::Preparing) => {}
+            // The node has lost the locks that it took for `Work`, so it must vote no.
             None if options.read_only => {
-                let state = ParticipantState { parts: work.parts.clone(), work, ..ParticipantState::default() };
+                let state = ParticipantState { accesses: work.accesses.clone(), work, ..ParticipantState::default() };
                 self.participant_states.insert(tx, state);
                 self.vote_no(ctx, tx, AbortReason::Conflict);
             }
@@ -112,19 +113,19 @@ impl Node {
 
     fn request_locks(&mut self, ctx: Ctx<'_, '_>, tx: TxId, state: ParticipantState) {
         let (options, me) = (ctx.options(), ctx.node());
-        let is_local = |part: &&Part| participant_of(part.key, options.common.participant_count) == me;
-        let parts: Vec<Part> = state.work.parts.iter().filter(is_local).copied().collect();
-        let outcome = self.resource.request_locks(tx, &parts);
-        self.participant_states.insert(tx, ParticipantState { parts, ..state });
+        let is_local = |access: &&Access| participant_of(access.key, options.common.participant_count) == me;
+        let accesses: Vec<Access> = state.work.accesses.iter().filter(is_local).copied().collect();
+        let outcome = self.resource.request_locks(tx, &accesses);
+        self.participant_states.insert(tx, ParticipantState { accesses, ..state });
         match outcome {
             LockOutcome::Granted => self.handle_locks_granted(ctx, tx),
             LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
-            LockOutcome::Waits(younger) => {
+            LockOutcome::Queued(younger_blockers) => {
                 if options.concurrency == LockPolicy::Timeout {
                     self.timers.set(ctx, TimerId::LockTimeout(tx), options.lock_timeout);
                 }
-                for wounded in younger {
-                    self.send_or_handle(ctx, options.coordinator(wounded), Message::Wound(wounded));
+                for victim in younger_blockers {
+                    self.send_or_handle(ctx, options.coordinator(victim), Message::Wound(victim));
                 }
             }
         }
@@ -135,7 +136,7 @@ impl Node {
         ctx.fact(Fact::Locked(tx));
         self.timers.cancel(ctx, TimerId::LockTimeout(tx));
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
-        match self.resource.read_values(&state.parts, &state.work.expected_reads) {
+        match self.resource.read_and_validate(&state.accesses, &state.work.expected_reads) {
             Ok(values) => state.values_read = values,
             Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
         }
@@ -147,30 +148,30 @@ impl Node {
         self.send_or_handle(ctx, ctx.options().coordinator(tx), Message::WorkDone(tx, values));
     }
 
-    /// Logs a yes vote. A read-only part instead releases its locks and votes without a log record.
+    /// Logs a yes vote. A participant that only reads instead releases its locks and votes without a log record.
     fn prepare_to_commit(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         state.stage = Stage::Preparing;
-        if !options.needs_decision(&state.parts) {
+        if !options.needs_decision(&state.accesses) {
             let values = state.values_read.clone();
             self.drop_transaction(ctx, tx);
             return self.send_or_handle(ctx, options.coordinator(tx), Message::Vote(tx, Vote::ReadOnly(values)));
         }
-        let work = Box::new(Work { parts: state.parts.clone(), ..state.work.clone() });
-        let is_last = options.form == Form::Linear && work.participants.last() == Some(&ctx.node());
+        let work = Box::new(Work { accesses: state.accesses.clone(), ..state.work.clone() });
+        let is_last_in_chain = options.form == Form::Linear && work.participants.last() == Some(&ctx.node());
         self.journal.append(ctx, Record::Prepared(tx, work));
-        if is_last {
+        if is_last_in_chain {
             return self.log_linear_commit(ctx, tx);
         }
-        match options.mistake == Some(Mistake::PreparedAmnesia) {
-            true => self.handle_prepared(ctx, tx),
+        match options.mistake == Some(Mistake::VoteBeforeSync) {
+            true => self.handle_yes_vote_durable(ctx, tx),
             false => self.when_durable(ctx, Task::VoteYes(tx)),
         }
     }
 
-    /// Called once the yes vote is durable. Sends it and starts waiting for the decision.
-    pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+    /// Called once the yes vote is durable. Sends the vote and starts waiting for the decision.
+    pub(super) fn handle_yes_vote_durable(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
         let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else { return };
         state.stage = Stage::Prepared;
@@ -181,11 +182,11 @@ impl Node {
         if options.mistake == Some(Mistake::EarlyRelease) {
             self.release_locks(ctx, tx);
         }
-        self.send_yes(ctx, tx);
+        self.send_yes_vote(ctx, tx);
     }
 
     /// Sends the yes vote, for the first time or again.
-    fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+    fn send_yes_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let (options, me) = (ctx.options(), ctx.node());
         let Some(state) = self.participant_states.get(&tx) else { return };
         let values = state.values_read.clone();
@@ -202,7 +203,7 @@ impl Node {
             Form::Linear => {
                 let (mut work, mut reads) = (state.work.clone(), state.earlier_reads.clone());
                 let Some(next) = work.participants.iter().copied().find(|node| *node > me) else { return };
-                work.parts.retain(|part| participant_of(part.key, options.common.participant_count) > me);
+                work.accesses.retain(|access| participant_of(access.key, options.common.participant_count) > me);
                 reads.insert(me, values);
                 self.send_or_handle(ctx, next, Message::Prepare(tx, Box::new(work), reads));
             }
@@ -216,11 +217,11 @@ impl Node {
         }
     }
 
-    /// Aborts this node's part and votes no.
+    /// Aborts the transaction locally and votes no.
     pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
         let Some(state) = self.participant_states.get(&tx) else { return };
         let options = ctx.options();
-        let (participants, must_vote) = (state.work.participants.clone(), options.needs_decision(&state.parts));
+        let (participants, must_vote) = (state.work.participants.clone(), options.needs_decision(&state.accesses));
         self.resource.outcomes.insert(tx, false);
         self.unsynced_aborts.insert(tx);
         if must_vote {
@@ -228,17 +229,17 @@ impl Node {
             ctx.fact(Fact::Applied { tx, commit: false });
         }
         self.drop_transaction(ctx, tx);
-        // Unless aborts are presumed, a no vote must be on disk before another node relies on it.
-        if must_vote && (options.acknowledges(false) || options.form != Form::Central) {
+        // Force the no vote to disk first, except in the central form when aborts are not acknowledged.
+        if must_vote && (options.requires_ack(false) || options.form != Form::Central) {
             self.journal.append(ctx, Record::Applied { tx, commit: false });
             self.unsent_no_votes.insert(tx);
             return self.when_durable(ctx, Task::VoteNo { tx, participants, abort_reason });
         }
-        self.send_no(ctx, tx, &participants, abort_reason);
+        self.send_no_vote(ctx, tx, &participants, abort_reason);
     }
 
-    /// Sends a no vote or, in the linear form, the abort that follows from it.
-    pub(super) fn send_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, participants: &[NodeId], abort_reason: AbortReason) {
+    /// Sends a no vote or, in the linear form, the abort decision that the no vote implies.
+    pub(super) fn send_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, participants: &[NodeId], abort_reason: AbortReason) {
         let (options, me) = (ctx.options(), ctx.node());
         let coordinator = options.coordinator(tx);
         match options.form {
@@ -270,8 +271,8 @@ impl Node {
 
     /// Releases a transaction's locks and resumes the transactions that waited for them.
     pub(super) fn release_locks(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        for granted in self.resource.store.release(tx) {
-            self.handle_locks_granted(ctx, granted);
+        for granted_tx in self.resource.store.release(tx) {
+            self.handle_locks_granted(ctx, granted_tx);
         }
     }
 
@@ -291,37 +292,37 @@ impl Node {
                 false => self.client_table.refuse_aborted(ctx, tx),
             }
         }
-        if options.acknowledges(commit) && from == coordinator {
+        if options.requires_ack(commit) && from == coordinator {
             self.when_durable(ctx, Task::AcknowledgeDecision(tx));
         }
     }
 
-    /// Applies a decision. Idempotent.
+    /// Commits or aborts the transaction locally and releases its locks. Does nothing if the outcome is already recorded.
     pub(super) fn apply_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         if self.resource.outcomes.contains_key(&tx) {
             return;
         }
         let options = ctx.options();
         let state = self.participant_states.get(&tx);
-        let is_voter = state.is_some_and(|state| options.needs_decision(&state.parts));
+        let is_voter = state.is_some_and(|state| options.needs_decision(&state.accesses));
         if let Some(guess) = self.heuristic_decisions.get(&tx) {
             if *guess != commit {
-                ctx.fact(Fact::GuessedWrong(tx));
+                ctx.fact(Fact::HeuristicDamage(tx));
             }
         } else if let Some(state) = state {
             if commit {
-                self.resource.store.apply(&state.parts);
+                self.resource.store.apply(&state.accesses);
             }
             ctx.add_cause(tx.operation);
             if is_voter {
                 ctx.fact(Fact::Applied { tx, commit });
             }
         } else if commit {
-            // The node has no part to commit: either the sender is wrong, or this node has lost its vote.
+            // Ignore a commit for an unknown transaction: either the sender is wrong, or this node has lost its vote.
             return;
         }
         self.resource.outcomes.insert(tx, commit);
-        if is_voter || options.acknowledges(commit) {
+        if is_voter || options.requires_ack(commit) {
             self.journal.append(ctx, Record::Applied { tx, commit });
         }
         self.peers_voted_yes.remove(&tx);

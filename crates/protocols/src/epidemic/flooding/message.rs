@@ -1,11 +1,11 @@
-//! Messages, log records and the timer of flooding.
+//! The messages, the log record and the timer of broadcast by flooding.
 
 use quorate::prelude::*;
 
-/// A message that a client has asked to broadcast. Also serves as the log record.
+/// A value that a client has asked to broadcast. Also serves as the log record.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub(super) struct Entry {
-    /// The node that first received the message, and its sequence number there.
+    /// The id of the node that the client contacted, and a sequence number that this node assigned.
     pub(super) id: Update,
     pub(super) operation: OpId,
     pub(super) payload: u64,
@@ -13,6 +13,7 @@ pub(super) struct Entry {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub(super) enum Message {
+    /// Forwards an entry to a neighbour. `is_retry` is not sent; it only makes reports count retransmissions separately.
     #[kind("flood")]
     #[kind("flood-again", retry, is_retry: true)]
     Flood {
@@ -20,7 +21,7 @@ pub(super) enum Message {
         #[wire(skip)]
         is_retry: bool,
     },
-    /// The sender has this entry on disk.
+    /// The sender has the entry with this id on disk. `is_retry` is true in the response to a retransmission.
     #[kind("ack")]
     #[kind("ack-again", retry, is_retry: true)]
     Ack {
@@ -30,6 +31,6 @@ pub(super) enum Message {
     },
 }
 
-/// The retransmission timer. It runs only while there are unacknowledged messages.
+/// The retransmission timer. It runs only while there are unacknowledged entries.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub(super) struct Resend;

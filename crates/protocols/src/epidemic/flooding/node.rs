@@ -1,4 +1,4 @@
-//! The flooding actor: logs each new message, delivers it once it is durable, and forwards it until all neighbours acknowledge.
+//! The flooding actor: logs each new entry, delivers the entry once durable, and forwards it until all neighbours acknowledge.
 
 use super::message::{Entry, Message, Resend};
 use super::options::{Mistake, Options};
@@ -10,23 +10,23 @@ use quorate::prelude::*;
 pub(super) struct Node {
     /// The durable entries, by id.
     delivered: BTreeMap<Update, Entry>,
-    /// The sum of the digests of the delivered entries, which does not depend on their order.
+    /// The sum of the delivered entries' hashes. Nodes that have delivered the same entries in any order have the same sum.
     digest: u64,
     /// The ids of all entries in the log, durable or not.
-    logged: BTreeSet<Update>,
+    logged_ids: BTreeSet<Update>,
     /// Number of entries that clients have submitted to this node.
     own_entry_count: u32,
     /// The entries that each neighbour has yet to acknowledge.
     unacknowledged: BTreeMap<(NodeId, Update), Retransmission>,
     journal: Journal,
     /// Received entries that wait for the log to become durable.
-    waiting: SyncQueue<(Entry, Sender)>,
+    awaiting_sync: SyncQueue<(Entry, Sender)>,
 }
 
-/// An entry is retransmitted once it has stayed unacknowledged for a full timer interval.
+/// Whether the next timer tick retransmits an entry. A new entry skips one tick, so that it waits at least a full interval.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Retransmission {
-    AfterNextTick,
+    NotYetDue,
     Due,
 }
 
@@ -40,16 +40,16 @@ type Ctx<'a> = Context<'a, Node>;
 
 impl Node {
     fn receive(&mut self, ctx: &mut Ctx<'_>, entry: Entry, sender: Sender) {
-        if self.logged.insert(entry.id) {
+        if self.logged_ids.insert(entry.id) {
             self.journal.append(ctx, entry);
             self.journal.force(ctx);
         }
-        self.waiting.push(&self.journal, (entry, sender));
-        self.handle_durable(ctx);
+        self.awaiting_sync.push(&self.journal, (entry, sender));
+        self.deliver_durable_entries(ctx);
     }
 
-    fn handle_durable(&mut self, ctx: &mut Ctx<'_>) {
-        while let Some((entry, sender)) = self.waiting.pop_durable(&self.journal) {
+    fn deliver_durable_entries(&mut self, ctx: &mut Ctx<'_>) {
+        while let Some((entry, sender)) = self.awaiting_sync.pop_durable(&self.journal) {
             if !self.delivered.contains_key(&entry.id) {
                 self.deliver(ctx, entry);
                 ctx.report_digest(self.digest);
@@ -72,12 +72,12 @@ impl Node {
         for neighbour in ctx.neighbours().iter() {
             if !matches!(sender, Sender::Neighbour { node, .. } if node == neighbour) {
                 ctx.send(neighbour, Message::Flood { entry, is_retry: false });
-                self.expect_ack(ctx, neighbour, entry.id, Retransmission::AfterNextTick);
+                self.schedule_retransmission(ctx, neighbour, entry.id, Retransmission::NotYetDue);
             }
         }
     }
 
-    fn expect_ack(&mut self, ctx: &mut Ctx<'_>, neighbour: NodeId, id: Update, retransmission: Retransmission) {
+    fn schedule_retransmission(&mut self, ctx: &mut Ctx<'_>, neighbour: NodeId, id: Update, retransmission: Retransmission) {
         if self.unacknowledged.is_empty() && ctx.options().mistake != Some(Mistake::NoResend) {
             ctx.set_timer(Resend, ctx.options().resend_interval);
         }
@@ -102,14 +102,14 @@ impl Actor for Node {
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Entry]) {
         self.journal = Journal::recovered(records.len());
         for entry in records {
-            self.logged.insert(entry.id);
+            self.logged_ids.insert(entry.id);
             if entry.id.origin == ctx.node() {
                 self.own_entry_count = self.own_entry_count.max(entry.id.number);
             }
             self.deliver(ctx, *entry);
-            if ctx.options().mistake != Some(Mistake::NoResume) {
+            if ctx.options().mistake != Some(Mistake::NoResendAfterRestart) {
                 for neighbour in ctx.neighbours().iter() {
-                    self.expect_ack(ctx, neighbour, entry.id, Retransmission::Due);
+                    self.schedule_retransmission(ctx, neighbour, entry.id, Retransmission::Due);
                 }
             }
         }
@@ -124,7 +124,7 @@ impl Actor for Node {
                 self.receive(ctx, Entry { id, operation, payload }, Sender::Client);
             }
             Request::Read => {
-                // A client's retry creates a second entry with the same payload, so deduplicate.
+                // A client's retry creates a second entry with the same payload, so remove duplicate payloads.
                 let payloads: BTreeSet<u64> = self.delivered.values().map(|entry| entry.payload).collect();
                 ctx.reply(operation, Response::Delivered(payloads.into_iter().collect()));
             }
@@ -154,7 +154,7 @@ impl Actor for Node {
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.journal.synced(upto);
         self.journal.force(ctx);
-        self.handle_durable(ctx);
+        self.deliver_durable_entries(ctx);
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -1,4 +1,4 @@
-//! Options and planted mistakes of flooding.
+//! Options and planted mistakes (deliberate bugs) of broadcast by flooding.
 
 use quorate::prelude::*;
 
@@ -18,6 +18,6 @@ pub(super) enum Mistake {
     #[variant(caught_by = "converges")]
     NoResend,
     /// A restarted node does not resend the messages in its log, although a neighbour may lack them.
-    #[variant(caught_by = "converges")]
-    NoResume,
+    #[variant("no-resume", caught_by = "converges")]
+    NoResendAfterRestart,
 }

@@ -1,11 +1,11 @@
-//! The gossip actor. In every round, a replica contacts `fanout` random peers and exchanges full states with them. The exchange
-//! tolerates lost, delayed and reordered messages.
+//! The gossip actor. In every round, a replica contacts `fanout` random peers and exchanges its full state (a key-value store)
+//! with them. The exchange tolerates lost, delayed and reordered messages. An [`Update`] is the unique id of a write.
 
 use super::message::{Message, Tick};
 use super::monitor::{Fact, OverwriteMonitor};
 use super::options::{Mode, Partners, Reply, Rounds, Start};
 use super::store::{Store, Write};
-use super::{Mistake, Options, VersionClock};
+use super::{ClockKind, Mistake, Options};
 use crate::registers::{Request, Response};
 use crate::sorted::Merged;
 use quorate_engine::trace::StateSummary;
@@ -21,9 +21,9 @@ pub const FANOUT_MAX: usize = 32;
 pub struct Replica {
     /// `None` stands for an empty store and avoids an allocation.
     state: Option<SharedContent<Store>>,
-    /// The state at the start of the latest round. Only kept with [`Reply::RoundStart`].
+    /// The state at the start of the latest round. Kept only if replies use it ([`Reply::RoundStart`]).
     round_start_state: Option<SharedContent<Store>>,
-    /// The number of writes that this replica has accepted. Invariant: equals the number of durable records in the log.
+    /// The number of client writes that this replica has accepted. This always equals the number of durable log records.
     write_count: u32,
     pending_write: Option<Box<PendingWrite>>,
 }
@@ -32,7 +32,7 @@ pub struct Replica {
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct PendingWrite {
     write: Write,
-    waiting: VecDeque<WriteRequest>,
+    queued: VecDeque<WriteRequest>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -48,10 +48,10 @@ impl Replica {
         self.state.as_deref().unwrap_or(&EMPTY)
     }
 
-    /// Replaces the state, and reports its digest to the simulator, which compares digests to detect convergence.
-    fn replace_state(&mut self, ctx: &mut Ctx<'_>, next: SharedContent<Store>) {
-        ctx.report_digest(next.digest());
-        self.state = Some(next);
+    /// Replaces the state, and reports the new digest (hash) to the simulator, which compares digests to detect convergence.
+    fn replace_state(&mut self, ctx: &mut Ctx<'_>, new_state: SharedContent<Store>) {
+        ctx.report_digest(new_state.digest());
+        self.state = Some(new_state);
     }
 
     #[inline]
@@ -67,19 +67,19 @@ impl Replica {
 
     /// Merges a state that differs from this replica's.
     fn merge_different(&mut self, ctx: &mut Ctx<'_>, theirs: SharedContent<Store>) {
-        let next = match &self.state {
+        let new_state = match &self.state {
             None => theirs,
             Some(ours) => match ours.merge(&theirs, ctx.options()) {
-                Merged::Ours => return theirs.emit_discarded_facts(ctx, ours),
+                Merged::Ours => return theirs.report_discarded_entries(ctx, ours),
                 Merged::Theirs => theirs,
                 Merged::New(merged) => {
-                    theirs.emit_discarded_facts(ctx, &merged);
+                    theirs.report_discarded_entries(ctx, &merged);
                     SharedContent::new(merged)
                 }
             },
         };
-        self.store().emit_merge_facts(ctx, &next);
-        self.replace_state(ctx, next);
+        self.store().report_merged_entries(ctx, &new_state);
+        self.replace_state(ctx, new_state);
     }
 
     /// The state to send in a reply, according to the option `reply`.
@@ -90,7 +90,7 @@ impl Replica {
         }
     }
 
-    /// Exchanges states with one peer, in the direction given by the mode.
+    /// Exchanges states with one peer, in the direction that the option `mode` selects.
     #[inline]
     fn exchange_with(&self, ctx: &mut Ctx<'_>, peer: NodeId) {
         match ctx.options().rounds.mode {
@@ -102,11 +102,11 @@ impl Replica {
     }
 
     /// Logs a write and forces it to disk. The write takes effect only when it is durable.
-    fn start_write(&mut self, ctx: &mut Ctx<'_>, request: WriteRequest, waiting: VecDeque<WriteRequest>) {
+    fn start_write(&mut self, ctx: &mut Ctx<'_>, request: WriteRequest, queued: VecDeque<WriteRequest>) {
         let write = self.store().prepare_write(ctx, request.operation, request.key, request.value);
         ctx.append(write);
         ctx.sync();
-        self.pending_write = Some(Box::new(PendingWrite { write, waiting }));
+        self.pending_write = Some(Box::new(PendingWrite { write, queued }));
     }
 }
 
@@ -135,14 +135,14 @@ impl Actor for Replica {
         for write in records {
             self.write_count += 1;
             let update = Update { origin: ctx.node(), number: self.write_count };
-            // A logged write takes effect even if the replica crashed before acknowledging it.
+            // A logged write takes effect even if the replica crashed before acknowledging the write.
             ctx.report_accepted(write.operation, update);
             store = store.replay(ctx, write, update);
         }
         if records.is_empty() {
             ctx.report_digest(store.wire_digest());
         } else {
-            Store::EMPTY.emit_merge_facts(ctx, &store);
+            Store::EMPTY.report_merged_entries(ctx, &store);
             self.replace_state(ctx, SharedContent::new(store));
             self.round_start_state = self.state.clone().filter(|_| rounds.reply == Reply::RoundStart);
         }
@@ -172,11 +172,11 @@ impl Actor for Replica {
         }
     }
 
-    /// Answers a read immediately, and starts one write at a time.
+    /// Answers a read immediately. Starts a write, or queues it if another write is not durable yet.
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
         match (request, &mut self.pending_write) {
             (Request::Read(key), _) => ctx.reply(operation, Response::Value(self.store().get(key).map(|entry| entry.value))),
-            (Request::Write(key, value), Some(pending)) => pending.waiting.push_back(WriteRequest { operation, key, value }),
+            (Request::Write(key, value), Some(pending)) => pending.queued.push_back(WriteRequest { operation, key, value }),
             (Request::Write(key, value), None) => self.start_write(ctx, WriteRequest { operation, key, value }, VecDeque::new()),
         }
     }
@@ -186,15 +186,15 @@ impl Actor for Replica {
             return;
         }
         let Some(pending) = self.pending_write.take() else { return };
-        let PendingWrite { write, mut waiting } = *pending;
+        let PendingWrite { write, mut queued } = *pending;
         self.write_count += 1;
         let update = Update { origin: ctx.node(), number: self.write_count };
         ctx.report_accepted(write.operation, update);
-        let next = self.store().apply_durable(ctx, &write, update);
-        self.replace_state(ctx, SharedContent::new(next));
+        let new_state = self.store().apply_durable(ctx, &write, update);
+        self.replace_state(ctx, SharedContent::new(new_state));
         ctx.reply(write.operation, Response::Done);
-        if let Some(request) = waiting.pop_front() {
-            self.start_write(ctx, request, waiting);
+        if let Some(request) = queued.pop_front() {
+            self.start_write(ctx, request, queued);
         }
     }
 
@@ -203,16 +203,16 @@ impl Actor for Replica {
     }
 
     fn reads_clocks(options: &Options) -> bool {
-        options.version == VersionClock::Hybrid || options.mistake == Some(Mistake::WallClock)
+        options.clock == ClockKind::Hybrid || options.mistake == Some(Mistake::WallClock)
     }
 }
 
 impl Rounds {
-    /// Sets the timer of a replica's first round.
+    /// Sets the timer for a replica's first round.
     pub(crate) fn schedule_first<A: Actor<Timer = Tick>>(&self, ctx: &mut Context<'_, A>) {
         match self.start {
-            Start::Together => ctx.set_timer(Tick, self.interval),
-            Start::Spread => ctx.set_timer_within(Tick, 0, self.interval - 1),
+            Start::Aligned => ctx.set_timer(Tick, self.interval),
+            Start::Staggered => ctx.set_timer_within(Tick, 0, self.interval - 1),
         }
     }
 
@@ -254,7 +254,7 @@ pub(crate) fn draw_distinct<A: Actor>(
         &mut heap_buffer[..]
     };
     for drawn_count in 0..count {
-        // Draw a rank among the remaining numbers, then turn the rank into a number by skipping those already drawn.
+        // Draw a rank among the remaining numbers, then skip the numbers already drawn to find the one with that rank.
         let mut number = ctx.choose(u64::from(bound - drawn_count as u32)) as u32;
         let mut index = 0;
         while index < drawn_count && drawn_numbers[index] <= number {

@@ -1,5 +1,5 @@
-//! Gossip messages: full states and requests for them. States are shared by reference, so a message occupies 16 bytes of memory,
-//! but the traffic statistics count the full encoded size of the state.
+//! Gossip messages: full states and requests for them. States are shared by reference, so a message needs only 16 bytes of
+//! memory, but the traffic statistics count the full encoded size of the state.
 
 use super::store::Store;
 use quorate_derive::{Message, Timer};
@@ -13,16 +13,16 @@ pub enum Message {
     Push(Option<SharedContent<Store>>),
     /// Requests the receiver's state.
     Pull,
-    /// The answer to [`Message::Pull`]: the sender's state.
+    /// The reply to [`Message::Pull`]: the sender's state.
     PullReply(Option<SharedContent<Store>>),
-    /// The sender's state, and a request for the receiver's.
+    /// The sender's state, and a request for the receiver's state.
     PushPull(Option<SharedContent<Store>>),
-    /// The answer to [`Message::PushPull`]: the sender's state.
+    /// The reply to [`Message::PushPull`]: the sender's state.
     PushPullReply(Option<SharedContent<Store>>),
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it, with one entry of the state altered.
+    /// Returns the message as a Byzantine node would send it, with one entry altered. `None` if it carries no entries.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {
@@ -35,6 +35,6 @@ impl Message {
     }
 }
 
-/// Starts the next round.
+/// The timer that starts the next gossip round.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Tick;

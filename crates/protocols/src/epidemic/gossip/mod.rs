@@ -1,7 +1,7 @@
 //! Gossip of a versioned key-value state: anti-entropy between random peers (Demers et al., "Epidemic algorithms for replicated
 //! database maintenance", PODC 1987, §1.3).
 //!
-//! Each key has a value and a version, and the higher version wins ([`store`]). Versions come from Lamport or hybrid clocks.
+//! Each key has a value and a timestamp, and the higher timestamp wins ([`store`]). A Lamport or hybrid clock assigns them.
 //! Messages carry whole states; for deltas and Merkle trees, see [`crate::crdt`].
 
 pub mod actor;
@@ -33,11 +33,12 @@ impl Declaration for Gossip {
     const FAMILY: &'static str = "epidemic";
     const SUMMARY: &'static str = "replicas exchange a versioned key-value state with random peers until all agree";
     const SOURCE: &'static str = "Demers et al. 1987";
+    // Gossip is only eventually consistent, so none of the standard consistency checks for registers applies.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(NO_LOST_UPDATE, "a write that has been overwritten is never restored"),
-        CheckInfo::new(REGISTER_CHECK, "each register's final value was written by a client and never overwritten"),
+        CheckInfo::new(NO_LOST_UPDATE, "no write is lost to an older write that it has overwritten"),
+        CheckInfo::new(REGISTER_CHECK, "each register's final value comes from a client's write that was never overwritten"),
     ];
     const METRICS: &'static [MetricInfo] =
         &[MetricInfo::count(ROUNDS_METRIC, "rounds from the last update until it reached every live replica")];
@@ -71,28 +72,28 @@ impl Declaration for Gossip {
 pub struct Options {
     #[option(group)]
     pub rounds: Rounds,
-    /// The clock that gives each write its version. The highest version wins.
-    #[option(default = VersionClock::Lamport)]
-    pub version: VersionClock,
+    /// The clock that gives each write its timestamp (version). The write with the highest timestamp wins.
+    #[option(name = "version", default = ClockKind::Lamport)]
+    pub clock: ClockKind,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
-pub enum VersionClock {
-    /// A Lamport clock: one more than the highest version that the writer knows.
+pub enum ClockKind {
+    /// A Lamport clock: one more than the highest timestamp that the writer knows.
     Lamport,
-    /// A hybrid logical clock: the wall clock, but always above the highest version that the writer knows.
-    // Kulkarni et al. 2014. This clock has no separate logical counter: it increments the nanoseconds instead.
+    /// A hybrid logical clock: the wall clock, but always above the highest timestamp that the writer knows.
+    // Unlike the clock of Kulkarni et al. 2014, this one has no separate logical counter: it increments the nanoseconds.
     Hybrid,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// Versions come from the local wall clock, so under clock skew an older write can replace a newer one.
+    /// Timestamps come from the local wall clock, so under clock skew an older write can replace a newer one.
     #[variant(caught_by = NO_LOST_UPDATE)]
     WallClock,
-    /// Ties between equal timestamps are not broken, so replicas can keep different writes forever.
+    /// Only a strictly higher timestamp wins and ties are not broken, so replicas can keep different writes forever.
     #[variant("strict-timestamp", caught_by = CONVERGES.name)]
     NoTieBreak,
 }

@@ -1,5 +1,5 @@
-//! Detects lost updates in gossip: once write B has overwritten write A, no replica may replace B with A. Replicas that merely
-//! lack a write are caught by the check `converges`.
+//! Detects lost updates in gossip: once write B has overwritten write A, no replica may replace B with A. The check `converges`
+//! catches replicas that merely lack a write. An [`Update`] is the id of a write: its origin node and a sequence number.
 
 use super::Options;
 use super::actor::Replica;
@@ -9,43 +9,43 @@ use quorate::prelude::*;
 pub enum Fact {
     /// A local write took effect. `overwritten` is the write that the key held on this replica before.
     Wrote { update: Update, overwritten: Option<Update> },
-    /// A replica resolved a conflict between two writes to one key, and discarded one of them.
+    /// A replica resolved a conflict between two writes to one key, and discarded the losing write.
     Replaced { old: Update, new: Update },
 }
 
-/// The property that a write is never restored after it has been overwritten, directly or transitively.
+/// The property that no write is lost to an older write that it has overwritten, directly or transitively.
 pub const NO_LOST_UPDATE: &str = "no-lost-update";
 
-/// Tracks which write each write has overwritten.
+/// Tracks the chains of overwrites.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct OverwriteMonitor {
-    /// Maps each write to the write that it overwrote. Invariant: no cycles, because a write is reported after its predecessor.
-    overwritten: BTreeMap<Update, Update>,
-    /// The sequence number of each node's latest write. It decreases when a node loses its disk and reuses ids.
+    /// Maps each write to the write that it overwrote. There are no cycles, because a write is reported after its predecessor.
+    predecessors: BTreeMap<Update, Update>,
+    /// The sequence number of each node's latest write. The number decreases when a node loses its disk and reuses ids.
     last_write_numbers: BTreeMap<NodeId, u32>,
 }
 
 impl OverwriteMonitor {
     /// Whether `descendant` has overwritten `ancestor`, directly or transitively.
     fn has_overwritten(&self, descendant: Update, ancestor: Update) -> bool {
-        std::iter::successors(self.overwritten.get(&descendant), |update| self.overwritten.get(update))
+        std::iter::successors(self.predecessors.get(&descendant), |update| self.predecessors.get(update))
             .any(|update| *update == ancestor)
     }
 
     /// Records a write and the write that it overwrites, if any.
     fn record_write(&mut self, update: Update, overwritten: Option<Update>) {
-        let is_used_id = self.last_write_numbers.get(&update.origin).is_some_and(|latest| *latest >= update.number);
-        if is_used_id && self.overwritten.get(&update) == overwritten.as_ref() {
+        let was_id_seen = self.last_write_numbers.get(&update.origin).is_some_and(|latest| *latest >= update.number);
+        if was_id_seen && self.predecessors.get(&update) == overwritten.as_ref() {
             return; // A duplicate, replayed from the log after a restart.
         }
-        let is_reused = |write: &Update| write.origin == update.origin && write.number >= update.number;
-        // A node that lost its disk restarts its sequence numbers at 1, so forget the earlier writes whose ids it reuses.
         self.last_write_numbers.insert(update.origin, update.number);
-        if is_used_id {
-            self.overwritten.retain(|update, overwritten| !is_reused(update) && !is_reused(overwritten));
+        // A node that lost its disk restarts its sequence numbers at 1, so forget the earlier writes whose ids it will reuse.
+        let will_be_reused = |write: &Update| write.origin == update.origin && write.number >= update.number;
+        if was_id_seen {
+            self.predecessors.retain(|update, overwritten| !will_be_reused(update) && !will_be_reused(overwritten));
         }
-        if let Some(overwritten) = overwritten.filter(|overwritten| !is_reused(overwritten)) {
-            self.overwritten.insert(update, overwritten);
+        if let Some(overwritten) = overwritten.filter(|overwritten| !will_be_reused(overwritten)) {
+            self.predecessors.insert(update, overwritten);
         }
     }
 }
@@ -81,12 +81,12 @@ mod tests {
         monitor.record_write(write(1, 1), Some(write(0, 1)));
         monitor.record_write(write(0, 2), Some(write(1, 1)));
         assert!(monitor.has_overwritten(write(0, 2), write(0, 1)));
-        // Node 0 has lost its disk, and overwrites a write that it has received.
+        // Node 0 has lost its disk, and overwrites a write that it has received from node 1.
         monitor.record_write(write(0, 1), Some(write(1, 1)));
         assert!(monitor.has_overwritten(write(0, 1), write(1, 1)));
         assert!(!monitor.has_overwritten(write(1, 1), write(0, 1)) && !monitor.has_overwritten(write(0, 2), write(1, 1)));
         // Node 0 overwrites a write that it made before it lost its disk.
         monitor.record_write(write(0, 2), Some(write(0, 9)));
-        assert_eq!(monitor.overwritten.len(), 1, "{monitor:?}");
+        assert_eq!(monitor.predecessors.len(), 1, "{monitor:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! Options for gossip rounds. The CRDT protocols use them too.
+//! Options for gossip rounds: how often a replica contacts peers, which peers, and what it sends. Shared with the CRDT protocols.
 
 use super::actor::FANOUT_MAX;
 use quorate::prelude::*;
@@ -15,9 +15,9 @@ pub struct Rounds {
     #[option(default = "1s", range = "1us"..="24h")]
     pub interval: Nanos,
     /// When a replica's first round starts.
-    #[option(default = Start::Spread)]
+    #[option(default = Start::Staggered)]
     pub start: Start,
-    /// Which state a replica sends in its answer to a pull or push-pull.
+    /// Which state a replica sends in its reply to a pull or push-pull.
     #[option(default = Reply::Live)]
     pub reply: Reply,
     /// Which replicas a replica may choose as peers.
@@ -38,16 +38,18 @@ pub enum Mode {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Start {
     /// Each replica starts at a uniformly random time within the first interval.
-    Spread,
+    #[choice("spread")]
+    Staggered,
     /// All replicas start after one interval, so rounds are synchronous if the clocks agree.
-    Together,
+    #[choice("together")]
+    Aligned,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Reply {
-    /// The state at the moment of the reply.
+    /// The replica's current state.
     Live,
-    /// The state at the start of the replying replica's current round, as the literature assumes when it counts rounds.
+    /// The replica's state at the start of its current round; published round counts assume this.
     RoundStart,
 }
 

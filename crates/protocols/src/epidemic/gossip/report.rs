@@ -1,4 +1,5 @@
-//! The gossip report: checks the final register values, and shows how updates spread from round to round.
+//! The gossip report: checks the final register values, and shows how updates spread from round to round. A *holder* is a node
+//! that has an update.
 
 use super::actor::Replica;
 use super::monitor::Fact;
@@ -29,10 +30,10 @@ pub(crate) fn rounds_metric(convergence: &ConvergenceOutcome) -> Option<(&'stati
     Some((ROUNDS_METRIC, rounds as f64))
 }
 
-/// Builds the JSON evidence: a convergence analysis of the last update, and the per-round coverage of the most recent updates.
-pub(crate) fn describe_spreading(mode: Mode, fanout: usize, nodes: u32, convergence: &ConvergenceOutcome) -> Value {
-    let last = last_update(convergence);
-    let holders = last.map_or(0, |update| update.holders);
+/// Builds the JSON details of the report: how the last update converged, and the coverage of recent updates by round.
+pub(crate) fn describe_spreading(mode: Mode, fanout: usize, node_count: u32, convergence: &ConvergenceOutcome) -> Value {
+    let latest_update = last_update(convergence);
+    let holder_count = latest_update.map_or(0, |update| update.holders);
     let first_shown = convergence.updates.len().saturating_sub(UPDATES_SHOWN_MAX);
     let describe_update = |update: &UpdateCoverage| {
         json!({
@@ -40,66 +41,67 @@ pub(crate) fn describe_spreading(mode: Mode, fanout: usize, nodes: u32, converge
             "operation": update.operation.0,
             "superseded": update.superseded,
             "rounds": rounds_to_reach_all(update, convergence.live),
-            "round_by_round": round_by_round(update, nodes),
+            "round_by_round": round_by_round(update, node_count),
         })
     };
     json!({
         "gossip_protocol": mode.name().replace('-', "_"),
-        "network_size": nodes,
+        "network_size": node_count,
         "fanout": fanout,
         "convergence_analysis": {
-            "theoretical_rounds": theoretical_rounds(u64::from(nodes), 2),
-            "theoretical_rounds_fanout": theoretical_rounds(u64::from(nodes), fanout as u64 + 1),
-            "actual_rounds": last.and_then(|update| rounds_to_reach_all(update, convergence.live)),
-            "final_consistency": f64::from(holders) / f64::from(nodes),
-            "nodes_updated": holders,
-            "nodes_total": nodes,
+            // The expected rounds if the holders double in each round, and if they multiply by `fanout + 1`.
+            "theoretical_rounds": theoretical_rounds(u64::from(node_count), 2),
+            "theoretical_rounds_fanout": theoretical_rounds(u64::from(node_count), fanout as u64 + 1),
+            "actual_rounds": latest_update.and_then(|update| rounds_to_reach_all(update, convergence.live)),
+            // The share of the nodes that have the last update.
+            "final_consistency": f64::from(holder_count) / f64::from(node_count),
+            "nodes_updated": holder_count,
+            "nodes_total": node_count,
         },
-        "round_by_round": last.map_or_else(Vec::new, |update| round_by_round(update, nodes)),
+        "round_by_round": latest_update.map_or_else(Vec::new, |update| round_by_round(update, node_count)),
         "updates": convergence.updates[first_shown..].iter().map(describe_update).collect::<Vec<Value>>(),
         "propagation_guarantee": convergence.since.map(|_| "probabilistic_eventual_consistency"),
     })
 }
 
-/// The last update that is neither superseded nor lost. Falls back to the very last update.
+/// The last update that was neither overwritten nor lost or, if there is none, the very last update.
 fn last_update(convergence: &ConvergenceOutcome) -> Option<&UpdateCoverage> {
     let updates = &convergence.updates;
     updates.iter().rfind(|update| !update.superseded && !update.gone).or(updates.last())
 }
 
-/// The first round after which at least `live` replicas had the update.
-fn rounds_to_reach_all(update: &UpdateCoverage, live: u32) -> Option<u64> {
-    update.by_round.iter().position(|holders| *holders >= live).map(|round| round as u64)
+/// The first round after which at least `live_count` replicas had the update.
+fn rounds_to_reach_all(update: &UpdateCoverage, live_count: u32) -> Option<u64> {
+    update.by_round.iter().position(|holders| *holders >= live_count).map(|round| round as u64)
 }
 
 /// The number and fraction of nodes that had the update after each round.
-fn round_by_round(update: &UpdateCoverage, nodes: u32) -> Vec<Value> {
-    let describe_round = |(round, holders): (u64, &u32)| json!({ "round": round, "nodes_with_update": holders, "coverage": f64::from(*holders) / f64::from(nodes) });
+fn round_by_round(update: &UpdateCoverage, node_count: u32) -> Vec<Value> {
+    let describe_round = |(round, holders): (u64, &u32)| json!({ "round": round, "nodes_with_update": holders, "coverage": f64::from(*holders) / f64::from(node_count) });
     (0..).zip(&update.by_round).map(describe_round).collect()
 }
 
-/// ⌈log_growth(nodes)⌉: the number of rounds until all nodes have an update, if the number of nodes that have it multiplies by
-/// `growth` in each round.
-fn theoretical_rounds(nodes: u64, growth: u64) -> u32 {
-    let reaches_all = |rounds: &u32| growth.checked_pow(*rounds).is_none_or(|holders| holders >= nodes);
+/// ⌈log_growth(node_count)⌉: the rounds until all nodes have an update, if its holders multiply by `growth` in each round.
+fn theoretical_rounds(node_count: u64, growth: u64) -> u32 {
+    let reaches_all = |rounds: &u32| growth.checked_pow(*rounds).is_none_or(|holders| holders >= node_count);
     (0..).find(reaches_all).expect("the growth factor must exceed 1")
 }
 
-/// Evaluates [`REGISTER_CHECK`]: every final value was written, and no acknowledged write had overwritten it.
+/// Evaluates [`REGISTER_CHECK`]: every final value comes from a write that no acknowledged write has overwritten.
 fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
-    // Only the recorded facts show which write overwrote which. If the engine dropped some, the check could miss a violation.
+    // Only the recorded `Wrote` facts show the overwrites. If the engine dropped facts, the check could miss a violation.
     if run.facts.len() >= quorate_engine::simulate::FACTS_KEPT_MAX {
         return Verdict::Unknown(format!("the run reached the limit of {} recorded facts", run.facts.len()));
     }
     let outcome = &report.outcome;
-    let operations: BTreeMap<Update, usize> =
+    let operation_indices: BTreeMap<Update, usize> =
         outcome.convergence.updates.iter().map(|update| (update.update, update.operation.index())).collect();
-    let written_value = |update: &Update| match run.exchanges[*operations.get(update)?].0 {
+    let written_value = |update: &Update| match run.exchanges[*operation_indices.get(update)?].0 {
         Request::Write(_, value) => Some(value),
         Request::Read(_) => None,
     };
     let overwritten_value = |fact: &Fact| match fact {
-        Fact::Wrote { update, overwritten: Some(old) } => Some((*operations.get(update)?, written_value(old)?)),
+        Fact::Wrote { update, overwritten: Some(old) } => Some((*operation_indices.get(update)?, written_value(old)?)),
         _ => None,
     };
     // Maps each operation's index to the value that its write overwrote.
@@ -117,7 +119,8 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
             final_values.push(register::FinalValue { replica, key, value: entry.value });
         }
     }
-    register::judge(&writes, &final_values, outcome.convergence.states <= 1)
+    let has_converged = outcome.convergence.states <= 1;
+    register::judge(&writes, &final_values, has_converged)
 }
 
 #[cfg(test)]

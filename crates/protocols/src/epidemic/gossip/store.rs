@@ -1,13 +1,13 @@
-//! A last-writer-wins key-value store. Each entry has a version, which consists of a timestamp and the write's id as tie-breaker.
-//! The store also reports its changes to the engine's convergence tracking and to the monitor.
+//! A last-writer-wins key-value store. The entry with the higher timestamp wins, and the write's id (an [`Update`]) breaks ties.
+//! The store also reports its changes to the engine, which tracks convergence, and to the monitor, which detects lost updates.
 
 use super::actor::Ctx;
 use super::monitor::Fact;
-use super::{Mistake, Options, VersionClock};
+use super::{ClockKind, Mistake, Options};
 use crate::sorted::{Merged, Sorted};
 use quorate::prelude::*;
 
-/// The value and the version of each key.
+/// The winning entry of each key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Store {
     entries: Sorted<u32, Entry>,
@@ -16,7 +16,7 @@ pub struct Store {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Entry {
     pub value: u64,
-    /// A Lamport counter or a time in ns, depending on the option `version`.
+    /// A Lamport counter or a time in ns, depending on [`Options::clock`].
     pub timestamp: i64,
     /// The id of the write. It breaks ties between equal timestamps.
     pub update: Update,
@@ -54,19 +54,19 @@ impl Store {
         self.entries.get(key)
     }
 
-    /// Turns a client's request into a write with a version.
+    /// Turns a client's request into a write with a timestamp.
     pub(super) fn prepare_write(&self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, value: u64) -> Write {
         let latest_timestamp = self.entries().map(|(_, entry)| entry.timestamp).max().unwrap_or(0);
-        let timestamp = match (ctx.options().mistake, ctx.options().version) {
+        let timestamp = match (ctx.options().mistake, ctx.options().clock) {
             (Some(Mistake::WallClock), _) => ctx.wall_clock(),
-            (_, VersionClock::Lamport) => latest_timestamp.saturating_add(1),
-            (_, VersionClock::Hybrid) => ctx.wall_clock().max(latest_timestamp.saturating_add(1)),
+            (_, ClockKind::Lamport) => latest_timestamp.saturating_add(1),
+            (_, ClockKind::Hybrid) => ctx.wall_clock().max(latest_timestamp.saturating_add(1)),
         };
         Write { operation, key, value, timestamp, overwritten: self.get(key).map(|entry| entry.update) }
     }
 
-    /// Returns the store after a local write. The write always replaces the entry that it observed. An entry that arrived while
-    /// the write was being synced is concurrent, so the higher version wins.
+    /// Returns the store after a local write. The write always replaces the entry that the key held when the write was prepared.
+    /// An entry that arrived while the write was being synced is concurrent, so the later of the two wins.
     fn apply(&self, options: &Options, write: &Write, update: Update) -> Store {
         let entry = Entry { value: write.value, timestamp: write.timestamp, update };
         match self.get(write.key) {
@@ -77,22 +77,22 @@ impl Store {
 
     /// Applies a write that has become durable, and reports its effect to the engine and the monitor.
     pub(super) fn apply_durable(&self, ctx: &mut Ctx<'_>, write: &Write, update: Update) -> Store {
-        let next = self.apply(ctx.options(), write, update);
+        let new_store = self.apply(ctx.options(), write, update);
         ctx.fact(Fact::Wrote { update, overwritten: write.overwritten });
         let previous = self.get(write.key).map(|entry| entry.update);
-        let current = next.get(write.key).expect("a key must have an entry after it is written").update;
+        let current = new_store.get(write.key).expect("a key must have an entry after it is written").update;
         if current != update {
-            emit_replaced_fact(ctx, update, current);
+            report_replacement(ctx, update, current);
         } else if let Some(old) = previous {
             ctx.report_superseded(old, update);
             if previous != write.overwritten {
                 ctx.fact(Fact::Replaced { old, new: update });
             }
         }
-        next
+        new_store
     }
 
-    /// Replays a logged write during recovery. Reports the write again, because the replica may have crashed before reporting it.
+    /// Replays a logged write during recovery. Reports the write again, because a crash may have prevented the first report.
     pub(super) fn replay(&self, ctx: &mut Ctx<'_>, write: &Write, update: Update) -> Store {
         ctx.fact(Fact::Wrote { update, overwritten: write.overwritten });
         if let Some(overwritten) = write.overwritten {
@@ -110,21 +110,21 @@ impl Store {
         }
     }
 
-    /// Reports the entries that a merge added or replaced. `self` is the store before the merge, and `next` the store after it.
-    pub(super) fn emit_merge_facts(&self, ctx: &mut Ctx<'_>, next: &Store) {
-        for (_, previous, current) in self.entries.join(&next.entries) {
+    /// Reports the entries that a merge added or replaced. `self` is the store before the merge, and `merged` is the result.
+    pub(super) fn report_merged_entries(&self, ctx: &mut Ctx<'_>, merged: &Store) {
+        for (_, previous, current) in self.entries.join(&merged.entries) {
             match (previous, current) {
                 (None, Some(current)) => ctx.report_applied(current.update),
                 (Some(previous), Some(current)) if previous.update != current.update => {
-                    emit_replaced_fact(ctx, previous.update, current.update)
+                    report_replacement(ctx, previous.update, current.update)
                 }
                 _ => {}
             }
         }
     }
 
-    /// Reports each entry of `self`, a store received from a peer, that lost the merge to the entry in `kept`.
-    pub(super) fn emit_discarded_facts(&self, ctx: &mut Ctx<'_>, kept: &Store) {
+    /// Reports a peer's entries that lost a merge. `self` is the peer's store, and `kept` is the result of the merge.
+    pub(super) fn report_discarded_entries(&self, ctx: &mut Ctx<'_>, kept: &Store) {
         for (_, theirs, kept) in self.entries.join(&kept.entries) {
             if let (Some(theirs), Some(kept)) = (theirs, kept)
                 && theirs.update != kept.update
@@ -134,7 +134,7 @@ impl Store {
         }
     }
 
-    /// Returns a corrupted copy for a byzantine node to send: one value is increased and, half of the time, its timestamp too.
+    /// Returns a corrupted copy for a Byzantine node to send. Increases one entry's value and, half of the time, its timestamp.
     /// Returns `None` if the store is empty.
     pub(super) fn forged(&self, random: u64) -> Option<Store> {
         let (key, entry) = self.entries().nth(random.checked_rem(self.entries.len() as u64)? as usize)?;
@@ -145,7 +145,7 @@ impl Store {
     }
 }
 
-fn emit_replaced_fact(ctx: &mut Ctx<'_>, old: Update, new: Update) {
+fn report_replacement(ctx: &mut Ctx<'_>, old: Update, new: Update) {
     ctx.report_superseded(old, new);
     ctx.fact(Fact::Replaced { old, new });
 }

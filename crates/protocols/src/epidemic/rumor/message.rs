@@ -1,43 +1,43 @@
-//! The messages and log records of rumor mongering. A message carries at most one rumor, so that message counts are comparable
-//! with the traffic figures of Demers et al. 1987.
+//! The messages and log records of rumor mongering. A *rumor* is a written entry, and an [`Update`] is its id. A message carries
+//! at most one rumor, so that message counts are comparable with the traffic figures of Demers et al. 1987.
 
 use crate::epidemic::newest::Entry;
 use quorate::prelude::*;
 
-/// Counts a node's unnecessary contacts for a rumor, that is, contacts with peers that already knew it. In push-pull, when two
-/// nodes that know the rumor meet, only the smaller counter is incremented, or both on a tie (the paper's "minimization").
+/// Counts a node's unnecessary contacts for a rumor: contacts with peers that already knew the rumor. When two nodes that know
+/// the rumor meet in push-pull, only the smaller of their counters is incremented, or both on a tie (the paper's "minimization").
 pub type Counter = u32;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::forged)]
 pub enum Message {
-    /// Push: a rumor, with the sender's counter.
+    /// Pushes a rumor, with the sender's counter for that rumor.
     Rumor(Entry, Counter),
-    /// Requests the rumors that the receiver is spreading. Lists the rumors that the sender pushes in the same contact, so that
-    /// the receiver does not send them back.
+    /// Requests the rumors that the receiver is spreading. The list holds the rumors that the sender has just pushed, so that the
+    /// receiver does not send them back.
     Pull(Vec<Update>),
-    /// Answers [`Message::Pull`] with one rumor.
+    /// Answers [`Message::Pull`] with one rumor and the sender's counter for that rumor.
     PullReply(Entry, Counter),
-    /// The reply to a rumor: says whether the rumor was new to the replying node.
+    /// The reply to a rumor. `was_necessary` is true if the replying node did not know the rumor.
     Feedback {
         key: u32,
-        update: Update,
+        rumor_id: Update,
         was_necessary: bool,
         /// The replying node's counter, for minimization. [`Counter::MAX`] if the mode is not push-pull, if the rumor was new, or
-        /// if that node has stopped spreading the rumor.
+        /// if the replying node has stopped spreading the rumor.
         counter: Counter,
     },
 }
 
 impl Message {
     /// Returns the message as a Byzantine node would send it. Feedback is inverted. A rumor's value grows by a random amount in
-    /// `1..=1024`, and half of the time its Lamport counter grows by 1.
+    /// `1..=1024`, and half of the time its Lamport time grows by 1.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {
             Message::Rumor(rumor, _) | Message::PullReply(rumor, _) => {
                 rumor.value = rumor.value.wrapping_add(1 + random % 1024);
-                rumor.stamp = rumor.stamp.saturating_add(u64::from(random & 1024 != 0));
+                rumor.lamport_time = rumor.lamport_time.saturating_add(u64::from(random & 1024 != 0));
             }
             Message::Feedback { was_necessary, .. } => *was_necessary = !*was_necessary,
             Message::Pull(_) => return None,
@@ -54,6 +54,6 @@ pub struct LoggedRumor {
     pub rumor: Entry,
 }
 
-/// Starts the next cycle.
+/// The timer that starts the next cycle, in which the node contacts one peer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Cycle;

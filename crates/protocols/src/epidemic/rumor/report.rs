@@ -1,9 +1,10 @@
-//! The report of rumor mongering: its checks, and the paper's residue, traffic and delay (Demers et al. 1987, §1.4).
+//! The report of rumor mongering: its checks, and the measures of Demers et al. 1987, §1.4. *Residue* is the share of nodes that
+//! never hear a rumor, *traffic* the messages per node and rumor, and *delay* the cycles until a node hears a rumor.
 
 use super::monitor::Fact;
 use super::node::Node;
 use super::options::Options;
-use super::{NO_FORGETTING, NO_INVENTION, RESIDUE, T_AVE, T_LAST, TRAFFIC};
+use super::{LAST_DELAY, MEAN_DELAY, NO_FABRICATION, NO_FORGETTING, RESIDUE, TRAFFIC};
 use crate::epidemic::newest::Entry;
 use crate::registers::Request;
 use quorate::prelude::*;
@@ -17,55 +18,55 @@ const RUMORS_SHOWN_MAX: usize = 10;
 
 /// How one rumor spread through the cluster.
 struct RumorSpread {
-    /// When the rumor was first heard, which is when it was written.
+    /// When the writing node accepted the rumor.
     written_at: Time,
-    heard: BTreeSet<NodeId>,
+    heard_by: BTreeSet<NodeId>,
     /// The cumulative number of nodes that had heard the rumor by the end of each cycle. Index 0 is the cycle of the write.
     heard_count_by_cycle: Vec<u64>,
 }
 
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
-    let verdict = check_no_invention(run, report);
-    report.checks.push(Check { name: NO_INVENTION, verdict });
+    let verdict = check_no_fabrication(run, report);
+    report.checks.push(Check { name: NO_FABRICATION, verdict });
     if let Some(check) = report.checks.iter_mut().find(|check| check.name == NO_FORGETTING && check.verdict == Verdict::Ok) {
         check.verdict = check_no_forgetting(run);
     }
     let spreads = collect_spreads(run);
-    // Superseded rumors stop spreading early, so they are excluded from the averages.
+    // A rumor that a newer rumor has replaced stops spreading early, so exclude it from the averages.
     let replaced: BTreeSet<Update> =
         report.outcome.convergence.updates.iter().filter(|update| update.superseded).map(|update| update.update).collect();
     let not_replaced: Vec<&RumorSpread> =
         spreads.iter().filter(|(update, _)| !replaced.contains(update)).map(|(_, spread)| spread).collect();
-    let nodes = f64::from(run.job.setup.nodes);
-    let traffic = traffic(report, nodes);
-    // If the engine dropped facts, the spreads are incomplete and the metrics would be wrong.
+    let node_count = f64::from(run.job.setup.nodes);
+    let traffic = traffic(report, node_count);
+    // If the engine dropped facts (recorded events), the spreads are incomplete and the metrics would be wrong.
     if run.facts.len() < FACTS_KEPT_MAX && !not_replaced.is_empty() {
         let mean = |measure: fn(&RumorSpread, f64) -> f64| {
-            not_replaced.iter().map(|spread| measure(spread, nodes)).sum::<f64>() / not_replaced.len() as f64
+            not_replaced.iter().map(|spread| measure(spread, node_count)).sum::<f64>() / not_replaced.len() as f64
         };
         report.metrics.extend([
             (RESIDUE, mean(RumorSpread::residue)),
-            (T_LAST, mean(|spread, _| spread.t_last())),
-            (T_AVE, mean(|spread, _| spread.t_ave())),
+            (LAST_DELAY, mean(|spread, _| spread.last_delay())),
+            (MEAN_DELAY, mean(|spread, _| spread.mean_delay())),
         ]);
     }
     report.metrics.extend(traffic.map(|traffic| (TRAFFIC, traffic)));
-    report.evidence = run.with_evidence(|| build_evidence(run.options, &spreads, &replaced, nodes, traffic));
+    report.evidence = run.with_evidence(|| build_evidence(run.options, &spreads, &replaced, node_count, traffic));
 }
 
 impl RumorSpread {
     /// The paper's s: the share of nodes that never heard the rumor.
-    fn residue(&self, nodes: f64) -> f64 {
-        1.0 - self.heard.len() as f64 / nodes
+    fn residue(&self, node_count: f64) -> f64 {
+        1.0 - self.heard_by.len() as f64 / node_count
     }
 
     /// The paper's t_last: the last cycle in which any node first heard the rumor.
-    fn t_last(&self) -> f64 {
+    fn last_delay(&self) -> f64 {
         (self.heard_count_by_cycle.len() - 1) as f64
     }
 
-    /// The paper's t_ave: the mean cycle in which nodes heard the rumor. Includes the author, which knew it in cycle 0.
-    fn t_ave(&self) -> f64 {
+    /// The paper's t_ave: the mean cycle in which nodes heard the rumor. Includes the writing node, which heard it in cycle 0.
+    fn mean_delay(&self) -> f64 {
         let heard_count = *self.heard_count_by_cycle.last().expect("at least the writer has heard the rumor");
         // A node that hears the rumor in cycle c is absent from the first c cumulative counts, so it contributes c to the sum.
         self.heard_count_by_cycle.iter().map(|heard| (heard_count - heard) as f64).sum::<f64>() / heard_count as f64
@@ -73,8 +74,8 @@ impl RumorSpread {
 
     /// Records that a node heard the rumor in a cycle. Cycles must not decrease from call to call.
     fn record_heard(&mut self, node: NodeId, cycle: u64) {
-        if self.heard.insert(node) {
-            let heard_count = self.heard.len() as u64;
+        if self.heard_by.insert(node) {
+            let heard_count = self.heard_by.len() as u64;
             let previous_count = heard_count - 1;
             self.heard_count_by_cycle.resize(self.heard_count_by_cycle.len().max(cycle as usize + 1), previous_count);
             *self.heard_count_by_cycle.last_mut().expect("the vector was just resized to at least one element") = heard_count;
@@ -87,34 +88,34 @@ fn collect_spreads(run: &RunView<'_, Node>) -> BTreeMap<Update, RumorSpread> {
     let interval = run.options.interval;
     let mut spreads: BTreeMap<Update, RumorSpread> = BTreeMap::new();
     let mut record = |time: Time, node: NodeId, rumor: &Entry| {
-        let new_spread = || RumorSpread { written_at: time, heard: BTreeSet::new(), heard_count_by_cycle: Vec::new() };
-        let spread = spreads.entry(rumor.update).or_insert_with(new_spread);
+        let new_spread = || RumorSpread { written_at: time, heard_by: BTreeSet::new(), heard_count_by_cycle: Vec::new() };
+        let spread = spreads.entry(rumor.write_id).or_insert_with(new_spread);
         spread.record_heard(node, time.0 / interval - spread.written_at.0 / interval);
     };
     for (time, node, fact) in run.facts {
         match fact {
             Fact::Heard(rumor) => record(*time, *node, rumor),
             // The log may contain a rumor that became durable but was not reported before the crash.
-            Fact::Restarted { known, .. } => known.iter().for_each(|rumor| record(*time, *node, rumor)),
-            Fact::Removed(_) => {}
+            Fact::Restarted { known_rumors, .. } => known_rumors.iter().for_each(|rumor| record(*time, *node, rumor)),
+            Fact::StoppedSpreading(_) => {}
         }
     }
     spreads
 }
 
 /// The paper's m: the number of messages that carried a rumor, per node and rumor.
-fn traffic(report: &Report, nodes: f64) -> Option<f64> {
-    let rumors = report.outcome.convergence.updates.len();
+fn traffic(report: &Report, node_count: f64) -> Option<f64> {
+    let rumor_count = report.outcome.convergence.updates.len();
     let kinds_with_rumor = report.outcome.ledger.by_kind().filter(|(kind, _)| ["rumor", "pull-reply"].contains(&kind.name));
-    let sent: u64 = kinds_with_rumor.map(|(_, tally)| tally.sent).sum();
-    (rumors > 0).then(|| sent as f64 / (nodes * rumors as f64))
+    let sent_count: u64 = kinds_with_rumor.map(|(_, tally)| tally.sent).sum();
+    (rumor_count > 0).then(|| sent_count as f64 / (node_count * rumor_count as f64))
 }
 
 fn build_evidence(
     options: &Options,
     spreads: &BTreeMap<Update, RumorSpread>,
     replaced: &BTreeSet<Update>,
-    nodes: f64,
+    node_count: f64,
     traffic: Option<f64>,
 ) -> Value {
     let mut by_write_time: Vec<(&Update, &RumorSpread)> = spreads.iter().collect();
@@ -123,19 +124,20 @@ fn build_evidence(
     let describe_rumor = |(update, spread): &(&Update, &RumorSpread)| {
         json!({
             "rumor": update.to_string(),
-            "heard_by": spread.heard.len(),
-            "residue": spread.residue(nodes),
-            "t_last": spread.t_last(),
-            "t_ave": spread.t_ave(),
+            "heard_by": spread.heard_by.len(),
+            "residue": spread.residue(node_count),
+            "t_last": spread.last_delay(),
+            "t_ave": spread.mean_delay(),
             "replaced": replaced.contains(*update),
             "heard_by_cycle": spread.heard_count_by_cycle,
         })
     };
     json!({
         "mode": options.mode.name().replace('-', "_"),
+        // The rule by which a node stops spreading a rumor, and the options that refine it.
         "loses_interest": format!("{}, {}", if options.uses_feedback { "feedback" } else { "blind" }, options.removal.name()),
         "k": options.k,
-        "judged": options.judged_state.name().replace('-', "_"),
+        "judged": options.necessity_test.name().replace('-', "_"),
         "resets": options.resets_counter,
         "traffic": traffic,
         "residue_by_traffic": traffic.map(predicted_residue),
@@ -143,7 +145,7 @@ fn build_evidence(
     })
 }
 
-/// The residue that the paper predicts from the traffic, s = e^-m. Computed as (1 - m/n)^n for a large n by repeated squaring,
+/// The residue that the paper predicts from the traffic m: e^-m. Computed as (1 - m/n)^n for a large n by repeated squaring,
 /// because `f64::exp` can differ between platforms.
 fn predicted_residue(traffic: f64) -> f64 {
     const SQUARINGS: u32 = 30;
@@ -151,7 +153,7 @@ fn predicted_residue(traffic: f64) -> f64 {
 }
 
 /// Checks that every rumor that a node holds or has heard was written by a client.
-fn check_no_invention(run: &RunView<'_, Node>, report: &Report) -> Verdict {
+fn check_no_fabrication(run: &RunView<'_, Node>, report: &Report) -> Verdict {
     let mut writes = Vec::new();
     for ((request, _), operation) in run.exchanges.iter().zip(&report.outcome.operations) {
         if let (Request::Write(key, value), OperationStatus::Ok | OperationStatus::Unknown) = (*request, operation.status) {
@@ -165,6 +167,7 @@ fn check_no_invention(run: &RunView<'_, Node>, report: &Report) -> Verdict {
     });
     let to_final_value = |(replica, rumor): (u32, Entry)| register::FinalValue { replica, key: rumor.key, value: rumor.value };
     let final_values: Vec<register::FinalValue> = current.chain(heard).map(to_final_value).collect();
+    // Rumor mongering need not converge, so do not make the check wait for convergence.
     let is_settled = true;
     register::judge(&writes, &final_values, is_settled)
 }

@@ -1,5 +1,5 @@
 //! The coordinator of the chatty protocol. It sends the items of each client's job to the worker, and retransmits unanswered
-//! messages. In batch mode a job takes one message; otherwise each item goes through the eight [`Step`]s.
+//! messages. In batch mode a job takes one message; otherwise each item takes the eight messages listed in [`Step`].
 
 use super::message::{Item, ItemId, Message, Resend, Step};
 use super::monitor::Fact;
@@ -28,7 +28,7 @@ struct Job {
     next_item_index: u32,
     /// The last step sent for each item in progress, by item index. Empty in batch mode.
     step_by_item: BTreeMap<u32, SentStep>,
-    /// Batch mode only: makes the next resend timer skip the batch, because the reply may still be in flight.
+    /// Batch mode only. If true, the next resend timer skips the batch, because the reply may still be in flight.
     was_sent_recently: bool,
 }
 
@@ -36,7 +36,7 @@ struct Job {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct SentStep {
     step: Step,
-    /// Makes the next resend timer skip the step, because the reply may still be in flight.
+    /// If true, the next resend timer skips the step, because the reply may still be in flight.
     was_sent_recently: bool,
 }
 
@@ -53,8 +53,8 @@ impl Job {
     }
 
     /// Sends all items of this job in one message.
-    fn send_batch(&self, ctx: &mut Ctx<'_>, job: OpId, attempt: Attempt) {
-        let items = (0..ctx.options().items_per_job).map(|index| self.item(ItemId { job, index })).collect();
+    fn send_batch(&self, ctx: &mut Ctx<'_>, job_id: OpId, attempt: Attempt) {
+        let items = (0..ctx.options().items_per_job).map(|index| self.item(ItemId { job: job_id, index })).collect();
         ctx.send(WORKER, Message::Batch { items: SharedContent::new(items), is_retry: attempt == Attempt::Retry });
     }
 
@@ -68,21 +68,21 @@ impl Job {
         ctx.send(WORKER, message);
     }
 
-    /// Starts as many items as the mode allows. Returns whether all items are finished.
-    fn start_items(&mut self, ctx: &mut Ctx<'_>, job: OpId) -> bool {
+    /// Starts further items, up to the limit on items in progress. Returns whether the whole job is finished.
+    fn start_items(&mut self, ctx: &mut Ctx<'_>, job_id: OpId) -> bool {
         let options = ctx.options();
         let in_progress_max = if options.mode == Mode::Pipelined { options.pipeline_depth } else { 1 };
         while self.next_item_index < options.items_per_job && (self.step_by_item.len() as u32) < in_progress_max {
-            let id = ItemId { job, index: self.next_item_index };
+            let id = ItemId { job: job_id, index: self.next_item_index };
             self.next_item_index += 1;
-            self.send_step(ctx, id, Step::Process, Attempt::First);
+            self.send_step(ctx, id, Step::Offer, Attempt::First);
         }
         self.step_by_item.is_empty()
     }
 }
 
 impl Coordinator {
-    /// Starts the job for a client's request. A retry of a running job is ignored.
+    /// Starts the job for a client's request. If the client retries while its job is running, no second job starts.
     pub(super) fn start_job(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: u32) {
         if let Entry::Vacant(entry) = self.jobs.entry(operation) {
             let job =
@@ -122,18 +122,18 @@ impl Coordinator {
     }
 
     /// Finishes a job whose items are all processed, and answers the client.
-    pub(super) fn finish_job(&mut self, ctx: &mut Ctx<'_>, job: OpId) {
-        if self.jobs.remove(&job).is_some() {
-            ctx.fact(Fact::Finished { job, items: ctx.options().items_per_job });
-            ctx.reply(job, Response::Added(()));
+    pub(super) fn finish_job(&mut self, ctx: &mut Ctx<'_>, job_id: OpId) {
+        if self.jobs.remove(&job_id).is_some() {
+            ctx.fact(Fact::Finished { job: job_id, item_count: ctx.options().items_per_job });
+            ctx.reply(job_id, Response::Added(()));
         }
     }
 
-    /// Restarts an item that the worker lost in a crash ([`Message::UnknownItem`]).
+    /// Handles [`Message::UnknownItem`]: the worker has lost the item in a crash, so start again from the first step.
     pub(super) fn handle_unknown_item(&mut self, ctx: &mut Ctx<'_>, id: ItemId) {
         let Some(job) = self.jobs.get_mut(&id.job) else { return };
         if job.step_by_item.contains_key(&id.index) {
-            job.send_step(ctx, id, Step::Process, Attempt::Retry);
+            job.send_step(ctx, id, Step::Offer, Attempt::Retry);
         }
     }
 

@@ -7,13 +7,13 @@ use quorate_engine::SharedContent;
 /// Identifies an item across retries, so that the worker can deduplicate.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct ItemId {
-    /// The client's operation.
+    /// The id of the job, which is the id of the client's operation.
     pub job: OpId,
     /// The index of the item in its job.
     pub index: u32,
 }
 
-/// One item of a job.
+/// A unit of work. A client's request (a job) consists of several items.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Item {
     pub id: ItemId,
@@ -26,7 +26,7 @@ pub struct Item {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub enum Step {
     /// "Will you process an item?"
-    Process,
+    Offer,
     /// "Yes."
     Ready,
     /// "Here is the item." The only step that carries a payload; see [`Message::Item`].
@@ -37,17 +37,17 @@ pub enum Step {
     AwaitDone,
     /// "I am done."
     Done,
-    /// "Commit the result."
+    /// "Commit the item."
     Commit,
-    /// "The result is committed."
+    /// "The item is committed."
     Committed,
 }
 
 impl Step {
-    /// The step with which the worker replies to this step.
+    /// The worker's reply to this step. A step that is itself a reply maps to itself.
     pub fn expected_reply(self) -> Step {
         match self {
-            Step::Process | Step::Ready => Step::Ready,
+            Step::Offer | Step::Ready => Step::Ready,
             Step::SendItem | Step::Received => Step::Received,
             Step::AwaitDone | Step::Done => Step::Done,
             Step::Commit | Step::Committed => Step::Committed,
@@ -57,7 +57,7 @@ impl Step {
     /// The coordinator's next step after the reply to this step. `None` after the last step.
     pub fn next_request(self) -> Option<Step> {
         match self {
-            Step::Process | Step::Ready => Some(Step::SendItem),
+            Step::Offer | Step::Ready => Some(Step::SendItem),
             Step::SendItem | Step::Received => Some(Step::AwaitDone),
             Step::AwaitDone | Step::Done => Some(Step::Commit),
             Step::Commit | Step::Committed => None,
@@ -65,14 +65,14 @@ impl Step {
     }
 }
 
-/// `is_retry` is set on retransmissions and on the replies to them.
+/// In all variants, `is_retry` is true for retransmissions and for the replies to them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Message {
     /// Any step except [`Step::SendItem`].
     Step { step: Step, id: ItemId, is_retry: bool },
     /// [`Step::SendItem`], with the item.
     Item { item: Item, is_retry: bool },
-    /// The worker has lost the item in a crash, so the coordinator must restart it from the first step.
+    /// The worker has lost the item in a crash, so the coordinator must start again from the first step.
     UnknownItem(ItemId),
     /// All items of a job.
     Batch { items: SharedContent<Vec<Item>>, is_retry: bool },
@@ -80,7 +80,7 @@ pub enum Message {
     BatchDone(OpId),
 }
 
-/// Retransmits a coordinator's unanswered messages.
+/// The timer that retransmits a coordinator's unanswered messages.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Resend;
 
@@ -93,6 +93,7 @@ const UNKNOWN_ITEM_KIND: usize = 11;
 // Implemented by hand: retries of all variants share one kind, which the derive cannot express.
 impl quorate_engine::Message for Message {
     const KINDS: &'static [MessageKind] = &[
+        // The names under which reports count the eight steps, the two batch messages, all retries, and `UnknownItem`.
         MessageKind::protocol("process"),
         MessageKind::protocol("ok"),
         MessageKind::protocol("here"),
@@ -121,10 +122,10 @@ impl quorate_engine::Message for Message {
         }
     }
 
-    /// Returns a copy in which an item's amount is 1 to 1024 too high, for a Byzantine node to send.
-    fn forge(&self, choice: u64) -> Option<Message> {
+    /// Returns a copy for a Byzantine node to send, with the item's amount raised by a random number in `1..=1024`.
+    fn forge(&self, random: u64) -> Option<Message> {
         let Message::Item { mut item, is_retry } = *self else { return None };
-        item.amount = item.amount.wrapping_add(1 + (choice % 1024) as u32);
+        item.amount = item.amount.wrapping_add(1 + (random % 1024) as u32);
         Some(Message::Item { item, is_retry })
     }
 }

@@ -1,12 +1,11 @@
-//! The chatty protocol, an anti-pattern: a coordinator sends a job's items to a worker one at a time, with eight messages per
-//! item. There are two remedies. Pipelining (`mode = "pipelined"`) overlaps the items, which saves time but no messages. Batching
-//! (`mode = "batch"`) saves both. In every mode, each item is processed exactly once despite retransmissions.
-//!
-//! [`message::Step`] lists the eight messages of an item.
+//! The chatty protocol, an anti-pattern. A client's request is a *job* that consists of *items*, and a coordinator sends the
+//! items to a worker one at a time, with eight messages per item ([`message::Step`]). There are two remedies. Pipelining
+//! (`mode = "pipelined"`) overlaps the items, which saves time but no messages. Batching (`mode = "batch"`) saves both. In every
+//! mode, each item is processed exactly once despite retransmissions.
 //!
 //! Node 0 is the worker. Every node, including node 0, coordinates the jobs of its own clients. An item counts as processed once
-//! its result and id are on the worker's disk. A coordinator that crashes forgets its jobs; when the client retries with the same
-//! operation id, the worker recognises the items that it has already processed.
+//! it is on the worker's disk. A coordinator that crashes forgets its jobs; when the client retries with the same operation id,
+//! the worker recognises the items that it has already processed.
 
 pub mod coordinator;
 pub mod message;
@@ -46,20 +45,20 @@ impl Declaration for ChattyWorker {
         CheckInfo::new(PROCESSED_ONCE, "no item is processed more than once, however often it is sent"),
         CheckInfo::new(
             FINISHED_IMPLIES_PROCESSED,
-            "when a coordinator reports a job as finished, the worker has the results of all its items on disk",
+            "when a coordinator reports a job as finished, the worker has all items of that job on disk",
         ),
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(MESSAGES_PER_JOB, "Messages per job, excluding retries"),
         MetricInfo::count(MESSAGES_PER_ITEM, "Messages per item, excluding retries"),
         MetricInfo::count(RETRIES_PER_JOB, "Retransmissions and the replies to them, per job"),
-        MetricInfo::seconds(MEAN_JOB_TIME, "Mean time from a client's request until it learns that the job is finished"),
-        MetricInfo::count(FORCED_WRITES_PER_JOB, "Forced writes by the worker per job"),
+        MetricInfo::seconds(MEAN_JOB_TIME, "Mean time from a client's request until the client learns that the job is finished"),
+        MetricInfo::count(FORCED_WRITES_PER_JOB, "Forced writes (fsyncs) by the worker per job"),
         MetricInfo::count(REPROCESSED_COUNT, "Number of times that an item was processed again"),
     ];
     const SCENARIOS: &'static [&'static str] = &["patterns/chatty.toml", "patterns/chatty-swarm.toml"];
 
-    /// Leaves reads out of the history, because the sums include items of unfinished jobs.
+    /// Records only additions in the history (`concerns` is the filter), because a read may see part of an unfinished job.
     fn history(_: &Options) -> HistoryAdapter<Node> {
         HistoryAdapter { concerns: |request| matches!(request, Request::Add { .. }), ..HistoryAdapter::of::<Sums<()>>() }
     }

@@ -1,4 +1,4 @@
-//! The facts of the worker and the coordinators, and a monitor that checks that each item of a job is processed exactly once.
+//! The facts (events) that the worker and the coordinators report, and a monitor that checks exactly-once processing of items.
 
 use super::message::ItemId;
 use super::node::Node;
@@ -7,25 +7,21 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// The worker processed an item and has the result on disk.
-    // `unkept`: only the monitor sees this fact, and the report reads the counts from there.
+    /// The worker processed an item and has it on disk.
+    // `unkept`: the fact is not stored for the report, which takes the counts from the monitor instead.
     #[fact(unkept)]
     Processed(ItemId),
     /// The worker has started or restarted, and has read its log.
-    // Contains the items whose results are in the log.
+    // Lists the items in the log. `leads` lets scenarios target the worker as "leader".
     #[fact("opened", leads)]
     WorkerStarted(Vec<ItemId>),
     /// A coordinator learned that a job is finished.
-    Finished {
-        job: OpId,
-        /// The number of items in the job.
-        items: u32,
-    },
+    Finished { job: OpId, item_count: u32 },
 }
 
 /// The name of the check that no item is processed more than once.
 pub const PROCESSED_ONCE: &str = "processed-once";
-/// The name of the check that the results of all items of a finished job are durable.
+/// The name of the check that all items of a finished job are durable.
 pub const FINISHED_IMPLIES_PROCESSED: &str = "finished-is-processed";
 
 /// Counts how often each item was processed.
@@ -35,7 +31,7 @@ pub struct ExactlyOnceMonitor {
 }
 
 impl ExactlyOnceMonitor {
-    /// Total number of times that items were processed beyond their first time.
+    /// The number of duplicate executions, summed over all items.
     pub(super) fn reprocessed_count(&self) -> u64 {
         self.process_counts.values().map(|count| u64::from(count - 1)).sum()
     }
@@ -44,7 +40,7 @@ impl ExactlyOnceMonitor {
         self.process_counts.len()
     }
 
-    /// Records that an item was processed. Fails if it had been processed before.
+    /// Records that an item was processed. Fails if the item had been processed before.
     fn record_processed(&mut self, id: ItemId) -> Result<(), PropertyViolation> {
         let process_count = self.process_counts.entry(id).or_default();
         *process_count += 1;
@@ -63,18 +59,18 @@ impl Monitor<Node> for ExactlyOnceMonitor {
         match fact {
             Fact::Processed(id) => self.record_processed(*id),
             Fact::WorkerStarted(ids) => {
-                // Only durable results survive a restart of the worker.
+                // Only the items in the log survive a restart of the worker, so rebuild the counts from those.
                 self.process_counts.clear();
                 // Count every item before returning the first violation.
                 let results: Vec<_> = ids.iter().map(|id| self.record_processed(*id)).collect();
                 results.into_iter().collect()
             }
-            Fact::Finished { job, items } => {
+            Fact::Finished { job, item_count } => {
                 let mut unprocessed =
-                    (0..*items).filter(|index| !self.process_counts.contains_key(&ItemId { job: *job, index: *index }));
+                    (0..*item_count).filter(|index| !self.process_counts.contains_key(&ItemId { job: *job, index: *index }));
                 let Some(first_index) = unprocessed.next() else { return Ok(()) };
                 let evidence = format!(
-                    "{node} reports job {} as finished, but {} of its {items} items are unprocessed, starting with item {first_index}",
+                    "{node} reports job {} as finished, but {} of its {item_count} items are unprocessed, starting with item {first_index}",
                     job.0,
                     1 + unprocessed.count()
                 );

@@ -1,5 +1,5 @@
-//! A node of the chatty protocol, which sends many small messages for each item of a job. Every node runs a coordinator, and
-//! node 0 also runs the worker.
+//! A node of the chatty protocol, in which a coordinator and a worker exchange many small messages for each item of a job.
+//! Every node runs a coordinator, and node 0 also runs the worker.
 
 use super::coordinator::Coordinator;
 use super::message::{Item, Message, Resend, Step};
@@ -49,8 +49,8 @@ impl Actor for Node {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            // These three steps are requests to the worker. The other steps are its replies.
-            Message::Step { step: step @ (Step::Process | Step::AwaitDone | Step::Commit), id, is_retry } => {
+            // These three steps are requests to the worker. The other steps are the worker's replies.
+            Message::Step { step: step @ (Step::Offer | Step::AwaitDone | Step::Commit), id, is_retry } => {
                 self.worker.handle_step(ctx, from, step, id, is_retry);
             }
             Message::Step { step, id, .. } => self.coordinator.handle_reply(ctx, step, id),

@@ -1,4 +1,4 @@
-//! Options: the number of items per job, and how they are sent.
+//! Options of the chatty protocol: the number of items in a client's job, and how a coordinator sends them to the worker.
 
 use super::monitor::{FINISHED_IMPLIES_PROCESSED, PROCESSED_ONCE};
 use quorate::prelude::*;
@@ -8,10 +8,10 @@ pub struct Options {
     /// How items are sent to the worker.
     #[option(default = Mode::Batch)]
     pub mode: Mode,
-    /// Items per job.
+    /// Number of items in each job (client request).
     #[option(name = "items", default = 4, range = 1..=100_000)]
     pub items_per_job: u32,
-    /// For `pipelined`: maximum number of a job's items that are in progress at once.
+    /// Maximum number of a job's items that are in progress at once. Applies only with mode = "pipelined".
     #[option(name = "window", default = 100, range = 1..=100_000)]
     pub pipeline_depth: u32,
     /// Interval between retransmissions of unanswered messages. One timer serves all messages, so the first retransmission comes
@@ -26,7 +26,7 @@ pub struct Options {
 pub enum Mode {
     /// Eight messages per item; items are processed one after the other.
     Chatty,
-    /// Eight messages per item, with up to `window` items of a job in progress at once.
+    /// Eight messages per item, with several items of a job in progress at once (see window).
     Pipelined,
     /// One message with all items of a job, and one reply.
     Batch,
@@ -36,11 +36,11 @@ pub enum Mode {
 pub enum Mistake {
     /// The worker does not deduplicate, and processes a retransmitted item again.
     #[variant("process-again", caught_by = PROCESSED_ONCE)]
-    ProcessesAgain,
+    NoDeduplication,
     /// The coordinator counts items as processed if the worker does not answer in time.
     #[variant("lost-is-done", caught_by = FINISHED_IMPLIES_PROCESSED)]
     TreatsTimeoutAsDone,
-    /// The worker reports an item as processed before the result is on disk.
+    /// The worker reports an item as processed before forcing the item to disk.
     #[variant("answer-before-force", caught_by = FINISHED_IMPLIES_PROCESSED)]
-    AnswersBeforeSync,
+    RepliesBeforeSync,
 }

@@ -1,4 +1,4 @@
-//! The report of a chatty-protocol run: messages, forced writes and time per job.
+//! The report of the chatty protocol: messages, forced writes (fsyncs) and time per job. A *job* is a client's batch of items.
 
 use super::node::Node;
 use super::options::Mode;
@@ -34,10 +34,12 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         json!({
             "mode": run.options.mode.name(),
             "items_of_a_job": run.options.items_per_job,
+            // The expected number of messages per job, if none is lost.
             "messages_a_job_closed_form": match run.options.mode {
                 Mode::Chatty | Mode::Pipelined => 8 * u64::from(run.options.items_per_job),
                 Mode::Batch => 2,
             },
+            // `asked` counts the jobs that clients submitted, and `processed_again` the duplicate executions.
             "jobs": { "asked": job_count as f64, "finished": job_durations.len() },
             "items": { "processed": run.monitor.item_count(), "processed_again": run.monitor.reprocessed_count() },
             "sent": sent_counts_as_json(ledger),

@@ -1,5 +1,5 @@
 //! The worker of the chatty protocol. It receives the items of jobs from coordinators, and processes each item exactly once by
-//! deduplicating on item ids. Processing logs the item, which is then called a *result*, and adds its amount to a sum.
+//! deduplicating on item ids. Processing an item logs it and, once the record is durable, adds the item's amount to a sum.
 
 use super::message::{Item, ItemId, Message, Step};
 use super::monitor::Fact;
@@ -15,17 +15,17 @@ pub(super) struct Worker {
     journal: Journal,
     /// Items received but not yet committed. They are not logged: after a crash, the coordinators resend them.
     uncommitted_items: BTreeMap<ItemId, Item>,
-    /// Results that are in the log, durable or not.
+    /// All items in the log, durable or not.
     logged_items: BTreeMap<ItemId, Item>,
-    /// Logged results that are not durable yet, in log order.
-    unsynced_results: VecDeque<Item>,
-    /// The durable results, in log order.
-    durable_results: Vec<Item>,
-    /// The number of durable results of each job.
-    result_count_by_job: BTreeMap<OpId, u32>,
-    /// The sum of the durable results' amounts, by key.
+    /// Logged items that are not durable yet, in log order.
+    unsynced_items: VecDeque<Item>,
+    /// The durable items, in log order.
+    durable_items: Vec<Item>,
+    /// The number of durable items of each job.
+    durable_count_by_job: BTreeMap<OpId, u32>,
+    /// The sum of the durable items' amounts, by key.
     sums: BTreeMap<u32, u64>,
-    /// The digest of the durable results, in log order.
+    /// A running hash of `durable_items`, which the simulator uses to detect convergence.
     digest: u64,
     /// (receiver, reply) pairs that are deferred until the log is durable.
     deferred_replies: SyncQueue<(NodeId, Message)>,
@@ -37,9 +37,9 @@ impl Worker {
             journal: Journal::recovered(0),
             uncommitted_items: BTreeMap::new(),
             logged_items: BTreeMap::new(),
-            unsynced_results: VecDeque::new(),
-            durable_results: Vec::new(),
-            result_count_by_job: BTreeMap::new(),
+            unsynced_items: VecDeque::new(),
+            durable_items: Vec::new(),
+            durable_count_by_job: BTreeMap::new(),
             sums: BTreeMap::new(),
             digest: 0,
             deferred_replies: SyncQueue::default(),
@@ -50,7 +50,7 @@ impl Worker {
         self.journal = Journal::recovered(records.len());
         for item in records {
             self.logged_items.insert(item.id, *item);
-            self.apply_durable_result(ctx, *item);
+            self.apply_item(ctx, *item);
         }
         ctx.fact(Fact::WorkerStarted(records.iter().map(|item| item.id).collect()));
         ctx.report_digest(self.digest);
@@ -61,7 +61,7 @@ impl Worker {
     }
 
     pub(super) fn recompute_digest(&self) -> u64 {
-        self.durable_results.iter().fold(0, extend_digest)
+        self.durable_items.iter().fold(0, extend_digest)
     }
 
     /// Handles any step from a coordinator except [`Step::SendItem`].
@@ -70,7 +70,7 @@ impl Worker {
         let is_logged = self.logged_items.contains_key(&id);
         let has_item = is_logged || self.uncommitted_items.contains_key(&id);
         match step {
-            Step::Process => ctx.send(from, reply),
+            Step::Offer => ctx.send(from, reply),
             Step::AwaitDone if has_item => ctx.send(from, reply),
             Step::Commit if has_item => {
                 let item = self.uncommitted_items.remove(&id).or_else(|| self.logged_items.get(&id).copied());
@@ -82,7 +82,7 @@ impl Worker {
         }
     }
 
-    /// Buffers an item until it is committed, and acknowledges it.
+    /// Acknowledges an item, and buffers it until the coordinator sends `Commit`.
     pub(super) fn handle_item(&mut self, ctx: &mut Ctx<'_>, from: NodeId, item: Item, is_retry: bool) {
         if !self.logged_items.contains_key(&item.id) {
             self.uncommitted_items.insert(item.id, item);
@@ -90,49 +90,49 @@ impl Worker {
         ctx.send(from, Message::Step { step: Step::Received, id: item.id, is_retry });
     }
 
-    /// Processes all items of a job, and replies once they are durable.
+    /// Processes all items of a job, and replies once all are durable.
     pub(super) fn handle_batch(&mut self, ctx: &mut Ctx<'_>, from: NodeId, items: &[Item]) {
         let Some(first) = items.first() else { return };
         items.iter().for_each(|item| self.process_item(ctx, *item));
         self.reply_when_durable(ctx, from, Message::BatchDone(first.id.job));
     }
 
-    /// Processes an item, unless it was processed before.
+    /// Appends an item to the log, unless the log already contains the item.
     fn process_item(&mut self, ctx: &mut Ctx<'_>, item: Item) {
         let is_new = self.logged_items.insert(item.id, item).is_none();
-        if is_new || ctx.options().mistake == Some(Mistake::ProcessesAgain) {
+        if is_new || ctx.options().mistake == Some(Mistake::NoDeduplication) {
             self.journal.append(ctx, item);
-            self.unsynced_results.push_back(item);
+            self.unsynced_items.push_back(item);
         }
     }
 
     /// Sends `reply` once everything that was processed so far is durable.
     fn reply_when_durable(&mut self, ctx: &mut Ctx<'_>, to: NodeId, reply: Message) {
-        if ctx.options().mistake == Some(Mistake::AnswersBeforeSync) {
+        if ctx.options().mistake == Some(Mistake::RepliesBeforeSync) {
             ctx.send(to, reply);
         } else {
             self.deferred_replies.push(&self.journal, (to, reply));
         }
         self.journal.force(ctx);
-        self.handle_durable_results(ctx);
+        self.apply_durable_items(ctx);
     }
 
     pub(super) fn handle_synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.journal.synced(upto);
-        self.handle_durable_results(ctx);
+        self.apply_durable_items(ctx);
         self.journal.force(ctx);
     }
 
-    /// Applies the results that have become durable, and sends the replies that were waiting for them.
-    fn handle_durable_results(&mut self, ctx: &mut Ctx<'_>) {
-        let durable_count_before = self.durable_results.len();
-        while (self.durable_results.len() as u64) < self.journal.durable()
-            && let Some(item) = self.unsynced_results.pop_front()
+    /// Applies the items that have become durable, and sends the replies that were waiting for them.
+    fn apply_durable_items(&mut self, ctx: &mut Ctx<'_>) {
+        let durable_count_before = self.durable_items.len();
+        while (self.durable_items.len() as u64) < self.journal.durable()
+            && let Some(item) = self.unsynced_items.pop_front()
         {
-            self.apply_durable_result(ctx, item);
+            self.apply_item(ctx, item);
             ctx.fact(Fact::Processed(item.id));
         }
-        if self.durable_results.len() > durable_count_before {
+        if self.durable_items.len() > durable_count_before {
             ctx.report_digest(self.digest);
         }
         while let Some((to, reply)) = self.deferred_replies.pop_durable(&self.journal) {
@@ -140,16 +140,16 @@ impl Worker {
         }
     }
 
-    /// Adds a durable result to the sums and to the digest.
-    fn apply_durable_result(&mut self, ctx: &mut Ctx<'_>, item: Item) {
-        self.durable_results.push(item);
+    /// Adds a durable item to the sums and to the digest.
+    fn apply_item(&mut self, ctx: &mut Ctx<'_>, item: Item) {
+        self.durable_items.push(item);
         self.digest = extend_digest(self.digest, &item);
         *self.sums.entry(item.key).or_default() += u64::from(item.amount);
         let job = item.id.job;
-        let result_count = self.result_count_by_job.entry(job).or_default();
-        *result_count += 1;
-        // For the convergence check, a job is one update, which takes effect once all its items are processed.
-        if *result_count == ctx.options().items_per_job {
+        let durable_count = self.durable_count_by_job.entry(job).or_default();
+        *durable_count += 1;
+        // The convergence check treats a whole job as one update, so report the job once all its items are durable.
+        if *durable_count == ctx.options().items_per_job {
             ctx.report_accepted(job, Update { origin: WORKER, number: job.0 + 1 });
         }
     }

@@ -1,4 +1,4 @@
-//! Messages, log records and the timer of the coordination patterns, which spread an update to all nodes and confirm its arrival.
+//! Messages, log records and the timer of the coordination patterns, which spread an update to all nodes and confirm delivery.
 //! A *holder* is a node that has the update on disk.
 
 use super::node_bit_set::NodeBitSet;
@@ -16,7 +16,7 @@ pub struct CounterUpdate {
 #[message(forge = Message::corrupt)]
 pub enum Message {
     /// An update, which the receiver must acknowledge. In a tree, the receiver first forwards the update to its other neighbours,
-    /// and acknowledges once they all have.
+    /// and waits for their acknowledgements. Reports count this message as `tell`, and its retransmissions as `tell-again`.
     #[kind("tell")]
     #[kind("tell-again", retry, is_retry: true)]
     Update {
@@ -34,16 +34,16 @@ pub enum Message {
         #[wire(skip)]
         is_retry: bool,
     },
-    /// Gossip: an update, with the nodes that are known to have it.
+    /// Gossip: an update, with the holders that the sender knows of.
     Rumor(CounterUpdate, NodeBitSet),
 }
 
 impl Message {
-    /// Returns a copy in which an update's amount is 1 to 1024 too high, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    /// Returns a copy for a Byzantine node to send, with the update's amount raised by a random number in `1..=1024`.
+    fn corrupt(&self, random: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         let (Message::Update { update, .. } | Message::Rumor(update, _)) = &mut corrupted else { return None };
-        update.amount = update.amount.wrapping_add(1 + (choice % 1024) as u32);
+        update.amount = update.amount.wrapping_add(1 + (random % 1024) as u32);
         Some(corrupted)
     }
 }
@@ -53,13 +53,13 @@ pub enum Record {
     /// This node has stored the update.
     Update {
         update: CounterUpdate,
-        /// Whether the update came from a client, which makes this node responsible for spreading it.
+        /// Whether the update came from a client, which makes this node responsible for spreading the update.
         is_from_client: bool,
     },
     /// All nodes have the update. This record is not forced to disk: if a crash loses the record, the node resends the update.
     HeldByAll(OpId),
 }
 
-/// Starts the next gossip round or, without gossip, retransmits unacknowledged updates.
+/// The timer that starts the next gossip round or, in the other patterns, retransmits unacknowledged updates.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Tick;

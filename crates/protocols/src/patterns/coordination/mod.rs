@@ -1,5 +1,5 @@
-//! Five coordination patterns for one task: a client sends an update to one node, every node must receive it, and the contacted
-//! node must learn that they all have. Nodes acknowledge only durable updates. An acknowledgement lists the nodes that hold the
+//! Five coordination patterns for one task: a client sends an update to one node, all nodes must receive it, and the contacted
+//! node must learn that they have. Nodes acknowledge only durable updates. An acknowledgement lists the nodes that hold the
 //! update, so duplicate acknowledgements are harmless.
 //!
 //! | pattern | value of the option `pattern` |
@@ -10,7 +10,7 @@
 //! | hierarchy | `tree`: [`tree::Tree`]; a node acknowledges when its whole subtree has the update |
 //! | epidemic | `gossip`: messages carry the set of nodes that have the update, so the contacted node learns when that set is complete |
 //!
-//! In a tree, the contacted node acts as the root, and the update is forwarded away from it. Updates are not routed around a
+//! In a tree, the contacted node acts as the root, and the update is forwarded outwards. Updates are not routed around a
 //! failed node; the metrics `pattern.reached` and `pattern.unacknowledged` measure the consequences.
 //!
 //! Updates add to counters, so their order does not matter. For agreement on an order see `raft` and `two-phase-commit`.
@@ -35,9 +35,9 @@ pub const PROTOCOL: Protocol = Protocol::erased::<CoordinationPattern>();
 const MESSAGES_PER_UPDATE: &str = "pattern.messages";
 const RETRIES_PER_UPDATE: &str = "pattern.retries";
 const BUSIEST_NODE_LOAD: &str = "pattern.busiest";
-const TIME_UNTIL_SPREAD: &str = "pattern.time_all_have";
-const TIME_UNTIL_CONFIRMED: &str = "pattern.time_known";
-const REACHED_SHARE: &str = "pattern.reached";
+const PROPAGATION_TIME: &str = "pattern.time_all_have";
+const CONFIRMATION_TIME: &str = "pattern.time_known";
+const COVERAGE: &str = "pattern.reached";
 const UNCONFIRMED_NODES: &str = "pattern.unacknowledged";
 
 struct CoordinationPattern;
@@ -53,20 +53,20 @@ impl Declaration for CoordinationPattern {
         "spreads an update to all nodes and confirms it, using a master, a mesh, a tree, gossip, or no coordination";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] =
-        &[CheckInfo::new(NO_FALSE_ACKNOWLEDGEMENT, "every node that is reported to have an update has it on disk")];
+        &[CheckInfo::new(NO_FALSE_ACKNOWLEDGEMENT, "every node that is reported to have an update has that update on disk")];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(MESSAGES_PER_UPDATE, "Messages between nodes per update, excluding retries"),
         MetricInfo::count(RETRIES_PER_UPDATE, "Retransmissions and the replies to them, per update"),
         MetricInfo::count(BUSIEST_NODE_LOAD, "Messages that the busiest node sends and receives per update"),
         MetricInfo::seconds(
-            TIME_UNTIL_SPREAD,
-            "Mean time from the request until the last live node has the update, over updates that reached all of them",
+            PROPAGATION_TIME,
+            "Mean time from the request until the last live node has the update, over updates that reached all live nodes",
         ),
         MetricInfo::seconds(
-            TIME_UNTIL_CONFIRMED,
+            CONFIRMATION_TIME,
             "Mean time from the request until the contacted node knows that all nodes have the update, over confirmed updates",
         ),
-        MetricInfo::ratio(REACHED_SHARE, "Mean share of live nodes that have an update at the end"),
+        MetricInfo::ratio(COVERAGE, "Mean share of live nodes that have an update at the end"),
         MetricInfo::count(
             UNCONFIRMED_NODES,
             "Mean number of nodes that had not confirmed an update when the client was answered",

@@ -1,5 +1,5 @@
-//! The facts of the coordination patterns, and a monitor that checks every acknowledgement against what nodes have actually
-//! stored. A *holder* is a node that has an update on disk.
+//! The facts (events) that nodes of the coordination patterns report, and a monitor that checks every acknowledgement against
+//! what the nodes have actually stored. A *holder* is a node that has an update on disk.
 
 use super::node::Node;
 use super::node_bit_set::NodeBitSet;
@@ -11,9 +11,9 @@ pub enum Fact {
     /// A node stored an update on disk.
     #[fact("has")]
     Stored(OpId),
-    /// A node recorded that the given nodes have an update. This happens on every acknowledgement, so only the monitor sees it.
+    /// A node learned that the given nodes have an update. This fact is frequent, so it is not stored for the report.
     #[fact(unnamed, unkept)]
-    CountedHolders(OpId, NodeBitSet),
+    LearnedHolders(OpId, NodeBitSet),
     /// A node learned that all nodes have an update.
     #[fact("knows-all")]
     ConfirmedAll(OpId),
@@ -21,7 +21,7 @@ pub enum Fact {
     Answered(OpId, NodeBitSet),
 }
 
-/// The name of the check that every node reported to have an update has had it on disk.
+/// The name of the check that every node reported to have an update has had that update on disk.
 pub const NO_FALSE_ACKNOWLEDGEMENT: &str = "no-false-acknowledgement";
 
 /// Tracks which nodes have ever had each update on disk.
@@ -54,9 +54,9 @@ impl Monitor<Node> for AckMonitor {
                 self.holders_by_update.entry(*operation).or_default().insert(node);
                 Ok(())
             }
-            Fact::CountedHolders(operation, holders) => self.check_claim(node, *operation, holders, "believes"),
+            Fact::LearnedHolders(operation, holders) => self.check_claim(node, *operation, holders, "believes"),
             Fact::Answered(operation, holders) => self.check_claim(node, *operation, holders, "told a client"),
-            // Nothing to check: every holder was already checked in an earlier `CountedHolders` fact.
+            // Nothing to check: every holder was already checked in an earlier `LearnedHolders` fact.
             Fact::ConfirmedAll(_) => Ok(()),
         }
     }

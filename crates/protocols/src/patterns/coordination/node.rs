@@ -21,10 +21,10 @@ pub struct Node {
     updates: BTreeMap<OpId, UpdateState>,
     /// The sums of the durable updates, by key.
     sums: BTreeMap<u32, u64>,
-    /// The sum of the digests of the durable updates.
+    /// The sum of the durable updates' hashes. The simulator compares these sums to detect convergence.
     digest: u64,
     /// Updates that still need the timer, for retransmission, gossip or a client's reply.
-    unfinished: BTreeSet<OpId>,
+    unfinished_updates: BTreeSet<OpId>,
     is_timer_set: bool,
 }
 
@@ -63,12 +63,12 @@ impl Node {
         let CounterUpdate { key, amount, .. } = state.update;
         *self.sums.entry(key).or_default() += u64::from(amount);
         self.digest = self.digest.wrapping_add(state.update.wire_digest());
-        // Operation ids are the same at all nodes, so attribute every update to node 0.
+        // All nodes must report the same id for an update, so derive the id from the operation and a fixed origin.
         ctx.report_accepted(operation, Update { origin: NodeId(0), number: operation.0 + 1 });
         ctx.fact(Fact::Stored(operation));
     }
 
-    /// Forwards the update, acknowledges it and replies to the client, as far as each of these has become due.
+    /// Sends whichever messages are now due for an update: forwarded copies, acknowledgements, and the reply to the client.
     fn send_due_messages(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         let options = ctx.options();
         let Some(state) = self.updates.get_mut(&operation).filter(|state| state.is_sendable(options)) else { return };
@@ -84,14 +84,14 @@ impl Node {
         self.schedule_if_unfinished(ctx, operation);
     }
 
-    /// Adds the update to `unfinished` or removes it, and sets the timer while any update is unfinished.
+    /// Adds the update to `unfinished_updates` if it has pending work, and removes it otherwise. Sets the timer if needed.
     fn schedule_if_unfinished(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         if self.updates.get(&operation).is_some_and(|state| state.has_pending_work(ctx.options())) {
-            self.unfinished.insert(operation);
+            self.unfinished_updates.insert(operation);
         } else {
-            self.unfinished.remove(&operation);
+            self.unfinished_updates.remove(&operation);
         }
-        if !self.unfinished.is_empty() && !self.is_timer_set {
+        if !self.unfinished_updates.is_empty() && !self.is_timer_set {
             self.is_timer_set = true;
             ctx.set_timer(Tick, ctx.options().timer_interval());
         }
@@ -108,7 +108,7 @@ impl Node {
         }
         self.send_due_messages(ctx, operation);
         let state = &self.updates[&operation];
-        // The sender may have missed the acknowledgement, so reply with the holders known so far.
+        // A retransmission means that the sender still lacks an acknowledgement, so report the holders known so far.
         if is_retry && state.is_durable {
             let holders = match pattern {
                 _ if state.neighbours_owed_ack.contains(from) => state.holders.clone(),
@@ -145,7 +145,7 @@ impl Actor for Node {
     type Monitor = AckMonitor;
 
     fn summary(&self) -> StateSummary {
-        let values = [("updates", self.updates.len() as u64), ("unfinished", self.unfinished.len() as u64), ("", 0)];
+        let values = [("updates", self.updates.len() as u64), ("unfinished", self.unfinished_updates.len() as u64), ("", 0)];
         StateSummary { role: "", is_highlighted: false, values }
     }
 
@@ -156,7 +156,7 @@ impl Actor for Node {
             updates: BTreeMap::new(),
             sums: BTreeMap::new(),
             digest: 0,
-            unfinished: BTreeSet::new(),
+            unfinished_updates: BTreeSet::new(),
             is_timer_set: false,
         }
     }
@@ -172,7 +172,7 @@ impl Actor for Node {
                     self.apply_durable_update(ctx, update.operation);
                 }
                 Record::HeldByAll(operation) => {
-                    // The update may be missing if the disk was replaced.
+                    // Skip the record if its update is missing, which can happen if the disk was replaced.
                     if let Some(state) = self.updates.get_mut(operation) {
                         state.is_held_by_all = true;
                         state.holders = NodeBitSet::range(0, ctx.nodes());
@@ -181,12 +181,12 @@ impl Actor for Node {
             }
         }
         ctx.report_digest(self.digest);
-        if ctx.options().mistake == Some(Mistake::DoesNotResume) {
+        if ctx.options().mistake == Some(Mistake::NoResendAfterRestart) {
             return;
         }
-        let unfinished: Vec<OpId> =
+        let unfinished_updates: Vec<OpId> =
             self.updates.values().filter(|state| !state.is_held_by_all).map(|state| state.update.operation).collect();
-        unfinished.into_iter().for_each(|operation| self.send_due_messages(ctx, operation));
+        unfinished_updates.into_iter().for_each(|operation| self.send_due_messages(ctx, operation));
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
@@ -204,7 +204,7 @@ impl Actor for Node {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Tick) {
         self.is_timer_set = false;
-        for operation in self.unfinished.clone() {
+        for operation in self.unfinished_updates.clone() {
             self.updates.get_mut(&operation).expect("every unfinished update has a state").handle_timer(ctx);
             self.schedule_if_unfinished(ctx, operation);
         }

@@ -1,4 +1,4 @@
-//! Options of the coordination patterns, and their planted mistakes.
+//! Options and planted mistakes (deliberate bugs) of the coordination patterns, which spread a client's update to all nodes.
 
 use super::monitor::NO_FALSE_ACKNOWLEDGEMENT;
 use super::tree::Tree;
@@ -10,26 +10,26 @@ pub struct Options {
     /// The communication pattern that spreads an update to all nodes.
     #[option(default = Pattern::Tree)]
     pub pattern: Pattern,
-    /// For `tree`: number of children per node. Node 0 is the root.
+    /// Number of children per node, with node 0 as the root. Applies only with pattern = "tree".
     #[option(default = 2, range = 1..=1_000)]
     pub branching: u32,
-    /// For `tree` and `master`: whether a node contacts its neighbours one at a time instead of all at once.
+    /// If true, a node contacts its neighbours one at a time instead of all at once. Applies only to "tree" and "master".
     #[option(name = "one-by-one", default = false)]
     pub is_sequential: bool,
-    /// For `gossip`: number of nodes that a node contacts in a round.
+    /// Number of peers that a node contacts in a round. Applies only with pattern = "gossip".
     #[option(default = 2, range = 1..=1_000)]
     pub fanout: u32,
-    /// For `gossip`: interval between a node's gossip rounds.
+    /// Interval between a node's gossip rounds. Applies only with pattern = "gossip".
     #[option(name = "interval", default = "100ms")]
     pub gossip_interval: Nanos,
-    /// For `master`, `mesh` and `tree`: interval between retransmissions of unacknowledged messages. One timer serves all
+    /// Interval between retransmissions of unacknowledged messages, with "master", "mesh" and "tree". One timer serves all
     /// messages, so the first retransmission comes after one to two intervals.
     #[option(name = "resend", default = "200ms")]
     pub resend_interval: Nanos,
-    /// For `master`, `mesh` and `tree`: whether unacknowledged messages are retransmitted.
+    /// If true, unacknowledged messages are sent again. Applies only to "master", "mesh" and "tree".
     #[option(name = "again", default = true)]
     pub is_retransmission_enabled: bool,
-    /// Timeout after which a node answers its client although not all nodes have confirmed the update. Rounded up to whole gossip
+    /// Timeout after which a node answers its client even if some nodes have not confirmed the update. Rounded up to whole gossip
     /// rounds or resend intervals. The update keeps spreading afterwards.
     #[option(name = "patience", default = "2s")]
     pub reply_timeout: Nanos,
@@ -41,9 +41,9 @@ pub struct Options {
 pub enum Pattern {
     /// No coordination: each node keeps its own updates.
     None,
-    /// Node 0 sends an update to every other node and reports when all have acknowledged it.
+    /// Node 0 sends an update to every other node and collects their acknowledgements.
     Master,
-    /// Every node sends the update to every other node, so each node learns which nodes have it.
+    /// Every node sends the update to every other node, so each node learns who has the update.
     Mesh,
     /// Each node forwards to its neighbours in a tree and acknowledges when its whole subtree has the update.
     Tree,
@@ -53,25 +53,25 @@ pub enum Pattern {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A node in the tree acknowledges for its whole subtree as soon as it has the update itself.
+    /// A node in the tree acknowledges for its whole subtree as soon as the node itself has the update.
     #[variant("ack-early", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
     AcksBeforeSubtree,
-    /// A node forwards and acknowledges updates before they are on its disk.
+    /// A node forwards and acknowledges updates before forcing them to disk.
     #[variant("tell-before-force", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
     SendsBeforeSync,
     /// A node counts acknowledgements without checking their senders, so a duplicate counts as another node.
     #[variant("count-acks", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
-    CountsAcks,
+    CountsDuplicateAcks,
     /// When the reply timeout expires, a node tells the client that all nodes have the update, even those that never answered.
     #[variant("silence-is-consent", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
     CountsSilentNodes,
     /// A restarted node does not resume spreading the updates that some nodes still lack.
     #[variant("leave-off", caught_by = CONVERGES.name)]
-    DoesNotResume,
+    NoResendAfterRestart,
 }
 
 impl Options {
-    /// The timer interval: the gossip round for gossip, and the retransmission interval for the other patterns.
+    /// The period of the node's only timer, which starts gossip rounds or retransmits, depending on the pattern.
     pub(super) fn timer_interval(&self) -> Nanos {
         if self.pattern == Pattern::Gossip { self.gossip_interval } else { self.resend_interval }
     }

@@ -1,12 +1,11 @@
-//! Reports the message cost of an update, the time until the update reached all nodes, and the time until the node that the
-//! client contacted learned that all nodes have the update.
+//! The report of the coordination patterns: the message cost of an update, the time until all nodes have the update, and the time
+//! until the node that the client contacted has learned this (the *confirmation*).
 
 use super::monitor::Fact;
 use super::node::Node;
 use super::options::{Options, Pattern};
 use super::{
-    BUSIEST_NODE_LOAD, MESSAGES_PER_UPDATE, REACHED_SHARE, RETRIES_PER_UPDATE, TIME_UNTIL_CONFIRMED, TIME_UNTIL_SPREAD,
-    UNCONFIRMED_NODES,
+    BUSIEST_NODE_LOAD, CONFIRMATION_TIME, COVERAGE, MESSAGES_PER_UPDATE, PROPAGATION_TIME, RETRIES_PER_UPDATE, UNCONFIRMED_NODES,
 };
 use crate::harness::CONVERGES;
 use crate::measurements::{count_sent, mean, metrics_as_json, ratio, sent_counts_as_json, with_value};
@@ -22,14 +21,14 @@ const UPDATES_SHOWN_MAX: usize = 10;
 /// How one update spread through the cluster.
 struct UpdateTimeline {
     operation: OpId,
-    /// The node that the client contacted, or the last one if there were several.
-    contacted: NodeId,
+    /// The node that the client contacted, or the last such node if the client retried.
+    contacted_node: NodeId,
     /// When the client sent its request.
     requested_at: Time,
     /// Nodes that are up at the end and lack the update.
     nodes_without_update: Vec<u32>,
-    /// When the last live node received the update, if all of them have it.
-    fully_spread_at: Option<Time>,
+    /// When the last live node received the update, or `None` if a live node lacks it.
+    propagated_at: Option<Time>,
     /// When the contacted node learned that all nodes have the update.
     confirmed_at: Option<Time>,
     /// The number of nodes that have the update, according to the response to the client. `None` without a response.
@@ -54,14 +53,14 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let (_, busiest_traffic) = report.outcome.busiest;
     let per_update = |amount: u64| ratio(amount, timelines.len() as u64);
     let mean_of = |value: &dyn Fn(&UpdateTimeline) -> Option<f64>| mean(timelines.iter().filter_map(value));
-    let share_of_live_nodes = |timeline: &UpdateTimeline| 1.0 - timeline.nodes_without_update.len() as f64 / live_count as f64;
+    let coverage = |timeline: &UpdateTimeline| 1.0 - timeline.nodes_without_update.len() as f64 / live_count as f64;
     let metrics = with_value([
         (MESSAGES_PER_UPDATE, per_update(count_sent(ledger, MessagePurpose::Protocol))),
         (RETRIES_PER_UPDATE, per_update(count_sent(ledger, MessagePurpose::Retry))),
         (BUSIEST_NODE_LOAD, per_update(u64::from(busiest_traffic.sent) + u64::from(busiest_traffic.received))),
-        (TIME_UNTIL_SPREAD, mean_of(&|timeline| timeline.seconds_until(timeline.fully_spread_at))),
-        (TIME_UNTIL_CONFIRMED, mean_of(&|timeline| timeline.seconds_until(timeline.confirmed_at))),
-        (REACHED_SHARE, mean_of(&|timeline| (live_count > 0).then(|| share_of_live_nodes(timeline)))),
+        (PROPAGATION_TIME, mean_of(&|timeline| timeline.seconds_until(timeline.propagated_at))),
+        (CONFIRMATION_TIME, mean_of(&|timeline| timeline.seconds_until(timeline.confirmed_at))),
+        (COVERAGE, mean_of(&|timeline| (live_count > 0).then(|| coverage(timeline)))),
         (UNCONFIRMED_NODES, mean_of(&|timeline| Some(f64::from(node_count - timeline.reported_holder_count?)))),
     ]);
     report.evidence = run.with_evidence(|| {
@@ -69,6 +68,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
             "pattern": run.options.pattern.name(),
             "nodes": node_count,
             "down_at_end": (0..node_count).filter(|node| run.replicas[*node as usize].is_none()).collect::<Vec<u32>>(),
+            // The expected number of messages per update, if none is lost.
             "messages_an_update_closed_form": expected_message_count(run.options, node_count),
             "last_update": timelines.last().map(describe_update),
             "sent": sent_counts_as_json(ledger),
@@ -80,13 +80,13 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     report.metrics.extend(metrics);
 }
 
-/// Replaces a failed `converges` check with "not judged" if a node that is down at the end disconnects the tree.
+/// Marks a failed `converges` check as not judged if a crashed node blocks the tree. With sequential sends, even a leaf does.
 fn skip_convergence_if_tree_is_cut(run: &RunView<'_, Node>, report: &mut Report) {
     let node_count = run.job.setup.nodes;
     let Some(tree) = run.options.tree(node_count) else { return };
     let disconnects_tree = |node: &NodeId| run.options.is_sequential || tree.neighbours(*node).count() > 1;
-    let mut down = (0..node_count).map(NodeId).filter(|node| run.replicas[node.index()].is_none());
-    let Some(node) = down.find(disconnects_tree) else { return };
+    let mut down_nodes = (0..node_count).map(NodeId).filter(|node| run.replicas[node.index()].is_none());
+    let Some(node) = down_nodes.find(disconnects_tree) else { return };
     let mut checks = report.checks.iter_mut();
     if let Some(check) = checks.find(|check| check.name == CONVERGES.name && check.verdict != Verdict::Ok) {
         check.verdict = Verdict::NotJudged(format!("{node} is down at the end, and updates travel through it"));
@@ -101,7 +101,7 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
         match fact {
             Fact::Stored(operation) => _ = received_at.entry((*operation, *node)).or_insert(*time),
             Fact::ConfirmedAll(operation) => _ = confirmation_times.entry((*operation, *node)).or_insert(*time),
-            Fact::CountedHolders(..) | Fact::Answered(..) => {}
+            Fact::LearnedHolders(..) | Fact::Answered(..) => {}
         }
     }
     let updates_by_node: BTreeMap<u32, BTreeSet<OpId>> =
@@ -113,14 +113,14 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
         let operation = OpId(operation_index);
         let nodes_without_update: Vec<u32> =
             updates_by_node.iter().filter(|(_, updates)| !updates.contains(&operation)).map(|(node_id, _)| *node_id).collect();
-        // `None` if a live node never reported `Stored`: it lacks the update, or the run was too long to keep all facts.
+        // `None` if a live node has no `Stored` fact: the node lacks the update, or the run was too long to keep all facts.
         let receive_times: Option<Vec<Time>> =
             updates_by_node.keys().map(|node| received_at.get(&(operation, NodeId(*node))).copied()).collect();
         Some(UpdateTimeline {
             operation,
-            contacted: outcome.to,
+            contacted_node: outcome.to,
             requested_at: outcome.invoked()?,
-            fully_spread_at: receive_times.filter(|_| nodes_without_update.is_empty()).and_then(|times| times.into_iter().max()),
+            propagated_at: receive_times.filter(|_| nodes_without_update.is_empty()).and_then(|times| times.into_iter().max()),
             nodes_without_update,
             confirmed_at: confirmation_times.get(&(operation, outcome.to)).copied(),
             reported_holder_count: if let Some(Response::Added(count)) = response { Some(*count) } else { None },
@@ -140,11 +140,12 @@ fn expected_message_count(options: &Options, node_count: u32) -> Option<u64> {
     }
 }
 
+/// Builds the JSON for one update. The field of [`UpdateTimeline`] beside each key documents that key.
 fn describe_update(timeline: &UpdateTimeline) -> Value {
     json!({
         "update": timeline.operation.0,
-        "asked_of": timeline.contacted.to_string(),
-        "all_have_after_sec": timeline.seconds_until(timeline.fully_spread_at),
+        "asked_of": timeline.contacted_node.to_string(),
+        "all_have_after_sec": timeline.seconds_until(timeline.propagated_at),
         "known_after_sec": timeline.seconds_until(timeline.confirmed_at),
         "client_was_told_of": timeline.reported_holder_count,
         "never_reached": timeline.nodes_without_update,

@@ -1,5 +1,5 @@
 //! The tree along which updates travel. Node 0 is the root, and each node has up to `branching` children. If `branching` is at
-//! least the number of other nodes, the tree is a star with node 0 as the master.
+//! least the number of other nodes, the tree is a star with node 0 at its centre (the master pattern).
 
 use super::node_bit_set::NodeBitSet;
 use quorate_engine::NodeId;
@@ -19,7 +19,7 @@ impl Tree {
         node.0.checked_sub(1).map(|offset| NodeId(offset / self.branching))
     }
 
-    /// Returns the children of a range of nodes, which are consecutive too.
+    /// Returns all children of the nodes in `parents`. Consecutive nodes have consecutive children, so the result is a range.
     fn children(self, parents: Range<u32>) -> Range<u32> {
         let first_child = |node: u32| u64::from(self.branching) * u64::from(node) + 1;
         let clamp_to_tree = |node: u64| node.min(u64::from(self.node_count)) as u32;

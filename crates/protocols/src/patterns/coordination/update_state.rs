@@ -16,7 +16,7 @@ pub(super) struct UpdateState {
     pub(super) update: CounterUpdate,
     /// Whether the update is on this node's disk.
     pub(super) is_durable: bool,
-    /// Whether the update came from a client, which makes this node responsible for spreading it, even after a restart.
+    /// Whether the update came from a client, which makes this node responsible for spreading the update, even after a restart.
     pub(super) is_from_client: bool,
     pub(super) has_waiting_client: bool,
     /// Whether this node knows that all nodes have the update.
@@ -27,9 +27,9 @@ pub(super) struct UpdateState {
     pub(super) neighbours_owed_ack: NodeBitSet,
     /// The nodes to which this node has sent the update.
     pub(super) sent_to: NodeBitSet,
-    /// Makes the next timer skip retransmission, because acknowledgements may still be in flight.
+    /// If true, the next timer tick skips retransmission, because acknowledgements may still be in flight.
     pub(super) was_sent_recently: bool,
-    /// Whether the update was read from the log after a restart, so that it may have been sent before.
+    /// Whether the update was read from the log after a restart. If so, sending it counts as a retransmission.
     pub(super) is_recovered: bool,
     /// Number of timer ticks since the client's request.
     pub(super) ticks_since_request: u32,
@@ -52,7 +52,7 @@ impl UpdateState {
         }
     }
 
-    /// Whether the update may be sent and acknowledged.
+    /// Whether the update may be sent and acknowledged. Unless the deliberate bug is enabled, it must be durable first.
     pub(super) fn is_sendable(&self, options: &Options) -> bool {
         self.is_durable || options.mistake == Some(Mistake::SendsBeforeSync)
     }
@@ -73,17 +73,17 @@ impl UpdateState {
 
     pub(super) fn add_holders(&mut self, ctx: &mut Ctx<'_>, holders: &NodeBitSet) {
         if self.holders.insert_all(holders) {
-            ctx.fact(Fact::CountedHolders(self.update.operation, holders.clone()));
-        } else if ctx.options().mistake == Some(Mistake::CountsAcks)
-            // Credit a duplicate acknowledgement to some other node.
+            ctx.fact(Fact::LearnedHolders(self.update.operation, holders.clone()));
+        } else if ctx.options().mistake == Some(Mistake::CountsDuplicateAcks)
+            // The deliberate bug: credit a duplicate acknowledgement to a node that has not acknowledged.
             && let Some(other) = (0..ctx.nodes()).map(NodeId).find(|other| !self.holders.contains(*other))
         {
             self.holders.insert(other);
-            ctx.fact(Fact::CountedHolders(self.update.operation, self.holders.clone()));
+            ctx.fact(Fact::LearnedHolders(self.update.operation, self.holders.clone()));
         }
     }
 
-    /// Sends the update to the nodes that have not been sent it yet. In a tree, also sends the acknowledgements that are due.
+    /// Forwards the update as the pattern prescribes, but never twice to one node. In a tree, also sends due acknowledgements.
     pub(super) fn propagate(&mut self, ctx: &mut Ctx<'_>) {
         let options = ctx.options();
         if let Some(tree) = options.tree(ctx.nodes()) {
@@ -102,8 +102,8 @@ impl UpdateState {
         }
     }
 
-    /// Sends the update into each branch of the tree that is not known to have it, provided that a client or another neighbour is
-    /// waiting for that branch.
+    /// Sends the update into each branch that is not known to have it. Skips a branch unless this node must confirm the update,
+    /// or owes an acknowledgement to a neighbour outside that branch.
     fn send_to_neighbours(&mut self, ctx: &mut Ctx<'_>, tree: Tree) {
         let (me, options) = (ctx.node(), ctx.options());
         for neighbour in tree.neighbours(me) {
@@ -115,14 +115,14 @@ impl UpdateState {
                 self.was_sent_recently = true;
                 ctx.send(neighbour, Message::Update { update: self.update, is_retry: self.is_recovered });
             }
-            // Never wait for a neighbour that is waiting for this node: if clients contacted both, they would deadlock.
+            // In sequential mode, stop and wait for this neighbour, unless it is waiting for this node: that would deadlock.
             if options.is_sequential && !self.neighbours_owed_ack.contains(neighbour) {
                 break;
             }
         }
     }
 
-    /// Acknowledges the update to each waiting neighbour once every node on this side of the edge has it.
+    /// Acknowledges the update to each waiting neighbour once all nodes that the neighbour reaches through this node have it.
     fn send_due_acks(&mut self, ctx: &mut Ctx<'_>, tree: Tree) {
         let (me, options) = (ctx.node(), ctx.options());
         for neighbour in self.neighbours_owed_ack.clone().iter() {

@@ -20,28 +20,28 @@ pub enum Message {
     Version {
         /// The digest of all registers.
         digest: u64,
-        /// The highest Lamport counter of any entry.
-        highest_stamp: u64,
+        /// The highest Lamport time of any entry.
+        highest_lamport_time: u64,
     },
-    /// A node's reply to a `Version` that differs from its own. Lists the key and timestamp of each of that node's entries.
+    /// The reply to a `Version` that differs from the local version. Lists the key and timestamp of every local entry.
     #[kind(recovery)]
     Compare(SharedContent<Vec<(u32, Timestamp)>>),
-    /// Entries that the receiver lacks.
+    /// The reply to `Compare`, or to a `Repair` that requests keys. Carries the entries that the receiver lacks.
     #[kind(recovery)]
     Repair {
         entries: SharedContent<Vec<Entry>>,
-        /// The keys for which the sender requests the receiver's newer entries.
+        /// The keys whose entries are newer at the receiver. The receiver sends those entries back.
         requested_keys: Vec<u32>,
     },
 }
 
 impl Message {
-    /// Returns a copy in which a value or a digest is 1 to 1024 too high, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    /// Returns a copy for a Byzantine node to send, with a value or a digest raised by a random number in `1..=1024`.
+    fn corrupt(&self, random: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         match &mut corrupted {
-            Message::Delta(entry) => entry.value = entry.value.wrapping_add(1 + choice % 1024),
-            Message::Version { digest, .. } => *digest = digest.wrapping_add(1 + choice % 1024),
+            Message::Delta(entry) => entry.value = entry.value.wrapping_add(1 + random % 1024),
+            Message::Version { digest, .. } => *digest = digest.wrapping_add(1 + random % 1024),
             Message::State(_) | Message::Compare(_) | Message::Repair { .. } => return None,
         }
         Some(corrupted)

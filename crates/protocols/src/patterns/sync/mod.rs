@@ -1,5 +1,6 @@
-//! Two anti-patterns for keeping n replicas of a set of registers in sync, and their remedies. The `on-update` option selects
-//! what nodes send after an update, and `versions` selects what they send periodically.
+//! Two anti-patterns for keeping n replicas of a set of registers in sync, and their remedies. The option `on-update` selects
+//! what nodes send after an update. The option `versions` selects to whom they periodically announce their *version*: a digest
+//! (hash) of all registers.
 //!
 //! | pattern | `on-update` | `versions` |
 //! |---|---|---|
@@ -10,9 +11,8 @@
 //! | remedy: the contacted node sends only the change | `delta` | any |
 //! | remedy: forward the change along a tree, so that no node sends to all | `tree` | any |
 //!
-//! A version is a digest of all registers plus the newest timestamp. A node that receives a digest different from its own starts
-//! anti-entropy (Demers et al. 1987, §1.3): the two nodes compare registers one by one and exchange the newer values. Conflicts
-//! are resolved by last-writer-wins, with the update id as a tie-breaker.
+//! A node that receives a version different from its own starts anti-entropy (Demers et al. 1987, §1.3): the two nodes compare
+//! registers one by one and exchange the newer values. The higher Lamport time wins, and the write's id breaks ties.
 //!
 //! See also `rumor-mongering`, which stops by itself, and `coordination-pattern`, which confirms that all nodes have an update.
 
@@ -46,6 +46,7 @@ impl Declaration for StateSync {
     const FAMILY: &'static str = "patterns";
     const SUMMARY: &'static str =
         "replicated registers, kept in sync by pushing full states or deltas on each update and by periodic anti-entropy";
+    // Replicas are only eventually consistent, so none of the standard consistency checks for registers applies.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
@@ -59,7 +60,7 @@ impl Declaration for StateSync {
         MetricInfo::count(REPAIRS_PER_UPDATE, "Anti-entropy messages (comparison and repair) per update"),
         MetricInfo::seconds(
             MEAN_STALENESS,
-            "Mean time from the request until the last live node has an update, over updates that reached all of them",
+            "Mean time from the request until the last live node has an update, over updates that reached all live nodes",
         ),
     ];
     const SCENARIOS: &'static [&'static str] =
@@ -67,7 +68,7 @@ impl Declaration for StateSync {
 
     /// Without version announcements there is no anti-entropy, so a lost message is never repaired.
     fn converges(options: &Options) -> bool {
-        options.announce_to != AnnounceTo::Nothing
+        options.announce_to != AnnounceTo::Nobody
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

@@ -1,8 +1,8 @@
-//! The facts about each node's registers, and their translation for the [`LatestEntries`] monitor.
+//! The facts (events) that nodes report about their registers. The monitor checks that no value is rolled back or forgotten.
 
 use super::node::Node;
 use super::options::Options;
-use crate::epidemic::newest::{Entry, LatestEntries, NEWEST_WINS, NO_FORGETTING};
+use crate::epidemic::newest::{Entry, NEWEST_WINS, NO_FORGETTING, NewestEntryMonitor};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
@@ -18,7 +18,7 @@ pub enum Fact {
     },
 }
 
-impl Monitor<Node> for LatestEntries {
+impl Monitor<Node> for NewestEntryMonitor {
     const PROPERTIES: &'static [&'static str] = &[NEWEST_WINS, NO_FORGETTING];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {

@@ -4,7 +4,7 @@
 use super::message::{AnnounceVersion, Message, Record, State};
 use super::monitor::Fact;
 use super::options::{AnnounceTo, Mistake, OnUpdate, Options};
-use crate::epidemic::newest::{self, Entry, LatestEntries, Timestamp};
+use crate::epidemic::newest::{self, Entry, NewestEntryMonitor, Timestamp};
 use crate::patterns::coordination::tree::Tree;
 use crate::registers::{Request, Response};
 use quorate::prelude::*;
@@ -18,7 +18,7 @@ type Ctx<'a> = Context<'a, Node>;
 pub struct Node {
     /// The newest durable entry of each register.
     registers: State,
-    /// The digest of the state, which is announced as the version.
+    /// The digest of `registers`. The node announces this digest as its version.
     digest: u64,
     /// Logged entries that are not durable yet. Invariant: each is newer than every earlier entry for its key, whether pending or
     /// in `registers`.
@@ -28,19 +28,19 @@ pub struct Node {
     own_write_count: u32,
 }
 
-/// A log record that is not durable yet, and how to propagate it afterwards.
+/// A log record that is not durable yet, and how to forward its entry afterwards.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct PendingEntry {
     record: Record,
-    /// The peer that sent the entry, and so need not receive it. `None` for a local write.
+    /// The peer that sent the entry. Forwarding along a tree skips this peer. `None` for a local write.
     from: Option<NodeId>,
-    /// Whether to propagate the entry like an update. Entries received through anti-entropy are not propagated.
+    /// Whether to forward the entry. False for entries received through anti-entropy.
     should_forward: bool,
 }
 
 /// The kind of message in which entries arrived from a peer.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Carrier {
+enum Source {
     State,
     Delta,
     Repair,
@@ -58,10 +58,10 @@ impl Node {
         pending.rfind(|entry| entry.key == key).or_else(|| self.registers.get(key))
     }
 
-    /// The highest logical timestamp of any entry, durable or not.
-    fn highest_stamp(&self) -> u64 {
+    /// The highest Lamport time of any entry, durable or not.
+    fn highest_lamport_time(&self) -> u64 {
         let pending = self.pending_entries.iter().map(|pending_entry| &pending_entry.record.entry);
-        self.entries().chain(pending).map(|entry| entry.stamp).max().unwrap_or(0)
+        self.entries().chain(pending).map(|entry| entry.lamport_time).max().unwrap_or(0)
     }
 
     /// Appends an entry to the log. The caller must call `force_log`.
@@ -70,7 +70,7 @@ impl Node {
         self.pending_entries.push_back(pending_entry);
     }
 
-    /// Forces the log to disk. Entries are applied and propagated only once they are durable.
+    /// Forces the log to disk. Entries are applied and forwarded only once they are durable.
     fn force_log(&mut self, ctx: &mut Ctx<'_>) {
         ctx.sync();
         if ctx.options().mistake == Some(Mistake::SendsBeforeSync) {
@@ -78,7 +78,7 @@ impl Node {
         }
     }
 
-    /// Applies and propagates the entries in the first `upto` log records, which are now durable.
+    /// Applies and forwards the entries in the first `upto` log records, which are now durable.
     fn apply_durable_entries(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         let mut has_update_to_forward = false;
         while self.durable_record_count < upto
@@ -86,7 +86,7 @@ impl Node {
         {
             self.durable_record_count += 1;
             let Record { entry, operation } = pending_entry.record;
-            newest::store(ctx, &mut self.registers, entry, operation);
+            newest::apply_entry(ctx, &mut self.registers, entry, operation);
             ctx.fact(Fact::Stored(entry));
             if let Some(operation) = operation {
                 ctx.reply(operation, Response::Done);
@@ -107,7 +107,7 @@ impl Node {
         }
     }
 
-    /// Propagates a changed entry as the `on-update` option prescribes.
+    /// Forwards a changed entry if the option `on-update` selects deltas. `from` is the peer that sent the entry, if any.
     fn forward_delta(&self, ctx: &mut Ctx<'_>, entry: Entry, from: Option<NodeId>) {
         let (me, options) = (ctx.node(), ctx.options());
         match options.on_update {
@@ -122,18 +122,18 @@ impl Node {
     }
 
     /// Logs each of a peer's entries that is newer than the local entry for its key.
-    fn log_newer<'a>(&mut self, ctx: &mut Ctx<'_>, from: NodeId, entries: impl Iterator<Item = &'a Entry>, carrier: Carrier) {
-        let overwrites_newer = carrier == Carrier::Delta && ctx.options().mistake == Some(Mistake::DeltaOverwritesNewer);
+    fn log_newer<'a>(&mut self, ctx: &mut Ctx<'_>, from: NodeId, entries: impl Iterator<Item = &'a Entry>, source: Source) {
+        let overwrites_newer = source == Source::Delta && ctx.options().mistake == Some(Mistake::DeltaOverwritesNewer);
         let pending_count_before = self.pending_entries.len();
         for entry in entries {
             let replaces =
-                |local: &Entry| local.timestamp() < entry.timestamp() || overwrites_newer && local.update != entry.update;
+                |local: &Entry| local.timestamp() < entry.timestamp() || overwrites_newer && local.write_id != entry.write_id;
             if self.newest_entry(entry.key).is_none_or(replaces) {
                 let record = Record { entry: *entry, operation: None };
-                self.append_entry(ctx, PendingEntry { record, from: Some(from), should_forward: carrier != Carrier::Repair });
+                self.append_entry(ctx, PendingEntry { record, from: Some(from), should_forward: source != Source::Repair });
             } else if let Some(stored) = self.registers.get(entry.key).filter(|stored| stored.timestamp() > entry.timestamp()) {
-                // Tell the simulator that a newer entry has replaced this one.
-                ctx.report_superseded(entry.update, stored.update);
+                // Tell the simulator that a newer entry has replaced the received entry.
+                ctx.report_superseded(entry.write_id, stored.write_id);
             }
         }
         if self.pending_entries.len() > pending_count_before {
@@ -158,7 +158,7 @@ impl Node {
 
     /// Sends the digest of the registers to all peers or to a random one. A peer with a different digest starts anti-entropy.
     fn announce_version(&self, ctx: &mut Ctx<'_>) {
-        let version = Message::Version { digest: self.digest, highest_stamp: self.highest_stamp() };
+        let version = Message::Version { digest: self.digest, highest_lamport_time: self.highest_lamport_time() };
         let others = ctx.others();
         match ctx.options().announce_to {
             AnnounceTo::All => ctx.broadcast(version),
@@ -166,7 +166,7 @@ impl Node {
                 let peer = others.get(ctx.choose(u64::from(others.len())) as u32);
                 ctx.send(peer, version);
             }
-            AnnounceTo::One | AnnounceTo::Nothing => {}
+            AnnounceTo::One | AnnounceTo::Nobody => {}
         }
     }
 }
@@ -179,7 +179,7 @@ impl Actor for Node {
     type Fact = Fact;
     type Request = Request;
     type Response = Response;
-    type Monitor = LatestEntries;
+    type Monitor = NewestEntryMonitor;
 
     fn summary(&self) -> StateSummary {
         StateSummary { role: "", is_highlighted: false, values: [("registers", self.registers.len() as u64), ("", 0), ("", 0)] }
@@ -193,14 +193,14 @@ impl Actor for Node {
         self.durable_record_count = records.len() as u64;
         for Record { entry, operation } in records {
             self.own_write_count += u32::from(operation.is_some());
-            newest::store(ctx, &mut self.registers, *entry, *operation);
+            newest::apply_entry(ctx, &mut self.registers, *entry, *operation);
         }
         if ctx.restarts() > 0 {
             ctx.fact(Fact::Restarted { entries: self.entries().copied().collect(), disk_is_new: ctx.disk_is_new() });
         }
         self.digest = self.registers.wire_digest();
         ctx.report_digest(self.digest);
-        if ctx.options().announce_to != AnnounceTo::Nothing {
+        if ctx.options().announce_to != AnnounceTo::Nobody {
             // Spread the announcements of all nodes over the interval.
             ctx.set_timer_within(AnnounceVersion, 0, ctx.options().announce_interval - 1);
         }
@@ -208,10 +208,10 @@ impl Actor for Node {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            // Fast path: nearly all of the n(n-1) full states contain nothing new.
+            // Fast path: an update causes n(n-1) full-state messages, and nearly all of them contain nothing new.
             Message::State(state) if state.digest() == self.digest => {}
-            Message::State(state) => self.log_newer(ctx, from, state.iter().map(|(_, entry)| entry), Carrier::State),
-            Message::Delta(entry) => self.log_newer(ctx, from, [&entry].into_iter(), Carrier::Delta),
+            Message::State(state) => self.log_newer(ctx, from, state.iter().map(|(_, entry)| entry), Source::State),
+            Message::Delta(entry) => self.log_newer(ctx, from, [&entry].into_iter(), Source::Delta),
             Message::Version { digest, .. } => {
                 if digest != self.digest && ctx.options().mistake != Some(Mistake::NoRepair) {
                     let timestamps = self.entries().map(|entry| (entry.key, entry.timestamp())).collect();
@@ -220,7 +220,7 @@ impl Actor for Node {
             }
             Message::Compare(peer_timestamps) => self.handle_compare(ctx, from, &peer_timestamps),
             Message::Repair { entries, requested_keys } => {
-                self.log_newer(ctx, from, entries.iter(), Carrier::Repair);
+                self.log_newer(ctx, from, entries.iter(), Source::Repair);
                 let entries: Vec<Entry> = requested_keys.iter().filter_map(|key| self.registers.get(*key).copied()).collect();
                 if !entries.is_empty() {
                     ctx.send(from, Message::Repair { entries: SharedContent::new(entries), requested_keys: Vec::new() });
@@ -239,8 +239,8 @@ impl Actor for Node {
             Request::Read(key) => ctx.reply(operation, Response::Value(self.registers.get(key).map(|entry| entry.value))),
             Request::Write(key, value) => {
                 self.own_write_count += 1;
-                let update = Update { origin: ctx.node(), number: self.own_write_count };
-                let entry = Entry { key, value, stamp: self.highest_stamp().saturating_add(1), update };
+                let write_id = Update { origin: ctx.node(), number: self.own_write_count };
+                let entry = Entry { key, value, lamport_time: self.highest_lamport_time().saturating_add(1), write_id };
                 let record = Record { entry, operation: Some(operation) };
                 self.append_entry(ctx, PendingEntry { record, from: None, should_forward: true });
                 self.force_log(ctx);

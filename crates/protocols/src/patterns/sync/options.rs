@@ -9,11 +9,11 @@ pub struct Options {
     /// What a node sends when one of its registers changes.
     #[option(default = OnUpdate::Delta)]
     pub on_update: OnUpdate,
-    /// For `tree`: number of children per node. Node 0 is the root.
+    /// Number of children per node, with node 0 as the root. Applies only with on-update = "tree".
     #[option(default = 2, range = 1..=1_000)]
     pub branching: u32,
-    /// Which peers a node periodically sends its version (a digest of its state) to. If two versions differ, the nodes compare
-    /// their states and exchange the newer values.
+    /// The peers to which a node periodically announces its version (a digest of its state). If two versions differ, the nodes
+    /// compare their states and exchange the newer values.
     #[option(name = "versions", default = AnnounceTo::One)]
     pub announce_to: AnnounceTo,
     /// Interval between a node's version announcements.
@@ -27,18 +27,19 @@ pub struct Options {
 pub enum OnUpdate {
     /// Send nothing; only the periodic version announcements spread the update.
     Nothing,
-    /// Every node that receives something new sends its whole state to all other nodes: n(n-1) states.
+    /// Every node that receives something new sends its whole state to all other nodes: n(n-1) messages for n nodes.
     FullState,
-    /// The contacted node sends the change to all other nodes: n-1 deltas.
+    /// The node that the client contacted sends only the change (a delta) to all other nodes: n-1 messages.
     Delta,
-    /// The change travels along a tree: n-1 deltas, a few from each node.
+    /// The change travels along a tree: n-1 messages, of which each node sends only a few.
     Tree,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum AnnounceTo {
     /// Do not announce versions, so lost messages are never repaired.
-    Nothing,
+    #[choice("nothing")]
+    Nobody,
     /// Announce to all other nodes.
     All,
     /// Announce to one random node.
@@ -51,10 +52,10 @@ pub enum Mistake {
     #[variant(caught_by = CONVERGES.name)]
     NoRepair,
     /// A delta replaces the current value even if the delta is older.
-    // The bug spares full states, because two nodes would overwrite each other forever.
+    // The bug does not affect full states, because two nodes would then overwrite each other's values forever.
     #[variant("overwrite", caught_by = NEWEST_WINS)]
     DeltaOverwritesNewer,
-    /// A node announces and acknowledges values that are not on its disk yet.
+    /// A node announces and acknowledges values before forcing them to disk.
     #[variant("tell-before-force", caught_by = NO_FORGETTING)]
     SendsBeforeSync,
 }
