@@ -1,4 +1,4 @@
-//! Tests that the checks of byzantine agreement do not fail a correct protocol, and do not pass a run that proves nothing.
+//! Tests that the checks of PBFT and HotStuff do not fail a correct protocol, and report "not-judged" for an inconclusive run.
 
 use crate::script::{calm_setup, fault_at, run_correct, single_node, verdict, with_disks, write_at};
 use quorate_engine::NodeSet;
@@ -11,9 +11,9 @@ use quorate_engine::time::MILLISECOND;
 const LATENCY: Distribution = Distribution::Constant { ns: MILLISECOND };
 
 /// Each fault is `(time in ms, fault)`.
-fn setup(nodes: u32, duration_sec: u64, faults: &[(u64, Fault)]) -> Setup {
+fn build_setup(node_count: u32, duration_sec: u64, faults: &[(u64, Fault)]) -> Setup {
     let faults = faults.iter().map(|(at_ms, fault)| fault_at(*at_ms, fault.clone())).collect();
-    with_disks(Setup { faults, ..calm_setup(1, nodes, duration_sec, 1) }, LATENCY)
+    with_disks(Setup { faults, ..calm_setup(1, node_count, duration_sec, 1) }, LATENCY)
 }
 
 /// The verdict of the `termination` check for a run with a single write at 1 s.
@@ -23,6 +23,7 @@ fn termination_verdict(setup: &Setup) -> &'static str {
 }
 
 /// The primary proposes a write that only node 1 sees, loses its log, and assigns the same sequence number to a second write.
+/// The primary thus equivocates, but the `accountability` check must excuse a replica that has lost its disk.
 #[test]
 fn a_replica_that_lost_its_disk_is_not_accused() {
     let primary = || single_node(0);
@@ -33,7 +34,7 @@ fn a_replica_that_lost_its_disk_is_not_accused() {
             (1_020, Fault::Crash(primary(), UnsyncedTail::Lost)),
             (1_030, Fault::Restart(NodeSet::range(0, 4))),
         ];
-        let report = run_correct("pbft", &[], &setup(4, 2, &faults), &[write_at(1_000, 0, 0), write_at(1_040, 0, 0)]);
+        let report = run_correct("pbft", &[], &build_setup(4, 2, &faults), &[write_at(1_000, 0, 0), write_at(1_040, 0, 0)]);
         assert!(report.metrics.contains(&("byzantine.equivocators", 1.0)), "{disk_fault:?}: the primary must contradict itself");
         assert!(verdict(&report, "accountability").starts_with("ok"), "{disk_fault:?}");
     }
@@ -41,24 +42,25 @@ fn a_replica_that_lost_its_disk_is_not_accused() {
 
 #[test]
 fn termination_is_judged_only_if_a_request_arrived() {
-    assert_eq!(termination_verdict(&setup(4, 7, &[])), "ok");
+    assert_eq!(termination_verdict(&build_setup(4, 7, &[])), "ok");
     let loss = Probability::from_f64(1.0).expect("1.0 is a valid probability");
-    // Client links are lossy only if `client_latency` is set.
+    // Lose every message. The loss applies to client links only if `client_latency` is set.
     let network = Network { client_latency: Some(LATENCY.into()), ..Network::mesh(Link { loss, ..Link::faultless(LATENCY) }) };
-    assert_eq!(termination_verdict(&Setup { network, ..setup(4, 7, &[]) }), "not-judged");
+    assert_eq!(termination_verdict(&Setup { network, ..build_setup(4, 7, &[]) }), "not-judged");
 }
 
 #[test]
 fn termination_allows_time_for_faulty_leaders() {
-    // Five failed views take 7.5 s, which is longer than `grace`.
+    // The first five primaries are down. Their view timeouts add 7.5 s to the grace period, so a 7 s run is too short.
     let crashes = [(0, Fault::Crash(NodeSet::range(0, 5), UnsyncedTail::Lost))];
-    assert_eq!(termination_verdict(&setup(16, 7, &crashes)), "not-judged");
-    assert_eq!(termination_verdict(&setup(16, 14, &crashes)), "ok");
+    assert_eq!(termination_verdict(&build_setup(16, 7, &crashes)), "not-judged");
+    assert_eq!(termination_verdict(&build_setup(16, 14, &crashes)), "ok");
 }
 
 #[test]
 fn termination_is_judged_only_after_slow_disks_recover() {
+    // The argument is the slowdown in thousandths: 1,000 is normal speed.
     let slow_disks = |permille| Fault::SlowDisk(NodeSet::range(0, 4), permille);
-    assert_eq!(termination_verdict(&setup(4, 7, &[(100, slow_disks(10_000_000))])), "not-judged");
-    assert_eq!(termination_verdict(&setup(4, 7, &[(100, slow_disks(10_000_000)), (500, slow_disks(1_000))])), "ok");
+    assert_eq!(termination_verdict(&build_setup(4, 7, &[(100, slow_disks(10_000_000))])), "not-judged");
+    assert_eq!(termination_verdict(&build_setup(4, 7, &[(100, slow_disks(10_000_000)), (500, slow_disks(1_000))])), "ok");
 }

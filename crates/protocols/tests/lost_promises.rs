@@ -1,5 +1,5 @@
 //! A Paxos acceptor whose disk is wiped or corrupted forgets its promises and accepted values. In this test, only that acceptor
-//! and a crashed node knew the chosen value. The third node must not reach a majority for a different value.
+//! and a crashed node knew the chosen value. That acceptor must not help the third node to choose a different value.
 
 use crate::script::{calm_setup, crash_at, fault_at, restart_at, run_correct, single_node, statuses, write_at};
 use quorate_engine::fault::Fault;
@@ -9,7 +9,7 @@ use quorate_protocols::registry::Report;
 
 /// Runs three nodes. Node 2 starts out down, and `disk_fault` damages the disk of node 1. Nodes 0 and 1 then crash. Node 1
 /// restarts and crashes again `extra_restarts` times. Finally nodes 1 and 2 restart and stay up, and a client writes to node 2.
-fn run(protocol: &str, seed: u64, disk_fault: &Fault, extra_restarts: u64) -> Report {
+fn run_with_damaged_disk(protocol: &str, seed: u64, disk_fault: &Fault, extra_restarts: u64) -> Report {
     let mut faults = vec![crash_at(0, 2), fault_at(1_500, disk_fault.clone()), crash_at(2_000, 0), crash_at(2_000, 1)];
     for restart in 1..=extra_restarts {
         // Crash 1 ms after each restart, to interrupt any forced write that recovery has started.
@@ -28,7 +28,7 @@ fn an_acceptor_that_lost_its_promises_does_not_vote() {
         ["paxos", "multi-paxos"].into_iter().flat_map(|name| disk_faults.iter().map(move |fault| (name, fault)))
     {
         for (extra_restarts, seed) in (0..3).flat_map(|extra_restarts| (1..=10).map(move |seed| (extra_restarts, seed))) {
-            let report = run(protocol, seed, disk_fault, extra_restarts);
+            let report = run_with_damaged_disk(protocol, seed, disk_fault, extra_restarts);
             let case = format!("{protocol}, {disk_fault:?}, {extra_restarts} extra restarts, seed {seed}");
             // The run cannot converge, because the only node that still holds the acknowledged writes is down.
             for check in report.checks.iter().filter(|check| check.name != "converges") {

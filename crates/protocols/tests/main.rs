@@ -1,5 +1,5 @@
-//! Tests the protocols through the registry, as users run them. The tests share one binary, because every binary has to link all
-//! protocols.
+//! Tests the protocols through the registry, as users run them. All tests share one binary to save build time, because each test
+//! binary has to link all protocols.
 
 mod byzantine;
 mod common;

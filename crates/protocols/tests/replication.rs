@@ -1,6 +1,6 @@
-//! Tests the replicated registers: the cost of operations, disk failures, and the limits of a single copy.
+//! Tests `register` and `primary-backup`: the cost of operations, disk failures, and the limits of a single copy.
 
-use crate::common::{FAULTS_END, NODES, World, default_options, needs_other_options};
+use crate::common::{FAULTS_END, NODE_COUNT, World, default_options, needs_other_options};
 use crate::script::*;
 use quorate_engine::fault::{Behaviour, Fault, Partition, UnsyncedTail};
 use quorate_engine::latency::Distribution;
@@ -27,11 +27,11 @@ fn run(protocol: &str, setup: &Setup, options: &Values, workload: &[ScheduledOpe
 }
 
 /// Every message takes 5 ms.
-fn fault_free_setup(seed: u64, nodes: u32) -> Setup {
-    Setup { verify: true, ..calm_setup(seed, nodes, 20, 5) }
+fn fault_free_setup(seed: u64, node_count: u32) -> Setup {
+    Setup { verify: true, ..calm_setup(seed, node_count, 20, 5) }
 }
 
-/// Gives all nodes disks whose forced writes take a random time within these bounds.
+/// Gives all nodes disks whose forced writes take a random time between `low_ms` and `high_ms`.
 fn with_slow_disks(setup: Setup, low_ms: u64, high_ms: u64) -> Setup {
     with_disks(setup, Distribution::Uniform { low_ns: low_ms * MILLISECOND, high_ns: high_ms * MILLISECOND })
 }
@@ -40,14 +40,15 @@ fn operations_invoked_after(report: &Report, time: Time) -> impl Iterator<Item =
     report.outcome.operations.iter().filter(move |operation| operation.invoked() > Some(time))
 }
 
+/// The report's "closed_form" holds the theoretical cost of one operation.
 #[test]
 fn costs_match_the_closed_form() {
-    const WRITES: u64 = 20;
-    const READS: u64 = 10;
-    let writes = (0..WRITES).map(|index| write_at(2_000 + 100 * index, 0, index as u32 % 3));
+    const WRITE_COUNT: u64 = 20;
+    const READ_COUNT: u64 = 10;
+    let writes = (0..WRITE_COUNT).map(|index| write_at(2_000 + 100 * index, 0, index as u32 % 3));
     let workload: Vec<ScheduledOperation> =
-        writes.chain((0..READS).map(|index| read_at(5_000 + 100 * index, 0, index as u32 % 3))).collect();
-    for (nodes, mode, failover) in [
+        writes.chain((0..READ_COUNT).map(|index| read_at(5_000 + 100 * index, 0, index as u32 % 3))).collect();
+    for (node_count, mode, failover) in [
         (2, "synchronous", "none"),
         (2, "asynchronous", "none"),
         (3, "synchronous", "none"),
@@ -55,20 +56,21 @@ fn costs_match_the_closed_form() {
         (3, "asynchronous", "view-server"),
         (5, "synchronous", "view-server"),
     ] {
-        let case = format!("{nodes} nodes, {mode}, failover {failover}");
-        let setup = fault_free_setup(1, nodes);
+        let case = format!("{node_count} nodes, {mode}, failover {failover}");
+        let setup = fault_free_setup(1, node_count);
         let report = run("primary-backup", &setup, &primary_backup_options(mode, failover), &workload);
-        let idle = run("primary-backup", &setup, &primary_backup_options(mode, failover), &[]);
+        let idle_report = run("primary-backup", &setup, &primary_backup_options(mode, failover), &[]);
         // Subtract the background traffic, which a run without operations sends too.
-        let sent_for_operations = |name: &str| sent(&report, name) - sent(&idle, name);
+        let sent_for_operations = |name: &str| sent_count(&report, name) - sent_count(&idle_report, name);
         let closed_form = |name: &str| report.evidence["closed_form"][name].as_u64().expect("the closed form must be an integer");
-        let messages = sent_for_operations("append") + sent_for_operations("confirm") + sent_for_operations("acked");
-        let expected = WRITES * closed_form("messages_per_write") + READS * closed_form("messages_per_read");
-        assert_eq!(messages, expected, "{case}");
-        assert_eq!((sent(&report, "append-again"), sent(&report, "behind")), (0, 0), "{case}");
-        let forced = report.outcome.ledger.forced_writes - idle.outcome.ledger.forced_writes;
-        assert_eq!(forced, WRITES * closed_form("forced_writes_per_write"), "{case}");
-        for operation in &report.outcome.operations[..WRITES as usize] {
+        let message_count = sent_for_operations("append") + sent_for_operations("confirm") + sent_for_operations("acked");
+        let expected = WRITE_COUNT * closed_form("messages_per_write") + READ_COUNT * closed_form("messages_per_read");
+        assert_eq!(message_count, expected, "{case}");
+        // There are no retransmissions ("append-again") and no log mismatches ("behind").
+        assert_eq!((sent_count(&report, "append-again"), sent_count(&report, "behind")), (0, 0), "{case}");
+        let forced_write_count = report.outcome.ledger.forced_writes - idle_report.outcome.ledger.forced_writes;
+        assert_eq!(forced_write_count, WRITE_COUNT * closed_form("forced_writes_per_write"), "{case}");
+        for operation in &report.outcome.operations[..WRITE_COUNT as usize] {
             assert_eq!(u64::from(operation.delays), closed_form("delays_before_answer"), "{case}");
         }
         assert!(report.outcome.operations.iter().all(|operation| operation.status == OperationStatus::Ok), "{case}");
@@ -118,7 +120,7 @@ fn a_register_with_a_damaged_log_refuses_all_requests() {
             let linearizable = verdict(&report, "linearizable");
             assert!(linearizable.starts_with("ok"), "seed {seed}: the register must never return a wrong value");
         } else {
-            // The corruption hit the last record, which recovery cannot tell from a torn write, and so discards.
+            // The corruption hit the last record. Recovery cannot tell that from a torn write, and discards the record.
             truncated_runs += 1;
             let lost = verdict(&report, "nothing-lost");
             assert!(lost.starts_with("violation: acknowledged but lost: client 0's Write(19, 20)"), "seed {seed}: {lost}");
@@ -128,15 +130,15 @@ fn a_register_with_a_damaged_log_refuses_all_requests() {
     assert!(refusing_runs > 150 && (1..50).contains(&truncated_runs), "{refusing_runs} refused, {truncated_runs} truncated");
 }
 
-/// Like [`World::Crashes`], but with three nodes. Every two seconds one of the two replicas crashes, and its disk may be wiped or
-/// corrupted. The replica has time to recover its data before the next disk fails.
+/// Like [`World::Crashes`], but with two replicas and a view server (node 2). Every two seconds one replica crashes, and its disk
+/// may be wiped or corrupted. The replica has time to recover its data before the next disk fails.
 fn setup_with_failing_disks(seed: u64) -> Setup {
     let base = World::Crashes.setup(seed);
-    let key = StreamKey::new(seed, 3);
+    let random_stream = StreamKey::new(seed, 3);
     let mut faults = Vec::new();
     for round in 0..6 {
         // Each random decision of a round uses its own `lane`, so that the decisions are independent.
-        let draw = |lane: u32, bound: u64| key.below(round, lane, bound);
+        let draw = |lane: u32, bound: u64| random_stream.below(round, lane, bound);
         let crash_at_ms = 1_500 + 2_000 * u64::from(round) + draw(0, 500);
         let node = draw(1, 2) as u32;
         let restart_at_ms = crash_at_ms + 1 + draw(2, 1_000);
@@ -160,9 +162,9 @@ fn setup_with_failing_disks(seed: u64) -> Setup {
 
 #[test]
 fn primary_backup_survives_the_loss_of_either_disk() {
-    let (mut takeovers, mut damaged_disks, mut answered_final_reads) = (0.0, 0, 0);
-    // The option `patience` is the view server's ping timeout. At 1 s, lost pings never make it evict a live replica, which would
-    // leave the data on a single disk.
+    let (mut failover_count, mut damage_count, mut answered_read_count) = (0.0, 0, 0);
+    // The option `patience` is the view server's failure timeout. At 1 s, lost pings never make the server evict a live replica.
+    // An eviction would leave the data on a single disk.
     let mut options = primary_backup_options("synchronous", "view-server");
     options.set("patience", Value::Duration(SECOND));
     for seed in 0..300 {
@@ -173,13 +175,13 @@ fn primary_backup_survives_the_loss_of_either_disk() {
         assert_passed(&report, format_args!("seed {seed}"));
         let disk_faults =
             report.outcome.strikes.iter().filter(|record| matches!(record.planned.fault, Fault::Wipe(_) | Fault::Corrupt(..)));
-        damaged_disks += disk_faults.filter(|record| record.touched > 0).count();
-        takeovers += metric(&report, "replication.takeovers");
+        damage_count += disk_faults.filter(|record| record.touched > 0).count();
+        failover_count += metric(&report, "replication.takeovers");
         let final_reads = operations_invoked_after(&report, Time(FAULTS_END + 5 * SECOND));
-        answered_final_reads += final_reads.filter(|operation| operation.status == OperationStatus::Ok).count();
+        answered_read_count += final_reads.filter(|operation| operation.status == OperationStatus::Ok).count();
     }
-    println!("{damaged_disks} disks corrupted or wiped, {takeovers} takeovers, {answered_final_reads} reads answered at the end");
-    assert!(damaged_disks > 500 && takeovers > 300.0 && answered_final_reads > 1_000);
+    println!("{damage_count} disks damaged, {failover_count} failovers, {answered_read_count} reads answered at the end");
+    assert!(damage_count > 500 && failover_count > 300.0 && answered_read_count > 1_000);
 }
 
 #[test]
@@ -244,10 +246,10 @@ fn writes_continue_when_a_disk_hangs() {
             let workload: Vec<ScheduledOperation> =
                 (20..180).map(|tenth_of_second| write_at(100 * tenth_of_second, 1 - hanging_node, 0)).collect();
             let report = run(protocol, &setup, &options, &workload);
-            // A silent node counts as down after 0.5 s. A disk counts as hung after ten times as long, at about 10 s here.
+            // A disk counts as hung after ten failure timeouts of 0.5 s, so the protocols react at about 10 s.
             let late_operations = operations_invoked_after(&report, Time(12 * SECOND));
-            let unanswered = late_operations.filter(|operation| operation.status != OperationStatus::Ok).count();
-            assert_eq!(unanswered, 0, "{protocol}, disk {hanging_node}");
+            let unanswered_count = late_operations.filter(|operation| operation.status != OperationStatus::Ok).count();
+            assert_eq!(unanswered_count, 0, "{protocol}, disk {hanging_node}");
             assert!(verdict(&report, "linearizable").starts_with("ok"), "{protocol}, disk {hanging_node}");
         }
     }
@@ -273,8 +275,8 @@ fn byzantine_messages_do_not_make_other_nodes_panic() {
     }
 }
 
-/// Adds clients that read, write, compare-and-set and run transactions until the faults end, and that retry at other nodes. A
-/// second population reads after the system has recovered.
+/// Adds clients that read, write, compare-and-set and run transactions until the faults end. These clients retry at other nodes.
+/// A second group of clients reads after the system has recovered.
 fn with_busy_clients(setup: Setup) -> Setup {
     let load_model =
         LoadModel::Closed { think_time: Distribution::Uniform { low_ns: MILLISECOND, high_ns: 150 * MILLISECOND }.into() };
@@ -301,7 +303,7 @@ fn with_busy_clients(setup: Setup) -> Setup {
         replica_choice: ReplicaChoice::Sticky,
         timeout: Some(3 * SECOND),
         retries: Some(retries),
-        ..Population::plain(0, 8, NodeSet::range(0, NODES), load_model.clone())
+        ..Population::plain(0, 8, NodeSet::range(0, NODE_COUNT), load_model.clone())
     };
     let final_readers = Population {
         from: Time(FAULTS_END + 4 * SECOND),
@@ -319,22 +321,22 @@ fn retried_operations_take_effect_once() {
     let primary_backup = |failover| options_with("primary-backup", &[("failover", Value::Choice(failover))]);
     for (protocol, failover) in [("register", None), ("primary-backup", Some("none")), ("primary-backup", Some("view-server"))] {
         let options = failover.map_or_else(|| options_with(protocol, &[]), primary_backup);
-        let (mut retried, mut redirected, mut answered, mut answered_after_recovery) = (0u64, 0u64, 0, 0);
+        let (mut retry_count, mut redirect_count, mut answered_count, mut late_answer_count) = (0u64, 0u64, 0, 0);
         for seed in 0..100 {
             let setup = with_busy_clients(World::Crashes.setup(seed));
             let report = run(protocol, &setup, &options, &[]);
             assert_passed(&report, format_args!("{protocol} {failover:?} seed {seed}"));
             for operation in &report.outcome.operations {
-                retried += u64::from(operation.retries());
-                redirected += u64::from(operation.redirects);
+                retry_count += u64::from(operation.retries());
+                redirect_count += u64::from(operation.redirects);
                 let is_ok = operation.status == OperationStatus::Ok;
-                answered += usize::from(is_ok);
-                answered_after_recovery += usize::from(is_ok && operation.invoked() > Some(Time(FAULTS_END + 4 * SECOND)));
+                answered_count += usize::from(is_ok);
+                late_answer_count += usize::from(is_ok && operation.invoked() > Some(Time(FAULTS_END + 4 * SECOND)));
             }
         }
         println!(
-            "{protocol} {failover:?}: {answered} answered, {retried} retries, {redirected} redirects, {answered_after_recovery} after recovery"
+            "{protocol} {failover:?}: {answered_count} answered, {retry_count} retries, {redirect_count} redirects, {late_answer_count} after recovery"
         );
-        assert!(retried > 5_000 && redirected > 500 && answered > 20_000 && answered_after_recovery > 1_500);
+        assert!(retry_count > 5_000 && redirect_count > 500 && answered_count > 20_000 && late_answer_count > 1_500);
     }
 }

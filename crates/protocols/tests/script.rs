@@ -1,4 +1,4 @@
-//! Shared helpers for tests that script each fault and operation of a run, and inspect its report.
+//! Shared helpers for tests that script each fault and operation of a run, and inspect the run's report.
 
 use quorate_engine::fault::{Degradation, Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
@@ -23,7 +23,7 @@ pub(crate) fn options_with(protocol: &str, overrides: &Overrides) -> Values {
     options
 }
 
-/// A job for the correct variant of a protocol, whose report includes the evidence.
+/// A job (the inputs of one run) for the correct variant of a protocol, which is named "right". The report includes JSON details.
 pub(crate) fn job<'a>(setup: &'a Setup, options: &'a Values, workload: &'a [ScheduledOperation]) -> Job<'a> {
     Job { setup, options, variant: "right", workload, text: None, keep: ReportDetail::Evidence }
 }
@@ -67,17 +67,18 @@ pub(crate) fn drop_messages(fault_id: u32, period_ms: [u64; 2], link: [u32; 2]) 
     degrade_link(fault_id, period_ms, link, |degradation| Degradation { loss: Probability::always(), ..degradation })
 }
 
-/// Returns the fault that degrades one direction of a link, and the fault that repairs it. `fault_id` pairs the two.
+/// Returns two faults: one degrades one direction of a link, and the other repairs the link. Both carry `fault_id`.
 fn degrade_link(
     fault_id: u32,
     [start_ms, end_ms]: [u64; 2],
     [from, to]: [u32; 2],
     change: impl FnOnce(Degradation) -> Degradation,
 ) -> [ScheduledFault; 2] {
-    let unchanged = Degradation { both_ways: false, ..Degradation::without_effect(single_node(from), single_node(to)) };
-    [fault_at(start_ms, Fault::Degrade(fault_id, change(unchanged))), fault_at(end_ms, Fault::Mend(fault_id))]
+    let intact_link = Degradation { both_ways: false, ..Degradation::without_effect(single_node(from), single_node(to)) };
+    [fault_at(start_ms, Fault::Degrade(fault_id, change(intact_link))), fault_at(end_ms, Fault::Mend(fault_id))]
 }
 
+/// An operation that client 0 sends to node `to`.
 pub(crate) fn operation_at(at_ms: u64, to: u32, operation: ClientOperation) -> ScheduledOperation {
     ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(to), ask: operation, timeout: None }
 }
@@ -108,6 +109,7 @@ pub(crate) fn setup_with_faults(node_count: u32, mut faults: Vec<ScheduledFault>
     with_disks(Setup { faults, ..calm_setup(1, node_count, 20, 2) }, Distribution::Constant { ns: MILLISECOND })
 }
 
+/// Asserts that every check has the verdict "ok". Unlike [`assert_no_violation`], rejects "not-judged" and "unknown".
 #[track_caller]
 pub(crate) fn assert_passed(report: &Report, case: impl std::fmt::Display) {
     for check in &report.checks {
@@ -131,8 +133,8 @@ pub(crate) fn statuses(report: &Report) -> Vec<OperationStatus> {
     report.outcome.operations.iter().map(|operation| operation.status).collect()
 }
 
-/// The number of sent messages of one kind.
-pub(crate) fn sent(report: &Report, kind: &str) -> u64 {
+/// The number of messages of one kind that were sent.
+pub(crate) fn sent_count(report: &Report, kind: &str) -> u64 {
     report.outcome.ledger.by_kind().find(|(info, _)| info.name == kind).expect("the message kind must exist").1.sent
 }
 

@@ -1,5 +1,5 @@
-//! Finds the shortest schedule in which three-phase commit without quorums violates atomicity. Also shows that no schedule of
-//! that length violates atomicity when termination uses quorums.
+//! Finds the shortest schedule in which three-phase commit violates atomicity under Skeen's termination protocol, which has no
+//! quorums. Also shows that no schedule of that length violates atomicity when the termination protocol uses quorums.
 
 use crate::script::{job, options_with, protocol_named, write_at};
 use quorate_engine::explore::{SearchBounds, SearchResult};
@@ -11,17 +11,17 @@ use quorate_protocols::options::Value;
 
 const PROTOCOL: &str = "three-phase-commit";
 
-/// Explores one transaction with two participants, the first of which is also the coordinator. No message is lost and no node
-/// crashes, but any message may arrive after any timeout, as in a partition. `termination` is "quorum", or "skeen" for the
-/// original termination rule without quorums.
+/// Explores all schedules of one transaction with two participants; the first participant is also the coordinator. No message is
+/// lost and no node crashes, but any message may arrive after any timeout, as in a partition. `termination` selects the
+/// termination protocol: "quorum" or "skeen".
 fn explore_transaction(termination: &'static str, depth: u32) -> SearchResult {
-    // Declare the links lossy, because on reliable links the check `commit-when-calm` forbids any abort.
+    // Declare the links lossy, because the check `commit-when-calm` forbids aborts in a run without faults.
     let loss = Probability::from_f64(0.01).expect("0.01 is a valid probability");
     let latency = Distribution::Constant { ns: MILLISECOND };
     let network = Network::mesh(Link { loss, ..Link::faultless(latency.clone()) });
     let setup = Setup { clients: 1, network, ..Setup::plain(1, 2, 20 * SECOND, latency) };
     let options = options_with(PROTOCOL, &[("termination", Value::Choice(termination)), ("retries", Value::Integer(0))]);
-    // With bank accounts, an update also debits the next account, so both nodes participate.
+    // An update is a transfer between two accounts on neighbouring nodes, so both nodes participate.
     let workload = [write_at(0, 0, 0)];
     let bounds = SearchBounds { depth, states: 2_000_000, losses: 0, duplications: 0, crashes: 0 };
     let result = (protocol_named(PROTOCOL).explore)(&job(&setup, &options, &workload), &bounds).expect("the job must be valid");
@@ -33,9 +33,9 @@ fn explore_transaction(termination: &'static str, depth: u32) -> SearchResult {
     result
 }
 
-/// The length of the shortest violating schedule. Both participants vote yes. The coordinator suspects that the other participant
-/// has crashed, and precommits and commits alone. The other participant, still prepared, asks for the outcome, times out and
-/// aborts.
+/// The length of the shortest violating schedule, which is as follows. Both participants vote yes. The coordinator suspects that
+/// the other participant has crashed, and precommits and commits alone. The other participant, still prepared, asks for the
+/// outcome, times out and aborts.
 const SHORTEST_VIOLATION_STEPS: u32 = 12;
 
 #[test]

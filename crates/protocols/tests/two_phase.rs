@@ -17,14 +17,14 @@ const PARTICIPANT_COUNT: u64 = 3;
 /// Makes the participants store lists instead of bank accounts.
 const LIST_APPEND: [(&str, Value); 1] = [("object", Value::Choice("list-append"))];
 
-fn run(setup: &Setup, overrides: &Overrides, workload: &[ScheduledOperation]) -> Report {
-    let common = [
+fn run_two_phase_commit(setup: &Setup, overrides: &Overrides, workload: &[ScheduledOperation]) -> Report {
+    let common_options = [
         ("participants", Value::Integer(PARTICIPANT_COUNT)),
         ("prepare-timeout", Value::Duration(SECOND)),
         ("commit-timeout", Value::Duration(100 * MILLISECOND)),
         ("retries", Value::Integer(0)),
     ];
-    run_correct("two-phase-commit", &[&common[..], overrides].concat(), setup, workload)
+    run_correct("two-phase-commit", &[&common_options[..], overrides].concat(), setup, workload)
 }
 
 /// A transaction that updates each of `keys`.
@@ -34,38 +34,38 @@ fn transaction_at(at_ms: u64, to: u32, keys: &[u32]) -> ScheduledOperation {
 }
 
 /// A participant forwards a transaction, and the coordinator receives the request twice. The duplicate arrives after all
-/// participants have acknowledged the commit and the coordinator has forgotten the transaction. If the coordinator then asks the
-/// participants again, all their replies are lost.
+/// participants have acknowledged the commit and the coordinator has forgotten the transaction. The participants' replies are
+/// dropped from then on, so a coordinator that restarted the transaction would abort it.
 #[test]
 fn a_finished_transaction_does_not_start_again() {
     let mut faults = duplicate_messages(1, [900, 1_100], [0, 3], 2 * SECOND).to_vec();
     for node in 0..3 {
         faults.extend(drop_messages(2 + node, [2_900, 5_000], [node, 3]));
     }
-    let report = run(&setup_with_faults(4, faults), &LIST_APPEND, &[transaction_at(1_000, 0, &[0, 1, 2])]);
+    let report = run_two_phase_commit(&setup_with_faults(4, faults), &LIST_APPEND, &[transaction_at(1_000, 0, &[0, 1, 2])]);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (1.0, 1.0));
     assert_no_violation(&report);
 }
 
-/// Under presumed abort, participant 2 does not force its no vote to disk. Participant 0, which voted yes, asks participant 2 for
-/// the outcome and aborts. Participant 2 then crashes, restarts, and receives the vote request again. It must not vote yes,
-/// because the coordinator never received the no vote and would commit.
+/// Under presumed abort, participant 2 does not force its "no" vote to disk. Participant 0, which voted yes, asks participant 2
+/// for the outcome and aborts. Participant 2 then crashes, restarts, and receives the vote request again. Participant 2 must not
+/// vote yes now, because the coordinator never received the "no" vote and would commit.
 #[test]
 fn a_no_vote_that_caused_an_abort_is_not_changed() {
     // The first transaction holds the lock on key 2 for 100 ms, because its decision is delayed.
     let mut faults = delay_messages(1, [1_012, 1_100], [3, 2], 100 * MILLISECOND).to_vec();
-    // The second transaction finds key 2 locked. The no vote is lost, and a duplicate of the vote request arrives 500 ms later.
+    // The second transaction finds key 2 locked. The "no" vote is lost, and a duplicate of the vote request arrives 500 ms later.
     faults.extend(duplicate_messages(2, [1_000, 1_200], [4, 2], 500 * MILLISECOND));
     faults.extend(drop_messages(3, [1_000, 1_500], [2, 4]));
     faults.extend([crash_at(1_400, 2), restart_at(1_410, 2)]);
     let workload = [write_at(1_010, 3, 2), transaction_at(1_030, 4, &[0, 2])];
-    let report = run(&setup_with_faults(5, faults), &LIST_APPEND, &workload);
+    let report = run_two_phase_commit(&setup_with_faults(5, faults), &LIST_APPEND, &workload);
     assert_no_violation(&report);
     assert_eq!(metric(&report, "commit.committed"), 1.0);
 }
 
-/// A client sends a transaction to a participant, and the coordinator aborts it because a vote request is lost. While the
-/// client's retry is in progress, the participant receives a duplicate of the first abort.
+/// A client sends a transaction to a participant, and the coordinator aborts the transaction because a vote request is lost.
+/// While the client's retry is in progress, the participant receives a duplicate of the first abort.
 #[test]
 fn a_duplicate_abort_does_not_abort_the_retry() {
     let think_time = Distribution::Constant { ns: SECOND };
@@ -90,15 +90,15 @@ fn a_duplicate_abort_does_not_abort_the_retry() {
     // Delay the retry's vote request until the duplicate abort has arrived.
     faults.extend(delay_messages(3, [2_030, 2_200], [3, 1], 600 * MILLISECOND));
     let setup = Setup { populations: vec![client], ..setup_with_faults(4, faults) };
-    let report = run(&setup, &[("cooperative", Value::Flag(false))], &[]);
+    let report = run_two_phase_commit(&setup, &[("cooperative", Value::Flag(false))], &[]);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (2.0, 1.0));
     assert_eq!(statuses(&report), [OperationStatus::Ok]);
     assert_no_violation(&report);
 }
 
 /// Under presumed commit, participant 1 votes yes, learns from participant 0 that the transaction is aborted, and answers a
-/// duplicate of the vote request with no. The coordinator then forgets the transaction. If the abort were not on disk by then,
-/// participant 1 would be in doubt again after its crash, and the coordinator would tell it to commit.
+/// duplicate of the vote request with "no". The coordinator then forgets the transaction. If the abort were not on disk by then,
+/// participant 1 would be in doubt again after its crash, and the coordinator would answer its inquiry with "commit".
 #[test]
 fn an_abort_learned_from_a_peer_is_durable_before_the_no_vote() {
     // Participant 0 never receives the vote request, and the yes vote of participant 1 is lost.
@@ -109,7 +109,7 @@ fn an_abort_learned_from_a_peer_is_durable_before_the_no_vote() {
     faults.extend(drop_messages(4, [1_250, 2_000], [0, 1]));
     faults.extend([crash_at(1_300, 1), restart_at(1_310, 1)]);
     let options = [("object", Value::Choice("list-append")), ("presumption", Value::Choice("commit"))];
-    let report = run(&setup_with_faults(4, faults), &options, &[transaction_at(1_000, 3, &[0, 1])]);
+    let report = run_two_phase_commit(&setup_with_faults(4, faults), &options, &[transaction_at(1_000, 3, &[0, 1])]);
     assert_no_violation(&report);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (1.0, 0.0));
 }

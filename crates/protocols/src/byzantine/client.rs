@@ -6,8 +6,8 @@ use super::options::{Mistake, Options};
 use crate::replication::machine::Response;
 use quorate::prelude::*;
 
-/// Completes the operation if enough replies match the newest one. `replies` holds at most one response per replica, with the
-/// newest last.
+/// Completes the operation if enough replies match the latest reply. `replies` holds at most one response per replica, in order
+/// of arrival.
 pub(super) fn on_replies<A: BftActor>(options: &Options, replies: &[(NodeId, Response)]) -> ClientStep<A> {
     let matching_replies_needed = if options.has_mistake(Mistake::TrustsFirstReply) { 1 } else { options.weak_quorum() };
     match replies.last() {

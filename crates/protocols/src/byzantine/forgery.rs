@@ -1,30 +1,30 @@
 //! Forged content that byzantine replicas send in both PBFT and HotStuff. All byzantine replicas forge a given value in the same
-//! way, so their forgeries match. The `Forger` holds their keys; it can replay an honest node's signature but not create one.
+//! way, so their forgeries match. The `Forger` holds their keys, and can replay but not create an honest node's signature.
 
 use super::vote::{Batch, Digest, SignedRequest, Vote};
 use crate::replication::machine::{Request, Response};
 use quorate::prelude::*;
 
-/// Selects one of `forgery_count` forgeries by hashing the original message. All receivers of a message then get the same
-/// forgery, and may agree on it.
+/// Returns an index below `forgery_count`, derived from the hash of the original message. All recipients of a message therefore
+/// get the same forgery, and may agree on that forgery.
 pub(super) fn select_forgery(original: &impl Wire, forgery_count: u64) -> u64 {
     original.wire_digest() % forgery_count
 }
 
-/// Whether the recipient is byzantine too. Such messages are not forged, because byzantine replicas must keep up with the
-/// protocol to mislead honest replicas.
+/// Messages between byzantine replicas are not forged, because those replicas must keep up with the protocol to mislead the
+/// honest replicas.
 pub(super) fn is_recipient_byzantine(forger: &Forger<'_>) -> bool {
     forger.has_key_of(forger.recipient())
 }
 
-/// Returns `vote` with its digest replaced. In one case out of four, decided by `choice`, the signer is a random replica.
-pub(super) fn forge_vote(vote: Vote, digest: Digest, choice: u64, forger: &Forger<'_>) -> Signed<Vote> {
-    let signer = if choice.is_multiple_of(4) { NodeId((choice / 4 % u64::from(forger.nodes())) as u32) } else { forger.sender() };
+/// Returns `vote` with its digest replaced. For one in four values of `random`, the claimed signer is a random replica.
+pub(super) fn forge_vote(vote: Vote, digest: Digest, random: u64, forger: &Forger<'_>) -> Signed<Vote> {
+    let signer = if random.is_multiple_of(4) { NodeId((random / 4 % u64::from(forger.nodes())) as u32) } else { forger.sender() };
     forger.sign_as(signer, Vote { digest, ..vote })
 }
 
-/// Changes the key that each request accesses, and empties each transaction. Requests with an odd operation id are then signed
-/// by the sender; the others carry a counterfeit of the client's signature.
+/// Changes the key that each request accesses, and empties each transaction. The byzantine sender signs the requests that have
+/// an odd operation id; the other requests carry a counterfeit of the client's signature.
 pub(super) fn tamper_with_requests(requests: &[SignedRequest], forger: &Forger<'_>) -> Vec<SignedRequest> {
     let tamper = |signed: &SignedRequest| {
         let (operation, mut request) = (**signed).clone();
@@ -45,7 +45,7 @@ pub(super) fn tamper_with_batch(batch: &Batch, forger: &Forger<'_>) -> Batch {
 
 /// Returns a wrong response that is plausible for the request, or `None` if the response carries no value.
 pub(super) fn forge_response(response: &Response) -> Option<Response> {
-    // Replaces a value with `None`, and `None` with 0, which no client writes.
+    // No client writes 0, so 0 is always a wrong value.
     let wrong_value = |value: &Option<u64>| if value.is_some() { None } else { Some(0) };
     Some(match response {
         Response::Value(value) => Response::Value(wrong_value(value)),

@@ -1,4 +1,4 @@
-//! Byzantine agreement: a replicated state machine of n replicas, of which f < n/3 may behave arbitrarily.
+//! Byzantine fault-tolerant (BFT) agreement: a state machine on n replicas, of which f < n/3 may behave arbitrarily.
 //!
 //! | protocol | messages per decision | message delays, including the client's |
 //! |---|---|---|
@@ -9,8 +9,8 @@
 //! The protocols share the [`options`], the signed [`vote`]s, the [`service`] that queues and executes requests, the [`client`],
 //! and the checks in [`monitor`] and `report`.
 //!
-//! Channels are authenticated, so a message is signed only if its receiver may have to forward it as proof. Messages are sent
-//! only once the log is durable, so a crash and restart does not count towards the f faults. Losing a disk does count.
+//! Channels are authenticated, so a message is signed only if the recipient may have to forward it as proof. A replica sends
+//! messages only once its log is durable, so a replica that restarts is not one of the f faulty ones, unless it loses its disk.
 
 pub mod client;
 mod forgery;
@@ -125,7 +125,7 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
     const FAMILY: &'static str = "byzantine";
     const SUMMARY: &'static str = PROTOCOL_TABLE[INDEX].summary;
     const SOURCE: &'static str = PROTOCOL_TABLE[INDEX].source;
-    /// Empty because the history checks depend on the replicated data type (option `object`); `report` runs them.
+    /// Empty because the applicable history checks depend on the option `object`. `report` runs those checks instead.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
@@ -163,7 +163,7 @@ macro_rules! shared_actor_methods {
         }
 
         fn request_targets(_: &Options, node_count: u32, _: &Request, _: NodeId, targets: &mut Vec<NodeId>) {
-            // Each replica must know the request, so that it can suspect a leader that withholds it.
+            // Send to all replicas: a replica must know of a request to suspect a leader that ignores the request.
             targets.extend((0..node_count).map(NodeId));
         }
 

@@ -1,9 +1,9 @@
-//! The facts that BFT replicas report, and a monitor that checks them during the run for agreement (honest replicas
-//! decide the same batches) and accountability (no honest replica appears to equivocate, unless it has lost durable records).
+//! The facts (events) that BFT replicas report, and a monitor that checks two properties during the run: agreement (honest
+//! replicas decide the same batches) and accountability (no honest replica is caught equivocating: signing conflicting votes).
 
 use super::BftActor;
 use super::options::Options;
-use super::vote::{Batch, Digest, Phase, Vote, operation_of};
+use super::vote::{Batch, Digest, Phase, Vote, operation_id};
 use quorate::prelude::*;
 
 pub const AGREEMENT: &str = "agreement";
@@ -18,12 +18,12 @@ pub enum Fact {
     Leads { view: u32 },
     /// A replica suspected its leader and asked for a later view.
     Suspects { view: u32 },
-    /// A replica entered a view because a quorum had asked for it.
+    /// A replica entered a view because a quorum had asked for that view.
     ViewChanged { view: u32 },
     /// A replica decided the batch of requests for a sequence number.
     #[fact(unkept)]
     Decided { sequence: u32, digest: Digest, batch: Batch },
-    /// A replica made a checkpoint stable and discarded the log before it (PBFT only).
+    /// A replica made a checkpoint stable and discarded the log up to that checkpoint (PBFT only).
     Checkpoint { sequence: u32 },
     /// A replica caught up by fetching a checkpoint from a peer (PBFT only).
     Transferred { sequence: u32 },
@@ -35,7 +35,7 @@ pub enum Fact {
     DiskDamaged { readable_count: usize },
 }
 
-/// The first decision of an honest replica on a sequence number.
+/// The batch that the honest replica `node` decided for a sequence number.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Decision {
     pub node: NodeId,
@@ -43,7 +43,7 @@ pub struct Decision {
     pub batch: Batch,
 }
 
-/// A signed vote, and an honest replica that has verified it.
+/// A signed vote, and an honest replica that has verified the vote.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct WitnessedVote {
     pub witness: NodeId,
@@ -55,18 +55,18 @@ pub type EquivocationProof = [WitnessedVote; 2];
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct AgreementMonitor {
-    /// Used only to ignore what byzantine replicas report and to tell whether an equivocator is honest, never to detect one.
+    /// Used to ignore the facts of byzantine replicas and to excuse their equivocations. Equivocations are detected without it.
     byzantine_replicas: BTreeSet<NodeId>,
     /// How many records each replica has made durable.
     durable_record_counts: BTreeMap<NodeId, usize>,
-    /// Replicas that have lost durable records. They may have forgotten their votes, so they count among the f faulty ones.
+    /// Replicas that have lost durable records. They may have forgotten their votes, so they count as faulty and may equivocate.
     replicas_with_lost_records: BTreeSet<NodeId>,
     /// The first decision on each sequence number.
     pub(super) decisions: BTreeMap<u32, Decision>,
     /// The first vote seen for each (view, sequence number, phase, signer), pooled over all honest replicas.
     first_votes: BTreeMap<(u32, u32, Phase, NodeId), WitnessedVote>,
     /// The first proof of equivocation found against each signer.
-    pub(super) equivocators: BTreeMap<NodeId, EquivocationProof>,
+    pub(super) equivocation_proofs: BTreeMap<NodeId, EquivocationProof>,
 }
 
 impl AgreementMonitor {
@@ -87,10 +87,10 @@ impl AgreementMonitor {
         let signer = vote.signer();
         let witnessed = || WitnessedVote { witness, vote: vote.clone() };
         let first = self.first_votes.entry((vote.view, vote.sequence, vote.phase, signer)).or_insert_with(witnessed);
-        if first.vote.digest == vote.digest || self.equivocators.contains_key(&signer) {
+        if first.vote.digest == vote.digest || self.equivocation_proofs.contains_key(&signer) {
             return Ok(());
         }
-        let proof = self.equivocators.entry(signer).or_insert([first.clone(), witnessed()]);
+        let proof = self.equivocation_proofs.entry(signer).or_insert([first.clone(), witnessed()]);
         if self.byzantine_replicas.contains(&signer) || self.replicas_with_lost_records.contains(&signer) {
             return Ok(());
         }
@@ -100,7 +100,7 @@ impl AgreementMonitor {
 }
 
 fn describe_decision(Decision { digest, batch, .. }: &Decision) -> String {
-    let operations: Vec<String> = batch.iter().map(|request| operation_of(request).0.to_string()).collect();
+    let operations: Vec<String> = batch.iter().map(|request| operation_id(request).0.to_string()).collect();
     match &operations[..] {
         [] => format!("{digest:?} (no request)"),
         [operation] => format!("{digest:?} (operation {operation})"),
@@ -133,8 +133,8 @@ impl<A: BftActor> Monitor<A> for AgreementMonitor {
                 self.check_decision(*sequence, Decision { node, digest: *digest, batch: batch.clone() })
             }
             Fact::Verified(vote) => self.check_vote(node, vote),
-            // Excuse the replica only if durable records are missing. Damage may also be a torn write, which loses nothing
-            // durable.
+            // Count the replica as faulty only if durable records are missing. The damage may instead be a torn write, which
+            // loses no durable record.
             Fact::DiskDamaged { readable_count }
                 if self.durable_record_counts.get(&node).is_some_and(|count| count > readable_count) =>
             {

@@ -9,10 +9,10 @@ use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// How long a replica waits for progress before it asks for a view change. The timeout grows by this much per failed view.
+    /// How long a replica waits for progress before it asks for a view change. Each failed view adds this much to the wait.
     #[option(default = "500ms")]
     pub view_timeout: Nanos,
-    /// Interval between status messages from a replica that makes no progress. Its peers retransmit what it is missing.
+    /// Interval between status messages from a replica that makes no progress. Peers reply with the messages that it missed.
     #[option(name = "status-every", default = "100ms")]
     pub status_interval: Nanos,
     /// Maximum number of requests in one proposal.
@@ -30,11 +30,11 @@ pub struct Options {
     /// CPU time to verify a signature or an aggregate signature.
     #[option(default = "50us", range = "0s"..="1s")]
     pub verify_time: Nanos,
-    /// The `termination` check ignores requests made within this time of the end of the run. The view timeouts that faulty
-    /// leaders can cause are added to it.
+    /// The `termination` check ignores requests made within this time of the end of the run. The check extends this time by the
+    /// view timeouts that faulty leaders can cause.
     #[option(name = "grace", default = "5s")]
     pub termination_grace: Nanos,
-    /// Number of sequence numbers between checkpoints.
+    /// A replica takes a checkpoint each time it has executed this many sequence numbers.
     #[option(name = "checkpoint-every", default = 32, range = 1..=100_000)]
     pub checkpoint_interval: u32,
     #[option(computed)]
@@ -53,7 +53,7 @@ pub enum Algorithm {
     ChainedHotStuff,
 }
 
-/// The planted mistakes. Each protocol supports a subset, listed in `PROTOCOL_TABLE`.
+/// The planted mistakes: deliberate bugs that the checks must catch. `PROTOCOL_TABLE` lists those that each protocol supports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// Quorums have 2f replicas, as if n = 3f were enough, so two quorums may overlap only in a byzantine replica.
@@ -71,10 +71,10 @@ pub enum Mistake {
     /// A replica forgets its proposals and votes in a crash, and then contradicts them.
     #[variant(caught_by = ACCOUNTABILITY)]
     VoteAmnesia,
-    /// A replica executes a request once it is prepared, although the next view may not learn of it.
+    /// A replica executes a request as soon as it is prepared, although the request may not survive a view change.
     #[variant(caught_by = AGREEMENT)]
     NoCommitPhase,
-    /// Backups do not check a new primary's proposals against the view-change messages, so it can replace committed requests.
+    /// Backups do not check a new primary's proposals against the view-change messages, so committed requests can be replaced.
     #[variant(caught_by = AGREEMENT)]
     UncheckedNewView,
     /// A new primary does not fill gaps with null requests, so execution waits forever at the first gap.
@@ -83,13 +83,13 @@ pub enum Mistake {
     /// A replica votes for a block that conflicts with its lock, so a leader can fork the chain below a decided block.
     #[variant("no-lock", caught_by = AGREEMENT)]
     IgnoresLock,
-    /// Replicas do not verify quorum certificates, so a leader can make them up.
+    /// Replicas do not verify quorum certificates, so a leader can forge certificates.
     #[variant(caught_by = AGREEMENT)]
     UncheckedCertificate,
-    /// A block is decided as soon as it has a certificate, before any replica is locked on it.
+    /// A block is decided as soon as it has a certificate, before any replica is locked on the block.
     #[variant("one-chain", caught_by = AGREEMENT)]
     DecidesOnOneChain,
-    /// The leader changes in every view. A decision needs four honest leaders in a row, so one silent replica in four blocks it.
+    /// The leader changes every view. A decision needs four honest leaders in a row, so one silent replica in four prevents any.
     #[variant(caught_by = TERMINATION)]
     RotateEveryView,
 }
@@ -102,7 +102,7 @@ impl Mistake {
 }
 
 impl Options {
-    /// All options but the last: HotStuff has no checkpoints.
+    /// All options except the last one, `checkpoint-every`, because HotStuff has no checkpoints.
     pub(super) const HOTSTUFF_FIELDS: &'static [Field] = Options::FIELDS.split_at(Options::FIELDS.len() - 1).0;
 
     /// Reads the options of one protocol. Options that the protocol does not expose get their defaults.
@@ -126,19 +126,19 @@ impl Options {
         if self.has_mistake(Mistake::QuorumTooSmall) { (self.node_count / 3 * 2).max(1) } else { quorum(self.node_count) }
     }
 
-    /// More than a third of the replicas, f+1 of 3f+1: at least one of them is honest.
+    /// The size of a set that includes an honest replica: more than a third of the replicas (f+1 of 3f+1).
     pub fn weak_quorum(&self) -> u32 {
         self.node_count / 3 + 1
     }
 
-    /// The view timeout after `failed_view_count` consecutive failed views. It grows so that a view eventually outlasts any
-    /// bounded message delay.
+    /// The view timeout after `failed_view_count` consecutive failed views. The timeout grows so that a view eventually outlasts
+    /// any bounded message delay.
     pub fn view_timeout_after(&self, failed_view_count: u32) -> Nanos {
         self.view_timeout.saturating_mul(u64::from(failed_view_count) + 1)
     }
 }
 
-/// More than two thirds of the replicas, 2f+1 of 3f+1: two quorums share an honest replica.
+/// The quorum size: more than two thirds of the replicas (2f+1 of 3f+1), so that any two quorums share an honest replica.
 pub fn quorum(node_count: u32) -> u32 {
     node_count - (node_count - 1) / 3
 }
@@ -150,13 +150,13 @@ mod tests {
     fn options(node_count: u32, variant: &str) -> Options {
         let setup =
             quorate_engine::setup::Setup::plain(1, node_count, 1, quorate_engine::latency::Distribution::Constant { ns: 1 });
-        let keep = crate::registry::ReportDetail::Metrics;
-        let job = Job { setup: &setup, options: &Values::default(), variant, workload: &[], text: None, keep };
+        let detail = crate::registry::ReportDetail::Metrics;
+        let job = Job { setup: &setup, options: &Values::default(), variant, workload: &[], text: None, keep: detail };
         Options::for_algorithm(&job, Algorithm::Pbft).unwrap()
     }
 
     #[test]
-    fn quorums_overlap_in_an_honest_replica_and_honest_replicas_form_one() {
+    fn quorums_overlap_in_an_honest_replica_and_the_honest_replicas_form_a_quorum() {
         for node_count in 1..=200 {
             let correct = options(node_count, "right");
             let (f, quorum, weak_quorum) = (correct.faulty_max(), correct.quorum(), correct.weak_quorum());
@@ -164,8 +164,8 @@ mod tests {
             assert!(weak_quorum > f, "a weak quorum of {node_count} replicas may lack an honest one");
             assert!(2 * quorum > node_count + f, "the overlap of two quorums of {node_count} replicas may lack an honest one");
             assert!(quorum.max(weak_quorum) <= node_count - f, "the honest ones of {node_count} replicas do not form a quorum");
-            let is_planted_unsafe = 2 * options(node_count, "three-f").quorum() <= node_count + node_count / 3;
-            assert!(node_count < 3 || is_planted_unsafe, "with {node_count} replicas, the planted mistake has safe quorums");
+            let mistake_is_unsafe = 2 * options(node_count, "three-f").quorum() <= node_count + node_count / 3;
+            assert!(node_count < 3 || mistake_is_unsafe, "with {node_count} replicas, the planted mistake has safe quorums");
         }
     }
 }

@@ -65,15 +65,15 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
     let view_change_count = run.facts.iter().filter_map(view_entered_by_honest_replica).collect::<BTreeSet<u32>>().len();
     let signatures = report.outcome.signatures;
     let normal_case_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| A::NORMAL_CASE_KINDS.contains(&kind.name));
-    let (messages, bytes) =
+    let (message_count, bytes) =
         normal_case_kinds.fold((0, 0), |(sent, bytes), (_, counts)| (sent + counts.sent, bytes + counts.bytes));
     let per_decision = |amount: u64| (decision_count > 0).then(|| amount as f64 / decision_count as f64);
     report.metrics.push((DECISIONS, decision_count as f64));
-    report.metrics.extend(per_decision(messages).map(|value| (MESSAGES_PER_DECISION, value)));
+    report.metrics.extend(per_decision(message_count).map(|value| (MESSAGES_PER_DECISION, value)));
     report.metrics.extend(per_decision(bytes).map(|value| (BYTES_PER_DECISION, value)));
     report.metrics.extend([
         (VIEW_CHANGES, view_change_count as f64),
-        (EQUIVOCATORS, run.monitor.equivocators.len() as f64),
+        (EQUIVOCATORS, run.monitor.equivocation_proofs.len() as f64),
         (SIGNATURES_MADE, signatures.made as f64),
         (SIGNATURES_VERIFIED, signatures.verified as f64),
         (SIGNATURES_REJECTED, signatures.rejected as f64),
@@ -83,24 +83,25 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
         let n = u64::from(run.options.node_count);
         // PBFT: n-1 pre-prepares, (n-1)^2 prepares and n(n-1) commits. HotStuff: eight steps of n-1 messages to or from the
         // leader, or two steps per block if chained.
-        let theoretical_cost = match run.options.algorithm {
+        let expected_message_count = match run.options.algorithm {
             Algorithm::Pbft => json!({ "messages_per_decision": 2 * n * (n - 1) }),
             Algorithm::HotStuff => json!({ "messages_per_decision": 8 * (n - 1) }),
             Algorithm::ChainedHotStuff => json!({ "messages_per_block": 2 * (n - 1) }),
         };
+        // "closed_form" holds the message count that theory predicts, for comparison with "measured".
         let describe_equivocator =
             |(node, proof): (&NodeId, &EquivocationProof)| (node.to_string(), json!(describe_proof(proof)));
         json!({
             "tolerated_faults": run.options.faulty_max(),
             "quorum": run.options.quorum(),
-            "equivocators": run.monitor.equivocators.iter().map(describe_equivocator).collect::<serde_json::Map<_, _>>(),
-            "closed_form": theoretical_cost,
-            "measured": { "messages_per_decision": per_decision(messages) },
+            "equivocators": run.monitor.equivocation_proofs.iter().map(describe_equivocator).collect::<serde_json::Map<_, _>>(),
+            "closed_form": expected_message_count,
+            "measured": { "messages_per_decision": per_decision(message_count) },
         })
     });
 }
 
-/// Checks that every decided request was made by a client. Compares the requests themselves, so it does not rely on signatures.
+/// Checks that a client made every decided request. Compares the contents of the requests instead of trusting signatures.
 fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
     for (sequence, decision) in &run.monitor.decisions {
         for (operation, request) in decision.batch.iter().map(|signed| &**signed) {
@@ -114,8 +115,8 @@ fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
     Verdict::Ok
 }
 
-/// Checks that every honest replica has executed each request that was made after the network stabilised, and early enough before
-/// the end of the run.
+/// Checks that every live honest replica has executed each request that was made after the network settled. Ignores requests
+/// made within the grace period before the end of the run.
 fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> Verdict {
     let Some(stabilised_at) = stabilisation_time(&outcome.strikes) else {
         let reason = "a partition, a degraded link, a pause, or a slow host or disk lasts until the end";
@@ -126,7 +127,7 @@ fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> 
         let reason = format!("progress needs {quorum_size} live honest replicas, but the run ends with {honest_count}");
         return Verdict::NotJudged(reason);
     }
-    // In the worst case the faulty replicas lead one after another, and each failed view lasts longer than the previous one.
+    // Extend the grace period for the worst case: the faulty replicas lead in turn, and each of their views times out.
     let faulty_count = run.options.node_count - honest_count as u32;
     let grace_ns = (0..faulty_count)
         .map(|failed_view_count| run.options.view_timeout_after(failed_view_count))
@@ -136,10 +137,10 @@ fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> 
         "no request reached an honest replica after the last fault and at least {} before the end (`grace`, plus the view timeouts of faulty leaders)",
         Time(grace_ns)
     ));
-    for (operation, outcome) in (0..).map(OpId).zip(&outcome.operations) {
-        let Some(invoked) = outcome.invoked().filter(|time| checked_period.contains(time)) else { continue };
+    for (operation, operation_outcome) in (0..).map(OpId).zip(&outcome.operations) {
+        let Some(invoked) = operation_outcome.invoked().filter(|time| checked_period.contains(time)) else { continue };
         let has_executed = |replica: &A| replica.service().machine.answer(operation).is_some();
-        // The network may have lost all copies of a request.
+        // Skip a request that no honest replica has received, because the network may have lost all copies.
         if !run.live().any(|(_, replica)| has_executed(replica) || replica.service().pending_requests.contains_key(&operation)) {
             continue;
         }
@@ -154,21 +155,21 @@ fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> 
     verdict
 }
 
-/// The factor of [`Fault::Slow`] and [`Fault::SlowDisk`] that means normal speed.
+/// The slowdown factor of [`Fault::Slow`] and [`Fault::SlowDisk`] at which a node runs at normal speed.
 const NORMAL_SPEED_PERMILLE: u32 = 1_000;
 
-/// Returns the global stabilisation time (GST): the time of the last non-byzantine fault. `None` if a partition, a degradation, a
-/// pause or a slowdown never ends.
+/// Returns when the network settled (the global stabilisation time, GST): the time of the last non-byzantine fault or repair.
+/// Returns `None` if a partition, a degraded link, a pause or a slowdown never ends.
 fn stabilisation_time(faults: &[FaultRecord]) -> Option<Time> {
     let is_byzantine_toggle = |record: &FaultRecord| matches!(record.planned.fault, Fault::Byzantine(..) | Fault::Honest(_));
     let last_applied_at = |record: &FaultRecord| record.instants.iter().map(|(time, _)| *time).chain(record.first).max();
     let benign_faults = faults.iter().filter(|record| !is_byzantine_toggle(record));
-    let mut applied: Vec<_> = benign_faults.filter_map(|record| Some((last_applied_at(record)?, record))).collect();
-    // The sort is stable: if a repair is listed before a fault with the same time, it does not count as ending that fault.
-    applied.sort_by_key(|(time, _)| *time);
+    let mut faults_by_time: Vec<_> = benign_faults.filter_map(|record| Some((last_applied_at(record)?, record))).collect();
+    // The sort is stable, so a repair ends a simultaneous fault only if the repair is listed after that fault.
+    faults_by_time.sort_by_key(|(time, _)| *time);
     let has_ended = |index: usize| {
-        let (_, record) = applied[index];
-        let later_faults = || applied[index + 1..].iter().map(|(_, record)| record);
+        let (_, record) = faults_by_time[index];
+        let later_faults = || faults_by_time[index + 1..].iter().map(|(_, record)| record);
         let ends_on_all_nodes = |is_end: fn(&Fault) -> bool| {
             let ends = later_faults().filter(|end| is_end(&end.planned.fault));
             ends.fold(record.changed_nodes.nodes(), |nodes, end| nodes.without(&end.changed_nodes.nodes())).is_empty()
@@ -177,7 +178,7 @@ fn stabilisation_time(faults: &[FaultRecord]) -> Option<Time> {
             Fault::Partition(fault_id, _) => later_faults().any(|end| end.planned.fault == Fault::Heal(fault_id)),
             Fault::Degrade(fault_id, _) => later_faults().any(|end| end.planned.fault == Fault::Mend(fault_id)),
             Fault::Pause(_) => ends_on_all_nodes(|end| matches!(end, Fault::Resume(_) | Fault::Crash(..) | Fault::Leave(_))),
-            // A slowdown survives a crash. Only the disk is replaced when a node leaves or joins.
+            // A crash does not end a slowdown. Leaving or joining replaces the disk, so it ends a slow disk but not a slow host.
             Fault::Slow(_, factor) if factor > NORMAL_SPEED_PERMILLE => {
                 ends_on_all_nodes(|end| matches!(end, Fault::Slow(_, ..=NORMAL_SPEED_PERMILLE)))
             }
@@ -187,5 +188,5 @@ fn stabilisation_time(faults: &[FaultRecord]) -> Option<Time> {
             _ => true,
         }
     };
-    (0..applied.len()).all(has_ended).then(|| applied.last().map_or(Time::ZERO, |(time, _)| *time))
+    (0..faults_by_time.len()).all(has_ended).then(|| faults_by_time.last().map_or(Time::ZERO, |(time, _)| *time))
 }

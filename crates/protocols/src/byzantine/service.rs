@@ -1,15 +1,15 @@
-//! The part of a replica that PBFT and HotStuff share: it queues requests, executes decided batches, answers clients, and detects
-//! stalls.
+//! The part of a replica that PBFT and HotStuff share. It queues client requests, executes decided batches, answers clients, and
+//! sends status messages when the replica makes no progress, so that peers retransmit what is missing.
 
 use super::BftActor;
 use super::monitor::{AgreementMonitor, Fact};
-use super::vote::{Batch, SignedRequest, operation_of, verify_request};
+use super::vote::{Batch, SignedRequest, operation_id, verify_request};
 use crate::replication::machine::{Command, Machine, Object, Request, Response};
 use quorate::prelude::*;
 
 /// The interface through which the checks inspect a replica.
 pub trait BftReplica: BftActor + Actor<Monitor = AgreementMonitor> {
-    /// The message kinds that a decision needs when there are no faults.
+    /// The kinds of messages that a decision needs when there are no faults. The cost metrics count only these kinds.
     const NORMAL_CASE_KINDS: &'static [&'static str];
 
     fn service(&self) -> &RequestService<Self::Message>;
@@ -23,8 +23,8 @@ pub enum Timer {
     Status,
 }
 
-/// The node that the state machine records as the origin of every update. It must be the same on all replicas, because checkpoint
-/// digests include origins.
+/// The state machine records which node each update came from. Checkpoint digests include these origins, so all replicas must
+/// record the same node.
 const UPDATE_ORIGIN: NodeId = NodeId(0);
 
 /// The request queue and the state machine of one replica. `M` is the protocol's message type.
@@ -34,13 +34,13 @@ pub struct RequestService<M> {
     /// Verified requests that are not executed yet.
     pub(super) pending_requests: BTreeMap<OpId, SignedRequest>,
     pub(super) outbox: Outbox<M, Response>,
-    /// True while the replica replays its log, during which it sends no replies to clients.
+    /// True while the replica replays its log. Replies to clients are suppressed during the replay.
     pub(super) is_recovering: bool,
     /// The oldest pending request when the status timer last fired.
     oldest_at_last_status: Option<OpId>,
     /// Whether a batch was executed since the status timer last fired.
     has_executed_since_status: bool,
-    /// Round-robin index, among the other replicas, of the receiver of the next periodic status.
+    /// The recipient of the next status that is sent to a single peer, as an index among the other replicas (round robin).
     next_status_peer: u32,
 }
 
@@ -73,12 +73,12 @@ impl<M: Clone> RequestService<M> {
         ctx.others().iter().for_each(|to| self.outbox.send(ctx, to, message.clone()));
     }
 
-    /// Like [`RequestService::broadcast`], but includes this replica, whose own vote must not count until it is durable.
+    /// Like [`RequestService::broadcast`], but also sends to this replica, so that its own vote counts only once it is durable.
     pub(super) fn broadcast_including_self<A: BftActor<Message = M>>(&mut self, ctx: &mut Context<'_, A>, message: &M) {
         (0..ctx.nodes()).for_each(|to| self.outbox.send(ctx, NodeId(to), message.clone()));
     }
 
-    /// Answers a client's request at once if it was executed before, and queues it otherwise.
+    /// Replies with the stored response if the request has already been executed. Otherwise verifies and queues the request.
     pub(super) fn handle_request<A: BftActor<Message = M>>(
         &mut self,
         ctx: &mut Context<'_, A>,
@@ -94,9 +94,9 @@ impl<M: Clone> RequestService<M> {
         }
     }
 
-    /// Verifies requests and queues them. Returns whether all are valid.
+    /// Queues `requests` if all have valid client signatures. Returns whether that is the case.
     pub(super) fn verify_and_enqueue<A: BftActor>(&mut self, ctx: &mut Context<'_, A>, requests: &[SignedRequest]) -> bool {
-        let is_pending = |request: &SignedRequest| self.pending_requests.get(&operation_of(request)) == Some(request);
+        let is_pending = |request: &SignedRequest| self.pending_requests.get(&operation_id(request)) == Some(request);
         let is_valid = requests.iter().all(|request| is_pending(request) || verify_request(ctx, request));
         if is_valid {
             self.enqueue(requests);
@@ -104,21 +104,21 @@ impl<M: Clone> RequestService<M> {
         is_valid
     }
 
-    /// Queues requests that have been verified.
+    /// Queues verified requests, except those that have already been executed.
     pub(super) fn enqueue(&mut self, requests: &[SignedRequest]) {
-        for request in requests.iter().filter(|request| self.machine.answer(operation_of(request)).is_none()) {
-            self.pending_requests.entry(operation_of(request)).or_insert_with(|| request.clone());
+        for request in requests.iter().filter(|request| self.machine.answer(operation_id(request)).is_none()) {
+            self.pending_requests.entry(operation_id(request)).or_insert_with(|| request.clone());
         }
     }
 
     /// Returns up to `size_max` of the oldest pending requests that are not in any of the `proposed` batches.
     pub(super) fn next_batch<'b>(&self, size_max: u32, proposed: impl Iterator<Item = &'b Batch>) -> Batch {
-        let proposed_ids: BTreeSet<OpId> = proposed.flat_map(|batch| batch.iter().map(operation_of)).collect();
-        let unproposed = self.pending_requests.values().filter(|request| !proposed_ids.contains(&operation_of(request)));
+        let proposed_ids: BTreeSet<OpId> = proposed.flat_map(|batch| batch.iter().map(operation_id)).collect();
+        let unproposed = self.pending_requests.values().filter(|request| !proposed_ids.contains(&operation_id(request)));
         Batch::new(unproposed.take(size_max as usize).cloned().collect())
     }
 
-    /// Executes a decided batch, skipping duplicate requests.
+    /// Executes a decided batch and replies to the clients. Skips requests that have already been executed.
     pub(super) fn execute<A: BftActor<Message = M>>(&mut self, ctx: &mut Context<'_, A>, batch: &Batch) {
         for signed in batch.iter() {
             let (operation, request) = (**signed).clone();
@@ -132,7 +132,7 @@ impl<M: Clone> RequestService<M> {
         ctx.report_digest(self.machine.digest());
     }
 
-    /// Installs a newer state, and answers the pending requests that were executed in that state.
+    /// Replaces the state machine with a newer one, and answers the pending requests that the newer one has executed.
     pub(super) fn install_snapshot<A: BftActor<Message = M>>(&mut self, ctx: &mut Context<'_, A>, machine: &Machine) {
         machine.report_replaced(ctx, &self.machine);
         machine.report_held(ctx);
@@ -152,18 +152,18 @@ impl<M: Clone> RequestService<M> {
         }
     }
 
-    /// If the oldest request has waited a whole interval, broadcasts `status` and the oldest requests, which other replicas may
-    /// not have received. An idle replica instead sends `status` to one peer, to learn whether it has missed anything.
+    /// If the oldest request has waited a whole interval, broadcasts `status` and the oldest requests, which peers may have
+    /// missed. Otherwise, if nothing was executed in the interval, sends `status` to one peer, in case this replica is behind.
     pub(super) fn handle_status_timer<A: BftActor<Message = M>>(
         &mut self,
         ctx: &mut Context<'_, A>,
         status: M,
-        requests_message: fn(Vec<SignedRequest>) -> M,
+        make_requests_message: fn(Vec<SignedRequest>) -> M,
     ) {
         let oldest = self.pending_requests.keys().next().copied();
         if oldest.is_some() && oldest == self.oldest_at_last_status {
             let requests = self.pending_requests.values().take(ctx.options().batch_size_max as usize).cloned().collect();
-            self.broadcast(ctx, &requests_message(requests));
+            self.broadcast(ctx, &make_requests_message(requests));
             self.broadcast(ctx, &status);
         } else if !self.has_executed_since_status && !ctx.others().is_empty() {
             self.outbox.send(ctx, ctx.others().get(self.next_status_peer), status);

@@ -1,4 +1,4 @@
-//! The votes and requests that BFT replicas and clients sign, and their verification.
+//! The signed votes of byzantine fault-tolerant (BFT) replicas, the signed requests of clients, and their verification.
 
 use super::BftActor;
 use super::monitor::Fact;
@@ -11,7 +11,7 @@ use std::fmt::{Debug, Formatter};
 /// A request with the signature of its client.
 pub type SignedRequest = Signed<(OpId, Request)>;
 
-pub fn operation_of(request: &SignedRequest) -> OpId {
+pub fn operation_id(request: &SignedRequest) -> OpId {
     request.0
 }
 
@@ -22,7 +22,7 @@ pub fn empty_batch() -> Batch {
     Batch::new(Vec::new())
 }
 
-/// Models a cryptographic hash, including its size on the wire.
+/// Models a cryptographic hash: 64 bits in memory, but counted as `DIGEST_BYTES` on the wire.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digest(pub u64);
 
@@ -60,8 +60,8 @@ pub enum Phase {
     Checkpoint,
 }
 
-/// A statement that `digest` is the value for a phase, view and sequence number. An honest replica signs at most one digest for
-/// each such triple.
+/// A replica's support for the batch, block or checkpoint with this `digest`. An honest replica signs at most one digest for
+/// each (phase, view, sequence number).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Vote {
     pub phase: Phase,
@@ -71,7 +71,7 @@ pub struct Vote {
     pub digest: Digest,
 }
 
-/// Verifies a replica's vote and, if it is valid, reports it to the monitor.
+/// Verifies a replica's signature on a vote. Reports each valid vote to the monitor, which looks for conflicting votes.
 pub fn verify_vote<A: BftActor>(ctx: &mut Context<'_, A>, vote: &Signed<Vote>) -> bool {
     let is_valid = vote.signer().0 < ctx.nodes() && (ctx.options().has_mistake(Mistake::UncheckedVote) || ctx.verify(vote));
     if is_valid {
@@ -86,7 +86,7 @@ pub fn verify_votes<A: BftActor>(ctx: &mut Context<'_, A>, votes: &[Signed<Vote>
     signers.len() >= quorum_size as usize && votes.iter().all(|vote| **vote == expected && verify_vote(ctx, vote))
 }
 
-/// Whether a client signed the request. A replica's signature is not accepted.
+/// Whether a client signed the request. Clients have the ids from `ctx.nodes()` upwards; a replica's signature is rejected.
 pub fn verify_request<A: BftActor>(ctx: &mut Context<'_, A>, request: &SignedRequest) -> bool {
     ctx.options().has_mistake(Mistake::UncheckedRequest) || (request.signer().0 >= ctx.nodes() && ctx.verify(request))
 }
@@ -96,7 +96,7 @@ pub fn verify_request<A: BftActor>(ctx: &mut Context<'_, A>, request: &SignedReq
 pub struct VoteTable(BTreeMap<(Phase, NodeId), Signed<Vote>>);
 
 impl VoteTable {
-    /// Whether an identical vote is stored, in which case it need not be verified again.
+    /// Whether an identical vote is stored. Callers use this to avoid verifying a vote twice.
     pub fn contains(&self, vote: &Signed<Vote>) -> bool {
         self.get(vote.phase, vote.signer()) == Some(vote)
     }
@@ -120,7 +120,7 @@ impl VoteTable {
     }
 }
 
-/// The highest view that at least `quorum_size` replicas have reached, or 0 if `views` has fewer entries.
+/// Given one view per replica, returns the highest view that `quorum_size` replicas have reached; 0 if there are too few views.
 pub fn highest_view_reached_by(views: impl Iterator<Item = u32>, quorum_size: u32) -> u32 {
     let mut views: Vec<u32> = views.collect();
     views.sort_unstable();

@@ -6,7 +6,7 @@
 //! node holds an election at once, and so takes the leadership from any lower node.
 //!
 //! The algorithm treats a silent node as crashed. Each side of a partition therefore elects a leader, unless the option `quorum`
-//! is on. A leader's term is its node number.
+//! is on. The algorithm has no terms, so a leader reports its node number as its term.
 
 use super::clients::{Leader, Request};
 use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER, ONE_LEADER_IF_SYNCHRONOUS, UniqueLeader};
@@ -25,10 +25,10 @@ type Ctx<'a> = Context<'a, BullyNode>;
 pub struct Options {
     #[option(group)]
     timing: TimingOptions,
-    /// Extra heartbeat timeout that a node adds for each higher node, so that the highest nodes detect a failure first.
+    /// Added to a node's leader timeout once for each higher node, so that the highest nodes detect a failure first.
     #[option(default = "0s", range = "0s"..="1h")]
     stagger: Nanos,
-    /// Whether a leader needs the support of a majority. The original algorithm does not.
+    /// If true, a leader needs the support of a majority. The original algorithm has no such requirement.
     #[option(name = "quorum", default = false)]
     requires_quorum: bool,
     #[option(mistake)]
@@ -37,10 +37,10 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A candidate takes over without halting the lower nodes, so the old leader keeps leading until the announcement arrives.
+    /// A candidate takes over without halting the lower nodes, so the old leader keeps leading until it learns of the new one.
     #[variant("no-halt", caught_by = ONE_LEADER.name)]
     SkipsHalt,
-    /// A node that has deferred to a higher node waits for the announcement of a winner without a timeout.
+    /// A node that has deferred to a higher node sets no timeout, so it waits forever if no winner is announced.
     #[variant(caught_by = LEADER_AGREED.name)]
     WaitsForever,
     /// A leader ignores the heartbeats of a higher leader, so both keep leading after a partition heals.
@@ -49,7 +49,7 @@ pub enum Mistake {
 }
 
 impl Options {
-    /// How long a leader keeps leading without hearing from a majority: half the time after which followers suspect it.
+    /// How long a leader keeps leading without hearing from a majority: half of the followers' leader timeout.
     fn quorum_timeout(&self) -> Nanos {
         self.timing.leader_timeout / 2
     }
@@ -90,7 +90,7 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     Heartbeat,
-    /// The current phase has timed out. All phases share this timer, so setting it cancels the timeout of the previous phase.
+    /// The current phase has timed out. All phases share this timer, so a new phase cancels the previous timeout.
     Timeout,
 }
 
@@ -114,8 +114,8 @@ pub struct BullyNode {
     /// Identifies this node's current election.
     round: u64,
     round_numbers: UniqueNumbers,
-    /// For a candidate, the nodes that have halted. For a leader, the nodes that have confirmed it since it last counted a
-    /// majority.
+    /// For a candidate, the nodes that have replied `Halted`. For a leader, the nodes that have sent `Confirm` since the quorum
+    /// timer was last restarted.
     supporters: BTreeSet<NodeId>,
 }
 
@@ -145,7 +145,7 @@ impl BullyNode {
         ctx.set_timer(Timer::Timeout, ctx.options().timing.answer_timeout);
     }
 
-    /// Called once every lower node has halted or is presumed down.
+    /// Takes the lead, unless a required majority is missing. Runs once every lower node has halted or is presumed down.
     fn finish_halting(&mut self, ctx: &mut Ctx<'_>) {
         let may_lead = !ctx.options().requires_quorum || self.has_majority(ctx);
         if may_lead { self.start_leading(ctx) } else { self.defer_to_higher_node(ctx) }
@@ -174,14 +174,14 @@ impl BullyNode {
         self.supporters.len() + 1 >= majority(ctx.nodes()) as usize
     }
 
-    /// Leaves the election to higher nodes. The winner may need two answer timeouts, one for each of its phases.
+    /// Waits for a higher node to win. The timeout allows for the winner's probing and halting, one answer timeout each.
     fn defer_to_higher_node(&mut self, ctx: &mut Ctx<'_>) {
         self.phase = Phase::Deferring;
         self.role.become_waiting(ctx);
         if ctx.options().mistake == Some(Mistake::WaitsForever) {
             ctx.cancel_timer(Timer::Timeout);
         } else {
-            ctx.set_timer(Timer::Timeout, failure_timeout(ctx) + 2 * ctx.options().timing.answer_timeout);
+            ctx.set_timer(Timer::Timeout, staggered_leader_timeout(ctx) + 2 * ctx.options().timing.answer_timeout);
         }
     }
 
@@ -190,8 +190,8 @@ impl BullyNode {
     }
 
     fn handle_halt(&mut self, ctx: &mut Ctx<'_>, candidate: NodeId, round: u64) {
-        // The candidate may be the only node that has lost contact with the leader. Halting would then count this node towards
-        // two majorities.
+        // Ignore the request while following a higher leader: the candidate may be the only node that has lost contact with
+        // that leader, and this node must not count towards the majorities of both.
         if ctx.options().requires_quorum && self.follows_higher_than(candidate) {
             return;
         }
@@ -199,7 +199,7 @@ impl BullyNode {
         ctx.send(candidate, Message::Halted { round });
     }
 
-    /// Follows `leader` unless this node or its current leader is higher. The lower leader steps down once it hears from either.
+    /// Follows `leader`, unless this node or its current leader is higher. In that case a higher node will depose `leader`.
     fn follow_leader(&mut self, ctx: &mut Ctx<'_>, leader: NodeId) {
         let ignores_rival = self.role.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival);
         if leader < ctx.node() || self.follows_higher_than(leader) || ignores_rival {
@@ -207,15 +207,15 @@ impl BullyNode {
         }
         self.phase = Phase::Normal;
         self.role.become_follower(ctx, leader, u64::from(leader.0));
-        ctx.set_timer(Timer::Timeout, failure_timeout(ctx));
+        ctx.set_timer(Timer::Timeout, staggered_leader_timeout(ctx));
         if ctx.options().requires_quorum {
             ctx.send(leader, Message::Confirm);
         }
     }
 }
 
-/// How long this node waits for a heartbeat before it suspects the leader. With `stagger`, lower nodes wait longer.
-fn failure_timeout(ctx: &Ctx<'_>) -> Nanos {
+/// How long this node waits for a heartbeat before suspecting the leader. With the option `stagger`, lower nodes wait longer.
+fn staggered_leader_timeout(ctx: &Ctx<'_>) -> Nanos {
     let higher_count = u64::from(ctx.nodes() - 1 - ctx.node().0);
     ctx.options().timing.leader_timeout + higher_count * ctx.options().stagger
 }
@@ -234,10 +234,10 @@ impl Actor for BullyNode {
         BullyNode::default()
     }
 
-    /// At the first start, nodes behave as if their leader had just failed.
+    /// A restarted node starts an election at once. At the start of the run, a node first waits for the leader timeout.
     fn recover(&mut self, ctx: &mut Ctx<'_>, _: &[()]) {
         ctx.fact(Fact::Started);
-        if ctx.restarts() > 0 { self.start_election(ctx) } else { ctx.set_timer(Timer::Timeout, failure_timeout(ctx)) }
+        if ctx.restarts() > 0 { self.start_election(ctx) } else { ctx.set_timer(Timer::Timeout, staggered_leader_timeout(ctx)) }
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
@@ -252,7 +252,7 @@ impl Actor for BullyNode {
             Message::Halt { round } => self.handle_halt(ctx, from, round),
             Message::Halted { round } if self.phase == Phase::Halting && round == self.round => {
                 self.supporters.insert(from);
-                // The node's index is the number of lower nodes.
+                // All lower nodes have halted: node i has i lower nodes.
                 if self.supporters.len() == ctx.node().index() {
                     self.finish_halting(ctx);
                 }

@@ -6,17 +6,17 @@ use quorate::run::unsupported_message;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
-    /// Only a leader answers. A follower redirects the client.
+    /// A task that only the leader may do. A follower redirects the client to the leader.
     Work,
-    /// Every node that knows a leader answers.
+    /// Asks who the leader is. Any node that knows the leader answers.
     WhoLeads,
 }
 
-/// The leader, according to the node that answers.
+/// The response to either request: the current leader, according to the responding node.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Leader(pub NodeId);
 
-/// Elections replicate no data, so no operation is recorded in the history. Clients only measure the availability of a leader.
+/// Elections replicate no data, so there is no history to check. Clients only measure whether a leader is available.
 impl Object for Leader {
     type Request = Request;
     type Response = Leader;
@@ -32,6 +32,7 @@ impl Object for Leader {
         }
     }
 
+    /// Excludes every request from the history, so `call` and `answer` are only placeholders.
     fn concerns(_: &Request) -> bool {
         false
     }

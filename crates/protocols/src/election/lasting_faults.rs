@@ -1,5 +1,5 @@
-//! Finds faults that are still in effect at the end of a run, and under which no protocol can guarantee to elect a leader in
-//! time.
+//! Finds faults that are still in effect at the end of a run. Under such faults no protocol can guarantee to elect a leader in
+//! time, so the report does not count a missing leader as a violation.
 
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
@@ -11,7 +11,7 @@ const LOSS_PERCENT_MAX: u64 = 20;
 /// The slowdown factor of a host or a disk that runs at normal speed.
 const NORMAL_SPEED_PERMILLE: u32 = 1_000;
 
-/// Describes a condition that persists at the end of the run and may prevent an election, if there is one.
+/// Returns a description of a fault that persists at the end of the run and may prevent an election, if there is such a fault.
 pub(super) fn find_lasting_fault(outcome: &Outcome, node_count: u32) -> Option<String> {
     if has_unrepaired_fault(outcome) {
         return Some("the network has not settled".to_string());
@@ -25,7 +25,8 @@ pub(super) fn find_lasting_fault(outcome: &Outcome, node_count: u32) -> Option<S
 
 /// Whether a partition, a degraded link or a byzantine node remains at the end.
 fn has_unrepaired_fault(outcome: &Outcome) -> bool {
-    // Each fault that began counts as +1, and each repair as -1.
+    // Count each fault that took effect as +1, and each repair as -1. `outcome.strikes` has a record per planned fault:
+    // `times` counts the applications, and `touched` counts the affected nodes or, for a link repair, the ended faults.
     let active_fault_deltas = outcome.strikes.iter().map(|record| match record.planned.fault {
         Fault::Partition(..) | Fault::Degrade(..) if record.touched > 0 => i64::from(record.times),
         Fault::Byzantine(..) => record.touched as i64,
@@ -51,13 +52,13 @@ fn find_slow_node(outcome: &Outcome, node_count: u32) -> Option<(NodeId, &'stati
     final_factors.into_iter().find(|(_, factor)| *factor > NORMAL_SPEED_PERMILLE).map(|(node_and_fault, _)| node_and_fault)
 }
 
-/// The percentage of messages lost or corrupted at the links' configured rates. Excludes losses caused by `Degrade` faults, which
-/// have all ended by now.
+/// The percentage of messages lost or corrupted at the links' configured rates. Excludes the losses caused by `Degrade` faults,
+/// because the caller has established that those faults have ended.
 fn baseline_loss_percent(outcome: &Outcome) -> u64 {
     let counts = outcome.ledger.between_replicas();
-    let by_cause = DropCause::ALL.into_iter().zip(counts.dropped);
-    let lost: u64 =
-        by_cause.filter(|(cause, _)| matches!(cause, DropCause::Loss | DropCause::Corrupt)).map(|(_, count)| count).sum();
+    let drops_by_cause = DropCause::ALL.into_iter().zip(counts.dropped);
+    let lost_count: u64 =
+        drops_by_cause.filter(|(cause, _)| matches!(cause, DropCause::Loss | DropCause::Corrupt)).map(|(_, count)| count).sum();
     let degradations = outcome.strikes.iter().filter(|record| matches!(record.planned.fault, Fault::Degrade(..)));
-    100 * lost.saturating_sub(degradations.map(|record| record.messages_lost).sum()) / counts.sent.max(1)
+    100 * lost_count.saturating_sub(degradations.map(|record| record.messages_lost).sum()) / counts.sent.max(1)
 }

@@ -1,11 +1,11 @@
 //! Election by lease (Gray and Cheriton, "Leases", 1989): a node leads while a majority has granted it a lease.
 //!
-//! A node grants a lease to one holder at a time. The grant lasts `leader-timeout` on the grantor's clock, from the arrival of
-//! the request. The holder counts from when it sent the request, and shortens the lease to allow for clock drift. Its lease
+//! A node (the grantor) grants a lease to one holder at a time. The grant lasts `leader-timeout` on the grantor's clock, from the
+//! arrival of the request. The holder counts from sending the request, and shortens the lease to allow for clock drift. The lease
 //! therefore ends before any grant expires, whatever the message delays. Any two majorities intersect, so leases never overlap.
 //!
-//! Grants are not persisted, so a restarted node grants nothing until any earlier grant must have expired. Leases never overlap,
-//! so terms are not needed and all leaders have term 0.
+//! Grants are not persisted, so a restarted node grants nothing for one `leader-timeout`. The protocol needs no terms, so every
+//! leader reports term 0.
 
 use super::clients::{Leader, Request};
 use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER, UniqueLeader};
@@ -41,26 +41,26 @@ pub enum Mistake {
     /// A leader uses the whole lease, with no margin for clock drift.
     #[variant(caught_by = ONE_LEADER.name)]
     NoDriftMargin,
-    /// A leader counts its lease from when a grant arrives instead of from when it sent the request.
+    /// A leader counts its lease from when a grant arrives instead of from when the request was sent.
     #[variant(caught_by = ONE_LEADER.name)]
     CountsFromGrant,
     /// A restarted node grants a lease at once, although its last grant may still be valid.
     #[variant(caught_by = ONE_LEADER.name)]
     GrantsAfterRestart,
-    /// A candidate counts late grants from an earlier attempt, although it has already released them.
+    /// A candidate counts grants that arrive late from an earlier attempt, although it has already released those grants.
     #[variant(caught_by = ONE_LEADER.name)]
     CountsReleased,
 }
 
 impl Options {
-    /// The length of a lease on its holder's clock, which may be slow while the clocks of the grantors are fast.
+    /// How long a holder may use a lease, on its own clock. Assumes the worst drift: a slow holder and fast grantors.
     fn usable_lease_duration(&self) -> Nanos {
         let drift = if self.mistake == Some(Mistake::NoDriftMargin) { 0 } else { u128::from(self.drift_ppm) };
         (u128::from(self.timing.leader_timeout) * (MILLION - drift) / (MILLION + drift)) as Nanos
     }
 
     fn validate(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
-        // A renewal starts one heartbeat after the previous one, and its answers must arrive before the lease ends.
+        // A renewal starts one heartbeat interval after the previous renewal, and must be answered before the lease ends.
         let renewal_time_max = self.timing.heartbeat_interval + self.timing.answer_timeout;
         if self.usable_lease_duration() <= renewal_time_max {
             let field = if self.timing.leader_timeout <= renewal_time_max { "leader-timeout" } else { "drift-ppm" };
@@ -74,7 +74,7 @@ impl Options {
     }
 }
 
-/// `requested_at` is the time of the request on the holder's monotonic clock, which never goes back, even across a restart.
+/// `requested_at` is when the holder sent the request, on the holder's monotonic clock. That clock survives restarts.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// A candidate asks for a grant.
@@ -86,6 +86,7 @@ pub enum Message {
     /// A leader asks to extend its grant.
     #[kind(heartbeat)]
     Renew { requested_at: u64 },
+    /// Answers `Renew`.
     #[kind(heartbeat)]
     Renewed { requested_at: u64 },
 }
@@ -93,7 +94,7 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     Heartbeat,
-    /// A leader's lease or a candidate's attempt has expired. In any other role, it is time to become a candidate.
+    /// Ends a leader's lease or a candidate's attempt. In any other role, starts an election.
     Timeout,
 }
 
@@ -102,6 +103,7 @@ pub enum Timer {
 struct OutgoingGrant {
     /// `None` after a restart, when the holder is unknown.
     holder: Option<NodeId>,
+    /// The time of the holder's latest request, on the holder's monotonic clock.
     requested_at: u64,
     /// In nanoseconds on the grantor's monotonic clock.
     expires_at: u64,
@@ -111,11 +113,11 @@ struct OutgoingGrant {
 pub struct LeaseNode {
     role: Role,
     outgoing_grant: OutgoingGrant,
-    /// When this node last became a candidate. Grants for earlier requests may have been released.
+    /// When this node last became a candidate. This node may have released any grant that it requested before then.
     candidate_since: u64,
     /// For each grantor, the time until which this node may rely on the grant.
     grant_expiries: BTreeMap<NodeId, u64>,
-    /// The time until which a majority of `grant_expiries` is valid.
+    /// The end of this node's lease: the time until which a majority of the grants is valid.
     lease_expiry: u64,
 }
 
@@ -158,14 +160,14 @@ impl LeaseNode {
             return false;
         }
         // Keep the newest request time. Otherwise a delayed request would let a stale release cancel a newer grant.
-        let last = self.outgoing_grant;
-        let requested_at = if last.holder == Some(holder) { requested_at.max(last.requested_at) } else { requested_at };
+        let previous = self.outgoing_grant;
+        let requested_at = if previous.holder == Some(holder) { requested_at.max(previous.requested_at) } else { requested_at };
         let expires_at = now + ctx.options().timing.leader_timeout;
         self.outgoing_grant = OutgoingGrant { holder: Some(holder), requested_at, expires_at };
         true
     }
 
-    /// Records a grant. Once a majority of the grants is valid, this node becomes the leader or extends its lease.
+    /// Records a grant. With valid grants from a majority, this node becomes the leader or extends its lease.
     fn handle_grant(&mut self, ctx: &mut Ctx<'_>, grantor: NodeId, requested_at: u64) {
         let (options, now) = (ctx.options(), ctx.elapsed_clock());
         let is_released = requested_at < self.candidate_since && options.mistake != Some(Mistake::CountsReleased);
@@ -176,7 +178,7 @@ impl LeaseNode {
         let valid_until = self.grant_expiries.entry(grantor).or_default();
         *valid_until = (*valid_until).max(lease_start + options.usable_lease_duration());
 
-        // In ascending order, the expiries from this index onwards are a majority, so the lease lasts until the first of them.
+        // The lease lasts while a majority of grants is valid. In ascending order of expiry, that majority starts at this index.
         let Some(majority_index) = self.grant_expiries.len().checked_sub(majority(ctx.nodes()) as usize) else { return };
         let mut expiries: Vec<u64> = self.grant_expiries.values().copied().collect();
         let lease_expiry = *expiries.select_nth_unstable(majority_index).1;
@@ -191,7 +193,7 @@ impl LeaseNode {
         }
     }
 
-    /// A leader ignores another node's renewal, which must be stale while the leader's own lease is valid.
+    /// Renews the sender's grant and follows the sender. A leader ignores the renewal, which can only be stale.
     fn handle_renew(&mut self, ctx: &mut Ctx<'_>, leader: NodeId, requested_at: u64) {
         match self.role {
             Role::Leader => return,
@@ -207,7 +209,7 @@ impl LeaseNode {
         schedule_candidacy(ctx, ctx.options().timing.leader_timeout);
     }
 
-    /// Ends a candidacy or a leadership, so that other candidates need not wait until its grants expire.
+    /// Ends this node's candidacy or leadership, and releases its grants so that other candidates need not wait for their expiry.
     fn release_grants(&mut self, ctx: &mut Ctx<'_>) {
         let now = ctx.elapsed_clock();
         self.role.become_waiting(ctx);
@@ -227,7 +229,7 @@ impl LeaseNode {
 }
 
 /// Sets the timer that starts a candidacy after `delay` plus a random jitter. `delay` is never 0, so the new requests have a
-/// later timestamp than the last `Release`, which therefore cannot cancel their grants.
+/// later `requested_at` than the last `Release`. A delayed `Release` therefore cannot cancel the new grants.
 fn schedule_candidacy(ctx: &mut Ctx<'_>, delay: Nanos) {
     ctx.set_timer_within(Timer::Timeout, delay, delay + ctx.options().jitter);
 }
@@ -280,7 +282,7 @@ impl Actor for LeaseNode {
         }
     }
 
-    /// Checks the clock, because after a pause a request may be handled before the timer that ends the lease.
+    /// Refuses the request if the lease has expired. After a pause, a request may be handled before the lease timer fires.
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
         if self.role.is_leader() && ctx.elapsed_clock() >= self.lease_expiry {
             return ctx.refuse(operation);

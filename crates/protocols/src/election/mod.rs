@@ -1,17 +1,17 @@
-//! Leader election: the nodes elect a leader, and elect another when it fails.
+//! Leader election: the nodes elect a leader, and replace the leader when it fails.
 //!
 //! | protocol | guarantee | assumption for safety |
 //! |---|---|---|
 //! | [`bully`] | one leader at a time | a node that does not answer in time is down |
 //! | [`ring`] | one leader at a time | same as `bully` |
 //! | [`lease`] | one leader at a time | clocks drift within a bound |
-//! | [`consensus`] | one leader per epoch | none; a deposed leader may not know it yet |
+//! | [`consensus`] | one leader per epoch | none; a deposed leader may still believe that it leads |
 //!
-//! All four also guarantee that the live nodes agree on a live leader once the network has settled, if round trips are
-//! shorter than the answer timeout. A leader sends heartbeats to all nodes, and a node that misses them starts an election.
+//! All four also guarantee that the live nodes agree on a live leader once the network has settled, provided that round trips
+//! are shorter than the option `answer-timeout`. A leader sends heartbeats, and a node that misses them starts an election.
 //!
-//! Each node keeps its role in a [`role::Role`], which reports every change to the simulator as a [`role::Fact`]. `timeline`
-//! combines these facts with the crashes and pauses of a run, and `report` derives checks and metrics from the result.
+//! Each node keeps its role in a [`role::Role`], which reports every change to the simulator as an event, a [`role::Fact`]. The
+//! `timeline` module merges these events with a run's crashes and pauses, and `report` derives the checks and metrics.
 
 pub mod bully;
 pub mod clients;

@@ -1,4 +1,5 @@
-//! The checks and metrics that all election protocols share.
+//! The checks and metrics that all election protocols share. They are computed from a [`Timeline`] of the nodes' role changes,
+//! which the nodes report as facts. An *overlap* is a period with more than one leader.
 
 use super::lasting_faults::find_lasting_fault;
 use super::role::Fact;
@@ -37,7 +38,7 @@ pub(super) const METRICS: &[MetricInfo] =
 
 /// Once faults have ended, a leader must be elected within this many election attempts.
 const ATTEMPTS_MAX: u64 = 6;
-/// Limits the length of each list in messages and evidence.
+/// The maximum number of nodes, elections or overlaps that a verdict or the JSON evidence lists.
 const ITEMS_SHOWN_MAX: usize = 10;
 
 /// What a protocol guarantees with the options of a run.
@@ -56,7 +57,7 @@ pub(super) enum UniqueLeader {
     Always,
     /// Only while every live node answers within `round_trip_max`.
     IfSynchronous { round_trip_max: Nanos },
-    /// Only within one epoch, which the protocol's own monitor checks.
+    /// Only within each epoch. The protocol's own monitor checks this guarantee.
     PerEpoch,
 }
 
@@ -79,7 +80,7 @@ pub(super) fn report(job: &Job<'_>, facts: &[(Time, NodeId, Fact)], guarantees: 
     }
 }
 
-/// Returns the reason why the run's timeline is incomplete, or `None` if it is complete.
+/// Returns the reason why the run's timeline is incomplete, or `None` if the timeline is complete.
 fn incompleteness_reason(facts: &[(Time, NodeId, Fact)], outcome: &Outcome) -> Option<&'static str> {
     if facts.len() >= FACTS_KEPT_MAX || outcome.strikes.iter().any(|fault| fault.times as usize > APPLICATIONS_KEPT_MAX) {
         return Some("the run has too many role changes or faults to record; shorten it or use fewer nodes");
@@ -102,7 +103,7 @@ fn check_one_leader(job: &Job<'_>, outcome: &Outcome, timeline: &Timeline, guara
 
 /// Fails if the running nodes disagree on the leader at the end, although they had enough voters and enough time without faults.
 fn check_agreement(outcome: &Outcome, timeline: &Timeline, guarantees: &Guarantees) -> Verdict {
-    if timeline.is_agreed {
+    if timeline.has_agreed_leader {
         return Verdict::Ok;
     }
     let mut nodes_by_leader: BTreeMap<Option<NodeId>, Vec<NodeId>> = BTreeMap::new();
@@ -142,10 +143,10 @@ fn last_fault_time(outcome: &Outcome) -> Time {
 
 fn compute_metrics(outcome: &Outcome, timeline: &Timeline) -> Vec<(&'static str, f64)> {
     let won_count = timeline.won_elections.len();
-    let overlap = timeline.overlaps.iter().map(|overlap| overlap.until - overlap.from).sum();
+    let overlap_time = timeline.overlaps.iter().map(|overlap| overlap.until - overlap.from).sum();
     let leaders_max = timeline.overlaps.iter().map(|overlap| overlap.leaders.len()).max().unwrap_or(won_count.min(1));
     let mut metrics = vec![
-        (OVERLAP_TIME.name, seconds(overlap)),
+        (OVERLAP_TIME.name, seconds(overlap_time)),
         (LEADERLESS_TIME.name, seconds(timeline.leaderless_time)),
         (ELECTIONS_WON.name, won_count as f64),
         (LEADERS_MAX.name, leaders_max as f64),
@@ -157,7 +158,7 @@ fn compute_metrics(outcome: &Outcome, timeline: &Timeline) -> Vec<(&'static str,
         metrics.push((MESSAGES_PER_ELECTION.name, message_count as f64 / won_count as f64));
         metrics.push((MEAN_ELECTION_TIME.name, seconds(total_time) / won_count as f64));
     }
-    if timeline.is_agreed {
+    if timeline.has_agreed_leader {
         metrics.push((TIME_TO_AGREEMENT.name, seconds(timeline.agreement_changed_at.since(last_fault_time(outcome)))));
     }
     metrics
@@ -170,11 +171,11 @@ fn build_evidence(outcome: &Outcome, timeline: &Timeline) -> Value {
     let overlaps = timeline.overlaps.iter().take(ITEMS_SHOWN_MAX).map(|Overlap { leaders, from, until }| {
         json!({ "leaders": format_nodes(leaders), "from_sec": from.seconds(), "until_sec": until.seconds() })
     });
-    let sent = outcome.ledger.by_kind().filter(|(kind, counts)| kind.role != MessagePurpose::Client && counts.sent > 0);
+    let sent_kinds = outcome.ledger.by_kind().filter(|(kind, counts)| kind.role != MessagePurpose::Client && counts.sent > 0);
     json!({
         "first_elections": elections.collect::<Vec<_>>(),
         "first_overlaps": overlaps.collect::<Vec<_>>(),
-        "messages": sent.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect::<Map<_, _>>(),
+        "messages": sent_kinds.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect::<Map<_, _>>(),
     })
 }
 

@@ -1,11 +1,11 @@
-//! A node's role in an election. Each change of role is reported as a fact, which checks and fault triggers observe.
+//! A node's role in an election. The node reports each change of role as a fact: an event that checks and fault triggers observe.
 
 use super::clients::{Leader, Request};
 use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
 
 /// Role changes that a node reports. If several nodes claim to lead, a fault that targets `"leader"` hits the node with the
-/// highest `term`. Each protocol defines its own terms.
+/// highest `term`. Each protocol chooses what to report as its term.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node started or restarted, and knows no leader yet.
@@ -47,7 +47,7 @@ impl Role {
         self == Role::Leader
     }
 
-    /// The leader, if it is another node.
+    /// The leader that this node follows; `None` unless this node is a follower.
     pub fn followed_leader(self) -> Option<NodeId> {
         match self {
             Role::Follower { leader, .. } => Some(leader),
@@ -86,7 +86,7 @@ impl Role {
         ctx.fact(fact);
     }
 
-    /// Serves a client. Any node that knows the leader can name it, but only the leader does work.
+    /// Handles a client request. A follower answers `WhoLeads` itself, but redirects `Work` to the leader.
     pub fn handle_request<A: Actor<Response = Leader>>(self, ctx: &mut Context<'_, A>, operation: OpId, request: Request) {
         match (self, request) {
             (Role::Leader, _) => ctx.reply(operation, Leader(ctx.node())),
@@ -96,7 +96,7 @@ impl Role {
         }
     }
 
-    /// The state shown in diagrams, with up to two protocol-specific values.
+    /// The state shown in diagrams, with up to two protocol-specific (name, value) pairs. An empty name marks an unused pair.
     pub fn summary(self, protocol_values: [(&'static str, u64); 2]) -> StateSummary {
         let role = match self {
             Role::Waiting => "waiting",
@@ -106,7 +106,7 @@ impl Role {
         };
         let leader = self.followed_leader().map_or(("", 0), |leader| ("leader", u64::from(leader.0)));
         let mut values = [protocol_values[0], protocol_values[1], leader];
-        // Move unused slots to the end.
+        // Move the unused pairs to the end.
         values.sort_by_key(|(name, _)| name.is_empty());
         StateSummary { role, is_highlighted: self.is_leader(), values }
     }

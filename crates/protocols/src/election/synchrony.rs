@@ -10,9 +10,10 @@ use quorate_engine::time::format_duration;
 
 const BILLION: u128 = 1_000_000_000;
 
-/// Describes how a live node may have failed to answer within `round_trip_max` at some time before `until`. Returns `None` if
-/// that cannot have happened. The ledger does not record when messages were lost or late, so all such messages of the run count.
+/// Returns a reason, if there is any, why a live node may have failed to answer within `round_trip_max` before `until`. The
+/// ledger (the run's message statistics) has no timestamps, so a lost or late message counts even if it was sent after `until`.
 pub(super) fn find_synchrony_violation(setup: &Setup, outcome: &Outcome, round_trip_max: Nanos, until: Time) -> Option<String> {
+    // `strikes` has one record per planned fault, and `touched > 0` means that the fault took effect.
     let earlier_faults =
         || outcome.strikes.iter().filter(|record| record.touched > 0 && record.first.is_some_and(|at| at <= until));
     let breaks_synchrony = |cause| match cause {
@@ -20,8 +21,8 @@ pub(super) fn find_synchrony_violation(setup: &Setup, outcome: &Outcome, round_t
         DropCause::Partition => earlier_faults().any(|record| matches!(record.planned.fault, Fault::Partition(..))),
         _ => true,
     };
-    let mut dropped = DropCause::ALL.into_iter().zip(outcome.ledger.between_replicas().dropped);
-    if let Some((cause, count)) = dropped.find(|&(cause, count)| count > 0 && breaks_synchrony(cause)) {
+    let mut drops_by_cause = DropCause::ALL.into_iter().zip(outcome.ledger.between_replicas().dropped);
+    if let Some((cause, count)) = drops_by_cause.find(|&(cause, count)| count > 0 && breaks_synchrony(cause)) {
         return Some(format!("messages were lost ({}: {count})", cause.name()));
     }
     let mut drift_ppb_max = (0..setup.nodes).map(|node| setup.usual_drift(NodeId(node))).max().unwrap_or(0);
@@ -34,7 +35,7 @@ pub(super) fn find_synchrony_violation(setup: &Setup, outcome: &Outcome, round_t
         }
     }
     let delay_max = outcome.ledger.delays().quantile(1.0).unwrap_or(0) + outcome.host_waits.longest;
-    // A fast clock shortens the timeout.
+    // A fast clock makes the timeout fire early, so measure the round trip on the fastest clock.
     let round_trip = (2 * u128::from(delay_max) * (BILLION + drift_ppb_max.max(0) as u128) / BILLION) as Nanos;
     (round_trip >= round_trip_max).then(|| format!("a round trip could take {}", format_duration(round_trip)))
 }

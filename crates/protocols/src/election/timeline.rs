@@ -1,7 +1,7 @@
 //! Reconstructs which nodes were leaders at each moment, from the role changes that nodes report and from the crashes and
 //! pauses of a run.
 //!
-//! Only running nodes count: a paused leader cannot act, so it counts as a leader again only when it resumes. States of zero
+//! Only running nodes count: a paused leader cannot act, so it does not count as a leader until it resumes. States of zero
 //! duration are ignored, because one leader may step down and another take over in the same instant.
 
 use super::role::Fact;
@@ -18,7 +18,7 @@ pub(super) enum Event {
     Resume,
 }
 
-/// Merges facts and node faults in chronological order. At equal times the facts come first, because they may trigger faults.
+/// Merges role changes (`facts`) and node faults by time. At equal times the facts come first, because facts may trigger faults.
 pub(super) fn merge_events(
     facts: &[(Time, NodeId, Fact)],
     faults: &[FaultRecord],
@@ -56,7 +56,7 @@ pub(super) struct NodeState {
     pub(super) leader: Option<NodeId>,
 }
 
-/// A period in which the same two or more nodes lead.
+/// A period in which several nodes lead at once, and the set of leaders does not change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Overlap {
     pub(super) leaders: Vec<NodeId>,
@@ -68,7 +68,7 @@ pub(super) struct Overlap {
 pub(super) struct Election {
     pub(super) winner: NodeId,
     pub(super) won_at: Time,
-    /// Measured from the earliest candidacy that was still unresolved.
+    /// The time from the earliest unresolved candidacy of any node until `won_at`.
     pub(super) duration: Nanos,
 }
 
@@ -81,15 +81,15 @@ pub(super) struct Timeline {
     pub(super) leaderless_time: Nanos,
     pub(super) won_elections: Vec<Election>,
     /// Whether all running nodes agree on a running leader at the end.
-    pub(super) is_agreed: bool,
-    /// When `is_agreed` last changed.
+    pub(super) has_agreed_leader: bool,
+    /// When `has_agreed_leader` last changed.
     pub(super) agreement_changed_at: Time,
     now: Time,
     /// The running nodes that consider themselves leaders.
     leaders: BTreeSet<NodeId>,
-    /// For each leader (`None`: no leader), the number of running nodes that report it. Never contains a count of 0.
+    /// For each leader (`None`: no leader), the number of running nodes that name that leader. Never contains a count of 0.
     supporter_counts: BTreeMap<Option<NodeId>, u32>,
-    /// The time at which each node began trying to replace its leader.
+    /// When each current candidate first became a candidate.
     candidate_since: BTreeMap<NodeId, Time>,
 }
 
@@ -117,10 +117,10 @@ impl Timeline {
                 _ => self.overlaps.push(Overlap { leaders: self.leaders.iter().copied().collect(), from: self.now, until: at }),
             }
         }
-        // A running leader names itself, so if there is one and all nodes name the same leader, they all name that one.
-        let is_agreed = !self.leaders.is_empty() && self.supporter_counts.len() == 1;
-        if is_agreed != self.is_agreed {
-            (self.is_agreed, self.agreement_changed_at) = (is_agreed, self.now);
+        // A running leader names itself, so if all running nodes name the same node, that node is the running leader.
+        let has_agreed_leader = !self.leaders.is_empty() && self.supporter_counts.len() == 1;
+        if has_agreed_leader != self.has_agreed_leader {
+            (self.has_agreed_leader, self.agreement_changed_at) = (has_agreed_leader, self.now);
         }
         self.now = at;
     }
@@ -184,7 +184,7 @@ mod tests {
         let events: Vec<_> = starts.iter().chain(script).map(|&(at, node, event)| (Time(at), NodeId(node), event)).collect();
         let timeline = Timeline::new(&events, 2, Time(100));
         let overlaps: Vec<(u64, u64)> = timeline.overlaps.iter().map(|overlap| (overlap.from.0, overlap.until.0)).collect();
-        let agreed_since = timeline.is_agreed.then_some(timeline.agreement_changed_at.0);
+        let agreed_since = timeline.has_agreed_leader.then_some(timeline.agreement_changed_at.0);
         assert_eq!((&*overlaps, timeline.leaderless_time, agreed_since), expected);
     }
 

@@ -13,7 +13,7 @@ pub struct TimingOptions {
     /// How long a node waits for a heartbeat before it suspects the leader. In `lease-election`, this is the lease duration.
     #[option(default = "500ms")]
     pub leader_timeout: Nanos,
-    /// How long a node waits for answers in an election. It should exceed the longest round trip.
+    /// How long a node waits for answers in an election. This timeout should exceed the longest round trip.
     #[option(default = "100ms")]
     pub answer_timeout: Nanos,
 }

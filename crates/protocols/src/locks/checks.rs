@@ -1,6 +1,7 @@
-//! The checks of all lock services. A holder is a node that acquires a lock, and a tenure is the time in which it could rely on
-//! its lease. Each guarantee depends on assumptions. If an assumption was broken before a violation, the protocol is not at
-//! fault: the check reports "not judged" with both events, and the metrics still count the violation.
+//! The checks of all lock services. A *holder* is a node that acquires a lock, a *tenure* is the time in which a holder could
+//! rely on its lease, and the *guard* is the resource's defence against expired leases. Each guarantee depends on assumptions. If
+//! an assumption was broken before a violation, the protocol is not at fault: the check reports "not judged" and describes both
+//! events. The metrics still count the violation.
 
 use super::fact::Fact;
 use super::faults::NodeFaults;
@@ -37,30 +38,31 @@ pub(super) fn checks_for(service: &Service) -> &'static [CheckInfo] {
 
 pub(super) fn add_checks(run: &RunView<'_, Node>, observations: &Observations, faults: &NodeFaults, report: &mut Report) {
     let options = run.options;
-    // For each guarantee, find its excuse: the first event, if any, that broke one of its assumptions.
+    // For each guarantee, find an excuse for violations: the first event, if any, that broke an assumption of the guarantee.
     let servers_with_disk = if matches!(options.service, Service::Single | Service::Raft(_)) { options.server_count } else { 0 };
     let corrupt_server = (0..servers_with_disk).filter_map(|server| first_corruption(faults, NodeId(server))).min();
     let corrupt_resource = first_corruption(faults, resource_node(run.job.setup.nodes));
     let grant_loss = earliest([first_failover(run), corrupt_server]);
     let exclusion_excuse = earliest([first_clock_deviation(run, observations), grant_loss.clone(), first_immediate_restart(run)]);
-    let token_loss = earliest([grant_loss, corrupt_resource.clone()]);
+    let fencing_excuse = earliest([grant_loss, corrupt_resource.clone()]);
     let interleaving_excuse = match options.guard {
         Guard::None => Some((Time::ZERO, "the resource has no guard".to_string())),
-        Guard::Fencing => token_loss.clone(),
+        Guard::Fencing => fencing_excuse.clone(),
         Guard::CheckAndSet => corrupt_resource.clone(),
     };
     // Find the first violation of each guarantee.
     let histories = || observations.by_key.values();
     let overlap = histories().flat_map(KeyHistory::overlaps).map(describe_overlap).min();
     let interleaving = histories().flat_map(KeyHistory::interleavings).map(describe_interleaving).min();
-    let regression = histories().flat_map(KeyHistory::token_regressions).map(describe_regression).min();
+    let token_regression = histories().flat_map(KeyHistory::token_regressions).map(describe_regression).min();
     let stale_access = histories().filter(|_| options.guard == Guard::Fencing).find_map(find_stale_access);
     let verdicts = [
         verdict_for(overlap, exclusion_excuse),
         verdict_for(interleaving, interleaving_excuse),
-        verdict_for(regression.or(stale_access), token_loss),
+        verdict_for(token_regression.or(stale_access), fencing_excuse),
     ];
-    // Interleaved critical sections or a corrupt resource disk can lose updates, which also fails the linearizability check.
+    // Interleaved critical sections or a corrupt resource disk can lose updates, and a lost update violates linearizability.
+    // If either cause is excused, excuse the linearizability check too.
     let lost_update_excuse = match &verdicts[1] {
         Verdict::NotJudged(reason) => Some(reason.clone()),
         _ => corrupt_resource.map(|(_, reason)| format!("violated, but not promised because {reason}")),
@@ -91,6 +93,7 @@ fn earliest<const N: usize>(findings: [Option<Finding>; N]) -> Option<Finding> {
     findings.into_iter().flatten().min()
 }
 
+/// Finds the first time that a server's clock ran faster, or a holder's clock slower, than the option `drift-ppm` allows.
 fn first_clock_deviation(run: &RunView<'_, Node>, observations: &Observations) -> Option<Finding> {
     let (options, clock_readings) = (run.options, &observations.clock_readings);
     let find_fast_clock = |server| clock_readings.find_fast_interval(NodeId(server), options.expiry_clock, options.drift_ppm);
@@ -100,7 +103,8 @@ fn first_clock_deviation(run: &RunView<'_, Node>, observations: &Observations) -
     (0..options.server_count).filter_map(find_fast_clock).chain(observations.tenures().filter_map(find_slow_clock)).min()
 }
 
-/// A corrupt last record looks like a torn write, so recovery drops it even though the node has already acknowledged it.
+/// Corruption excuses violations because recovery mistakes a corrupt last record for a torn write, and drops that record even
+/// though the node has already acknowledged it.
 fn first_corruption(faults: &NodeFaults, node: NodeId) -> Option<Finding> {
     faults.first_corruption(node).map(|time| (time, format!("the disk of {node} was corrupted at {time}")))
 }
@@ -125,8 +129,8 @@ fn describe_overlap((earlier, later): (Tenure, Tenure)) -> Finding {
     (at, format!("{second_holder} acquired lock {key} at {at}, while {first_holder} held it from {from} to {to}"))
 }
 
-fn describe_interleaving(Interleaving { read, other, write }: Interleaving) -> Finding {
-    let ((read_at, _), (other_at, other_access), (written_at, write_access)) = (read, other, write);
+fn describe_interleaving(Interleaving { read, intruding, write }: Interleaving) -> Finding {
+    let ((read_at, _), (other_at, other_access), (written_at, write_access)) = (read, intruding, write);
     let (lease, intruder) = (write_access.lease, other_access.lease);
     let action = if other_access.write.is_some() { "wrote" } else { "read" };
     let evidence = format!(
@@ -144,7 +148,7 @@ fn describe_regression((earlier, later): (Tenure, Tenure)) -> Finding {
     (later.acquired_at, evidence)
 }
 
-/// Finds the first accepted access whose token is lower than an earlier token, or was also used by another holder.
+/// Finds the first accepted access whose token is lower than an earlier token, or equal to another holder's token.
 fn find_stale_access(history: &KeyHistory) -> Option<Finding> {
     let to_checker_access = |(time, access): &(Time, Access)| exclusion::Access {
         holder: access.lease.id.holder.0.into(),

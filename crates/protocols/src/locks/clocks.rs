@@ -43,8 +43,8 @@ impl ClockReadings {
         self.by_clock.get(&(node, clock)).map_or(&[], Vec::as_slice)
     }
 
-    /// The true time at which a node's monotonic clock showed `target`, interpolated between two readings. Beyond the last
-    /// reading, returns the earliest time at which a clock that gains at most `drift_ppm_max` could show `target`.
+    /// The true time at which a node's monotonic clock showed `target`, interpolated between two recorded readings. After
+    /// the last reading, returns the earliest such time for a clock that runs fast by at most `drift_ppm_max`.
     pub(super) fn to_true_time(&self, node: NodeId, target: i64, drift_ppm_max: impl FnOnce() -> u64) -> Time {
         let readings = self.readings_of(node, Clock::Elapsed);
         let (earlier, later) = readings.split_at(readings.partition_point(|(_, reading)| *reading < target));
@@ -64,20 +64,20 @@ impl ClockReadings {
         }
     }
 
-    /// Finds the first interval in which a server's clock was too fast, which ends leases early. A slow clock only lengthens
-    /// them. Returns the end of the interval, because a server reads its clock whenever it lets a lease expire.
+    /// Finds the first interval in which a server's clock was too fast, and so may have ended a lease early. Returns the end of
+    /// the interval and a description. No lease expires inside an interval, because each expiry records a reading.
     pub(super) fn find_fast_interval(&self, server: NodeId, clock: Clock, drift_ppm: u64) -> Option<(Time, String)> {
         let interval =
             intervals(self.readings_of(server, clock)).find(|interval| interval.gain_ns() > interval.tolerance_ns(drift_ppm))?;
         Some((interval.to, interval.describe(server)))
     }
 
-    /// Finds the first interval within `lease` in which a holder's clock was too slow, so that the holder relies on its lease for
-    /// too long. Returns the start of the interval, because a holder may read its clock only after the harm is done.
-    pub(super) fn find_slow_interval(&self, holder: NodeId, lease: Range<Time>, drift_ppm: u64) -> Option<(Time, String)> {
+    /// Finds the first interval within `lease_period` in which a holder's clock was too slow, so that the holder may overrun
+    /// its lease. Returns the start of the interval and a description, because a violation may precede the holder's next reading.
+    pub(super) fn find_slow_interval(&self, holder: NodeId, lease_period: Range<Time>, drift_ppm: u64) -> Option<(Time, String)> {
         let readings = self.readings_of(holder, Clock::Elapsed);
-        let interval = intervals(&readings[readings.partition_point(|(time, _)| *time < lease.start)..])
-            .take_while(|interval| interval.from < lease.end)
+        let interval = intervals(&readings[readings.partition_point(|(time, _)| *time < lease_period.start)..])
+            .take_while(|interval| interval.from < lease_period.end)
             .find(|interval| -interval.gain_ns() > interval.tolerance_ns(drift_ppm))?;
         Some((interval.from, interval.describe(holder)))
     }
@@ -101,6 +101,7 @@ impl Interval {
         i128::from(self.measured_ns) - i128::from(self.to - self.from)
     }
 
+    /// The largest gain or loss that the drift bound allows in this interval.
     fn tolerance_ns(&self, drift_ppm: u64) -> i128 {
         i128::from(self.to - self.from) * i128::from(drift_ppm) / i128::from(MILLION) + ROUNDING_ERROR_NS
     }
@@ -135,13 +136,13 @@ mod tests {
     fn only_fast_servers_and_slow_holders_violate_the_drift_bound() {
         let within_bound = [(2_010_000, false, false), (1_990_000, false, false)];
         let beyond_bound = [(2_010_100, true, false), (1_989_900, false, true), (0, false, true)];
-        for (last, is_fast, is_slow) in within_bound.into_iter().chain(beyond_bound) {
-            let readings = readings(&[(0, 0), (1_000_000, 1_000_000), (2_000_000, last)]);
+        for (last_reading, is_fast, is_slow) in within_bound.into_iter().chain(beyond_bound) {
+            let readings = readings(&[(0, 0), (1_000_000, 1_000_000), (2_000_000, last_reading)]);
             let too_fast = readings.find_fast_interval(NODE, Clock::Elapsed, 10_000).map(|(time, _)| time);
-            assert_eq!(too_fast, is_fast.then_some(Time(2_000_000)), "last reading {last}");
+            assert_eq!(too_fast, is_fast.then_some(Time(2_000_000)), "last reading {last_reading}");
             let too_slow = |end| readings.find_slow_interval(NODE, Time::ZERO..Time(end), 10_000).map(|(time, _)| time);
-            assert_eq!(too_slow(1_500_000), is_slow.then_some(Time(1_000_000)), "last reading {last}");
-            assert_eq!(too_slow(1_000_000), None, "last reading {last}, after the lease");
+            assert_eq!(too_slow(1_500_000), is_slow.then_some(Time(1_000_000)), "last reading {last_reading}");
+            assert_eq!(too_slow(1_000_000), None, "last reading {last_reading}, after the lease");
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Declares the four lock services as protocols. They share one actor, and differ in their options, checks and planted mistakes.
+//! Declares the four lock services as protocols. They share one actor, and differ in their options, checks and planted mistakes
+//! (deliberate bugs). In each, *holders* acquire a lock in order to access a *resource*, which runs on the last node.
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::node::Node;
@@ -13,7 +14,7 @@ const fn variant_info(mistake: Mistake) -> registry::Variant {
     <Mistake as Variants>::VARIANTS[mistake as usize]
 }
 
-/// The items that the declarations of all services share.
+/// Expands to the associated items that are identical in all four `Declaration` impls.
 macro_rules! common_declaration_items {
     () => {
         type Actor = Node;
@@ -49,7 +50,7 @@ impl Declaration for LeaseLock {
         variant_info(Mistake::NoFencing),
         variant_info(Mistake::UnfencedReads),
         variant_info(Mistake::ResourceForgetsToken),
-        variant_info(Mistake::ValidityFromGrant),
+        variant_info(Mistake::CountsLeaseFromGrant),
         variant_info(Mistake::NoDriftAllowance),
         variant_info(Mistake::ReleaseIgnoresOwner),
         variant_info(Mistake::GrantBeforeSync),
@@ -71,7 +72,7 @@ impl Declaration for LeaseLock {
 
 #[derive(Clone, Options)]
 pub(super) struct ReplicatedLock {
-    /// Number of lock servers, which are the first nodes. Capped so that the last node remains the resource.
+    /// Number of lock servers, which run on the first nodes. Capped at `nodes` - 1, because the last node runs the resource.
     #[option(name = "servers", default = 2, range = 1..=1_000)]
     server_count: u32,
     /// How the resource protects itself against a lock holder whose lease has expired.
@@ -103,7 +104,7 @@ impl Declaration for ReplicatedLock {
 
 #[derive(Clone, Options)]
 pub(super) struct RaftLock {
-    /// Number of lock servers, which are the first nodes. Capped so that the last node remains the resource.
+    /// Number of lock servers, which run on the first nodes. Capped at `nodes` - 1, because the last node runs the resource.
     #[option(name = "servers", default = 3, range = 1..=1_000)]
     server_count: u32,
     /// How the resource protects itself against a lock holder whose lease has expired.
@@ -135,7 +136,7 @@ impl Declaration for RaftLock {
 
 #[derive(Clone, Options)]
 pub(super) struct Redlock {
-    /// Number of lock servers, which are the first nodes. Capped so that the last node remains the resource.
+    /// Number of lock servers, which run on the first nodes. Capped at `nodes` - 1, because the last node runs the resource.
     #[option(name = "servers", default = 5, range = 1..=1_000)]
     server_count: u32,
     /// How the resource protects itself against a lock holder whose lease has expired.
@@ -143,7 +144,7 @@ pub(super) struct Redlock {
     guard: Guard,
     #[option(group)]
     common: Options,
-    /// When a server resumes granting locks after a crash, which erases its locks.
+    /// When a restarted server resumes granting locks. A crash erases the server's locks.
     #[option(default = RestartPolicy::Delayed)]
     restart: RestartPolicy,
 }
@@ -156,9 +157,9 @@ impl Declaration for Redlock {
     const SOURCE: &'static str = "Redis documentation, Distributed locks with Redis; Sanfilippo, Is Redlock safe?, 2016";
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT];
     const VARIANTS: &'static [registry::Variant] = &[
-        variant_info(Mistake::ValidityFromGrant),
-        variant_info(Mistake::CountsDuplicates),
-        variant_info(Mistake::DelayFromBoot),
+        variant_info(Mistake::CountsLeaseFromGrant),
+        variant_info(Mistake::CountsDuplicateGrants),
+        variant_info(Mistake::DelayFromZero),
     ];
     const SCENARIOS: &'static [&'static str] = &[
         "locks/redlock-clock-jump.toml",

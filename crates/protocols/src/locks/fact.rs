@@ -1,10 +1,10 @@
-//! The facts that lock holders, lock servers and the resource report. The checks and metrics are computed from them.
+//! The facts (events) that lock holders, lock servers and the protected resource report for the checks and metrics.
 
 use super::clocks::Clock;
 use super::message::{Access, Lease};
 use quorate::prelude::*;
 
-/// `elapsed` is the reading of the node's monotonic clock, in nanoseconds. Checks compare such readings with true time.
+/// Each `elapsed` field is a reading of the node's monotonic clock, in nanoseconds. Checks compare the readings with true time.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node requested a lock.
@@ -21,11 +21,11 @@ pub enum Fact {
     Working { elapsed: u64 },
     /// A node released its lock.
     Released { elapsed: u64 },
-    /// The resource accepted a read or a write and made it durable.
+    /// The resource accepted a read or a write, and the access is durable.
     Accepted(Access),
     /// The resource rejected a read or a write.
     Rejected(Lease),
-    /// A server became the leader or the primary.
+    /// A server became the leader or the primary, in this term or epoch.
     #[fact(leads = 0)]
     Elected(u64),
     /// A server stopped being the leader or the primary.
@@ -34,8 +34,8 @@ pub enum Fact {
     /// A node restarted after a crash.
     #[fact(unnamed)]
     Restarted { elapsed: u64 },
-    /// The resource found this access in its log after a restart.
-    // Needed because the node may have crashed after the access became durable but before it reported `Accepted`.
+    /// The resource found this access at `index` in its log after a restart.
+    // Needed because the resource may have crashed after logging the access but before reporting `Accepted`.
     #[fact(unnamed)]
     Recovered { index: usize, access: Access },
     /// A server read its clock at the start or the end of a lease.

@@ -5,7 +5,7 @@ use quorate::prelude::*;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::Outcome;
 
-/// The relevant faults that took effect in one run, in chronological order.
+/// The crashes, corruptions and drift changes that took effect in one run, in chronological order.
 pub(super) struct NodeFaults(Vec<(Time, Fault)>);
 
 impl NodeFaults {
@@ -13,6 +13,7 @@ impl NodeFaults {
         let is_relevant =
             |fault: &Fault| matches!(fault, Fault::Crash(..) | Fault::Leave(_) | Fault::Corrupt(..) | Fault::Drift(..));
         let mut faults = Vec::new();
+        // `strikes` has one record per planned fault, and `touched > 0` means that the fault took effect.
         for record in outcome.strikes.iter().filter(|record| record.touched > 0 && is_relevant(&record.planned.fault)) {
             faults.extend(record.instants.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
         }
@@ -33,7 +34,7 @@ impl NodeFaults {
         self.affecting(node).find(|(_, fault)| matches!(fault, Fault::Corrupt(..))).map(|(at, _)| *at)
     }
 
-    /// The most that the node's clock may have gained: the option `drift-ppm`, or the scenario's drift for this clock if higher.
+    /// An upper bound on how fast the node's clock ran: the option `drift-ppm`, or the clock's peak drift if that is higher.
     pub(super) fn drift_ppm_max(&self, run: &RunView<'_, Node>, node: NodeId) -> u64 {
         let injected_drifts_ppb =
             self.affecting(node).filter_map(|(_, fault)| if let Fault::Drift(_, ppb) = fault { Some(*ppb) } else { None });

@@ -1,6 +1,6 @@
-//! The lock client (holder). For each update it acquires the lock, reads the counter, works, writes the counter, and releases the
-//! lock. Acquisition follows the five steps of "The Redlock algorithm" in the Redis documentation. The other services use the
-//! same steps, but need only one grant.
+//! The lock client (holder). For each update, the holder acquires the lock, reads a counter from the protected resource, works,
+//! writes the counter back, and releases the lock. "Step 1" to "Step 5" refer to "The Redlock algorithm" in the Redis
+//! documentation. The other lock services use the same steps, but need a grant from only one server.
 
 use super::fact::Fact;
 use super::message::{Lease, LeaseId, Message, Timer};
@@ -37,21 +37,21 @@ enum Phase {
     Acquiring(Attempt),
     /// Waits before the next attempt.
     BackingOff,
-    /// `valid_until` is in nanoseconds on the monotonic clock.
+    /// Holds the lock until `valid_until`, in nanoseconds on the monotonic clock.
     Holding { lease: Lease, valid_until: u64, step: SectionStep },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Attempt {
-    /// The requested lease. Its token is a random value, which only Redlock uses; other services assign their own.
+    /// The requested lease. Only Redlock keeps this lease's random token; the other services' servers assign the token.
     lease: Lease,
-    /// In nanoseconds on the monotonic clock. No server can have started the lease before this time.
+    /// When the request was sent, in nanoseconds on the monotonic clock. No server can have started the lease earlier.
     requested_at: u64,
     granted_by: Vec<NodeId>,
     refused_by: BTreeSet<NodeId>,
 }
 
-/// Progress through the critical section. The payload is the value to write.
+/// Progress through the critical section. `Working` and `Writing` carry the value to write.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum SectionStep {
     Reading,
@@ -78,7 +78,7 @@ impl Holder {
         }
     }
 
-    /// Queues a client's update, unless it is a retry of a queued one.
+    /// Queues a client's update, unless the update is already queued. Starts acquiring the lock if the holder is idle.
     pub(super) fn enqueue(&mut self, ctx: &mut Ctx<'_>, increment: Increment) {
         if !self.pending_updates.contains(&increment) {
             self.pending_updates.push_back(increment);
@@ -88,7 +88,7 @@ impl Holder {
         }
     }
 
-    /// Steps 1 and 2: notes the time, then asks for the lock.
+    /// Steps 1 and 2: records the time, then requests the lock for the first queued update.
     fn start_attempt(&mut self, ctx: &mut Ctx<'_>) {
         let Some(&Increment { operation, key, .. }) = self.pending_updates.front() else {
             self.phase = Phase::Idle;
@@ -100,20 +100,20 @@ impl Holder {
         self.phase = Phase::Acquiring(Attempt { lease, requested_at, granted_by: Vec::new(), refused_by: BTreeSet::new() });
         ctx.add_cause(operation);
         ctx.fact(Fact::Requested { key, elapsed: requested_at });
-        self.send_to_service(ctx, Message::Acquire { key, id });
+        self.send_to_servers(ctx, Message::Acquire { key, id });
         ctx.set_timer(Timer::Holder, ctx.options().reply_timeout);
     }
 
-    /// Steps 3 and 4: the holder has the lock if enough servers granted it and some of its validity is left.
+    /// Steps 3 and 4: the holder has the lock if enough servers granted it and the lease has not expired yet.
     pub(super) fn handle_granted(&mut self, ctx: &mut Ctx<'_>, from: NodeId, granted: Lease) {
         let options = ctx.options();
         let attempt = match &mut self.phase {
             Phase::Acquiring(attempt) if attempt.lease.id == granted.id => attempt,
             Phase::Holding { lease, .. } if lease.id == granted.id => return,
-            // The attempt is over. Without a release, the lock would stay taken until it expires.
+            // The grant is for an abandoned attempt. Release it, or the lock would stay taken until the lease expires.
             _ => return ctx.send(from, Message::Release(granted)),
         };
-        if !attempt.granted_by.contains(&from) || options.has_mistake(Mistake::CountsDuplicates) {
+        if !attempt.granted_by.contains(&from) || options.has_mistake(Mistake::CountsDuplicateGrants) {
             attempt.granted_by.push(from);
         }
         if 2 * attempt.granted_by.len() <= servers_per_attempt(options) {
@@ -122,14 +122,14 @@ impl Holder {
         let lease = if is_redlock(options) { attempt.lease } else { granted };
         let now = ctx.elapsed_clock();
         let valid_until = options.usable_lease_duration()
-            + if options.has_mistake(Mistake::ValidityFromGrant) { now } else { attempt.requested_at };
+            + if options.has_mistake(Mistake::CountsLeaseFromGrant) { now } else { attempt.requested_at };
         if now >= valid_until {
-            self.send_to_service(ctx, Message::Release(lease));
+            self.send_to_servers(ctx, Message::Release(lease));
             return self.back_off(ctx);
         }
         ctx.fact(Fact::Acquired { lease, valid_until });
         self.phase = Phase::Holding { lease, valid_until, step: SectionStep::Reading };
-        send_to_resource(ctx, Message::Read(lease));
+        send_to_resource_with_timeout(ctx, Message::Read(lease));
     }
 
     /// Abandons the attempt once so many servers have refused that a majority is impossible.
@@ -148,13 +148,13 @@ impl Holder {
         }
     }
 
-    /// Handles the resource's reply to the read, and starts the work if the lease will outlast it.
+    /// Handles the resource's reply to the read, and starts the work if the lease will outlast the work.
     pub(super) fn handle_value(&mut self, ctx: &mut Ctx<'_>, id: LeaseId, value: i64) {
         let Phase::Holding { lease, valid_until, step: step @ SectionStep::Reading } = &mut self.phase else { return };
         if lease.id != id {
             return;
         }
-        // This is the last check of the lease. A later check would not be safe either, because a pause can follow any check.
+        // Checking the lease again just before the write would not make the write safe: a pause can follow any check.
         let elapsed = ctx.elapsed_clock();
         if elapsed + ctx.options().work_duration >= *valid_until {
             return self.release_and_retry(ctx);
@@ -181,8 +181,8 @@ impl Holder {
         }
     }
 
-    /// Handles the holder's single timer. Depending on the phase, it ends a backoff, an attempt, the work, or the wait for the
-    /// resource.
+    /// Handles the holder's only timer. Depending on the phase, the timer ends a backoff, an attempt to acquire, the work, or the
+    /// wait for the resource's reply.
     pub(super) fn handle_timer(&mut self, ctx: &mut Ctx<'_>) {
         let (lease, valid_until, step) = match &mut self.phase {
             Phase::Idle | Phase::BackingOff => return self.start_attempt(ctx),
@@ -196,21 +196,21 @@ impl Holder {
         match *step {
             SectionStep::Working(value) => {
                 *step = SectionStep::Writing(value);
-                send_to_resource(ctx, Message::Write { lease, operation, value });
+                send_to_resource_with_timeout(ctx, Message::Write { lease, operation, value });
             }
-            // The write may have been applied. If so, the resource deduplicates the retry under the next lease.
+            // Retry under a new lease. If the write has already been applied, the resource deduplicates the retry.
             _ if has_expired => self.release_and_retry(ctx),
-            SectionStep::Reading => send_to_resource(ctx, Message::Read(lease)),
-            SectionStep::Writing(value) => send_to_resource(ctx, Message::Write { lease, operation, value }),
+            SectionStep::Reading => send_to_resource_with_timeout(ctx, Message::Read(lease)),
+            SectionStep::Writing(value) => send_to_resource_with_timeout(ctx, Message::Write { lease, operation, value }),
         }
     }
 
-    /// Step 5: backs off. Redlock first releases the lock on all servers, since some may have granted it unnoticed.
+    /// Step 5: backs off. Redlock first releases the lock on all servers, because some grants may have been lost or delayed.
     fn abandon_attempt(&mut self, ctx: &mut Ctx<'_>) {
         if let Phase::Acquiring(attempt) = &self.phase
             && is_redlock(ctx.options())
         {
-            self.send_to_service(ctx, Message::Release(attempt.lease));
+            self.send_to_servers(ctx, Message::Release(attempt.lease));
         }
         self.back_off(ctx);
     }
@@ -219,7 +219,7 @@ impl Holder {
         if let Phase::Holding { lease, .. } = self.phase {
             let elapsed = ctx.elapsed_clock();
             ctx.fact(Fact::Released { elapsed });
-            self.send_to_service(ctx, Message::Release(lease));
+            self.send_to_servers(ctx, Message::Release(lease));
         }
     }
 
@@ -228,14 +228,14 @@ impl Holder {
         self.back_off(ctx);
     }
 
-    /// Waits before the next attempt. The delay is random, so that holders that split Redlock's servers between them do not
-    /// collide again.
+    /// Waits before the next attempt. The delay is random, so that competing holders that each won a minority of Redlock's
+    /// servers do not collide again.
     fn back_off(&mut self, ctx: &mut Ctx<'_>) {
         self.phase = Phase::BackingOff;
         ctx.set_timer_within(Timer::Holder, ctx.options().backoff_max / 2, ctx.options().backoff_max);
     }
 
-    fn send_to_service(&self, ctx: &mut Ctx<'_>, message: Message) {
+    fn send_to_servers(&self, ctx: &mut Ctx<'_>, message: Message) {
         if is_redlock(ctx.options()) {
             (0..ctx.options().server_count).for_each(|server| ctx.send(NodeId(server), message.clone()));
         } else {
@@ -269,7 +269,7 @@ impl Holder {
     }
 }
 
-fn send_to_resource(ctx: &mut Ctx<'_>, message: Message) {
+fn send_to_resource_with_timeout(ctx: &mut Ctx<'_>, message: Message) {
     ctx.send(resource_node(ctx.nodes()), message);
     ctx.set_timer(Timer::Holder, ctx.options().reply_timeout);
 }

@@ -18,7 +18,7 @@ pub struct Lease {
     pub token: u64,
 }
 
-/// The state of a lock at a server. It omits the time of the grant, because clocks of different servers are not comparable.
+/// The state of a lock at a server. The time of the grant is omitted, because the clocks of two servers are not comparable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct Lock {
     /// `None` after a release.
@@ -27,11 +27,11 @@ pub struct Lock {
     pub token: u64,
 }
 
-/// Orders the states of `replicated-lock`: by the epoch of the primary, then by the number of changes.
+/// The version of the lock table in `replicated-lock`. Ordered by the primary's epoch, then by the number of changes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Wire)]
 pub struct Version {
     pub epoch: u64,
-    pub changes: u64,
+    pub change_count: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
@@ -42,15 +42,15 @@ pub enum Message {
     Acquire { key: u32, id: LeaseId },
     /// Server to holder: the lease has begun.
     Granted(Lease),
-    /// Server to holder: another lease has not expired.
+    /// Server to holder: the lock is not available, usually because another holder's lease has not expired.
     Busy(LeaseId),
-    /// Server to holder: only the leader grants locks.
+    /// Server to holder: this server is not the leader or primary. `leader` is the server to ask instead, if known.
     NotLeader { id: LeaseId, leader: Option<NodeId> },
     /// Holder to server. A release is neither acknowledged nor retransmitted, because the lease expires anyway.
     Release(Lease),
-    /// Primary to backup: one change.
+    /// Primary to backup: the new state of one lock.
     Replicate { version: Version, key: u32, lock: Lock },
-    /// Primary to backup: a heartbeat with all locks, which repairs lost changes.
+    /// Primary to backup: a heartbeat that carries all locks, so that a backup recovers from lost `Replicate` messages.
     #[kind(heartbeat)]
     PrimaryState { version: Version, locks: Vec<(u32, Lock)> },
     /// Holder to resource: reads the counter that the lease covers.
@@ -61,7 +61,7 @@ pub enum Message {
     Write { lease: Lease, operation: OpId, value: i64 },
     /// Resource to holder: the write is durable.
     Written(LeaseId),
-    /// Resource to holder: the guard (fencing or check-and-set) has refused a read or a write.
+    /// Resource to holder: the resource's guard (fencing or check-and-set) has rejected a read or a write.
     Rejected(LeaseId),
 }
 
@@ -86,7 +86,7 @@ pub enum Record {
 pub enum Timer {
     #[timer(embedded)]
     Raft(raft::Timer),
-    /// Ends the holder's current wait: for an answer, for its work, or for its next attempt.
+    /// Ends the holder's current wait: for a reply, for the end of its work, or for the next attempt.
     Holder,
     /// The primary sends its state to the backups.
     Heartbeat,

@@ -1,6 +1,6 @@
 //! Locks as leases that expire (Gray and Cheriton, "Leases", SOSP 1989), and the resource that they protect. The model is that of
 //! Kleppmann, "How to do distributed locking", 2016: a holder acquires a lock, reads a counter from the resource, works, writes
-//! the counter back, and releases the lock. Each step is a message, so a pause or a late message can fall between any two.
+//! the counter back, and releases the lock. Each step is a message, so a pause or a late message can separate any two steps.
 //!
 //! | protocol | servers | fencing tokens |
 //! |---|---|---|
@@ -34,8 +34,8 @@ pub const REPLICATED_LOCK: Protocol = Protocol::erased::<declarations::Replicate
 pub const RAFT_LOCK: Protocol = Protocol::erased::<declarations::RaftLock>();
 pub const REDLOCK: Protocol = without_elected_fact(Protocol::erased::<declarations::Redlock>());
 
-/// Removes `elected` from the facts that a service without elections declares. Otherwise its reports would measure the time
-/// without a leader.
+/// Removes the fact `elected` from the declaration of a service that has no elections. Reports measure the time without a leader
+/// for any protocol that declares such a fact.
 const fn without_elected_fact(protocol: Protocol) -> Protocol {
     let (facts, last) = protocol.facts.split_at(protocol.facts.len() - 1);
     assert!(last[0].leads, "`Elected` must be the last named fact");

@@ -1,5 +1,5 @@
-//! The actor of all four lock services. Every node can act as a lock holder, and may also be a lock server or the protected
-//! resource. The actor dispatches each event to the right part.
+//! The actor of all four lock services. Every node can act as a lock holder (client), and may also be a lock server or the
+//! protected resource. The actor dispatches each event to the holder, the server or the resource.
 
 use super::fact::Fact;
 use super::holder::{Holder, Increment};
@@ -21,7 +21,7 @@ pub struct Node {
     role: Role,
 }
 
-/// The node's role in addition to being a holder. The holder has no durable state, so the log belongs to this role.
+/// The node's role in addition to being a holder. The holder has no durable state, so only this role writes to the log.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Role {
     HolderOnly,
@@ -30,7 +30,7 @@ enum Role {
     Raft(Box<RaftServer>),
     Redlock(RedlockServer),
     Resource(Resource),
-    /// A single server or a resource that has lost its disk. It stays silent, because it has forgotten its tokens.
+    /// A `Single` server or a resource that has lost its disk. The node has forgotten its fencing tokens, so it stays silent.
     LostDisk,
 }
 
@@ -114,7 +114,7 @@ impl Actor for Node {
         }
     }
 
-    /// An update needs the lock. A read is a single atomic access, so it goes straight to the resource.
+    /// An update needs the lock. A read is a single atomic access, so the resource serves reads without a lock.
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
         let resource_id = resource_node(ctx.nodes());
         match (request, &mut self.role) {

@@ -1,5 +1,5 @@
-//! Reconstructs, from the facts of a run, when lock holders had valid leases and in which order the resource accepted reads and
-//! writes.
+//! Reconstructs, from the facts (events) that nodes reported, when lock holders had valid leases and in which order the protected
+//! resource accepted reads and writes. All times are true (simulated) times, not readings of a node's clock.
 
 use super::clocks::{Clock, ClockReadings};
 use super::fact::Fact;
@@ -9,7 +9,7 @@ use super::node::Node;
 use quorate::prelude::*;
 use quorate_check::exclusion::{Section, judge_sections};
 
-/// The interval of true time in which a holder could rely on a lease.
+/// The period in which a holder could rely on a lease.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Tenure {
     pub(super) lease: Lease,
@@ -24,7 +24,7 @@ pub(super) struct Tenure {
 pub(super) struct KeyHistory {
     /// In the order of acquisition.
     pub(super) tenures: Vec<Tenure>,
-    /// In the order of the resource's log.
+    /// The accepted reads and writes, in the order of the resource's log.
     pub(super) accesses: Vec<(Time, Access)>,
 }
 
@@ -32,13 +32,14 @@ pub(super) struct KeyHistory {
 pub(super) struct Observations {
     pub(super) by_key: BTreeMap<u32, KeyHistory>,
     pub(super) clock_readings: ClockReadings,
-    pub(super) rejected_count: usize,
+    pub(super) rejected_access_count: usize,
 }
 
 impl Observations {
     pub(super) fn collect(run: &RunView<'_, Node>, faults: &NodeFaults) -> Observations {
         let facts = run.facts;
         let mut observations = Observations::default();
+        // Collect all clock readings first: converting a lease's expiry to true time needs later readings.
         for &(time, node, fact) in facts {
             match fact {
                 Fact::ClockRead(clock, reading) => observations.clock_readings.record(node, clock, time, reading),
@@ -51,7 +52,7 @@ impl Observations {
                 _ => {}
             }
         }
-        // Per holder: the time of its latest request, and the (key, index) of its current tenure.
+        // Per holder: the time of the latest request, and the current tenure as (key, index into that key's `tenures`).
         let (mut last_request_times, mut current_tenures) = (BTreeMap::new(), BTreeMap::new());
         let mut access_count = 0;
         for &(time, node, fact) in facts {
@@ -72,13 +73,13 @@ impl Observations {
                         tenure.ended_at = tenure.ended_at.min(time);
                     }
                 }
-                // Skip a replayed access that was already reported before the crash.
+                // After a restart, the resource reports its whole log again. Skip the accesses that have already been counted.
                 Fact::Recovered { index, .. } if index < access_count => {}
                 Fact::Accepted(access) | Fact::Recovered { access, .. } => {
                     observations.by_key.entry(access.lease.key).or_default().accesses.push((time, access));
                     access_count += 1;
                 }
-                Fact::Rejected(_) => observations.rejected_count += 1,
+                Fact::Rejected(_) => observations.rejected_access_count += 1,
                 Fact::Granted(_) | Fact::Working { .. } | Fact::Elected(_) | Fact::Deposed | Fact::ClockRead(..) => {}
             }
         }
@@ -90,16 +91,16 @@ impl Observations {
     }
 }
 
-/// A read and the write under the same lease, with an access under another lease between them.
+/// A read and a write under the same lease, with an `intruding` access under another lease between them.
 #[derive(Clone, Copy)]
 pub(super) struct Interleaving {
     pub(super) read: (Time, Access),
-    pub(super) other: (Time, Access),
+    pub(super) intruding: (Time, Access),
     pub(super) write: (Time, Access),
 }
 
 impl KeyHistory {
-    /// Returns (earlier, later) for each lease that began while an earlier lease was valid.
+    /// Returns (earlier, later) for each tenure that began before an earlier tenure had ended.
     pub(super) fn overlaps(&self) -> Vec<(Tenure, Tenure)> {
         let section = |tenure: Tenure| Section {
             holder: tenure.lease.id.holder.0.into(),
@@ -116,7 +117,7 @@ impl KeyHistory {
         overlaps
     }
 
-    /// Returns (earlier, later) for each lease whose token does not exceed the token of a lease acquired before it was requested.
+    /// Returns (earlier, later) for each tenure that was requested after an earlier one began, but did not get a higher token.
     pub(super) fn token_regressions(&self) -> Vec<(Tenure, Tenure)> {
         let mut regressions = Vec::new();
         // `highest_so_far[i]` is the tenure with the highest token in `tenures[..=i]`.
@@ -131,7 +132,7 @@ impl KeyHistory {
         regressions
     }
 
-    /// The critical sections: pairs of a lease's first read and its write, as indices into `accesses`.
+    /// The critical sections, as (index of a lease's first read, index of that lease's write) in `accesses`.
     fn sections(&self) -> Vec<(usize, usize)> {
         let mut first_read_indices: BTreeMap<LeaseId, usize> = BTreeMap::new();
         let section = |(index, (_, access)): (usize, &(Time, Access))| {
@@ -141,13 +142,13 @@ impl KeyHistory {
         self.accesses.iter().enumerate().filter_map(section).collect()
     }
 
-    /// Finds the critical sections that an access under another lease interrupted. Only sections that end in a write count,
-    /// because a read whose write was rejected or never sent has had no effect.
+    /// Finds the critical sections that were interrupted by an access under another lease. Only sections that end in an accepted
+    /// write count, because a read alone has no effect.
     pub(super) fn interleavings(&self) -> Vec<Interleaving> {
         let interleaving = |(read, write): (usize, usize)| {
             let id = self.accesses[write].1.lease.id;
-            let other = *self.accesses[read..write].iter().find(|(_, access)| access.lease.id != id)?;
-            Some(Interleaving { read: self.accesses[read], other, write: self.accesses[write] })
+            let intruding = *self.accesses[read..write].iter().find(|(_, access)| access.lease.id != id)?;
+            Some(Interleaving { read: self.accesses[read], intruding, write: self.accesses[write] })
         };
         self.sections().into_iter().filter_map(interleaving).collect()
     }
@@ -156,15 +157,15 @@ impl KeyHistory {
         self.accesses.iter().filter(|(_, access)| access.write.is_some()).count()
     }
 
-    /// Counts the writes that the final value does not reflect. A written value reflects that write and all writes reflected in
-    /// the value that its holder read.
+    /// Counts the writes that the final value does not include. A write survives if it is the last write, or if a surviving
+    /// write's critical section read the written value.
     pub(super) fn lost_update_count(&self) -> usize {
         let sections = self.sections();
-        // Walk back from the last write, each time to the latest write that preceded its read.
-        let (mut surviving_count, mut earlier) = (0, &sections[..]);
-        while let Some(&(read, _)) = earlier.last() {
+        // Start at the last section, and repeatedly step to the last section that wrote before the current section's read.
+        let (mut surviving_count, mut remaining) = (0, &sections[..]);
+        while let Some(&(read, _)) = remaining.last() {
             surviving_count += 1;
-            earlier = &earlier[..earlier.partition_point(|(_, write)| *write < read)];
+            remaining = &remaining[..remaining.partition_point(|(_, write)| *write < read)];
         }
         sections.len() - surviving_count
     }
@@ -180,7 +181,7 @@ mod tests {
 
     #[test]
     fn interleavings_and_lost_updates_follow_from_the_order_of_accesses() {
-        // A lower-case letter is a holder's read, and the upper-case letter is its write.
+        // A lower-case letter is a holder's read, and the upper-case letter is the same holder's write.
         for (order, interleavings, lost_updates) in
             [("aAbB", 0, 0), ("abB", 0, 0), ("abA", 1, 0), ("abAB", 2, 1), ("abBA", 1, 1), ("abBcCA", 1, 2), ("abBcAC", 2, 1)]
         {

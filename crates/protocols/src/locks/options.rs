@@ -1,4 +1,5 @@
-//! Options and planted mistakes of the lock services.
+//! Options and planted mistakes (deliberate bugs) of the lock services. A *holder* acquires a lease on a lock from the servers,
+//! and then reads and writes the protected *resource*.
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::clocks::{Clock, MILLION};
@@ -8,17 +9,17 @@ use crate::registry::Job;
 use quorate::prelude::*;
 use quorate_engine::time::format_duration;
 
-/// The options that all services share. The declaration of each service fills in the computed ones.
+/// The options that all lock services share. Each service's declaration sets the fields marked `computed`.
 #[derive(Clone, Debug, Options)]
 #[options(complete = Options::validate)]
 pub struct Options {
     /// How long a server keeps a lock for its holder, measured on the server's clock.
     #[option(name = "lease", default = "1s")]
     pub lease_duration: Nanos,
-    /// How long a lock holder works between its read and its write. It checks its lease before the work, but not afterwards.
+    /// How long a lock holder works between its read and its write. The holder checks its lease before the work, but not after.
     #[option(name = "hold", default = "10ms")]
     pub work_duration: Nanos,
-    /// How long a lock holder waits for a reply before it abandons an attempt to acquire, or resends to the resource.
+    /// How long a lock holder waits for a reply. It then abandons its attempt to acquire, or resends its read or write.
     #[option(name = "timeout", default = "200ms")]
     pub reply_timeout: Nanos,
     /// Maximum delay between attempts to acquire a lock. Each delay is random, between 50% and 100% of this value.
@@ -57,11 +58,11 @@ pub enum Guard {
     None,
     /// The resource rejects a read or a write whose token is lower than one that it has already accepted (Kleppmann).
     Fencing,
-    /// A read marks the value with its lease, and the resource rejects a write if another lease has marked it since (Sanfilippo).
+    /// The resource accepts a write only if no other lease has read the value since the writer's own read (Sanfilippo).
     CheckAndSet,
 }
 
-/// When a Redlock server resumes granting locks after a crash, which erases its locks.
+/// When a restarted Redlock server resumes granting locks. A crash erases the server's locks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum RestartPolicy {
     /// A restarted server waits for one lease duration before it grants locks.
@@ -81,14 +82,13 @@ pub struct FailoverOptions {
     pub failover_timeout: Nanos,
 }
 
-/// The options of the embedded Raft. A scenario can set only its timeouts.
+/// The options of the Raft inside `raft-lock`. A scenario can set only the election timeouts and the heartbeat interval.
 #[derive(Clone, Debug)]
 pub struct RaftOptions(pub raft::Options);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// The resource does not check tokens, so a holder that was paused for longer than its lease overwrites the next holder's
-    /// value.
+    /// The resource does not check tokens, so a holder whose lease expired during a pause overwrites the next holder's value.
     #[variant(caught_by = SECTIONS_DISJOINT.name)]
     NoFencing,
     /// The resource checks and records tokens only on writes, so an old holder can write after the new holder has read.
@@ -97,12 +97,12 @@ pub enum Mistake {
     /// The resource forgets the highest token in a crash.
     #[variant(caught_by = SECTIONS_DISJOINT.name)]
     ResourceForgetsToken,
-    /// The resource re-executes a duplicated read, which restores an old holder's check-and-set mark.
+    /// The resource re-executes a duplicated read, so an old holder counts as the last reader and passes check-and-set.
     #[variant("duplicate-read-marks", caught_by = SECTIONS_DISJOINT.name)]
     ReexecutesDuplicateRead,
-    /// A holder counts its lease from when the grant arrives instead of from when it sent the request.
-    #[variant(caught_by = MUTUAL_EXCLUSION.name)]
-    ValidityFromGrant,
+    /// A holder counts its lease from when the grant arrives instead of from when the request was sent.
+    #[variant("validity-from-grant", caught_by = MUTUAL_EXCLUSION.name)]
+    CountsLeaseFromGrant,
     /// A holder relies on the full length of its lease, with no margin for clock drift.
     #[variant(caught_by = MUTUAL_EXCLUSION.name)]
     NoDriftAllowance,
@@ -122,11 +122,11 @@ pub enum Mistake {
     #[variant("new-leader-expires", caught_by = MUTUAL_EXCLUSION.name)]
     NewLeaderIgnoresLeases,
     /// A holder counts grants instead of distinct servers, so duplicated messages can complete a majority.
-    #[variant(caught_by = MUTUAL_EXCLUSION.name)]
-    CountsDuplicates,
+    #[variant("counts-duplicates", caught_by = MUTUAL_EXCLUSION.name)]
+    CountsDuplicateGrants,
     /// A server counts its restart delay from time zero on its clock instead of from the restart.
-    #[variant(caught_by = MUTUAL_EXCLUSION.name)]
-    DelayFromBoot,
+    #[variant("delay-from-boot", caught_by = MUTUAL_EXCLUSION.name)]
+    DelayFromZero,
 }
 
 impl Options {
@@ -157,7 +157,7 @@ impl Options {
     }
 }
 
-/// Caps the option `servers` so that the last node is not a server. That node is the resource, which needs the log to itself.
+/// Caps the option `servers` so that the last node is not a server. That node runs the resource, which cannot share a log.
 pub(super) fn limit_server_count(requested: u32, job: &Job<'_>) -> u32 {
     requested.min(job.setup.nodes - 1)
 }

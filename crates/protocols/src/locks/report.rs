@@ -1,4 +1,4 @@
-//! Reports overlapping leases, lost updates and other anomalies, and the cost of acquiring a lock.
+//! The report of the lock services: checks, anomalies such as overlapping leases and lost updates, and the cost of a lock.
 
 use super::checks::{add_checks, checks_for};
 use super::faults::NodeFaults;
@@ -42,7 +42,7 @@ pub(super) const METRICS: &[MetricInfo] = &[
     MESSAGES_PER_ACQUISITION,
 ];
 
-/// The kinds of message that acquire, release or replicate a lock.
+/// The message kinds that acquire, release or replicate a lock. The last three are Raft's AppendEntries, retry and response.
 const LOCK_MESSAGE_KINDS: [&str; 9] =
     ["acquire", "granted", "busy", "not-leader", "release", "replicate", "append", "append-again", "appended"];
 
@@ -66,6 +66,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
             "resource": resource_node(run.job.setup.nodes).to_string(),
             "guard": run.options.guard.name(),
             "lease_sec": seconds(run.options.lease_duration),
+            // The part of a lease that a holder may use, after the margin for clock drift.
             "validity_sec": seconds(run.options.usable_lease_duration()),
             "acquisitions_by_holder": acquisitions_by_holder,
         })
@@ -79,7 +80,7 @@ fn add_metrics(run: &RunView<'_, Node>, observations: &Observations, report: &mu
         (LEASE_OVERLAPS, sum_over_keys(|history| history.overlaps().len())),
         (LOST_UPDATES, sum_over_keys(KeyHistory::lost_update_count)),
         (ACCEPTED_WRITES, sum_over_keys(KeyHistory::write_count)),
-        (REJECTED_ACCESSES, observations.rejected_count),
+        (REJECTED_ACCESSES, observations.rejected_access_count),
         (INTERLEAVINGS, sum_over_keys(|history| history.interleavings().len())),
         (ACQUISITIONS, acquisition_count),
         (TOKEN_REGRESSIONS, sum_over_keys(|history| history.token_regressions().len())),
@@ -89,8 +90,8 @@ fn add_metrics(run: &RunView<'_, Node>, observations: &Observations, report: &mu
     if acquisition_count > 0 {
         let total_acquire_time: Nanos = observations.tenures().map(|tenure| tenure.acquired_at.0 - tenure.requested_at.0).sum();
         let lock_traffic = report.outcome.ledger.by_kind().filter(|(kind, _)| LOCK_MESSAGE_KINDS.contains(&kind.name));
-        let messages: u64 = lock_traffic.map(|(_, counts)| counts.sent).sum();
+        let message_count: u64 = lock_traffic.map(|(_, counts)| counts.sent).sum();
         report.metrics.push((MEAN_ACQUIRE_TIME.name, seconds(total_acquire_time / acquisition_count as u64)));
-        report.metrics.push((MESSAGES_PER_ACQUISITION.name, messages as f64 / acquisition_count as f64));
+        report.metrics.push((MESSAGES_PER_ACQUISITION.name, message_count as f64 / acquisition_count as f64));
     }
 }

@@ -1,5 +1,5 @@
 //! The resource that the locks protect: one counter per key, which lock holders read and write in separate messages. The resource
-//! does not track lease expiry. Its [`Guard`] decides which accesses to accept, and it replies only once an access is durable.
+//! does not track lease expiry. A [`Guard`] decides which accesses to accept. Replies wait until the accesses are durable.
 
 use super::fact::Fact;
 use super::message::{Access, Lease, LeaseId, Message, Record};
@@ -13,7 +13,7 @@ use quorate_engine::trace::StateSummary;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Resource {
     counters: BTreeMap<u32, Counter>,
-    /// Each holder's latest read and the value returned. A duplicate read gets the same value and has no effect.
+    /// For each holder, the lease of its latest read and the value returned. A duplicate read gets the same value again.
     last_reads: BTreeMap<NodeId, (LeaseId, i64)>,
     /// The client operations whose writes were applied, for deduplication.
     applied_operations: BTreeSet<OpId>,
@@ -30,12 +30,12 @@ struct Counter {
     last_reader: Option<LeaseId>,
 }
 
-/// An action that waits until the records before it are durable.
+/// An action that waits until all records appended before the action are durable.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum AfterSync {
-    Report(Fact),
-    Send(NodeId, Message),
-    Reply(OpId, i64),
+    ReportFact(Fact),
+    SendMessage(NodeId, Message),
+    ReplyToClient(OpId, i64),
 }
 
 impl Resource {
@@ -69,11 +69,11 @@ impl Resource {
             _ => return,
         };
         if let Some(reply) = reply {
-            self.defer_until_durable(ctx, AfterSync::Send(lease.id.holder, reply));
+            self.defer_until_durable(ctx, AfterSync::SendMessage(lease.id.holder, reply));
         }
     }
 
-    /// Returns the reply, or `None` if the holder has already moved on to a later lease.
+    /// Returns the reply to a holder's read, or `None` if the holder has since read under a later lease.
     fn handle_read(&mut self, ctx: &mut Ctx<'_>, lease: Lease) -> Option<Message> {
         let id = lease.id;
         match self.last_reads.get(&id.holder) {
@@ -86,7 +86,7 @@ impl Resource {
         Some(if is_accepted { Message::Value { id, value: self.counter(lease.key).value } } else { Message::Rejected(id) })
     }
 
-    /// Returns the reply. A repeated write for the same operation succeeds without being applied again.
+    /// Returns the reply to a holder's write. A repeated write for the same operation succeeds without being applied again.
     fn handle_write(&mut self, ctx: &mut Ctx<'_>, lease: Lease, operation: OpId, value: i64) -> Message {
         let access = Access { lease, write: Some((operation, value)) };
         let is_applied = self.applied_operations.contains(&operation) || self.try_access(ctx, access);
@@ -101,7 +101,7 @@ impl Resource {
         }
         self.apply(ctx.options(), access);
         self.journal.append(ctx, Record::Accepted(access));
-        self.defer_until_durable(ctx, AfterSync::Report(Fact::Accepted(access)));
+        self.defer_until_durable(ctx, AfterSync::ReportFact(Fact::Accepted(access)));
         true
     }
 
@@ -138,31 +138,31 @@ impl Resource {
     }
 
     pub(super) fn handle_client_read(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32) {
-        self.defer_until_durable(ctx, AfterSync::Reply(operation, self.counter(key).value));
+        self.defer_until_durable(ctx, AfterSync::ReplyToClient(operation, self.counter(key).value));
     }
 
     pub(super) fn handle_synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.journal.synced(upto);
-        self.run_durable_actions(ctx);
+        self.run_ready_actions_and_sync(ctx);
     }
 
     fn defer_until_durable(&mut self, ctx: &mut Ctx<'_>, action: AfterSync) {
         self.deferred_actions.push(&self.journal, action);
-        self.run_durable_actions(ctx);
+        self.run_ready_actions_and_sync(ctx);
     }
 
-    fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
+    fn run_ready_actions_and_sync(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(action) = self.deferred_actions.pop_durable(&self.journal) {
             match action {
-                AfterSync::Report(fact) => ctx.fact(fact),
-                AfterSync::Send(to, message) => ctx.send(to, message),
-                AfterSync::Reply(operation, value) => ctx.reply(operation, Response::Count(value)),
+                AfterSync::ReportFact(fact) => ctx.fact(fact),
+                AfterSync::SendMessage(to, message) => ctx.send(to, message),
+                AfterSync::ReplyToClient(operation, value) => ctx.reply(operation, Response::Count(value)),
             }
         }
         self.journal.force(ctx);
     }
 
-    /// Diagrams show the sum of all counters. With increments of 1, a sum below the number of writes reveals lost updates.
+    /// Shows the write count and the sum of all counters in diagrams. With increments of 1, a lower sum reveals lost updates.
     pub(super) fn summary(&self) -> StateSummary {
         let sum = self.counters.values().fold(0, |sum: i64, counter| sum.wrapping_add(counter.value));
         let value = u64::try_from(sum).map_or(("", 0), |sum| ("value", sum));

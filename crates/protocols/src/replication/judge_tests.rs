@@ -13,26 +13,26 @@ type TestOperation = (i64, Request, Option<Response>, i64, i64);
 
 fn build_history(object: Object, test_operations: &[TestOperation]) -> History {
     let adapter = history_adapter::<Raft>(object);
-    let mut names = ValueTable::default();
-    let to_operation = |((process, request, response, invoke, end), id): (&TestOperation, i64)| {
-        let (key, call) = (adapter.call)(request, &mut names);
+    let mut value_table = ValueTable::default();
+    let to_operation = |((client, request, response, invoke, end), id): (&TestOperation, i64)| {
+        let (key, call) = (adapter.call)(request, &mut value_table);
         let outcome = match response {
             None => Outcome::Unknown,
-            Some(response) => (adapter.answer)(response, &mut names).map_or(Outcome::Fail, Outcome::Ok),
+            Some(response) => (adapter.answer)(response, &mut value_table).map_or(Outcome::Fail, Outcome::Ok),
         };
         let response = response.is_some().then_some(*end);
-        Operation { id, process: *process, key, call, outcome, invoke: *invoke, response }
+        Operation { id, process: *client, key, call, outcome, invoke: *invoke, response }
     };
     let operations = test_operations.iter().zip(0..).map(to_operation).collect();
     let (init, source) = (Init::Default, String::new());
-    History { model: adapter.model, init, source, time: TimeUnit::Picoseconds, operations, names }
+    History { model: adapter.model, init, source, time: TimeUnit::Picoseconds, operations, names: value_table }
 }
 
 /// Asserts that exactly the checks named in `expected` fail. `holds` lists the periods in which clients held locks.
 fn assert_failed_checks(object: Object, test_operations: &[TestOperation], holds: &[Hold], expected: &[&str]) {
     let history = build_history(object, test_operations);
     let checks: Vec<Check> = order_checks(object, &history, holds).into_iter().chain([check_written(object, &history)]).collect();
-    assert_eq!(checks.len(), 6);
+    assert_eq!(checks.len(), 6, "five order checks, and the check that reads return only written values");
     for Check { name, verdict } in &checks {
         assert!(!matches!(verdict, Verdict::Unknown(_)), "{name}: {}", verdict.evidence());
     }
@@ -49,14 +49,14 @@ fn a_register_that_returns_an_old_value_fails_order_and_session_checks() {
     let value = |value| Some(Response::Value(value));
     let write = (0, Request::Write(1, 5), Some(Response::Done), 0, 10);
     assert_failed_checks(Object::Kv, &[write.clone(), (1, read(1), value(Some(5)), 20, 30)], &[], &[]);
-    let goes_back = [write, (1, read(1), value(Some(5)), 20, 30), (1, read(1), value(None), 40, 50)];
-    assert_failed_checks(Object::Kv, &goes_back, &[], &["linearizable", "session-guarantees"]);
+    let stale_read_after_new = [write, (1, read(1), value(Some(5)), 20, 30), (1, read(1), value(None), 40, 50)];
+    assert_failed_checks(Object::Kv, &stale_read_after_new, &[], &["linearizable", "session-guarantees"]);
 }
 
 #[test]
 fn a_list_that_lacks_or_invents_values_is_not_serializable() {
     let list = |values: &[u64]| Some(Response::List(values.to_vec()));
-    let append = |process, value, start| (process, Request::Write(1, value), Some(Response::Done), start, start + 10);
+    let append = |client, value, start| (client, Request::Write(1, value), Some(Response::Done), start, start + 10);
     let transaction = Request::Transaction(vec![Access::Write(1, 7), Access::Read(1)]);
     let legal = [append(0, 5, 0), append(1, 6, 20), (0, transaction, Some(Response::Lists(vec![vec![5, 6, 7]])), 40, 50)];
     assert_failed_checks(Object::ListAppend, &legal, &[], &[]);
@@ -65,24 +65,24 @@ fn a_list_that_lacks_or_invents_values_is_not_serializable() {
     let outdated = [legal.to_vec(), vec![(2, read(1), list(&[5]), 60, 70)]].concat();
     assert_failed_checks(Object::ListAppend, &outdated, &[], &["linearizable", "strict-serializable"]);
     let invented = [legal.to_vec(), vec![(2, read(1), list(&[5, 6, 7, 8]), 60, 70)]].concat();
-    let failed = ["linearizable", "session-guarantees", "strict-serializable", "written"];
-    assert_failed_checks(Object::ListAppend, &invented, &[], &failed);
+    let failed_checks = ["linearizable", "session-guarantees", "strict-serializable", "written"];
+    assert_failed_checks(Object::ListAppend, &invented, &[], &failed_checks);
 }
 
 #[test]
 fn a_counter_that_counts_twice_is_caught() {
-    let add = |process, amount, start| (process, Request::Add(1, amount), Some(Response::Done), start, start + 10);
-    let sum = |sum, start| (2, read(1), Some(Response::Count(sum)), start, start + 10);
-    let unknown = (1, Request::Add(1, 3), None, 15, 0);
-    assert_failed_checks(Object::Counter, &[add(0, 5, 0), unknown.clone(), sum(5, 20), sum(8, 40)], &[], &[]);
-    assert_failed_checks(Object::Counter, &[add(0, 5, 0), sum(10, 20)], &[], &["linearizable", "written"]);
+    let add = |client, amount, start| (client, Request::Add(1, amount), Some(Response::Done), start, start + 10);
+    let read_sum = |sum, start| (2, read(1), Some(Response::Count(sum)), start, start + 10);
+    let unanswered = (1, Request::Add(1, 3), None, 15, 0);
+    assert_failed_checks(Object::Counter, &[add(0, 5, 0), unanswered.clone(), read_sum(5, 20), read_sum(8, 40)], &[], &[]);
+    assert_failed_checks(Object::Counter, &[add(0, 5, 0), read_sum(10, 20)], &[], &["linearizable", "written"]);
     // Each sum is plausible on its own, but no order of the additions yields 8 and then 5.
-    assert_failed_checks(Object::Counter, &[add(0, 5, 0), unknown, sum(8, 20), sum(5, 40)], &[], &["linearizable"]);
+    assert_failed_checks(Object::Counter, &[add(0, 5, 0), unanswered, read_sum(8, 20), read_sum(5, 40)], &[], &["linearizable"]);
 }
 
-/// The lock on key 1 is held from `start` until its holder asks to release it at `end`, or forever if `end` is `None`.
+/// A hold on the lock for key 1, from `start` until the holder requests the release at `end` (forever if `end` is `None`).
 fn hold(holder: u32, token: u64, start: u64, end: Option<u64>) -> Hold {
-    let moment = |at: u64| (Time(at), at as u32);
+    let moment = |at: u64| (Time(at), at as u32); // (time, event number)
     Hold { key: 1, holder, token, acquired_at: moment(start), release_requested_at: end.map(moment) }
 }
 

@@ -1,5 +1,5 @@
 //! Replicated key-value stores, which differ in what a write costs and what an acknowledged write guarantees. The protocols share
-//! the state machine, the write-ahead log, the detection of hung and lost disks, and the history checks.
+//! a state machine (`machine`), a write-ahead log (`journal`), detectors of hung and lost disks, and history checks (`judge`).
 
 #[cfg(test)]
 mod judge_tests;

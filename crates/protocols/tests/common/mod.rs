@@ -1,5 +1,5 @@
 //! Shared fixtures for the tests that run every protocol of the registry. A [`World`] is a fault schedule with a workload. Both
-//! depend only on the seed, so a correct protocol and its deliberately broken variants face the same conditions.
+//! depend only on the seed, so a correct protocol and the deliberately broken variants of it face the same conditions.
 
 use crate::script::{crash_at, fault_at, job, operation_at, read_at, restart_at, single_node, with_disks};
 use quorate_engine::clock::Spread;
@@ -14,7 +14,7 @@ use quorate_protocols::options::{FieldKind, Value, Values};
 use quorate_protocols::registry::{ClientOperation, Job, Protocol, Report, ScheduledOperation};
 
 /// The number of replicas in each world.
-pub(crate) const NODES: u32 = 5;
+pub(crate) const NODE_COUNT: u32 = 5;
 
 /// A set of faults and a workload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,28 +28,27 @@ pub(crate) enum World {
     Calm,
 }
 
-/// The worlds with faults.
-pub(crate) const WORLDS: [World; 2] = [World::Partition, World::Crashes];
+pub(crate) const FAULTY_WORLDS: [World; 2] = [World::Partition, World::Crashes];
 
 impl World {
     pub(crate) fn setup(self, seed: u64) -> Setup {
         let latency = Distribution::Uniform { low_ns: MILLISECOND, high_ns: 20 * MILLISECOND };
         let skew = Spread::Uniform(-300 * MILLISECOND as i64, 300 * MILLISECOND as i64);
-        let plain = Setup {
+        let calm = Setup {
             clients: 1,
-            clocks: ClockGroup::of_all(NODES, skew, Spread::Uniform(-50_000, 50_000)),
+            clocks: ClockGroup::of_all(NODE_COUNT, skew, Spread::Uniform(-50_000, 50_000)),
             round: 200 * MILLISECOND,
             verify: true,
-            ..Setup::plain(seed, NODES, 20 * SECOND, latency.clone())
+            ..Setup::plain(seed, NODE_COUNT, 20 * SECOND, latency.clone())
         };
         let five_percent = Probability::from_f64(0.05).expect("0.05 is a valid probability");
         let lossy = Network::mesh(Link { loss: five_percent, duplication: five_percent, ..Link::faultless(latency) });
         match self {
-            World::Calm => plain,
-            World::Partition => Setup { network: lossy, faults: partition_faults(), ..plain },
+            World::Calm => calm,
+            World::Partition => Setup { network: lossy, faults: partition_faults(), ..calm },
             World::Crashes => {
-                let sync = Distribution::Uniform { low_ns: 2 * MILLISECOND, high_ns: 15 * MILLISECOND };
-                with_disks(Setup { clients: CLIENTS, network: lossy, faults: random_crashes(seed), ..plain }, sync)
+                let sync_time = Distribution::Uniform { low_ns: 2 * MILLISECOND, high_ns: 15 * MILLISECOND };
+                with_disks(Setup { clients: CLIENT_COUNT, network: lossy, faults: random_crashes(seed), ..calm }, sync_time)
             }
         }
     }
@@ -112,19 +111,19 @@ fn scripted_workload() -> Vec<ScheduledOperation> {
 }
 
 /// The number of clients in [`World::Crashes`].
-const CLIENTS: u32 = 6;
+const CLIENT_COUNT: u32 = 6;
 /// The time after which there are no more faults.
 pub(crate) const FAULTS_END: Nanos = 13 * SECOND;
 
-/// A deterministic random stream. Streams with different `purpose` numbers are independent.
-struct TestRandom {
+/// A deterministic random stream. Streams with different `stream_id`s are independent.
+struct RandomStream {
     key: StreamKey,
     draw_count: u32,
 }
 
-impl TestRandom {
-    fn new(seed: u64, purpose: u64) -> TestRandom {
-        TestRandom { key: StreamKey::new(seed, purpose), draw_count: 0 }
+impl RandomStream {
+    fn new(seed: u64, stream_id: u64) -> RandomStream {
+        RandomStream { key: StreamKey::new(seed, stream_id), draw_count: 0 }
     }
 
     fn below(&mut self, bound: u64) -> u64 {
@@ -138,8 +137,8 @@ impl TestRandom {
     }
 }
 
-/// Crashes a node, and restarts it after a random time.
-fn crash_and_restart(faults: &mut Vec<ScheduledFault>, random: &mut TestRandom, node: u32, at: Nanos) {
+/// Schedules a crash of `node` at time `at`, and a restart after a random delay.
+fn crash_and_restart(faults: &mut Vec<ScheduledFault>, random: &mut RandomStream, node: u32, at: Nanos) {
     let tail = [UnsyncedTail::Lost, UnsyncedTail::Torn][random.below(2) as usize];
     faults.push(ScheduledFault::new(Time(at), Fault::Crash(single_node(node), tail)));
     faults.push(ScheduledFault::new(Time(at + random.outage_duration()), Fault::Restart(single_node(node))));
@@ -148,7 +147,7 @@ fn crash_and_restart(faults: &mut Vec<ScheduledFault>, random: &mut TestRandom, 
 /// The faults of [`World::Crashes`], one every 0.7 s on average. Each fault either crashes and restarts nodes (one, all but one,
 /// or all), or isolates one node.
 fn random_crashes(seed: u64) -> Vec<ScheduledFault> {
-    let mut random = TestRandom::new(seed, 1);
+    let mut random = RandomStream::new(seed, 1);
     let mut faults = Vec::new();
     let mut next_at = SECOND;
     for partition_number in 0.. {
@@ -158,17 +157,17 @@ fn random_crashes(seed: u64) -> Vec<ScheduledFault> {
         }
         match random.below(6) {
             0..3 => {
-                let node = random.below(u64::from(NODES)) as u32;
+                let node = random.below(u64::from(NODE_COUNT)) as u32;
                 crash_and_restart(&mut faults, &mut random, node, next_at);
             }
-            3 => (0..NODES).for_each(|node| crash_and_restart(&mut faults, &mut random, node, next_at)),
-            4 => (0..NODES - 1).for_each(|node| {
+            3 => (0..NODE_COUNT).for_each(|node| crash_and_restart(&mut faults, &mut random, node, next_at)),
+            4 => (0..NODE_COUNT - 1).for_each(|node| {
                 let delay = random.below(100) * MILLISECOND;
                 crash_and_restart(&mut faults, &mut random, node, next_at + delay);
             }),
             _ => {
-                let isolated = random.below(u64::from(NODES)) as u32;
-                let others = NodeSet::range(0, NODES).without(&single_node(isolated));
+                let isolated = random.below(u64::from(NODE_COUNT)) as u32;
+                let others = NodeSet::range(0, NODE_COUNT).without(&single_node(isolated));
                 let sides = Partition::Groups(vec![single_node(isolated), others]);
                 faults.push(ScheduledFault::new(Time(next_at), Fault::Partition(partition_number, sides)));
                 faults.push(ScheduledFault::new(Time(next_at + random.outage_duration()), Fault::Heal(partition_number)));
@@ -182,10 +181,10 @@ fn random_crashes(seed: u64) -> Vec<ScheduledFault> {
 /// The workload of [`World::Crashes`]: updates and reads of a few keys at random times, most of them sent to the first nodes, and
 /// reads of all keys at the end.
 fn random_workload(seed: u64) -> Vec<ScheduledOperation> {
-    let mut random = TestRandom::new(seed, 2);
+    let mut random = RandomStream::new(seed, 2);
     let mut operations = Vec::new();
-    let mut next_request_at = [500 * MILLISECOND; CLIENTS as usize];
-    while let Some(client) = (0..CLIENTS)
+    let mut next_request_at = [500 * MILLISECOND; CLIENT_COUNT as usize];
+    while let Some(client) = (0..CLIENT_COUNT)
         .filter(|client| next_request_at[*client as usize] < FAULTS_END)
         .min_by_key(|client| next_request_at[*client as usize])
     {
@@ -193,10 +192,11 @@ fn random_workload(seed: u64) -> Vec<ScheduledOperation> {
         *request_at += 50 * MILLISECOND + random.below(500_000) * MICROSECOND;
         let to = NodeId([0, 0, 0, 1, 2, 3][random.below(6) as usize]);
         let key = random.below(3) as u32;
-        let ask = if random.below(3) == 0 { ClientOperation::Read { key } } else { ClientOperation::Update { key, amount: 1 } };
-        operations.push(ScheduledOperation { at: Time(*request_at), client, to, ask, timeout: None });
+        let operation =
+            if random.below(3) == 0 { ClientOperation::Read { key } } else { ClientOperation::Update { key, amount: 1 } };
+        operations.push(ScheduledOperation { at: Time(*request_at), client, to, ask: operation, timeout: None });
     }
-    for (node, key) in (0..NODES).flat_map(|node| (0..3).map(move |key| (node, key))) {
+    for (node, key) in (0..NODE_COUNT).flat_map(|node| (0..3).map(move |key| (node, key))) {
         let at_ms = (FAULTS_END + 5 * SECOND) / MILLISECOND + u64::from(node * 3 + key);
         operations.push(ScheduledOperation { client: node, ..read_at(at_ms, node, key) });
     }
@@ -212,12 +212,12 @@ fn locking_clients() -> Population {
         replica_choice: ReplicaChoice::Sticky,
         until: Time(FAULTS_END + 2 * SECOND),
         timeout: Some(SECOND),
-        ..Population::plain(1, CLIENTS, NodeSet::range(0, NODES - 1), load_model)
+        ..Population::plain(1, CLIENT_COUNT, NodeSet::range(0, NODE_COUNT - 1), load_model)
     }
 }
 
-/// Whether the check applies only with non-default options: list or lock objects, registers instead of accounts in commit
-/// protocols, or linearizable reads in the hybrid counter.
+/// Whether `check` applies only with non-default options. Such checks need list or lock objects, registers instead of accounts
+/// (commit protocols), or linearizable reads (the hybrid counter).
 pub(crate) fn needs_other_options(protocol: &Protocol, check: &str) -> bool {
     ["strict-serializable", "mutual-exclusion", "fencing-tokens"].contains(&check)
         || (["commit", "crdt"].contains(&protocol.family) && check == "linearizable")
@@ -227,7 +227,7 @@ pub(crate) fn has_option(protocol: &Protocol, name: &str) -> bool {
     protocol.options.iter().any(|field| field.name == name)
 }
 
-/// The protocol's defaults, except for 200 ms rounds, automatic failover, and timeouts short enough to fire during the run.
+/// The protocol's defaults, except for 200 ms intervals, automatic failover, and timeouts short enough to fire during the run.
 pub(crate) fn default_options(protocol: &Protocol) -> Values {
     let mut values = Values::defaults(protocol.options);
     if has_option(protocol, "failover") {
@@ -241,10 +241,10 @@ pub(crate) fn default_options(protocol: &Protocol) -> Values {
     values
 }
 
-/// Returns [`default_options`], and every setting that changes one choice or flag option to another value.
-pub(crate) fn all_settings(protocol: &Protocol) -> Vec<Values> {
+/// Returns [`default_options`], and every variation that sets one choice or flag option to another value.
+pub(crate) fn option_variations(protocol: &Protocol) -> Vec<Values> {
     let defaults = default_options(protocol);
-    let mut settings = vec![defaults.clone()];
+    let mut variations = vec![defaults.clone()];
     for field in protocol.options {
         let values: Vec<Value> = match field.kind {
             FieldKind::Choice(choices) => choices.iter().map(|choice| Value::Choice(choice.name)).collect(),
@@ -252,20 +252,20 @@ pub(crate) fn all_settings(protocol: &Protocol) -> Vec<Values> {
             FieldKind::Integer(..) | FieldKind::Duration(..) => continue,
         };
         for value in values {
-            // Three-phase commit without quorums tolerates only crashes, but these worlds have partitions.
+            // Skip Skeen's three-phase commit, which has no quorums and tolerates only crashes: these worlds have partitions.
             if field.name == "termination" && value == Value::Choice("skeen") {
                 continue;
             }
-            let mut setting = defaults.clone();
-            // Only centralised two-phase commit supports a presumption other than "remember".
+            let mut variation = defaults.clone();
+            // Only centralised two-phase commit supports presumed abort or commit, so other forms need "remember" (none).
             if field.name == "form" && value != Value::Choice("central") {
-                setting.set("presumption", Value::Choice("remember"));
+                variation.set("presumption", Value::Choice("remember"));
             }
-            setting.set(field.name, value);
-            if setting != defaults {
-                settings.push(setting);
+            variation.set(field.name, value);
+            if variation != defaults {
+                variations.push(variation);
             }
         }
     }
-    settings
+    variations
 }

@@ -5,13 +5,13 @@ use crate::byzantine::vote::Digest;
 use std::collections::BTreeMap;
 use std::iter::successors;
 
-/// All blocks that a replica knows. Invariant: the tree contains the ancestors of each of its blocks, so any replica that voted
-/// for a block can supply its whole branch.
+/// All blocks that a replica knows. Invariant: the tree contains the ancestors of every block in it, so a replica that voted for
+/// a block can supply that block's whole branch.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct BlockTree {
     /// Each block with its height; the children of genesis have height 1.
     blocks: BTreeMap<Digest, (u32, Block)>,
-    /// The decided blocks in order.
+    /// The digests of the decided blocks, oldest first. The block of height h is at index h - 1.
     decided_digests: Vec<Digest>,
 }
 
@@ -30,7 +30,7 @@ impl BlockTree {
         can_insert
     }
 
-    /// Iterates over (height, block) from `tip` back to genesis, exclusive. Empty if `tip` is unknown.
+    /// Iterates over (height, block) from `tip` back to, but not including, genesis. Empty if `tip` is unknown.
     pub(super) fn branch(&self, tip: Digest) -> impl Iterator<Item = &(u32, Block)> {
         successors(self.blocks.get(&tip), |(_, block)| self.blocks.get(&block.parent))
     }

@@ -1,4 +1,4 @@
-//! Messages, certificates and log records of HotStuff (Yin et al. 2019).
+//! Messages, quorum certificates (QCs) and log records of HotStuff (Yin et al. 2019).
 
 use crate::byzantine::vote::{Batch, Digest, Phase, SignedRequest, Vote};
 use quorate::prelude::*;
@@ -7,7 +7,7 @@ use quorate_engine::SharedContent;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge_signed = super::forgery::forge)]
 pub enum Message {
-    /// Tells the leader of a view that the sender has entered it.
+    /// Tells the leader of a view that the sender has entered that view, and carries the sender's highest QC.
     NewView { view: u32, high_qc: Qc },
     /// The paper's `prepare` message, or its `generic` message in chained HotStuff.
     Propose(Proposal),
@@ -18,14 +18,14 @@ pub enum Message {
     #[kind("pre-commit", 0: qc, if qc.phase() == Phase::Prepare)]
     #[kind("commit", 0: qc, if qc.phase() == Phase::PreCommit)]
     Certified(Qc),
-    /// The sender has timed out and asks to move to view `wish` or a later one.
-    Timeout { wish: u32 },
+    /// The sender has timed out and asks to move to `requested_view` or a later view.
+    Timeout { requested_view: u32 },
     #[kind(heartbeat)]
     Status(Status),
-    /// Forwards client requests that have been pending for a whole status interval, in case the receiver lacks them.
+    /// Forwards client requests that have been pending for a whole status interval, in case the recipient missed them.
     #[kind(retry)]
     Requests(Vec<SignedRequest>),
-    /// Retransmits a message that the receiver's status showed to be missing.
+    /// Retransmits a message that the recipient is missing, according to the recipient's `Status`.
     #[kind("again", retry)]
     Retransmitted(Box<Message>),
     /// The block that `qc` certifies and its ancestors, newest first.
@@ -42,10 +42,10 @@ pub struct BlockContent {
     pub batch: Batch,
 }
 
-/// The digest of the genesis block, the root of the block tree. It has view 0 and needs no votes.
+/// The digest of the genesis block, the root of the block tree. That block has view 0 and needs no votes.
 pub const GENESIS: Digest = Digest(0);
 
-/// A quorum certificate. Only [`Qc::GENESIS`] has no votes.
+/// A quorum certificate: proof that a quorum has cast the same vote. Only [`Qc::GENESIS`] has no votes.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct Qc(pub Option<Certificate<Vote>>);
 
@@ -88,11 +88,11 @@ pub fn vote_for_block(phase: Phase, block: &Block) -> Vote {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Status {
     pub view: u32,
-    /// The latest view that the replica has wished for in a `Timeout`.
-    pub wish: u32,
+    /// The highest view that the replica has requested in a `Timeout`.
+    pub requested_view: u32,
     pub high_qc: Qc,
     /// Whether the replica has the block that `high_qc` certifies.
-    pub has_high_block: bool,
+    pub has_high_qc_block: bool,
     /// The view of the last decided block.
     pub decided_view: u32,
 }
@@ -101,13 +101,13 @@ pub struct Status {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct HardState {
     pub view: u32,
-    /// The latest view that the replica has wished for in a `Timeout`. Invariant: at least `view`.
-    pub wish: u32,
+    /// The highest view that the replica has requested in a `Timeout`. Invariant: at least `view`.
+    pub requested_view: u32,
     /// The latest view in which the replica has proposed a block.
     pub proposed_view: u32,
     /// The view and phase of the last vote. Each new vote must have a greater (view, phase).
-    pub voted: (u32, Phase),
-    /// The view of the paper's *lockedQC*.
+    pub last_voted: (u32, Phase),
+    /// The view of the QC on which the replica is locked (the paper's *lockedQC*).
     pub locked_view: u32,
     pub high_qc: Qc,
 }
@@ -116,6 +116,6 @@ pub struct HardState {
 pub enum Record {
     State(HardState),
     Block(Block),
-    /// A QC that decided at least one block.
+    /// A QC that caused at least one block to be decided.
     Decided(Qc),
 }

@@ -3,13 +3,13 @@
 //!
 //! | | basic | chained |
 //! |---|---|---|
-//! | votes in a view | prepare, pre-commit, commit | one, sent to the leader of the next view |
-//! | a replica locks on a block | at its pre-commit QC | at the QC of its child |
-//! | a block is decided | at its commit QC | at the QC of its grandchild, if the three have consecutive views |
+//! | rounds of votes per view | prepare, pre-commit, commit | one, sent to the leader of the next view |
+//! | a replica locks on a block | on seeing the block's pre-commit QC | on seeing the QC of the block's child |
+//! | a replica decides a block | on seeing the block's commit QC | on seeing the grandchild's QC, if the views are consecutive |
 //! | a leader stays for | one view | four views |
 //!
-//! A block's parent is always the block that its QC certifies, and consecutive views take the place of the paper's direct
-//! parents. Blocks are kept forever, so a replica catches up by fetching them.
+//! A proposal carries the QC of the block's parent. Where the paper requires direct parents, this implementation requires
+//! consecutive views. Blocks are kept forever, so a lagging replica catches up by fetching the missing blocks.
 //!
 //! The paper does not specify the pacemaker, which synchronises views. Here replicas broadcast their timeouts, so a failed view
 //! costs O(n²) messages.

@@ -1,6 +1,6 @@
-//! The pacemaker synchronises the views of honest replicas. On a timeout, a replica broadcasts a *wish*: a request to move to
-//! the next leader's view. A replica joins in once f+1 replicas have wished for a view, and enters the view once 2f+1 have.
-//! Byzantine replicas can therefore neither force a view change nor split the honest replicas.
+//! The HotStuff pacemaker synchronises the views of honest replicas. When its view timer expires, a replica broadcasts a
+//! `Timeout` that requests the next leader's view. A replica also requests any view that f+1 replicas have requested, and enters
+//! a view once 2f+1 have requested it. The f byzantine replicas can thus neither force a view change nor split the honest ones.
 
 use super::message::{Message, Qc};
 use super::replica::{Ctx, Replica};
@@ -20,35 +20,35 @@ impl Replica {
         self.hard_state.view.next_multiple_of(self.views_per_leader) + 1
     }
 
-    /// Restarts the view timer in each new view, and cancels it while no request is pending.
+    /// Restarts the view timer in each new view, and cancels the timer while no request is pending.
     pub(super) fn update_view_timer(&mut self, ctx: &mut Ctx<'_>) {
-        let view = (!self.service.pending_requests.is_empty()).then_some(self.hard_state.view);
-        match view {
-            _ if view == self.timer_view => {}
+        let wanted_timer_view = (!self.service.pending_requests.is_empty()).then_some(self.hard_state.view);
+        match wanted_timer_view {
+            _ if wanted_timer_view == self.timer_view => {}
             Some(_) => ctx.set_timer(Timer::View, ctx.options().view_timeout_after(self.failed_view_count)),
             None => ctx.cancel_timer(Timer::View),
         }
-        self.timer_view = view;
+        self.timer_view = wanted_timer_view;
     }
 
-    /// Broadcasts a wish for `view`, unless this replica has already asked for that view or a later one.
+    /// Broadcasts a `Timeout` that requests `view`, unless this replica has already requested that view or a later one.
     pub(super) fn request_view_change(&mut self, ctx: &mut Ctx<'_>, view: u32) {
-        if view > self.hard_state.wish {
+        if view > self.hard_state.requested_view {
             ctx.fact(Fact::Suspects { view });
-            self.hard_state.wish = view;
+            self.hard_state.requested_view = view;
             self.persist_hard_state(ctx);
-            self.service.broadcast_including_self(ctx, &Message::Timeout { wish: view });
+            self.service.broadcast_including_self(ctx, &Message::Timeout { requested_view: view });
         }
     }
 
-    /// Records `from`'s wish. Joins a wish of f+1 replicas, and enters a view that a quorum has wished for.
-    pub(super) fn handle_timeout(&mut self, ctx: &mut Ctx<'_>, from: NodeId, wish: u32) {
-        self.wished_views[from.index()] = wish.max(self.wished_views[from.index()]);
-        if wish <= self.hard_state.view {
+    /// Records the sender's request. Then requests any view that f+1 replicas want, and enters any view that a quorum wants.
+    pub(super) fn handle_timeout(&mut self, ctx: &mut Ctx<'_>, from: NodeId, requested_view: u32) {
+        self.requested_views[from.index()] = requested_view.max(self.requested_views[from.index()]);
+        if requested_view <= self.hard_state.view {
             return;
         }
         let [weak_quorum_view, quorum_view] = [ctx.options().weak_quorum(), ctx.options().quorum()]
-            .map(|quorum_size| highest_view_reached_by(self.wished_views.iter().copied(), quorum_size));
+            .map(|quorum_size| highest_view_reached_by(self.requested_views.iter().copied(), quorum_size));
         self.request_view_change(ctx, weak_quorum_view);
         if quorum_view > self.hard_state.view {
             ctx.fact(Fact::ViewChanged { view: quorum_view });
@@ -59,7 +59,7 @@ impl Replica {
     }
 
     pub(super) fn enter_view(&mut self, ctx: &mut Ctx<'_>, view: u32) {
-        (self.hard_state.view, self.hard_state.wish) = (view, view.max(self.hard_state.wish));
+        (self.hard_state.view, self.hard_state.requested_view) = (view, view.max(self.hard_state.requested_view));
         self.entered_views[self.id.index()] = view;
         if self.leader_of(view) == self.id {
             ctx.fact(Fact::Leads { view });
@@ -76,22 +76,22 @@ impl Replica {
 
     pub(super) fn handle_new_view(&mut self, ctx: &mut Ctx<'_>, from: NodeId, view: u32, high_qc: &Qc) {
         if self.record_entered_view(ctx, from, view, high_qc) && *high_qc == self.hard_state.high_qc {
-            self.fetch_if_missing(ctx, from, high_qc);
+            self.fetch_block_if_missing(ctx, from, high_qc);
         }
     }
 
-    /// Records that `from` has entered `view` with `high_qc` as its highest QC. Returns `false` if the QC is invalid.
+    /// Records that `from` has entered `view`, and applies the sender's highest QC. Returns `false` if that QC is invalid.
     pub(super) fn record_entered_view(&mut self, ctx: &mut Ctx<'_>, from: NodeId, view: u32, high_qc: &Qc) -> bool {
-        let is_valid = self.handle_qc(ctx, high_qc);
+        let is_valid = self.verify_and_apply_qc(ctx, high_qc);
         if is_valid {
             self.entered_views[from.index()] = view.max(self.entered_views[from.index()]);
         }
         is_valid
     }
 
-    /// Whether this leader can be sure that no honest replica is locked on a QC higher than its own. A lock implies that f+1
-    /// honest replicas have that QC, so the reports of any quorum include it. In chained HotStuff, a QC of the previous view also
-    /// suffices, because no higher QC can exist yet.
+    /// Whether this leader's highest QC is at least as high as every honest replica's lock. If a replica is locked on a QC, f+1
+    /// honest replicas have that QC, so it suffices that a quorum has entered the view and reported its highest QCs. In chained
+    /// HotStuff, a QC of the previous view also suffices, because no higher QC can exist yet.
     pub(super) fn knows_highest_qc(&self, ctx: &mut Ctx<'_>) -> bool {
         let view = self.hard_state.view;
         (self.is_chained && self.hard_state.high_qc.view() + 1 == view)

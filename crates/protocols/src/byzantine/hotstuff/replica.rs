@@ -13,8 +13,8 @@ use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
 
-/// Three blocks in consecutive views decide the first block, and a fourth block announces the decision. Each leader therefore
-/// leads four consecutive views, so that it can decide a block even if the previous and next leaders are faulty.
+/// A block is decided once it and its next two descendants are certified in consecutive views, and a fourth block announces the
+/// decision. With four consecutive views, a leader can decide a block even if the previous and next leaders are faulty.
 const CHAINED_VIEWS_PER_LEADER: u32 = 4;
 /// The (view, phase) that precedes every vote, because views count from 1.
 const NEVER_VOTED: (u32, Phase) = (0, Phase::Commit);
@@ -23,7 +23,7 @@ const NEVER_VOTED: (u32, Phase) = (0, Phase::Commit);
 pub struct Replica {
     pub(super) id: NodeId,
     pub(super) node_count: u32,
-    /// Selects chained HotStuff instead of the basic protocol.
+    /// If true, the replica runs chained HotStuff; otherwise basic HotStuff.
     pub(super) is_chained: bool,
     pub(super) views_per_leader: u32,
     pub(super) service: RequestService<Message>,
@@ -31,9 +31,9 @@ pub struct Replica {
     pub(super) block_tree: BlockTree,
     /// The QC that proves the latest decision to other replicas.
     pub(super) decision_qc: Qc,
-    /// The view of the last QC that decided a non-empty block.
+    /// The view of the last QC that caused a non-empty block to be decided.
     pub(super) last_deciding_view: Option<u32>,
-    /// Valid proposals that are waiting for their view to start or for their parent block. Keyed by view.
+    /// Valid proposals that wait for their view to start or for their parent block to arrive. Keyed by view.
     pub(super) buffered_proposals: BTreeMap<u32, Proposal>,
     pub(super) votes: VoteTable,
     /// This replica's last proposal and last vote, kept for retransmission.
@@ -42,7 +42,7 @@ pub struct Replica {
     /// The latest view that each replica is known to have entered, indexed by node.
     pub(super) entered_views: Vec<u32>,
     /// The latest view that each replica has requested in a `Timeout`, indexed by node.
-    pub(super) wished_views: Vec<u32>,
+    pub(super) requested_views: Vec<u32>,
     /// The view for which the view timer was set.
     pub(super) timer_view: Option<u32>,
     /// The number of views that have timed out since the last decision.
@@ -65,8 +65,8 @@ impl Replica {
             Message::NewView { view, high_qc } => self.handle_new_view(ctx, from, view, &high_qc),
             Message::Propose(proposal) => self.handle_proposal(ctx, from, proposal),
             Message::Vote(vote) => self.handle_vote(ctx, from, vote),
-            Message::Certified(qc) => _ = self.handle_qc(ctx, &qc),
-            Message::Timeout { wish } => self.handle_timeout(ctx, from, wish),
+            Message::Certified(qc) => _ = self.verify_and_apply_qc(ctx, &qc),
+            Message::Timeout { requested_view } => self.handle_timeout(ctx, from, requested_view),
             Message::Status(status) => self.handle_status(ctx, from, &status),
             Message::Requests(requests) => _ = self.service.verify_and_enqueue(ctx, &requests),
             Message::Retransmitted(message) => self.handle_message(ctx, from, *message),
@@ -74,7 +74,7 @@ impl Replica {
         }
     }
 
-    /// Takes the steps that a handler may have enabled by changing the view, the highest QC, the blocks or the pending requests.
+    /// Votes, proposes and updates the view timer where the current state allows. Runs after each message and client request.
     fn make_progress(&mut self, ctx: &mut Ctx<'_>) {
         self.vote_on_proposals(ctx);
         self.vote_on_qc(ctx);
@@ -112,9 +112,9 @@ impl Actor for Replica {
             service: RequestService::new(options.object),
             hard_state: HardState {
                 view: 1,
-                wish: 1,
+                requested_view: 1,
                 proposed_view: 0,
-                voted: NEVER_VOTED,
+                last_voted: NEVER_VOTED,
                 locked_view: 0,
                 high_qc: Qc::GENESIS,
             },
@@ -126,7 +126,7 @@ impl Actor for Replica {
             last_proposal: None,
             last_vote: None,
             entered_views: vec![1; node_count as usize],
-            wished_views: vec![1; node_count as usize],
+            requested_views: vec![1; node_count as usize],
             timer_view: None,
             failed_view_count: 0,
         }
@@ -143,9 +143,9 @@ impl Actor for Replica {
         }
         self.service.is_recovering = false;
         if ctx.options().has_mistake(Mistake::VoteAmnesia) {
-            (self.hard_state.proposed_view, self.hard_state.voted) = (0, NEVER_VOTED);
+            (self.hard_state.proposed_view, self.hard_state.last_voted) = (0, NEVER_VOTED);
         }
-        self.wished_views[self.id.index()] = self.hard_state.wish;
+        self.requested_views[self.id.index()] = self.hard_state.requested_view;
         self.enter_view(ctx, self.hard_state.view);
         for qc in [self.decision_qc.clone(), self.hard_state.high_qc.clone()] {
             self.apply_qc(ctx, &qc);

@@ -1,5 +1,5 @@
-//! Retransmission and block transfer in HotStuff. A quorum certificate (QC) authenticates its block, and each block contains its
-//! parent's digest, so the receiver need not trust the sender.
+//! Retransmission and block transfer in HotStuff. A quorum certificate (QC) authenticates the certified block, and each block
+//! contains its parent's digest, so the recipient of a chain of blocks need not trust the sender.
 
 use super::message::{Block, HardState, Message, Qc, Status};
 use super::replica::{Ctx, Replica};
@@ -10,50 +10,51 @@ impl Replica {
     pub(super) fn status(&self) -> Status {
         Status {
             view: self.hard_state.view,
-            wish: self.hard_state.wish,
+            requested_view: self.hard_state.requested_view,
             high_qc: self.hard_state.high_qc.clone(),
-            has_high_block: self.block_tree.contains(self.hard_state.high_qc.block()),
+            has_high_qc_block: self.block_tree.contains(self.hard_state.high_qc.block()),
             decided_view: self.block_tree.decided_view(),
         }
     }
 
-    /// If the block that `qc` certifies is missing, sends a status to `from`, which replies with the block.
-    pub(super) fn fetch_if_missing(&mut self, ctx: &mut Ctx<'_>, from: NodeId, qc: &Qc) {
+    /// If the block that `qc` certifies is missing, sends a `Status` to the peer `from`, which then replies with the block.
+    pub(super) fn fetch_block_if_missing(&mut self, ctx: &mut Ctx<'_>, from: NodeId, qc: &Qc) {
         if !self.block_tree.contains(qc.block()) {
             self.service.outbox.send(ctx, from, Message::Status(self.status()));
         }
     }
 
-    /// Sends a peer what its status shows to be missing: certified blocks, and this replica's messages of the current view.
+    /// Sends a peer what it lacks according to `status`: certified blocks, and this replica's messages of the current view.
     pub(super) fn handle_status(&mut self, ctx: &mut Ctx<'_>, from: NodeId, status: &Status) {
         if !self.record_entered_view(ctx, from, status.view, &status.high_qc) {
             return;
         }
-        self.handle_timeout(ctx, from, status.wish);
-        let HardState { view, wish, ref high_qc, .. } = self.hard_state;
-        let lacks_high_qc =
-            status.high_qc.rank() < high_qc.rank() || (!status.has_high_block && self.block_tree.contains(high_qc.block()));
-        let lacks_decision =
-            status.decided_view < self.block_tree.decided_view() && !(lacks_high_qc && self.decision_qc == *high_qc);
+        self.handle_timeout(ctx, from, status.requested_view);
+        let HardState { view, requested_view, ref high_qc, .. } = self.hard_state;
+        let peer_lacks_high_qc =
+            status.high_qc.rank() < high_qc.rank() || (!status.has_high_qc_block && self.block_tree.contains(high_qc.block()));
+        let peer_lacks_decision =
+            status.decided_view < self.block_tree.decided_view() && !(peer_lacks_high_qc && self.decision_qc == *high_qc);
         let mut replies = Vec::new();
-        replies.extend(lacks_decision.then(|| self.chain_message(&self.decision_qc, status.decided_view)));
-        replies.extend(lacks_high_qc.then(|| self.chain_message(high_qc, status.decided_view)));
+        replies.extend(peer_lacks_decision.then(|| self.chain_message(&self.decision_qc, status.decided_view)));
+        replies.extend(peer_lacks_high_qc.then(|| self.chain_message(high_qc, status.decided_view)));
         let is_current_view = |other_view: u32| other_view == view && view >= status.view;
         let proposal = self.last_proposal.clone().filter(|last| is_current_view(last.block.view) && high_qc.view() < view);
         let vote = self.last_vote.clone().filter(|vote| is_current_view(vote.view) && self.vote_collector_of(vote.view) == from);
-        let timeout = (wish > status.view && wish > high_qc.view() + 1).then_some(Message::Timeout { wish });
-        let missed = [proposal.map(Message::Propose), vote.map(Message::Vote), timeout];
-        replies.extend(missed.into_iter().flatten().map(|message| Message::Retransmitted(Box::new(message))));
+        let timeout =
+            (requested_view > status.view && requested_view > high_qc.view() + 1).then_some(Message::Timeout { requested_view });
+        let missed_messages = [proposal.map(Message::Propose), vote.map(Message::Vote), timeout];
+        replies.extend(missed_messages.into_iter().flatten().map(|message| Message::Retransmitted(Box::new(message))));
         replies.into_iter().for_each(|reply| self.service.outbox.send(ctx, from, reply));
     }
 
-    /// Builds a message with `qc` and the blocks of its branch whose views are later than `after_view`.
+    /// Builds a `Chain` of `qc`, the certified block and that block's ancestors. Omits the blocks of views up to `after_view`.
     fn chain_message(&self, qc: &Qc, after_view: u32) -> Message {
         let branch = self.block_tree.branch(qc.block()).map(|(_, block)| block);
         Message::Chain { qc: qc.clone(), blocks: branch.take_while(|block| block.view > after_view).cloned().collect() }
     }
 
-    /// Stores `blocks` (given newest first) if `qc` is valid and they form a chain of parent digests from the certified block.
+    /// If `qc` is valid and `blocks` are the certified block and its ancestors (newest first), stores them and applies `qc`.
     pub(super) fn handle_chain(&mut self, ctx: &mut Ctx<'_>, qc: &Qc, blocks: &[Block]) {
         let expected_digests = std::iter::once(qc.block()).chain(blocks.iter().map(|block| block.parent));
         let is_linked = blocks.iter().zip(expected_digests).all(|(block, digest)| Digest::of(block) == digest);

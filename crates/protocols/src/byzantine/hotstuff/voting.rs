@@ -8,7 +8,7 @@ use crate::byzantine::vote::{Digest, Phase, Vote, verify_vote};
 use quorate::prelude::{NodeId, Signed};
 
 impl Replica {
-    /// As leader, proposes a block that extends the highest QC, if a request is awaiting a decision.
+    /// If this replica leads and a request awaits a decision, proposes a child of the block that the highest QC certifies.
     pub(super) fn propose(&mut self, ctx: &mut Ctx<'_>) {
         let (view, parent) = (self.hard_state.view, self.hard_state.high_qc.block());
         let must_propose = self.leader_of(view) == self.id && self.hard_state.proposed_view < view;
@@ -31,7 +31,7 @@ impl Replica {
         self.last_proposal = Some(proposal);
     }
 
-    /// Validates and buffers a proposal. `vote_on_proposals` votes once the block's view has begun and its parent is known.
+    /// Validates and buffers a proposal. `vote_on_proposals` casts the vote once the view has begun and the parent is known.
     pub(super) fn handle_proposal(&mut self, ctx: &mut Ctx<'_>, from: NodeId, proposal: Proposal) {
         let Proposal { vote, block, justify } = &proposal;
         let is_well_formed = **vote == vote_for_block(Phase::Proposal, block)
@@ -43,11 +43,11 @@ impl Replica {
             return;
         }
         self.apply_qc(ctx, justify);
-        // The limit stops a byzantine leader from filling memory with proposals for its future views.
+        // The limit stops a byzantine leader from filling memory with proposals for views far in the future.
         let may_buffer = block.view <= self.hard_state.view + self.node_count * self.views_per_leader
             && !self.buffered_proposals.contains_key(&block.view);
         if may_buffer && self.service.verify_and_enqueue(ctx, &block.batch) {
-            self.fetch_if_missing(ctx, from, justify);
+            self.fetch_block_if_missing(ctx, from, justify);
             self.buffered_proposals.insert(block.view, proposal);
         }
     }
@@ -59,8 +59,8 @@ impl Replica {
             for qc in [&justify, &self.hard_state.high_qc.clone()] {
                 self.lock_and_decide(ctx, qc);
             }
-            // The paper's safeNode: if `justify` has the locked view, the parent is the locked block, because a view has at most
-            // one certified block. If `justify` has a higher view, it overrides the lock.
+            // The paper's safeNode predicate. If `justify` has the locked view, the parent is the locked block, because a view
+            // has at most one certified block. If `justify` has a higher view, `justify` overrides the lock.
             let is_safe = justify.view() >= self.hard_state.locked_view || ctx.options().has_mistake(Mistake::IgnoresLock);
             if block.view == self.hard_state.view && is_safe {
                 self.cast_vote(ctx, vote_for_block(Phase::Prepare, &block));
@@ -70,12 +70,12 @@ impl Replica {
 
     /// Removes and returns a buffered proposal whose view has begun and whose parent is known.
     fn take_ready_proposal(&mut self) -> Option<Proposal> {
-        let mut begun = self.buffered_proposals.range(..=self.hard_state.view);
-        let (&view, _) = begun.find(|(_, proposal)| self.block_tree.contains(proposal.block.parent))?;
+        let mut due_proposals = self.buffered_proposals.range(..=self.hard_state.view);
+        let (&view, _) = due_proposals.find(|(_, proposal)| self.block_tree.contains(proposal.block.parent))?;
         self.buffered_proposals.remove(&view)
     }
 
-    /// In basic HotStuff, a QC of the current view starts the next phase.
+    /// In basic HotStuff, if the highest QC belongs to the current view, votes in the phase that follows the QC's phase.
     pub(super) fn vote_on_qc(&mut self, ctx: &mut Ctx<'_>) {
         let qc = &self.hard_state.high_qc;
         if !self.is_chained && qc.view() == self.hard_state.view {
@@ -86,8 +86,8 @@ impl Replica {
 
     /// Signs and sends the vote, unless this replica has already voted in that phase or a later one.
     fn cast_vote(&mut self, ctx: &mut Ctx<'_>, vote: Vote) {
-        if (vote.view, vote.phase) > self.hard_state.voted {
-            self.hard_state.voted = (vote.view, vote.phase);
+        if (vote.view, vote.phase) > self.hard_state.last_voted {
+            self.hard_state.last_voted = (vote.view, vote.phase);
             self.persist_hard_state(ctx);
             let signed = ctx.sign(vote);
             self.service.outbox.send(ctx, self.vote_collector_of(vote.view), Message::Vote(signed.clone()));
@@ -95,7 +95,7 @@ impl Replica {
         }
     }
 
-    /// The replica that aggregates the votes of `view`: its leader or, in chained HotStuff, the leader of the next view.
+    /// The replica that aggregates the votes of `view`: that view's leader or, in chained HotStuff, the leader of the next view.
     pub(super) fn vote_collector_of(&self, view: u32) -> NodeId {
         self.leader_of(view + u32::from(self.is_chained))
     }
@@ -126,8 +126,8 @@ impl Replica {
             || ctx.verify_certificate(certificate, ctx.options().quorum())
     }
 
-    /// Adopts `qc` if it is the highest so far. Returns `false` only if `qc` outranks the highest QC but is invalid.
-    pub(super) fn handle_qc(&mut self, ctx: &mut Ctx<'_>, qc: &Qc) -> bool {
+    /// Ignores `qc` unless it outranks the highest QC. Returns `false` only if `qc` does so but is invalid.
+    pub(super) fn verify_and_apply_qc(&mut self, ctx: &mut Ctx<'_>, qc: &Qc) -> bool {
         if qc.rank() <= self.hard_state.high_qc.rank() {
             return true;
         }
@@ -138,7 +138,8 @@ impl Replica {
         is_valid
     }
 
-    /// Applies a valid QC. A QC proves that a quorum has reached its view. A commit QC, or any chained QC, ends that view.
+    /// Updates the highest QC, the lock and the decided blocks from a valid QC. Then advances to the QC's view or, if the QC ends
+    /// its view (a commit QC, or any QC in chained HotStuff), to the following view.
     pub(super) fn apply_qc(&mut self, ctx: &mut Ctx<'_>, qc: &Qc) {
         if qc.rank() > self.hard_state.high_qc.rank() {
             self.hard_state.high_qc = qc.clone();
@@ -158,10 +159,10 @@ impl Replica {
         let (locked_view, decided_block) = if self.is_chained {
             let mut branch = self.block_tree.branch(qc.block()).map(|(_, block)| block);
             let (_, parent, grandparent) = (branch.next(), branch.next(), branch.next());
-            // Views increase along a branch, so a difference of two means that the three views are consecutive.
-            let three_chain = grandparent.filter(|block| block.view + 2 == qc.view()).map(Digest::of);
+            // A three-chain is three blocks in consecutive views. Views increase along a branch, so one comparison suffices.
+            let three_chain_start = grandparent.filter(|block| block.view + 2 == qc.view()).map(Digest::of);
             let decides_at_once = ctx.options().has_mistake(Mistake::DecidesOnOneChain);
-            (parent.map(|block| block.view), if decides_at_once { Some(qc.block()) } else { three_chain })
+            (parent.map(|block| block.view), if decides_at_once { Some(qc.block()) } else { three_chain_start })
         } else {
             ((qc.phase() >= Phase::PreCommit).then(|| qc.view()), (qc.phase() == Phase::Commit).then(|| qc.block()))
         };

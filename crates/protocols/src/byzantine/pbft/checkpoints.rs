@@ -20,7 +20,7 @@ impl Replica {
     /// Takes a snapshot of the state machine and broadcasts a vote for its digest.
     pub(super) fn take_checkpoint(&mut self, ctx: &mut Ctx<'_>) {
         let snapshot = Snapshot::new(self.service.machine.clone());
-        self.send_vote(ctx, checkpoint_vote(self.last_executed, Digest::of(&snapshot)));
+        self.broadcast_vote(ctx, checkpoint_vote(self.last_executed, Digest::of(&snapshot)));
         self.slot_mut(self.last_executed).snapshot = Some(snapshot);
     }
 

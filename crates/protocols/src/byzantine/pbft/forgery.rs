@@ -9,19 +9,19 @@ use crate::replication::machine::Machine;
 use quorate::prelude::{Forger, NodeId, Signed};
 use quorate_engine::SharedContent;
 
-/// Returns a forged replacement for `message`, or `None` to send it unchanged.
-pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Option<Message> {
+/// Returns a forged replacement for `message`, or `None` to send the original. `random` varies the forgery.
+pub(super) fn forge(message: &Message, random: u64, forger: &Forger<'_>) -> Option<Message> {
     if is_recipient_byzantine(forger) {
         return None;
     }
     Some(match message {
         Message::PrePrepare(pre_prepare) => {
-            // One pre-prepare in four gets altered requests.
+            // One pre-prepare in four gets altered requests; the others get the null request.
             let batch =
                 if select_forgery(pre_prepare, 4) == 0 { tamper_with_batch(&pre_prepare.batch, forger) } else { empty_batch() };
             Message::PrePrepare(replace_batch(pre_prepare, batch, forger))
         }
-        Message::Vote(vote) => Message::Vote(forge_vote(**vote, Digest::of(&empty_batch()), choice, forger)),
+        Message::Vote(vote) => Message::Vote(forge_vote(**vote, Digest::of(&empty_batch()), random, forger)),
         Message::ViewChange(view_change) => {
             Message::ViewChange(forger.sign_as(forger.sender(), forge_view_change(view_change, forger)))
         }
@@ -32,13 +32,13 @@ pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Opti
         }
         Message::Status(status) => Message::Status(Status { view: status.view + 1, ..*status }),
         Message::Requests(requests) => Message::Requests(tamper_with_requests(requests, forger)),
-        Message::Retransmitted(message) => Message::Retransmitted(Box::new(forge(message, choice, forger)?)),
+        Message::Retransmitted(message) => Message::Retransmitted(Box::new(forge(message, random, forger)?)),
         Message::Decisions(decisions) => {
             Message::Decisions(decisions.iter().map(|original| forge_decision(original, forger)).collect())
         }
         Message::State(checkpoint) => {
             let snapshot = Snapshot::new(Machine::default());
-            // All empty state machines have the same encoding. If the real snapshot is empty too, there is nothing to forge.
+            // Send an empty state machine. If the real snapshot has the same digest, it is empty too, and the original is sent.
             let snapshot = Some(snapshot).filter(|snapshot| Digest::of(snapshot) != checkpoint.proof.digest)?;
             Message::State(SharedContent::new(StableCheckpoint { proof: checkpoint.proof.clone(), snapshot }))
         }
@@ -49,17 +49,17 @@ fn replace_batch(PrePrepare { vote, .. }: &PrePrepare, batch: Batch, forger: &Fo
     PrePrepare { vote: forger.sign_as(vote.signer(), Vote { digest: Digest::of(&batch), ..**vote }), batch }
 }
 
-/// Returns `signature_count` signatures on `vote`, none by `excluded_signer`. Uses the valid signatures that the adversary has,
-/// and pads them with counterfeits, which fail verification.
+/// Returns `signature_count` signatures on `vote`, none by `excluded_signer`. Uses valid signatures as far as the byzantine
+/// replicas can make or replay them. The remaining signatures are counterfeits, which fail verification.
 fn forge_certificate(
     vote: Vote,
     signature_count: u32,
     excluded_signer: Option<NodeId>,
     forger: &Forger<'_>,
 ) -> Vec<Signed<Vote>> {
-    let possible_signers = forger.possible_signers(&vote);
-    let counterfeit_signers = (0..forger.nodes()).map(NodeId).filter(|node| !possible_signers.contains(node));
-    let signers = possible_signers.iter().copied().chain(counterfeit_signers).filter(|signer| Some(*signer) != excluded_signer);
+    let valid_signers = forger.possible_signers(&vote);
+    let counterfeit_signers = (0..forger.nodes()).map(NodeId).filter(|node| !valid_signers.contains(node));
+    let signers = valid_signers.iter().copied().chain(counterfeit_signers).filter(|signer| Some(*signer) != excluded_signer);
     signers.take(signature_count as usize).map(|signer| forger.sign_as(signer, vote)).collect()
 }
 
@@ -69,7 +69,7 @@ fn forge_decision(original: &Committed, forger: &Forger<'_>) -> Committed {
     Committed { batch, commits: forge_certificate(commit, quorum(forger.nodes()), None, forger), ..*original }
 }
 
-/// Omits the prepared certificates, asks for a later view, or claims that null requests were prepared in the previous view.
+/// Asks for a later view, claims that null requests were prepared in the previous view, or omits the prepared certificates.
 fn forge_view_change(original: &ViewChange, forger: &Forger<'_>) -> ViewChange {
     let previous_view = original.view - 1;
     let primary = NodeId(previous_view % forger.nodes());
@@ -81,7 +81,7 @@ fn forge_view_change(original: &ViewChange, forger: &Forger<'_>) -> ViewChange {
         Prepared { pre_prepare: PrePrepare { vote: forger.sign_as(primary, proposal), batch }, prepares }
     };
     let (view, prepared) = match select_forgery(original, 4) {
-        // Skipping n views keeps the same primary.
+        // Primaries rotate, so adding the number of replicas to the view selects the same primary.
         0 => (original.view + forger.nodes(), original.prepared.clone()),
         1 => (original.view, original.prepared.iter().map(invent_null_certificate).collect()),
         _ => (original.view, Vec::new()),

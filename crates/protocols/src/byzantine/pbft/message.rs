@@ -1,4 +1,4 @@
-//! Messages, certificates and log records of PBFT.
+//! Messages, certificates and log records of PBFT, which tolerates f byzantine replicas among 3f+1.
 
 use crate::byzantine::vote::{Batch, Digest, Phase, SignedRequest, Vote};
 use crate::replication::machine::Machine;
@@ -17,35 +17,36 @@ pub enum Message {
     NewView(Signed<NewView>),
     #[kind(heartbeat)]
     Status(Status),
-    /// Forwards client requests that have been pending for a whole status interval, in case the receiver lacks them.
+    /// Forwards client requests that have been pending for a whole status interval, in case the recipient missed them.
     #[kind(retry)]
     Requests(Vec<SignedRequest>),
-    /// Retransmits a message that the receiver's status showed to be missing.
+    /// Retransmits a message that the recipient is missing, according to the recipient's `Status`.
     #[kind("again", retry)]
     Retransmitted(Box<Message>),
-    /// Decisions that the receiver has not executed, each with its commit certificate.
+    /// Committed batches that the recipient has not executed, each with its commit certificate.
     #[kind(recovery)]
     Decisions(Vec<Committed>),
-    /// State transfer to a replica whose stable checkpoint is older.
+    /// State transfer: the sender's stable checkpoint, for a recipient whose own stable checkpoint is older.
     #[kind(recovery)]
     State(SharedContent<StableCheckpoint>),
 }
 
-/// The primary assigns a sequence number to a batch.
+/// The primary's proposal of a batch. `vote` names the view, the sequence number and the digest of the batch.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct PrePrepare {
     pub vote: Signed<Vote>,
     pub batch: Batch,
 }
 
-/// A pre-prepare with 2f matching prepares from backups. No other batch can be prepared for the same view and sequence number.
+/// A prepared certificate: a pre-prepare and 2f matching prepares from backups. It proves that no other batch can be prepared
+/// for the same view and sequence number.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Prepared {
     pub pre_prepare: PrePrepare,
     pub prepares: Vec<Signed<Vote>>,
 }
 
-/// A batch with 2f+1 matching commits, which prove the decision to a replica in any view.
+/// A commit certificate: a batch and 2f+1 matching commits. Any replica can verify it, whatever its current view.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Committed {
     pub view: u32,
@@ -70,7 +71,7 @@ pub struct StableCheckpoint {
     pub snapshot: Snapshot,
 }
 
-/// A request to move to `view`. It reports every batch that may have committed in an earlier view.
+/// A request to move to `view`. Reports every batch that the sender has prepared, because such a batch may have committed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct ViewChange {
     pub view: u32,
@@ -84,7 +85,7 @@ pub struct ViewChange {
 pub struct NewView {
     pub view: u32,
     pub view_changes: Vec<Signed<ViewChange>>,
-    /// Derived deterministically from `view_changes`, so every backup can verify them.
+    /// Derived deterministically from `view_changes`, so every backup can verify these pre-prepares.
     pub pre_prepares: Vec<PrePrepare>,
 }
 
@@ -93,15 +94,14 @@ pub struct NewView {
 pub struct Status {
     pub view: u32,
     /// False during a view change.
-    pub is_active: bool,
-    /// The sequence number of the stable checkpoint.
-    pub stable: u32,
-    /// The highest executed sequence number.
-    pub executed: u32,
+    pub is_view_active: bool,
+    pub stable_sequence: u32,
+    pub last_executed: u32,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
+    /// The replica has accepted (or, as primary, created) this pre-prepare.
     Accepted(PrePrepare),
     Prepared(Prepared),
     Committed(Committed),

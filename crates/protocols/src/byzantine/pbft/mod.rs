@@ -1,14 +1,14 @@
 //! PBFT (Castro and Liskov, "Practical Byzantine fault tolerance", OSDI 1999), using signatures rather than MACs.
 //!
-//! | module | part |
+//! | module | contents |
 //! |---|---|
 //! | `normal_case` | pre-prepare, prepare and commit; execution |
 //! | `checkpoints` | stable checkpoints, which truncate the log, and state transfer |
 //! | `view_change` | the replacement of a primary |
-//! | `retransmission` | a replica reports its status, and its peers resend the messages that it lacks |
+//! | `retransmission` | a replica reports its status, and its peers resend the missing messages |
 //! | `forgery` | the messages of a byzantine replica |
 //!
-//! Clients send to all replicas at once, pre-prepares carry their requests, and reads are ordered like writes.
+//! Unlike in the paper, clients send to all replicas, pre-prepares contain the requests, and reads are ordered like writes.
 
 mod checkpoints;
 mod forgery;

@@ -7,15 +7,14 @@ use crate::byzantine::options::Mistake;
 use crate::byzantine::vote::{Batch, Digest, Phase, Vote, verify_vote};
 use quorate::prelude::{NodeId, Signed};
 
-/// Distance from the low to the high water mark, in checkpoint intervals. The limit stops a byzantine primary from filling the
-/// log.
-const WINDOW_IN_CHECKPOINTS: u32 = 4;
+/// Replicas accept only sequence numbers between the low water mark (the stable checkpoint) and the high water mark, so that a
+/// byzantine primary cannot fill their logs. This is the size of that window, in checkpoint intervals.
+const WINDOW_CHECKPOINT_INTERVALS: u32 = 4;
 
 impl Replica {
-    /// Whether `sequence` lies between the low and the high water mark.
-    fn is_in_window(&self, ctx: &mut Ctx<'_>, sequence: u32) -> bool {
+    fn is_within_water_marks(&self, ctx: &mut Ctx<'_>, sequence: u32) -> bool {
         let low_water_mark = self.stable_sequence();
-        sequence > low_water_mark && sequence - low_water_mark <= WINDOW_IN_CHECKPOINTS * ctx.options().checkpoint_interval
+        sequence > low_water_mark && sequence - low_water_mark <= WINDOW_CHECKPOINT_INTERVALS * ctx.options().checkpoint_interval
     }
 
     /// The current view's pre-prepares that have not been executed yet.
@@ -32,7 +31,7 @@ impl Replica {
             let sequence = last_assigned.max(self.new_view_max_sequence) + 1;
             let in_flight = self.unexecuted_pre_prepares().map(|pre_prepare| &pre_prepare.batch);
             let batch = self.service.next_batch(ctx.options().batch_size_max, in_flight);
-            let sequence_max = self.stable_sequence() + WINDOW_IN_CHECKPOINTS / 2 * ctx.options().checkpoint_interval;
+            let sequence_max = self.stable_sequence() + WINDOW_CHECKPOINT_INTERVALS / 2 * ctx.options().checkpoint_interval;
             if batch.is_empty() || sequence > sequence_max {
                 return;
             }
@@ -43,7 +42,7 @@ impl Replica {
         }
     }
 
-    /// Whether the pre-prepare is signed by the primary of the view that it names, and its digest matches the batch.
+    /// Whether the primary of the pre-prepare's view has signed the pre-prepare, and the signed digest matches the batch.
     pub(super) fn verify_pre_prepare(&self, ctx: &mut Ctx<'_>, PrePrepare { vote, batch }: &PrePrepare) -> bool {
         vote.phase == Phase::Proposal
             && vote.signer() == self.primary_of(vote.view)
@@ -51,15 +50,15 @@ impl Replica {
             && verify_vote(ctx, vote)
     }
 
-    /// Accepts the primary's first valid pre-prepare for a sequence number in this view, and votes for it.
+    /// Accepts the primary's first valid pre-prepare for a sequence number in this view, and broadcasts a prepare.
     pub(super) fn handle_pre_prepare(&mut self, ctx: &mut Ctx<'_>, pre_prepare: PrePrepare) {
         let Vote { view, sequence, .. } = *pre_prepare.vote;
         let is_for_active_view = self.is_view_active && view == self.view;
-        if !is_for_active_view || sequence <= self.new_view_max_sequence || !self.is_in_window(ctx, sequence) {
+        if !is_for_active_view || sequence <= self.new_view_max_sequence || !self.is_within_water_marks(ctx, sequence) {
             return;
         }
         let accepted = self.slots.get(&sequence).and_then(|slot| slot.pre_prepare.as_ref());
-        // Verify even a conflicting pre-prepare, so that the monitor sees the equivocation.
+        // Verify even a conflicting pre-prepare: verification reports it to the monitor, which detects equivocating primaries.
         if accepted == Some(&pre_prepare) || !self.verify_pre_prepare(ctx, &pre_prepare) {
             return;
         }
@@ -70,15 +69,15 @@ impl Replica {
         }
     }
 
-    /// Votes for the accepted pre-prepare of the current view, if there is one. The primary's vote is the pre-prepare itself.
+    /// As a backup, broadcasts a prepare for the current view's pre-prepare, if any. Then checks whether the slot has a quorum.
     pub(super) fn send_prepare(&mut self, ctx: &mut Ctx<'_>, sequence: u32) {
         if let Some(pre_prepare) = self.current_pre_prepare(sequence).filter(|_| !self.is_primary()) {
-            self.send_vote(ctx, Vote { phase: Phase::Prepare, ..*pre_prepare.vote });
+            self.broadcast_vote(ctx, Vote { phase: Phase::Prepare, ..*pre_prepare.vote });
         }
         self.advance_slot(ctx, sequence);
     }
 
-    pub(super) fn send_vote(&mut self, ctx: &mut Ctx<'_>, vote: Vote) {
+    pub(super) fn broadcast_vote(&mut self, ctx: &mut Ctx<'_>, vote: Vote) {
         let message = Message::Vote(ctx.sign(vote));
         self.service.broadcast_including_self(ctx, &message);
     }
@@ -87,7 +86,7 @@ impl Replica {
         self.slots.get(&sequence)?.pre_prepare.as_ref().filter(|accepted| self.is_view_active && accepted.vote.view == self.view)
     }
 
-    /// Stores a prepare, commit or checkpoint vote, and acts if it completes a quorum.
+    /// Stores a prepare, commit or checkpoint vote, and checks whether the vote completes a quorum.
     pub(super) fn handle_vote(&mut self, ctx: &mut Ctx<'_>, from: NodeId, vote: Signed<Vote>) {
         let Vote { phase, view, sequence, .. } = *vote;
         let is_useful = match phase {
@@ -99,7 +98,7 @@ impl Replica {
             Phase::Proposal | Phase::PreCommit => false,
         };
         let slot = self.slots.get(&sequence);
-        let is_new = slot.map_or_else(|| self.is_in_window(ctx, sequence), |slot| !slot.votes.contains(&vote));
+        let is_new = slot.map_or_else(|| self.is_within_water_marks(ctx, sequence), |slot| !slot.votes.contains(&vote));
         if is_useful && is_new && (from == self.id || verify_vote(ctx, &vote)) {
             self.slot_mut(sequence).votes.insert(vote);
             match phase {
@@ -109,7 +108,7 @@ impl Replica {
         }
     }
 
-    /// Advances `sequence` to *prepared* and then to *committed-local* as each quorum is reached.
+    /// Advances the slot (log entry) of `sequence` to the paper's *prepared* and *committed-local* states as the quorums arrive.
     fn advance_slot(&mut self, ctx: &mut Ctx<'_>, sequence: u32) {
         let Some(pre_prepare) = self.current_pre_prepare(sequence).cloned() else { return };
         let (view, quorum) = (self.view, ctx.options().quorum());
@@ -118,7 +117,7 @@ impl Replica {
             // The pre-prepare counts as the primary's vote.
             let Some(prepares) = self.slot_mut(sequence).votes.matching_votes(prepare, quorum - 1) else { return };
             self.log_and_apply(ctx, Record::Prepared(Prepared { pre_prepare: pre_prepare.clone(), prepares }));
-            self.send_vote(ctx, commit);
+            self.broadcast_vote(ctx, commit);
         }
         let commits_needed = if ctx.options().has_mistake(Mistake::NoCommitPhase) { 0 } else { quorum };
         let slot = self.slot_mut(sequence);
@@ -137,7 +136,7 @@ impl Replica {
         self.execute_committed(ctx);
     }
 
-    /// Executes committed batches in order. First installs the stable checkpoint if the replica is behind it.
+    /// Executes committed batches in order. If execution lags behind the stable checkpoint, first installs that checkpoint.
     pub(super) fn execute_committed(&mut self, ctx: &mut Ctx<'_>) {
         if self.last_executed < self.stable_sequence() {
             self.service.install_snapshot(ctx, &self.stable_checkpoint.snapshot);

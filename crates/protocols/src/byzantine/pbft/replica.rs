@@ -24,7 +24,7 @@ pub struct Replica {
     pub(super) is_view_active: bool,
     /// The new-view message that started the last active view; `None` in view 0.
     pub(super) new_view: Option<Signed<NewView>>,
-    /// The highest sequence number that the new-view message covers. Later pre-prepares must use higher numbers.
+    /// The highest sequence number that `new_view` covers. Later pre-prepares in this view must use higher numbers.
     pub(super) new_view_max_sequence: u32,
     /// The log above the stable checkpoint, by sequence number.
     pub(super) slots: BTreeMap<u32, Slot>,
@@ -33,9 +33,9 @@ pub struct Replica {
     pub(super) last_executed: u32,
     /// The latest view-change message of each replica.
     pub(super) view_changes: BTreeMap<NodeId, Signed<ViewChange>>,
-    /// What the view timer is waiting for; `None` if it is not running.
+    /// The event that the view timer is waiting for; `None` if the timer is not running.
     pub(super) view_timer_purpose: Option<TimerPurpose>,
-    /// The number of view changes since a request was last executed before the view timer fired.
+    /// The number of view changes since this replica last executed a request in time. Each one lengthens the view timeout.
     pub(super) failed_view_count: u32,
 }
 
@@ -77,7 +77,7 @@ impl Replica {
         self.slots.entry(sequence).or_default()
     }
 
-    /// Appends a record to the log and applies it. The outbox holds back later messages until the record is durable.
+    /// Appends a record to the log and applies it. Messages sent afterwards wait in the outbox until the record is durable.
     pub(super) fn log_and_apply(&mut self, ctx: &mut Ctx<'_>, record: Record) {
         self.service.outbox.append(ctx, record.clone());
         self.apply_record(record);
@@ -130,7 +130,7 @@ impl Replica {
         }
     }
 
-    /// Takes the steps that a handler may have enabled by adding or executing requests, or by moving the water marks.
+    /// Proposes and updates the view timer where the current state allows. Runs after each message and client request.
     fn make_progress(&mut self, ctx: &mut Ctx<'_>) {
         self.propose(ctx);
         self.update_view_timer(ctx);
@@ -185,7 +185,7 @@ impl Actor for Replica {
         if self.is_view_active {
             self.resume_view(ctx);
         } else {
-            self.send_view_change(ctx);
+            self.broadcast_view_change(ctx);
         }
         self.make_progress(ctx);
     }

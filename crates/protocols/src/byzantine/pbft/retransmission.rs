@@ -1,5 +1,5 @@
-//! Retransmission in PBFT. Replicas exchange status messages, and resend what a peer's status shows to be missing. Everything
-//! that they forward is signed, so the receiver need not trust the forwarder.
+//! Retransmission in PBFT. Replicas exchange status messages, and resend the messages that a peer is missing according to its
+//! status. Every forwarded message is signed by its author, so the recipient need not trust the forwarder.
 
 use super::message::{Committed, Message, Status};
 use super::replica::{Ctx, Replica};
@@ -8,31 +8,36 @@ use quorate::prelude::NodeId;
 
 impl Replica {
     pub(super) fn status(&self) -> Status {
-        Status { view: self.view, is_active: self.is_view_active, stable: self.stable_sequence(), executed: self.last_executed }
+        Status {
+            view: self.view,
+            is_view_active: self.is_view_active,
+            stable_sequence: self.stable_sequence(),
+            last_executed: self.last_executed,
+        }
     }
 
-    /// Sends a peer what it lacks: the stable checkpoint, decisions, and the messages for undecided sequence numbers.
+    /// Sends a peer whatever it lacks of these: the stable checkpoint, committed batches, and messages about undecided slots.
     pub(super) fn handle_status(&mut self, ctx: &mut Ctx<'_>, from: NodeId, status: Status) {
         let mut replies = Vec::new();
-        replies.extend((status.stable < self.stable_sequence()).then(|| Message::State(self.stable_checkpoint.clone())));
-        let unexecuted = self.slots.range(status.executed.saturating_add(1)..);
-        let decisions: Vec<Committed> = unexecuted.filter_map(|(_, slot)| slot.committed.clone()).collect();
+        replies.extend((status.stable_sequence < self.stable_sequence()).then(|| Message::State(self.stable_checkpoint.clone())));
+        let slots_ahead_of_peer = self.slots.range(status.last_executed.saturating_add(1)..);
+        let decisions: Vec<Committed> = slots_ahead_of_peer.filter_map(|(_, slot)| slot.committed.clone()).collect();
         replies.extend((!decisions.is_empty()).then_some(Message::Decisions(decisions)));
         replies.extend(self.missed_messages(status).into_iter().map(|message| Message::Retransmitted(Box::new(message))));
         replies.into_iter().for_each(|reply| self.service.outbox.send(ctx, from, reply));
     }
 
-    /// The messages that a replica with this status may still need.
+    /// The new-view, view-change, pre-prepare and vote messages that a peer with this status may still need.
     fn missed_messages(&self, status: Status) -> Vec<Message> {
-        let peer_can_enter = |view: u32| view > status.view || (view == status.view && !status.is_active);
+        let peer_can_enter_view = |view: u32| view > status.view || (view == status.view && !status.is_view_active);
         let mut missed = Vec::new();
-        missed.extend(self.new_view.clone().filter(|new_view| peer_can_enter(new_view.view)).map(Message::NewView));
-        let view_change = self.view_changes.get(&self.id).filter(|own| !self.is_view_active && peer_can_enter(own.view));
+        missed.extend(self.new_view.clone().filter(|new_view| peer_can_enter_view(new_view.view)).map(Message::NewView));
+        let view_change = self.view_changes.get(&self.id).filter(|own| !self.is_view_active && peer_can_enter_view(own.view));
         missed.extend(view_change.cloned().map(Message::ViewChange));
-        for (sequence, slot) in self.slots.range(status.stable.saturating_add(1)..) {
+        for (sequence, slot) in self.slots.range(status.stable_sequence.saturating_add(1)..) {
             let own_vote_in = |phase| slot.votes.get(phase, self.id).cloned();
             missed.extend(own_vote_in(Phase::Checkpoint).map(Message::Vote));
-            if *sequence > status.executed && slot.committed.is_none() && status.is_active {
+            if *sequence > status.last_executed && slot.committed.is_none() && status.is_view_active {
                 let pre_prepare = slot.pre_prepare.clone().filter(|pre_prepare| pre_prepare.vote.view == status.view);
                 missed.extend(pre_prepare.map(Message::PrePrepare));
                 let votes = [Phase::Prepare, Phase::Commit].into_iter().filter_map(own_vote_in);
@@ -42,7 +47,7 @@ impl Replica {
         missed
     }
 
-    /// Adopts each decision from a peer that is new and has a valid commit certificate.
+    /// Commits each batch in `decisions` that is not yet committed here and has a valid commit certificate.
     pub(super) fn handle_decisions(&mut self, ctx: &mut Ctx<'_>, decisions: Vec<Committed>) {
         for committed in decisions {
             let Committed { view, sequence, .. } = committed;

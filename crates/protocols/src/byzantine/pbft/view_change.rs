@@ -1,5 +1,5 @@
 //! PBFT view changes (Castro and Liskov 1999). A batch that committed anywhere is prepared at f+1 honest replicas, so any quorum
-//! of view-change messages contains it, and the new primary must propose it again under the same sequence number.
+//! of view-change messages reports the batch. The new primary must propose that batch again under the same sequence number.
 
 use super::checkpoints::verify_checkpoint;
 use super::message::{Message, NewView, PrePrepare, Prepared, Record, ViewChange};
@@ -12,8 +12,8 @@ use crate::byzantine::vote::{Batch, Phase, Vote, empty_batch, highest_view_reach
 use quorate::prelude::{BTreeSet, NodeId, Signed};
 
 impl Replica {
-    /// Runs the view timer for one pending request until that request is executed, so that a primary cannot starve it by serving
-    /// other requests.
+    /// Keeps the view timer running for one pending request until that request is executed, and then times the oldest remaining
+    /// request. A primary therefore cannot starve one request by serving others.
     pub(super) fn update_view_timer(&mut self, ctx: &mut Ctx<'_>) {
         match self.view_timer_purpose {
             _ if !self.is_view_active => return,
@@ -24,7 +24,7 @@ impl Replica {
         self.set_view_timer(ctx, self.service.pending_requests.keys().next().copied().map(TimerPurpose::Execution));
     }
 
-    /// Restarts the view timer for a new purpose, or stops it if there is none.
+    /// Restarts the view timer for `purpose`, or stops the timer if `purpose` is `None`.
     fn set_view_timer(&mut self, ctx: &mut Ctx<'_>, purpose: Option<TimerPurpose>) {
         match (self.view_timer_purpose, purpose) {
             (_, Some(_)) => ctx.set_timer(Timer::View, ctx.options().view_timeout_after(self.failed_view_count)),
@@ -40,16 +40,16 @@ impl Replica {
         self.log_and_apply(ctx, Record::ViewChangeStarted(view));
         self.failed_view_count += 1;
         self.set_view_timer(ctx, None);
-        self.send_view_change(ctx);
+        self.broadcast_view_change(ctx);
     }
 
-    pub(super) fn send_view_change(&mut self, ctx: &mut Ctx<'_>) {
+    pub(super) fn broadcast_view_change(&mut self, ctx: &mut Ctx<'_>) {
         let prepared = self.slots.values().filter_map(|slot| slot.prepared.clone()).collect();
         let view_change = ctx.sign(ViewChange { view: self.view, checkpoint: self.stable_checkpoint.proof.clone(), prepared });
         self.service.broadcast_including_self(ctx, &Message::ViewChange(view_change));
     }
 
-    /// Checks the signature, the checkpoint proof and every prepared certificate. A stored message is not checked again.
+    /// Checks the signature, the checkpoint proof and every prepared certificate. Skips the checks for a stored message.
     fn verify_view_change(&self, ctx: &mut Ctx<'_>, view_change: &Signed<ViewChange>) -> bool {
         let verify_prepared = |ctx: &mut Ctx<'_>, Prepared { pre_prepare, prepares }: &Prepared| {
             let proposal = &pre_prepare.vote;
@@ -67,12 +67,12 @@ impl Replica {
 
     pub(super) fn handle_view_change(&mut self, ctx: &mut Ctx<'_>, from: NodeId, view_change: Signed<ViewChange>) {
         let is_new = self.view_changes.get(&view_change.signer()).is_none_or(|stored| stored.view < view_change.view);
-        if !is_new || !self.can_enter(view_change.view) || !(from == self.id || self.verify_view_change(ctx, &view_change)) {
+        if !is_new || !self.can_enter_view(view_change.view) || !(from == self.id || self.verify_view_change(ctx, &view_change)) {
             return;
         }
         self.view_changes.insert(view_change.signer(), view_change);
         let views = || self.view_changes.values().map(|view_change| view_change.view);
-        // Among f+1 replicas at least one is honest, so it is safe to join their view change.
+        // Join a view change that f+1 replicas (a weak quorum) have asked for, because at least one of them is honest.
         let [weak_quorum_view, quorum_view] =
             [ctx.options().weak_quorum(), ctx.options().quorum()].map(|count| highest_view_reached_by(views(), count));
         if weak_quorum_view > self.view {
@@ -85,18 +85,18 @@ impl Replica {
                 self.set_view_timer(ctx, Some(TimerPurpose::NewView));
             }
             if self.primary_of(self.view) == self.id {
-                self.send_new_view(ctx);
+                self.try_start_view(ctx);
             }
         }
     }
 
-    /// Whether `view` is still ahead: this replica has neither been active in it nor moved past it.
-    fn can_enter(&self, view: u32) -> bool {
+    /// Whether this replica has neither been active in `view` nor moved past that view.
+    fn can_enter_view(&self, view: u32) -> bool {
         view > self.view || (view == self.view && !self.is_view_active)
     }
 
-    /// As the new primary, starts the view if a quorum has asked for it.
-    fn send_new_view(&mut self, ctx: &mut Ctx<'_>) {
+    /// As the new primary, enters the view and broadcasts the new-view message, if a quorum has asked for the view.
+    fn try_start_view(&mut self, ctx: &mut Ctx<'_>) {
         let (view, quorum) = (self.view, ctx.options().quorum() as usize);
         let view_changes: Vec<_> =
             self.view_changes.values().filter(|view_change| view_change.view == view).take(quorum).cloned().collect();
@@ -109,12 +109,12 @@ impl Replica {
         }
     }
 
-    /// Enters the view if the message contains a quorum of valid view-change messages and exactly the proposals that they imply.
+    /// Enters the view if the message contains a quorum of valid view-change messages and exactly the implied pre-prepares.
     pub(super) fn handle_new_view(&mut self, ctx: &mut Ctx<'_>, new_view: Signed<NewView>) {
         let NewView { view, view_changes, pre_prepares } = &*new_view;
         let senders: BTreeSet<NodeId> = view_changes.iter().map(Signed::signer).collect();
         let proposed = pre_prepares.iter().map(|pre_prepare| (pre_prepare.vote.sequence, pre_prepare.batch.clone()));
-        let is_valid = self.can_enter(*view)
+        let is_valid = self.can_enter_view(*view)
             && new_view.signer() == self.primary_of(*view)
             && senders.len() >= ctx.options().quorum() as usize
             && ctx.verify(&new_view)
@@ -133,7 +133,7 @@ impl Replica {
         self.resume_view(ctx);
     }
 
-    /// Sends the votes implied by the log, on entering a view or after a restart.
+    /// Broadcasts the prepares and commits that follow from the log. Runs on entering a view and after a restart.
     pub(super) fn resume_view(&mut self, ctx: &mut Ctx<'_>) {
         if self.is_primary() {
             ctx.fact(Fact::Leads { view: self.view });
@@ -141,7 +141,7 @@ impl Replica {
         for sequence in self.slots.keys().copied().collect::<Vec<u32>>() {
             let prepared = self.slot_mut(sequence).prepared.as_ref().map(|prepared| *prepared.pre_prepare.vote);
             if let Some(proposal) = prepared.filter(|proposal| proposal.view == self.view) {
-                self.send_vote(ctx, Vote { phase: Phase::Commit, ..proposal });
+                self.broadcast_vote(ctx, Vote { phase: Phase::Commit, ..proposal });
             }
             self.send_prepare(ctx, sequence);
         }
@@ -152,19 +152,19 @@ fn prepared_pre_prepares(view_changes: &[Signed<ViewChange>]) -> impl Iterator<I
     view_changes.iter().flat_map(|view_change| &view_change.prepared).map(|prepared| &prepared.pre_prepare)
 }
 
-/// The latest stable checkpoint in the view-change messages: the paper's *min-s*.
-fn latest_checkpoint(view_changes: &[Signed<ViewChange>]) -> u32 {
+/// The sequence number of the latest stable checkpoint in the view-change messages: the paper's *min-s*.
+fn latest_checkpoint_sequence(view_changes: &[Signed<ViewChange>]) -> u32 {
     view_changes.iter().map(|view_change| view_change.checkpoint.sequence).max().unwrap_or(0)
 }
 
 /// The highest sequence number that the new view must cover: the paper's *max-s*.
 pub(super) fn highest_reproposed_sequence(view_changes: &[Signed<ViewChange>]) -> u32 {
     let sequences = prepared_pre_prepares(view_changes).map(|pre_prepare| pre_prepare.vote.sequence);
-    sequences.fold(latest_checkpoint(view_changes), u32::max)
+    sequences.fold(latest_checkpoint_sequence(view_changes), u32::max)
 }
 
-/// Returns the batch to propose again for each sequence number above the latest checkpoint: the one prepared in the highest view,
-/// or else the null request.
+/// Returns the batch to propose again for each sequence number above the latest checkpoint: the batch that was prepared in the
+/// highest view or, if none was prepared, the null request (an empty batch).
 fn reproposals(options: &Options, view_changes: &[Signed<ViewChange>]) -> Vec<(u32, Batch)> {
     let repropose = |sequence: u32| {
         let candidates = prepared_pre_prepares(view_changes).filter(|pre_prepare| pre_prepare.vote.sequence == sequence);
@@ -174,5 +174,5 @@ fn reproposals(options: &Options, view_changes: &[Signed<ViewChange>]) -> Vec<(u
             None => Some((sequence, empty_batch())),
         }
     };
-    (latest_checkpoint(view_changes) + 1..=highest_reproposed_sequence(view_changes)).filter_map(repropose).collect()
+    (latest_checkpoint_sequence(view_changes) + 1..=highest_reproposed_sequence(view_changes)).filter_map(repropose).collect()
 }

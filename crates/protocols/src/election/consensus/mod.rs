@@ -3,7 +3,7 @@
 //! A node that suspects the leader of epoch e proposes itself for epoch e + 1. Safety needs neither clocks nor timeouts. However,
 //! a partitioned leader does not know that its epoch has ended, so its commands must carry the epoch as a fencing token.
 //!
-//! An acceptor's promise covers all epochs. A node that has lost its disk may have promised any ballot, so it never votes again.
+//! An acceptor's promise covers all epochs. A node that has lost its disk has forgotten its promises, so it never votes again.
 
 mod monitor;
 
@@ -20,7 +20,7 @@ use quorate_engine::trace::StateSummary;
 
 type Ctx<'a> = Context<'a, ConsensusNode>;
 
-/// Limits the exponential backoff between ballots. The longest wait must stay well within the time that `leader-agreed` allows.
+/// Limits the exponential backoff between ballots, so that an election ends well within the limit of the `leader-agreed` check.
 const BACKOFF_EXPONENT_MAX: u32 = 2;
 
 #[derive(Clone, Debug, Options)]
@@ -51,7 +51,7 @@ pub enum Mistake {
 pub enum Message {
     /// Phase 1a of Paxos.
     Prepare { epoch: u64, ballot: Ballot },
-    /// Phase 1b, with the proposal that the acceptor has accepted for the epoch.
+    /// Phase 1b. `accepted` is the last proposal that the acceptor has accepted for the epoch, if any.
     Promise { ballot: Ballot, accepted: Option<Proposal<NodeId>> },
     /// Phase 2a.
     Accept { epoch: u64, proposal: Proposal<NodeId> },
@@ -79,7 +79,7 @@ pub enum Record {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     Heartbeat,
-    /// The leader has been silent for too long, or a ballot has timed out.
+    /// Starts a ballot, because the leader has been silent for too long or the previous ballot has timed out.
     Suspect,
 }
 
@@ -88,8 +88,8 @@ pub enum Timer {
 enum Phase {
     #[default]
     Idle,
-    /// Phase 1 of Paxos. `highest` is the proposal with the highest ballot among the promises so far.
-    Preparing { promised_by: BTreeSet<NodeId>, highest: Option<Proposal<NodeId>> },
+    /// Phase 1 of Paxos. `highest_accepted` has the highest ballot among the proposals that the promises have reported.
+    Preparing { promised_by: BTreeSet<NodeId>, highest_accepted: Option<Proposal<NodeId>> },
     /// Phase 2 of Paxos, which proposes `leader`.
     Accepting { accepted_by: BTreeSet<NodeId>, leader: NodeId },
 }
@@ -100,10 +100,11 @@ pub struct ConsensusNode {
     /// The latest epoch that this node knows to be decided, and its leader.
     latest_decision: Option<(u64, NodeId)>,
     acceptor: Acceptor<u64, NodeId>,
+    /// The last ballot that this node has started.
     ballot: Ballot,
     phase: Phase,
-    /// The highest round among the ballots that have preempted this node's ballots.
-    preempting_round: u64,
+    /// The highest ballot round that a `Refuse` has reported. The next ballot must exceed this round.
+    highest_rival_round: u64,
     /// The number of ballots that this node has started since it last knew a leader, capped at [`BACKOFF_EXPONENT_MAX`].
     backoff_exponent: u32,
     /// A node that has lost its disk neither votes nor proposes.
@@ -129,8 +130,8 @@ impl ConsensusNode {
             return self.role.become_waiting(ctx);
         }
         self.role.become_candidate(ctx);
-        self.ballot = Ballot::above(self.preempting_round.max(self.acceptor.promised_ballot().round), ctx.node(), None);
-        self.phase = Phase::Preparing { promised_by: BTreeSet::new(), highest: None };
+        self.ballot = Ballot::above(self.highest_rival_round.max(self.acceptor.promised_ballot().round), ctx.node(), None);
+        self.phase = Phase::Preparing { promised_by: BTreeSet::new(), highest_accepted: None };
         self.acceptor.prepare(self.ballot);
         self.outbox.append(ctx, Record::Promised(self.ballot));
         for node in (0..ctx.nodes()).map(NodeId) {
@@ -147,7 +148,7 @@ impl ConsensusNode {
         }
         if ballot > promised {
             self.outbox.append(ctx, Record::Promised(ballot));
-            // Give the proposer time to finish before competing with it.
+            // Postpone this node's own candidacy, to give the proposer time to finish.
             if !self.role.is_leader() {
                 schedule_candidacy(ctx, ctx.options().timing.leader_timeout.max(self.ballot_timeout(ctx.options())));
             }
@@ -157,13 +158,13 @@ impl ConsensusNode {
     }
 
     fn handle_promise(&mut self, ctx: &mut Ctx<'_>, from: NodeId, accepted: Option<Proposal<NodeId>>) {
-        let Phase::Preparing { promised_by, highest } = &mut self.phase else { return };
+        let Phase::Preparing { promised_by, highest_accepted } = &mut self.phase else { return };
         promised_by.insert(from);
         if let Some(accepted) = accepted.filter(|_| ctx.options().mistake != Some(Mistake::ProposesItself)) {
-            Proposal::keep_higher(highest, accepted);
+            Proposal::keep_higher(highest_accepted, accepted);
         }
         if promised_by.len() >= majority(ctx.nodes()) as usize {
-            let leader = highest.take().map_or(ctx.node(), |proposal| proposal.value);
+            let leader = highest_accepted.take().map_or(ctx.node(), |proposal| proposal.value);
             self.phase = Phase::Accepting { accepted_by: BTreeSet::new(), leader };
             let accept =
                 Message::Accept { epoch: self.decided_epoch() + 1, proposal: Proposal { ballot: self.ballot, value: leader } };
@@ -207,8 +208,8 @@ impl ConsensusNode {
         }
     }
 
-    /// Records a decision and discards the accepted proposals up to its epoch, since requests for those epochs are now answered
-    /// with the decision.
+    /// Records a decision, and discards the accepted proposals of `epoch` and earlier epochs. They are no longer needed, because
+    /// requests for those epochs are now answered with the decision.
     fn store_decision(&mut self, epoch: u64, leader: NodeId) {
         self.latest_decision = Some((epoch, leader));
         self.acceptor.remove_below(epoch + 1);
@@ -246,7 +247,7 @@ impl Actor for ConsensusNode {
         ConsensusNode::default()
     }
 
-    /// A leader does not resume its epoch after a restart.
+    /// Replays the log. A node that was leading does not resume its leadership, but must win a new epoch.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         ctx.fact(Fact::Started);
         self.outbox = Outbox::recovered(records);
@@ -277,7 +278,7 @@ impl Actor for ConsensusNode {
             Message::Promise { ballot, accepted } if ballot == self.ballot => self.handle_promise(ctx, from, accepted),
             Message::Accepted { ballot } if ballot == self.ballot => self.handle_accepted(ctx, from),
             Message::Promise { .. } | Message::Accepted { .. } => {}
-            Message::Refuse { promised } => self.preempting_round = self.preempting_round.max(promised.round),
+            Message::Refuse { promised } => self.highest_rival_round = self.highest_rival_round.max(promised.round),
             Message::Decided { epoch, leader } => self.handle_decided(ctx, epoch, leader),
             Message::Heartbeat { epoch } if epoch < self.decided_epoch() => self.send_decision(ctx, from),
             Message::Heartbeat { epoch } if epoch == self.decided_epoch() => self.follow(ctx, from),
@@ -300,7 +301,7 @@ impl Actor for ConsensusNode {
         self.outbox.synced(ctx, upto);
     }
 
-    /// The timeline learns of crashes from injected faults. This halt has no such fault, so the node must report it.
+    /// Halts the node. The report learns of other crashes from the injected faults, so this stop needs an explicit fact.
     fn disk_full(&mut self, ctx: &mut Ctx<'_>, _: u64) {
         ctx.fact(Fact::Stopped);
         ctx.halt();

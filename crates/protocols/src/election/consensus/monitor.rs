@@ -7,7 +7,7 @@ use quorate::prelude::*;
 pub(super) const ONE_LEADER_PER_EPOCH: CheckInfo =
     CheckInfo::new("one-leader-per-epoch", "all nodes agree on the leader of each epoch");
 
-/// Maps each epoch to (leader, first node that reported this leader). Nodes report the epoch in the `term` field of a `Fact`.
+/// Maps each epoch to (leader, first node that reported this leader).
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct EpochLeaderMonitor(BTreeMap<u64, (NodeId, NodeId)>);
 
@@ -15,6 +15,7 @@ impl Monitor<ConsensusNode> for EpochLeaderMonitor {
     const PROPERTIES: &'static [&'static str] = &[ONE_LEADER_PER_EPOCH.name];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
+        // The facts that all election protocols share call the epoch `term`.
         let (epoch, leader) = match *fact {
             Fact::Elected { term } => (term, node),
             Fact::Follows { leader, term } => (term, leader),

@@ -6,8 +6,8 @@
 //! a node skips a successor that does not acknowledge a message in time. Each side of a partition therefore closes a ring of its
 //! own, and elects a leader.
 //!
-//! If only crashed nodes are skipped, there is at most one leader. Suppose that A's candidacy (epoch, id) is greater than B's.
-//! Either A's candidacy passed through B and deposed B, or A was already a candidate when B's arrived, and dropped it.
+//! If only crashed nodes are skipped, there is at most one leader. Suppose that node A's candidacy (epoch, id) is greater than
+//! node B's. Either A's candidacy passed through B and deposed B, or A was already a candidate and dropped B's candidacy.
 
 mod options;
 
@@ -20,35 +20,35 @@ use quorate_engine::trace::StateSummary;
 
 type Ctx<'a> = Context<'a, RingNode>;
 
-/// Candidacies are ordered by epoch, then by id.
+/// A node's bid for leadership. Candidacies are ordered by epoch, then by id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Wire)]
 pub struct Candidacy {
     epoch: u32,
     id: u32,
     /// Distinguishes a restarted node's candidacy from its earlier one in the same epoch, which may still be in flight.
-    restarts: u32,
+    restart_count: u32,
 }
 
 impl Candidacy {
     fn of_this_node(ctx: &Ctx<'_>, epoch: u32) -> Candidacy {
-        Candidacy { epoch, id: ctx.options().ids[ctx.node().index()], restarts: ctx.restarts() }
+        Candidacy { epoch, id: ctx.options().ids[ctx.node().index()], restart_count: ctx.restarts() }
     }
 
-    /// Encodes the candidacy as a leader term, preserving its order.
+    /// Encodes the candidacy as the term that a leader reports. A greater epoch or id gives a greater term.
     fn term(self) -> u64 {
         u64::from(self.epoch) << 32 | u64::from(self.id)
     }
 }
 
-/// `hop` uniquely identifies a message to a successor, and `Ack` echoes it.
+/// `hop_id` identifies one message from a node to its successor. `Ack` echoes this id.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// Carries the greatest candidacy so far around the ring.
-    Election { candidacy: Candidacy, hop: u64 },
+    Election { candidacy: Candidacy, hop_id: u64 },
     /// Announces the winner around the ring.
-    Elected { candidacy: Candidacy, leader: NodeId, hop: u64 },
+    Elected { candidacy: Candidacy, leader: NodeId, hop_id: u64 },
     #[kind(retry)]
-    Ack { hop: u64 },
+    Ack { hop_id: u64 },
     #[kind(heartbeat)]
     Heartbeat { candidacy: Candidacy },
 }
@@ -56,17 +56,17 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     Heartbeat,
-    /// The leader has been silent for too long, or an election has timed out.
+    /// Starts an election, because the leader has been silent for too long or the previous election has timed out.
     Suspect,
-    /// The successor has not acknowledged in time, so the message goes to the node after it.
+    /// The successor has not acknowledged a message in time, so the message is resent to the next node in the ring.
     Skip,
 }
 
 /// A message to the successor that has not been acknowledged yet.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct PendingMessage {
-    /// The `hop` field of `message`, which the acknowledgement echoes.
-    hop: u64,
+    /// The `hop_id` field of `message`, which the acknowledgement echoes.
+    hop_id: u64,
     to: NodeId,
     message: Message,
 }
@@ -74,13 +74,14 @@ struct PendingMessage {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct RingNode {
     role: Role,
-    /// The greatest candidacy seen since the node started. Invariant: a candidate or leader has its own candidacy here.
+    /// The greatest candidacy seen since the node started. Invariant: for a candidate or leader, this is its own candidacy.
     highest_candidacy: Candidacy,
-    /// The last winner that this node announced. Stops the announcement of a crashed leader from circulating forever.
+    /// The last winner that this node announced. Each winner is announced once, or the announcement of a winner that has crashed
+    /// would circulate forever.
     last_announced: Candidacy,
-    /// The last message to the successor, until it is acknowledged. It supersedes all earlier messages.
-    unacked: Option<PendingMessage>,
-    hop_numbers: UniqueNumbers,
+    /// The last message to the successor, until the successor acknowledges it. A new message replaces an unacknowledged one.
+    pending_message: Option<PendingMessage>,
+    hop_ids: UniqueNumbers,
 }
 
 impl RingNode {
@@ -91,12 +92,12 @@ impl RingNode {
 
     fn forward_candidacy(&mut self, ctx: &mut Ctx<'_>, candidacy: Candidacy) {
         self.highest_candidacy = candidacy;
-        self.send_to_successor(ctx, |hop| Message::Election { candidacy, hop });
+        self.send_to_successor(ctx, |hop_id| Message::Election { candidacy, hop_id });
         ctx.set_timer(Timer::Suspect, ctx.options().election_timeout());
     }
 
-    /// Wins if this node's own candidacy has come round the ring. Otherwise forwards the greater of the received candidacy and
-    /// this node's own, unless an even greater one has already passed.
+    /// Wins if this node's own candidacy has come round the ring. Otherwise forwards the received candidacy or this node's own,
+    /// whichever is greater. Drops a candidacy that does not exceed `highest_candidacy`.
     fn handle_election(&mut self, ctx: &mut Ctx<'_>, candidacy: Candidacy) {
         if candidacy == self.highest_candidacy && self.role == Role::Candidate {
             self.role.become_leader(ctx, candidacy.term());
@@ -115,7 +116,7 @@ impl RingNode {
 
     fn announce(&mut self, ctx: &mut Ctx<'_>, candidacy: Candidacy, leader: NodeId) {
         self.last_announced = candidacy;
-        self.send_to_successor(ctx, |hop| Message::Elected { candidacy, leader, hop });
+        self.send_to_successor(ctx, |hop_id| Message::Elected { candidacy, leader, hop_id });
     }
 
     /// Follows `leader` unless a greater candidacy is known. Returns whether the leader was accepted.
@@ -131,12 +132,12 @@ impl RingNode {
     }
 
     fn send_to_successor(&mut self, ctx: &mut Ctx<'_>, build_message: impl FnOnce(u64) -> Message) {
-        let hop = self.hop_numbers.next(ctx);
-        self.send_and_await_ack(ctx, PendingMessage { hop, to: successor(ctx, ctx.node()), message: build_message(hop) });
+        let hop_id = self.hop_ids.next(ctx);
+        self.send_and_await_ack(ctx, PendingMessage { hop_id, to: successor(ctx, ctx.node()), message: build_message(hop_id) });
     }
 
     fn send_and_await_ack(&mut self, ctx: &mut Ctx<'_>, pending: PendingMessage) {
-        self.unacked = Some(pending);
+        self.pending_message = Some(pending);
         ctx.send(pending.to, pending.message);
         ctx.set_timer(Timer::Skip, ctx.options().timing.answer_timeout);
     }
@@ -167,18 +168,18 @@ impl Actor for RingNode {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Election { candidacy, hop } => {
-                ctx.send(from, Message::Ack { hop });
+            Message::Election { candidacy, hop_id } => {
+                ctx.send(from, Message::Ack { hop_id });
                 self.handle_election(ctx, candidacy);
             }
-            Message::Elected { candidacy, leader, hop } => {
-                ctx.send(from, Message::Ack { hop });
+            Message::Elected { candidacy, leader, hop_id } => {
+                ctx.send(from, Message::Ack { hop_id });
                 if self.follow_leader(ctx, leader, candidacy) && candidacy > self.last_announced {
                     self.announce(ctx, candidacy, leader);
                 }
             }
-            Message::Ack { hop } => {
-                if self.unacked.take_if(|pending| pending.hop == hop).is_some() {
+            Message::Ack { hop_id } => {
+                if self.pending_message.take_if(|pending| pending.hop_id == hop_id).is_some() {
                     ctx.cancel_timer(Timer::Skip);
                 }
             }
@@ -195,8 +196,8 @@ impl Actor for RingNode {
             Timer::Heartbeat => {}
             Timer::Suspect => self.start_election(ctx, self.highest_candidacy.epoch + 1),
             Timer::Skip => {
-                let Some(pending) = self.unacked else { return };
-                let to = if ctx.options().mistake == Some(Mistake::NoSkip) { pending.to } else { successor(ctx, pending.to) };
+                let Some(pending) = self.pending_message else { return };
+                let to = if ctx.options().mistake == Some(Mistake::NeverSkips) { pending.to } else { successor(ctx, pending.to) };
                 self.send_and_await_ack(ctx, PendingMessage { to, ..pending });
             }
         }

@@ -1,4 +1,4 @@
-//! Options of the ring election, and the ids of its nodes.
+//! Options of the Chang-Roberts ring election, and the assignment of the ids that it compares. The highest id wins.
 
 use crate::election::report::{LEADER_AGREED, ONE_LEADER};
 use crate::election::timing::TimingOptions;
@@ -17,7 +17,7 @@ pub struct Options {
     id_order: IdOrder,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
-    /// The id of each node.
+    /// The election id of each node, indexed by node number.
     #[option(computed)]
     pub ids: Vec<u32>,
 }
@@ -38,8 +38,8 @@ pub enum Mistake {
     #[variant(caught_by = ONE_LEADER.name)]
     DuplicateIds,
     /// A node keeps resending to a silent successor instead of skipping it, so one crash breaks the ring.
-    #[variant(caught_by = LEADER_AGREED.name)]
-    NoSkip,
+    #[variant("no-skip", caught_by = LEADER_AGREED.name)]
+    NeverSkips,
     /// A leader ignores the heartbeats of a newer leader, so both keep leading after a partition heals.
     #[variant(caught_by = LEADER_AGREED.name)]
     IgnoresRival,
@@ -55,8 +55,8 @@ impl Options {
             IdOrder::Ascending => {}
             IdOrder::Descending => self.ids.reverse(),
             IdOrder::Random => {
-                // A Fisher-Yates shuffle. The mean cost of n H(n) messages, where H(n) is the n-th harmonic number, holds only if
-                // all orders are equally likely.
+                // A Fisher-Yates shuffle. The shuffle must be unbiased to reproduce the expected cost of an election:
+                // n H(n) messages, where H(n) is the n-th harmonic number.
                 let random_stream = StreamKey::new(mix(job.setup.seed, IDS_STREAM), mix(IDS_STREAM, job.setup.seed));
                 for last in 1..job.setup.nodes {
                     self.ids.swap(last as usize, random_stream.below(0, last, u64::from(last) + 1) as usize);
@@ -71,7 +71,7 @@ impl Options {
         Ok(())
     }
 
-    /// How long a node waits for the result of an election. Each hop takes at most one answer timeout.
+    /// How long a node waits for the result of an election: the leader timeout, plus one answer timeout per hop of the ring.
     pub fn election_timeout(&self) -> Nanos {
         self.timing.leader_timeout + self.ids.len() as u64 * self.timing.answer_timeout
     }

@@ -14,16 +14,16 @@ pub(super) use single::SingleServer;
 use super::fact::Fact;
 use super::node::Ctx;
 
-/// Reads the clock that the option `clock` selects, in nanoseconds, and reports the reading as a fact.
-fn lease_start_now(ctx: &mut Ctx<'_>) -> i64 {
+/// Returns the start time for a lease: the servers' expiry clock, in nanoseconds. Also reports the reading to the drift check.
+fn record_lease_start(ctx: &mut Ctx<'_>) -> i64 {
     let clock = ctx.options().expiry_clock;
     let now = clock.read(ctx);
     ctx.fact(Fact::ClockRead(clock, now));
     now
 }
 
-/// Whether a lease that began at `start` has expired. Reports the clock reading only if it has, because only an early expiry
-/// can break mutual exclusion.
+/// Whether a lease that began at `start` has expired. Reports the clock reading to the drift check only on expiry, because a
+/// faulty clock can break mutual exclusion only by ending a lease early.
 fn check_lease_expired(ctx: &mut Ctx<'_>, start: i64) -> bool {
     let clock = ctx.options().expiry_clock;
     let now = clock.read(ctx);

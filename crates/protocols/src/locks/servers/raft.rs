@@ -1,10 +1,10 @@
-//! A server of `raft-lock`. Each lock is a register of the embedded [`Raft`], which the leader updates by compare-and-set.
-//! Updates by a deposed or stale leader therefore fail, and tokens increase regardless of clocks.
+//! A server of `raft-lock`. Each lock is a register in the state machine of an embedded [`Raft`]. The leader updates registers by
+//! compare-and-set, so an update based on stale state fails, and fencing tokens increase regardless of clocks.
 //!
-//! The log contains no timestamps. Each server times a lease from the moment at which it applies the grant. That is after the
-//! holder's request, so the lease cannot expire at a server before it expires at the holder.
+//! The log contains no timestamps. Each server starts timing a lease when it applies the grant. The holder started timing
+//! earlier, when sending the request, so the lease cannot expire at a server before it expires at the holder.
 
-use super::{check_lease_expired, lease_start_now};
+use super::{check_lease_expired, record_lease_start};
 use crate::consensus::raft::server::Raft;
 use crate::consensus::raft::{message as raft, monitor, options as raft_options};
 use crate::locks::fact::Fact;
@@ -43,7 +43,7 @@ impl LockRegister {
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::locks) struct RaftServer {
     raft: Raft,
-    /// Per key: the applied register, and the time on this server's clock at which it was applied.
+    /// Per key: the current register, and the time on this server's clock at which Raft applied that value.
     registers: BTreeMap<u32, (LockRegister, i64)>,
     /// The digest of Raft's state machine when `registers` was last updated.
     last_machine_digest: u64,
@@ -57,16 +57,16 @@ struct LeaderState {
     proposal_count: u32,
     /// The proposed grants that are not applied yet, in log order.
     proposed_grants: BTreeMap<OpId, Lease>,
-    /// Per key: the token of the latest proposed release. The next grant can follow that release in the log without waiting for
-    /// its commit.
+    /// Per key: the token of the latest proposed release. Lets the leader propose the next grant before the release is
+    /// committed.
     released_tokens: BTreeMap<u32, u64>,
     /// For [`Mistake::NewLeaderIgnoresLeases`]: the keys for which this leader has proposed a grant.
     keys_granted: BTreeSet<u32>,
 }
 
 impl RaftServer {
-    pub(in crate::locks) fn new(node: NodeId, nodes: u32, options: &RaftOptions) -> RaftServer {
-        let raft = Raft::new(node, nodes, &options.0);
+    pub(in crate::locks) fn new(node: NodeId, node_count: u32, options: &RaftOptions) -> RaftServer {
+        let raft = Raft::new(node, node_count, &options.0);
         RaftServer { last_machine_digest: raft.machine().digest(), raft, registers: BTreeMap::new(), leader_state: None }
     }
 
@@ -90,7 +90,8 @@ impl RaftServer {
         let Some(leader_state) = &mut self.leader_state else {
             return ctx.send(id.holder, Message::NotLeader { id, leader: self.raft.leader() });
         };
-        // A grant is already proposed, so a second compare-and-set would fail. A duplicate of that request needs no extra reply.
+        // If a grant is already proposed, a second compare-and-set would fail, so answer `Busy`. Ignore a duplicate of the
+        // proposed request, which is answered once the grant is applied.
         if let Some(proposed) = leader_state.proposed_grants.values().find(|lease| lease.key == key) {
             if proposed.id != id {
                 ctx.send(id.holder, Message::Busy(id));
@@ -142,12 +143,12 @@ impl RaftServer {
         self.with_raft(ctx, |raft, ctx| raft.synced(ctx, upto));
     }
 
-    /// Runs a handler of the embedded Raft, then acts on what it has applied.
+    /// Runs a handler of the embedded Raft, and then processes newly applied entries and any change of leadership.
     fn with_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
         ctx.embed(|ctx| handler(&mut self.raft, ctx));
         self.update_registers(ctx);
         self.answer_applied_grants(ctx);
-        // A deposed leader forgets its proposals. If one of them is committed later, its lease expires unused.
+        // A deposed leader forgets its proposals. If such a grant is committed later, the lease expires unused.
         let term = self.raft.leading_term();
         if term != self.leader_state.as_ref().map(|leader_state| leader_state.term) {
             self.leader_state = term.map(|term| LeaderState { term, ..LeaderState::default() });
@@ -162,7 +163,7 @@ impl RaftServer {
         }
         for (key, value) in machine.registers() {
             if self.registers.get(&key).is_none_or(|(register, _)| register.0 != value) {
-                self.registers.insert(key, (LockRegister(value), lease_start_now(ctx)));
+                self.registers.insert(key, (LockRegister(value), record_lease_start(ctx)));
             }
         }
     }
@@ -189,8 +190,8 @@ impl RaftServer {
 }
 
 impl LeaderState {
-    /// Returns a Raft operation id that is unique, because a term has only one leader. Returns `None` after 4,095 terms, or after
-    /// a million proposals in one term.
+    /// Returns a new Raft operation id, made of the term and a counter. A term has only one leader, so the id is unique. Returns
+    /// `None` if either part overflows: after 4,095 terms, or after about a million proposals in one term.
     fn next_operation_id(&mut self) -> Option<OpId> {
         let count = self.proposal_count + 1;
         if self.term >> (32 - PROPOSAL_BITS) != 0 || count >> PROPOSAL_BITS != 0 {

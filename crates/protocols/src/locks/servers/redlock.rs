@@ -1,7 +1,7 @@
 //! A server of `redlock`. It has no disk and does not talk to other servers; the lock holder collects grants from a majority.
 
 use super::table::LockTable;
-use super::{check_lease_expired, lease_start_now};
+use super::{check_lease_expired, record_lease_start};
 use crate::locks::message::Message;
 use crate::locks::node::Ctx;
 use crate::locks::options::{Mistake, RestartPolicy, Service};
@@ -10,14 +10,15 @@ use quorate_engine::trace::StateSummary;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(in crate::locks) struct RedlockServer {
     table: LockTable,
-    /// The time of the last restart, while the restart delay lasts. `None` once all leases from before the crash have expired.
+    /// When the server restarted, on its expiry clock. While this is set, the server grants nothing, because leases from before
+    /// the crash may still be valid. Cleared after one lease duration.
     restarted_at: Option<i64>,
 }
 
 impl RedlockServer {
     pub(in crate::locks) fn start(&mut self, ctx: &mut Ctx<'_>) {
         if ctx.restarts() > 0 && matches!(ctx.options().service, Service::Redlock(RestartPolicy::Delayed)) {
-            self.restarted_at = Some(if ctx.options().has_mistake(Mistake::DelayFromBoot) { 0 } else { lease_start_now(ctx) });
+            self.restarted_at = Some(if ctx.options().has_mistake(Mistake::DelayFromZero) { 0 } else { record_lease_start(ctx) });
         }
     }
 

@@ -1,6 +1,6 @@
-//! A server of `replicated-lock`, as in "Why failover-based implementations are not enough" of the Redis documentation. The
-//! primary replies first and replicates asynchronously, and no server has a disk. A backup that stops hearing from the primary
-//! takes over with the locks that it has received. The old primary keeps serving until it hears from the new primary.
+//! A server of `replicated-lock`, the design that the Redis documentation warns against in "Why failover-based implementations
+//! are not enough". The primary replies first and replicates asynchronously, and no server has a disk. If the primary falls
+//! silent, a backup takes over with the locks received so far. The old primary keeps serving until it hears from the new one.
 
 use super::table::{AcquireOutcome, LockTable};
 use crate::locks::fact::Fact;
@@ -51,7 +51,7 @@ impl ReplicatedServer {
                     self.replicate(ctx, lease.key);
                 }
             }
-            // A backup that has missed a change ignores later ones until the next heartbeat brings the full state.
+            // Apply changes only in sequence. After a gap, the backup waits for the full state in the next heartbeat.
             Message::Replicate { version, key, lock } if !self.is_primary && version == self.next_version() => {
                 self.version = version;
                 self.table.set(ctx, key, lock);
@@ -66,7 +66,7 @@ impl ReplicatedServer {
     }
 
     fn next_version(&self) -> Version {
-        Version { changes: self.version.changes + 1, ..self.version }
+        Version { change_count: self.version.change_count + 1, ..self.version }
     }
 
     fn replicate(&mut self, ctx: &mut Ctx<'_>, key: u32) {
@@ -79,7 +79,7 @@ impl ReplicatedServer {
         ctx.set_timer(Timer::Heartbeat, failover_options(ctx).heartbeat_interval);
     }
 
-    /// The number of epochs until this server is next the primary, from 1 to the number of servers.
+    /// The distance from the current epoch to the next epoch in which this server is the primary: 1 to `server_count`.
     fn epochs_until_primary(&self, ctx: &Ctx<'_>) -> u64 {
         let server_count = u64::from(ctx.options().server_count);
         (u64::from(ctx.node().0) + server_count - 1 - self.version.epoch % server_count) % server_count + 1

@@ -1,5 +1,5 @@
 //! The server of `lease-lock`. It syncs each grant to disk before it replies, so fencing tokens keep increasing across crashes.
-//! It does not log releases: after a restart, the last lease of each lock runs again for its full duration.
+//! Releases are not logged, so after a restart the server treats the last lease of each lock as newly granted.
 
 use super::table::{AcquireOutcome, LockTable};
 use crate::locks::message::{Lock, Message, Record};

@@ -1,7 +1,7 @@
-//! The in-memory locks of one server. `acquire` is Redis's `SET key id NX PX lease` plus a counter for fencing tokens, and
-//! `release` frees the lock only if it still belongs to that lease.
+//! The in-memory locks of one server. `acquire` corresponds to Redis's `SET key id NX PX lease`, and also issues a fencing token.
+//! `release` frees a lock only if the released lease still owns the lock.
 
-use super::{check_lease_expired, lease_start_now};
+use super::{check_lease_expired, record_lease_start};
 use crate::locks::fact::Fact;
 use crate::locks::message::{Lease, LeaseId, Lock, Message};
 use crate::locks::node::Ctx;
@@ -11,7 +11,7 @@ use quorate_engine::trace::StateSummary;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct LockTable {
-    /// Each lock, with the local time of its last change. Expiry is checked lazily, on the next request.
+    /// Each lock, with the local time at which `set` last changed it. Expiry is checked lazily, on the next request.
     by_key: BTreeMap<u32, (Lock, i64)>,
 }
 
@@ -19,7 +19,7 @@ pub(super) struct LockTable {
 #[derive(Clone, Copy)]
 pub(super) enum AcquireOutcome {
     Granted(Lease),
-    /// The request is a duplicate. It gets the same token, and does not extend the lease.
+    /// The request is a duplicate of the granted one. The holder gets the same token, and the lease is not extended.
     AlreadyGranted(Lease),
     Busy(LeaseId),
 }
@@ -52,11 +52,11 @@ impl LockTable {
         lock.owner.take_if(|owner| *owner == lease.id || ctx.options().has_mistake(Mistake::ReleaseIgnoresOwner)).is_some()
     }
 
-    /// Sets the state of a lock. A lease that is new to this server runs for its full duration from now, so it never expires
-    /// early.
+    /// Sets the state of a lock. If the state is new, the lease is timed from now, so it never expires earlier than at the server
+    /// that granted it.
     pub(super) fn set(&mut self, ctx: &mut Ctx<'_>, key: u32, lock: Lock) {
         if self.get(key) != lock {
-            self.by_key.insert(key, (lock, lease_start_now(ctx)));
+            self.by_key.insert(key, (lock, record_lease_start(ctx)));
         }
     }
 

@@ -38,9 +38,9 @@ impl Actor for PrimaryBackupNode {
         }
     }
 
-    fn new(node: NodeId, nodes: u32, options: &Options) -> PrimaryBackupNode {
+    fn new(node: NodeId, node_count: u32, options: &Options) -> PrimaryBackupNode {
         if options.view_server == Some(node) {
-            PrimaryBackupNode::ViewServer(Box::new(ViewServer::new(nodes)))
+            PrimaryBackupNode::ViewServer(Box::new(ViewServer::new(node_count)))
         } else {
             PrimaryBackupNode::Replica(Box::new(Replica::new(node, options.object)))
         }
@@ -96,6 +96,7 @@ impl Actor for PrimaryBackupNode {
         }
     }
 
+    /// The view server holds no copy of the data, so the convergence check ignores it.
     fn keeps_state(options: &Options, node: NodeId, _: u32) -> bool {
         options.view_server != Some(node)
     }

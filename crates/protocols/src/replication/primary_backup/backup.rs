@@ -1,4 +1,4 @@
-//! The backup role: replicates the primary's log and acknowledges entries once they are *safe* (on disk). A *view* is a numbered
+//! The backup role: replicates the primary's log, and acknowledges entries once they are on disk. A *view* is a numbered
 //! configuration with one primary and its backups. A backup has *joined* a view once its log has caught up with the primary's.
 
 use super::actor::Ctx;
@@ -10,7 +10,7 @@ use quorate_engine::NodeId;
 pub(super) struct BackupState {
     /// Length of the log prefix known to match the primary's. `None` until the logs have been compared.
     matching_len: Option<u32>,
-    /// The latest read-confirmation round received from the primary. Echoing it confirms that this backup is still in the view.
+    /// The latest round in which the primary has asked to confirm its role before serving reads. Acknowledgements echo it.
     read_round: u32,
 }
 
@@ -28,8 +28,8 @@ impl Replica {
             return ctx.send(from, Message::LogMismatch { view, view_ends: self.log.view_ends() });
         }
         let length_before = self.log.len();
-        let matched_len = (first_index + entries.len() as u32).max(backup.matching_len.unwrap_or(0));
-        backup.matching_len = Some(matched_len);
+        let matching_len = (first_index + entries.len() as u32).max(backup.matching_len.unwrap_or(0));
+        backup.matching_len = Some(matching_len);
         for (entry, index) in entries.iter().zip(first_index..) {
             if index < self.log.len() && self.log.entry(index).view != entry.view {
                 self.truncate(ctx, index);
@@ -38,43 +38,43 @@ impl Replica {
                 self.append_entry(ctx, entry.clone());
             }
         }
-        // Once the log matches the primary's up to the start of the view, any further entries from older views were never
-        // acknowledged, so drop them.
-        if matched_len >= view_start_length && matched_len < self.log.len() && self.log.entry(matched_len).view < view {
-            self.truncate(ctx, matched_len);
+        // Once the log matches the primary's up to the start of the view, drop any further entries from older views. No client
+        // has received an acknowledgement for those entries.
+        if matching_len >= view_start_length && matching_len < self.log.len() && self.log.entry(matching_len).view < view {
+            self.truncate(ctx, matching_len);
         }
         // The backup joins the view once it has every entry from earlier views and every committed entry.
-        if matched_len >= view_start_length.max(committed_count) {
-            self.log_joined_view(ctx, view);
+        if matching_len >= view_start_length.max(committed_count) {
+            self.append_joined_record(ctx, view);
         }
-        self.commit(ctx, committed_count.min(matched_len));
+        self.commit(ctx, committed_count.min(matching_len));
         self.journal.force(ctx);
-        // Acknowledge now unless new entries are still being written; in that case `synced` acknowledges them.
-        if self.log.len() <= length_before || self.safe_entry_count(ctx) >= matched_len {
+        // Acknowledge now, unless new entries are still being written. In that case `synced` sends the acknowledgement.
+        if self.log.len() <= length_before || self.durable_entry_count(ctx) >= matching_len {
             self.acknowledge(ctx);
         }
     }
 
     /// Commits up to the primary's commit index, but not beyond the prefix that is known to match the primary's log.
-    pub(super) fn handle_heartbeat(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, committed: u32) {
+    pub(super) fn handle_heartbeat(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, committed_count: u32) {
         if !self.accept_primary(ctx, from, view) {
             return;
         }
         match self.role {
-            Role::Backup(BackupState { matching_len: Some(matched_len), .. }) => _ = self.commit(ctx, committed.min(matched_len)),
-            // This replica has restarted without the primary noticing, so ask the primary to compare logs.
+            Role::Backup(BackupState { matching_len: Some(len), .. }) => _ = self.commit(ctx, committed_count.min(len)),
+            // This backup has restarted without the primary noticing. `LogMismatch` makes the primary compare the logs.
             Role::Backup(_) => ctx.send(from, Message::LogMismatch { view, view_ends: self.log.view_ends() }),
             _ => {}
         }
     }
 
-    /// Tells the primary how many matching entries are durable here. A backup that has not yet joined the view must not
-    /// acknowledge, because it would not be eligible to replace the primary.
+    /// Tells the primary how many matching entries are durable here. A backup that has not joined the view stays silent: such a
+    /// backup cannot replace the primary, so its copy must not count.
     pub(super) fn acknowledge(&mut self, ctx: Ctx<'_, '_>) {
         let Some(view) = &self.view else { return };
         let Role::Backup(BackupState { matching_len: Some(matching_len), read_round }) = self.role else { return };
         if self.joined_view() == view.number {
-            let durable_count = self.safe_entry_count(ctx).min(matching_len);
+            let durable_count = self.durable_entry_count(ctx).min(matching_len);
             ctx.send(view.primary, Message::Acked { view: view.number, read_round, durable_count });
         }
     }

@@ -1,6 +1,6 @@
 //! The replicated log. Each entry is tagged with the view (the primary's term) in which it was appended. A view has one primary,
-//! which only appends. If two logs have an entry of the same view at the same index, they are therefore identical up to that
-//! index (the log matching property of Ongaro and Ousterhout 2014, §5.3).
+//! and that primary only appends. So if two logs have an entry of the same view at the same index, the logs are identical up to
+//! that index (the log matching property of Ongaro and Ousterhout 2014, §5.3).
 
 use crate::replication::machine::Command;
 use quorate_derive::Wire;
@@ -8,12 +8,10 @@ use quorate_engine::{NodeId, OpId};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-/// A command, tagged with the view and the primary that ordered it.
+/// A command, tagged with the view in which the command was logged and with that view's primary.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Entry {
-    /// The view in which the primary accepted the command.
     pub view: u32,
-    /// The primary of that view.
     pub primary: NodeId,
     pub command: Command,
 }
@@ -27,21 +25,21 @@ pub struct Position {
     pub length: u32,
 }
 
-/// A compact summary of a log: the position of the last entry of each view, in order.
+/// A compact summary of a log: for each view that has entries, the position just after the view's last entry. Oldest view first.
 pub type ViewEnds = Vec<Position>;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Log {
     /// Invariant: views are non-decreasing, and no operation occurs twice.
     entries: Vec<Entry>,
-    /// The ids of the operations whose entries have not been applied to the state machine yet, for deduplicating retries.
-    unapplied: BTreeSet<OpId>,
+    /// The operations whose entries have not been applied to the state machine yet. Used to deduplicate client retries.
+    unapplied_operations: BTreeSet<OpId>,
 }
 
 impl Log {
     /// Creates a log in which all `entries` are still unapplied.
     pub fn new(entries: &[Entry]) -> Log {
-        let mut log = Log { entries: entries.to_vec(), unapplied: BTreeSet::new() };
+        let mut log = Log { entries: entries.to_vec(), unapplied_operations: BTreeSet::new() };
         log.mark_all_unapplied();
         log
     }
@@ -78,26 +76,26 @@ impl Log {
 
     /// Whether the log has an entry for this operation that is not applied yet.
     pub fn has_unapplied(&self, operation: OpId) -> bool {
-        self.unapplied.contains(&operation)
+        self.unapplied_operations.contains(&operation)
     }
 
     pub fn push(&mut self, entry: Entry) {
-        self.unapplied.insert(entry.command.operation);
+        self.unapplied_operations.insert(entry.command.operation);
         self.entries.push(entry);
     }
 
     pub fn mark_applied(&mut self, operation: OpId) {
-        self.unapplied.remove(&operation);
+        self.unapplied_operations.remove(&operation);
     }
 
     pub fn mark_all_unapplied(&mut self) {
-        self.unapplied = self.entries.iter().map(|entry| entry.command.operation).collect();
+        self.unapplied_operations = self.entries.iter().map(|entry| entry.command.operation).collect();
     }
 
     /// Removes all entries after the first `length`.
     pub fn truncate(&mut self, length: u32) {
         for entry in self.entries.drain((length as usize).min(self.entries.len())..) {
-            self.unapplied.remove(&entry.command.operation);
+            self.unapplied_operations.remove(&entry.command.operation);
         }
     }
 
@@ -114,17 +112,17 @@ impl Log {
 
     /// The length of the prefix that this log shares with another log, given that log's [`Log::view_ends`].
     pub fn common_prefix_len(&self, their_ends: &[Position]) -> u32 {
-        let mut common = 0;
+        let mut common_len = 0;
         for (ours, theirs) in self.view_ends().iter().zip(their_ends) {
             if ours.view != theirs.view {
                 break;
             }
-            common = ours.length.min(theirs.length);
+            common_len = ours.length.min(theirs.length);
             if ours.length != theirs.length {
                 break;
             }
         }
-        common
+        common_len
     }
 }
 
@@ -156,9 +154,9 @@ mod tests {
         }
         assert_eq!(logs.len(), 56);
         for (ours, theirs) in logs.iter().flat_map(|ours| logs.iter().map(move |theirs| (ours, theirs))) {
-            let equal = ours.iter().zip(theirs).take_while(|(a, b)| a == b).count() as u32;
-            let common = log_with_views(ours).common_prefix_len(&log_with_views(theirs).view_ends());
-            assert_eq!(common, equal, "{ours:?} {theirs:?}");
+            let expected_len = ours.iter().zip(theirs).take_while(|(a, b)| a == b).count() as u32;
+            let common_len = log_with_views(ours).common_prefix_len(&log_with_views(theirs).view_ends());
+            assert_eq!(common_len, expected_len, "{ours:?} {theirs:?}");
         }
     }
 

@@ -1,29 +1,30 @@
 //! The messages, log records and timers of primary-backup replication. The *view server* is the node that picks the primary. A
-//! view becomes *active*, and may serve clients, once its backups have caught up and the view server has recorded that.
+//! replica has *joined* a view once its log has caught up with the primary's. A view becomes *active*, and may serve clients,
+//! once the backups have joined and the view server has recorded the activation.
 
 use super::log::{Entry, Position, ViewEnds};
 use crate::replication::machine::{Access, Request};
 use quorate_derive::{Message, Timer, Wire};
 use quorate_engine::{NodeId, SharedContent};
 
-/// A configuration: the primary and its backups. Every change starts a new view.
+/// A configuration: the primary and its backups. Every change of configuration starts a new view.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct View {
     /// Starts at 1; 0 means "no view yet".
     pub number: u32,
     pub primary: NodeId,
-    /// The replicas that must have a command before it is acknowledged, in ascending order.
+    /// The replicas that must have a command before the client gets a reply, in ascending order.
     pub backups: Vec<NodeId>,
-    /// The last active view before this one, or 0. Only a replica that has joined that view may be the primary of this one.
-    pub previous_active: u32,
-    /// The end of the primary's log when it was chosen. The primary must not lead if its log has since become shorter.
+    /// The last active view before this view, or 0. The primary of this view must have joined that view.
+    pub last_active_view: u32,
+    /// The end of the primary's log when the view server chose the primary. A primary whose log is now shorter must not lead.
     pub min_position: Position,
 }
 
 impl View {
     /// Creates a view that places no requirements on the primary's log.
     pub fn new(number: u32, primary: NodeId, backups: Vec<NodeId>) -> View {
-        View { number, primary, backups, previous_active: 0, min_position: Position::default() }
+        View { number, primary, backups, last_active_view: 0, min_position: Position::default() }
     }
 
     /// The placeholder used before the first view.
@@ -37,10 +38,10 @@ impl View {
 pub struct ReplicaReport {
     /// The current view. 0 after a restart, until the replica learns of a view.
     pub view: u32,
-    /// The latest view that the replica joined: its log caught up with the primary's. 0 if none, or if the log was damaged since.
+    /// The latest view that the replica has joined. 0 if there is none, or if the log has been damaged since.
     pub joined_view: u32,
     /// Whether the tail of the log was unreadable, so that entries may be missing.
-    pub is_torn: bool,
+    pub has_torn_tail: bool,
     pub position: Position,
 }
 
@@ -50,7 +51,7 @@ pub struct Append {
     pub view: u32,
     /// Length of the primary's log when the view began.
     pub view_start_length: u32,
-    /// The number of the primary's latest leadership check for reads. The backup echoes it in `Acked`.
+    /// Before serving reads, the primary has the backups confirm its role. This numbers those rounds; `Acked` echoes the number.
     pub read_round: u32,
     /// The view of the entry before `first_index`, for the log matching check.
     pub previous_view: u32,
@@ -72,7 +73,7 @@ pub enum AppendReason {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::forged)]
 pub enum Message {
-    /// From the primary to a backup. Reports count an `Append` as one of four kinds, by its reason and whether it is empty.
+    /// From the primary to a backup. Statistics count four kinds: new entries, confirmation request, retransmission and catch-up.
     #[kind("append")]
     #[kind("confirm", 0: AppendReason::New, 1: append, if append.entries.is_empty())]
     #[kind("append-again", retry, 0: AppendReason::Retry)]
@@ -86,7 +87,7 @@ pub enum Message {
         /// Number of entries that are on the backup's disk and match the primary's log.
         durable_count: u32,
     },
-    /// From a backup to the primary: the entries sent do not continue the backup's log, whose views end at `view_ends`.
+    /// From a backup to the primary: the entries sent do not continue the backup's log. `view_ends` summarises that log.
     #[kind("behind", recovery)]
     LogMismatch { view: u32, view_ends: ViewEnds },
     /// From the primary to its backups, at regular intervals.
@@ -104,14 +105,14 @@ pub enum Message {
     /// Without a view server: a primary whose log may be incomplete requests the logs of all other replicas.
     #[kind("fetch", recovery)]
     FetchLog,
-    /// The answer to `FetchLog`, with the latest view that the sender knows of.
+    /// The reply to `FetchLog`. `view` is the latest view that the sender knows of.
     #[kind("copied", recovery)]
     FetchedLog { view: u32, entries: SharedContent<Vec<Entry>> },
 }
 
 impl Message {
-    /// Returns a tampered copy of this message, for a byzantine node to send. Changes a written value, an entry count, a view's
-    /// primary, or a replica's claim that its log is complete.
+    /// Returns a tampered copy of this message for a byzantine node to send, or `None` to send the original. Changes a written
+    /// value, an entry count, a view's primary, or a replica's claim to have joined a view.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {
@@ -169,7 +170,7 @@ pub enum Record {
     Joined(u32),
     /// Replica: the tail of the log was unreadable.
     TailTorn,
-    /// Replica: a durable record could not be read.
+    /// Replica: a durable record could not be read, so entries are missing.
     RecordLost,
     /// View server: the next view.
     View(View),

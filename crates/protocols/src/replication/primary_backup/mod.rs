@@ -1,24 +1,24 @@
-//! Primary-backup replication: the primary orders all commands and copies them to its backups, one of which can take over. A
-//! *view* is a numbered configuration of one primary and its backups. A replica has *joined* a view once its log has caught up
-//! with that view's primary.
+//! Primary-backup replication: the primary orders all commands and copies them to its backups, and a backup takes over if the
+//! primary fails. A *view* is a numbered configuration of one primary and its backups. A replica has *joined* a view once its log
+//! has caught up with the log of that view's primary.
 //!
-//! **Synchronous** mode acknowledges a command once the primary and every backup in its view have it on disk. A primary that
-//! loses contact with a backup stops answering clients until the next view, so the system stays consistent but is briefly
-//! unavailable. **Asynchronous** mode acknowledges a command once the primary has it on disk. This is faster, but a failover
-//! loses the acknowledged writes that no backup received (metric `replication.lost_writes`).
+//! **Synchronous** mode acknowledges a command once the command is on the disks of the primary and every backup in the view. A
+//! primary that loses contact with a backup stops answering clients until the next view, so the system stays consistent but is
+//! briefly unavailable. **Asynchronous** mode acknowledges a command once the command is on the primary's disk. This is faster,
+//! but a failover loses the acknowledged writes that no backup received (metric `replication.lost_writes`).
 //!
 //! **Failover.** Two nodes alone cannot fail over safely: neither can tell a dead partner from a broken link, so both might lead.
-//! With `failover = "none"`, node 0 is therefore always the primary, and nothing is served while it is down. With `failover =
-//! "view-server"`, the highest-numbered node is the view server. It stores no data, and persists each view before announcing it.
+//! With `failover = "none"`, node 0 is therefore always the primary, and nothing is served while node 0 is down. With `failover =
+//! "view-server"`, the highest-numbered node is the *view server*, which stores no data, and persists and announces the views.
 //! Safety does not depend on clocks: timeouts only trigger view changes, and there are no leases. The rules are:
 //!
-//! 1. Each view has one primary, which orders commands without restarting. A restarted primary needs a new view.
+//! 1. Each view has one primary. A primary that restarts needs a new view.
 //! 2. A new primary first brings every backup in its view up to date. Backups drop any entries of older views that the primary
 //!    lacks; such entries were never acknowledged. The view server then records the view as *active*, and only then does the
 //!    primary serve clients.
-//! 3. The primary answers a command once all backups have it on disk. It answers a read once all backups have confirmed, after
-//!    the read arrived, that they are still in the view. A backup in a later view refuses to do either, so a deposed primary
-//!    cannot answer anything.
+//! 3. The primary answers a command once the command is on all backups' disks. The primary answers a read once all backups have
+//!    confirmed, after the read arrived, that they are still in the view. A backup in a later view neither stores nor confirms,
+//!    so a deposed primary cannot answer anything.
 //! 4. The next primary must be a member of the last *active* view and have joined that view. By rules 2 and 3, any such replica
 //!    has every acknowledged command.
 //! 5. A primary that is alone in an active view needs no confirmations, because by rule 4 no other node can become primary.
@@ -26,8 +26,8 @@
 //! **Disks.** A restarted replica recovers its durable records and gets the remaining entries from the primary. A replica whose
 //! log is unreadable reports the damage, and cannot become primary until it has caught up again (Alagappan et al., FAST 2018). If
 //! every member's log ends in an unreadable record, as happens when all nodes crash during a write, the longest log is used. The
-//! protocol thus tolerates one damaged disk at a time. Limitation: if a node crashes between detecting damage and recording it,
-//! its log afterwards looks intact although it is too short.
+//! protocol thus tolerates one damaged disk at a time. Limitation: if a node crashes after detecting damage but before recording
+//! the damage, the node's log afterwards looks intact although entries are missing.
 //!
 //! | literature | implementation |
 //! |---|---|
@@ -39,7 +39,7 @@
 //! | view service, `Ping`, acknowledged view (MIT 6.824, lab 2, 2012 to 2015) | [`view_server::ViewServer`], [`message::Message::Ping`], [`message::Message::Activate`] |
 //!
 //! Viewstamped Replication decides by a majority of the replicas and needs no synchronous disk writes. Here a single view server
-//! decides. Its failure is harmless until another node fails, and two replicas suffice to tolerate one failure.
+//! decides, so two replicas suffice to tolerate one failure. A failure of the view server is harmless until another node fails.
 
 pub mod actor;
 mod backup;
@@ -78,13 +78,13 @@ impl Declaration for PrimaryBackupNode {
     const SUMMARY: &'static str =
         "a primary orders writes and copies them to its backups; a view server may decide which node is primary";
     const SOURCE: &'static str = "Alsberg and Day 1976; Budhiraja, Marzullo, Schneider and Toueg 1993";
-    /// Empty because the applicable checks depend on the `object` and `mode` options; `report` runs them.
+    /// Empty because the applicable checks depend on the `object` and `mode` options; `report` runs those checks.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(
             ONE_PRIMARY_PER_VIEW,
-            "each view has at most one primary, and a node becomes primary only of increasing views",
+            "each view has at most one primary, and no node becomes primary of an older view than before",
         ),
         CheckInfo::new(
             VIEW_HAS_ACKED_WRITES,
@@ -104,8 +104,8 @@ impl Declaration for PrimaryBackupNode {
     ];
     const SCENARIOS: &'static [&'static str] = &["replication/primary-backup.toml", "museum/pb-split-brain.toml"];
 
-    fn request(options: &Options, number: u64, operation: &ClientOperation) -> Result<Request, String> {
-        options.object.request(number, operation)
+    fn request(options: &Options, operation_index: u64, operation: &ClientOperation) -> Result<Request, String> {
+        options.object.request(operation_index, operation)
     }
 
     fn history(options: &Options) -> HistoryAdapter<PrimaryBackupNode> {

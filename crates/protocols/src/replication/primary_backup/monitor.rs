@@ -1,4 +1,4 @@
-//! The facts that primary-backup nodes report, and a monitor that checks them during a run. A *view* is a numbered
+//! The facts (events) that primary-backup nodes report, and a monitor that checks the facts during a run. A *view* is a numbered
 //! configuration with one primary and its backups.
 
 use super::actor::PrimaryBackupNode;
@@ -7,20 +7,21 @@ use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId, PropertyViolation};
 use std::collections::BTreeMap;
 
-/// Events that a node reports for checks, triggers and traces. An unnamed `u32` field is a view number.
+/// Events that a node reports for checks, triggers and traces. A `u32` tuple field is a view number.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node became the primary of a view and serves clients.
     #[fact(leads = view)]
     Primary {
         view: u32,
-        /// Number of entries in its log.
+        /// Number of entries in the primary's log when the view began.
         entry_count: u32,
     },
     /// A node became a backup in a view.
     Backup(u32),
     /// The log of a backup caught up with the primary's.
-    SyncedUp(u32),
+    #[fact("synced-up")]
+    CaughtUp(u32),
     /// A primary learned of a later view.
     #[fact(steps_down)]
     Deposed(u32),
@@ -35,18 +36,18 @@ pub enum Fact {
     Acknowledged { view: u32, entry_count: u32 },
 }
 
-/// Property: each view has at most one primary, and a node becomes primary only of increasing views.
+/// Property: each view has at most one primary, and no node becomes primary of an older view than before.
 pub const ONE_PRIMARY_PER_VIEW: &str = "one-primary";
 /// Property: a view begins with all entries that were acknowledged in earlier views. Only checked in synchronous mode.
 pub const VIEW_HAS_ACKED_WRITES: &str = "handed-over";
 
-/// Tracks the start of each view and the entries acknowledged in it.
+/// Tracks the start of each view and the entries acknowledged in each view.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ViewMonitor {
     /// Per view: (primary, log length when the view began).
     view_starts: BTreeMap<u32, (NodeId, u32)>,
     /// Per view: the number of acknowledged entries.
-    acknowledged: BTreeMap<u32, u32>,
+    acknowledged_counts: BTreeMap<u32, u32>,
 }
 
 impl ViewMonitor {
@@ -61,19 +62,19 @@ impl ViewMonitor {
 
     /// Returns a violation message for the first view that began with fewer entries than an earlier view had acknowledged.
     fn find_incomplete_view(&self) -> Option<String> {
-        let mut acknowledgements = self.acknowledged.iter().peekable();
+        let mut acknowledgements = self.acknowledged_counts.iter().peekable();
         // (view, entry count) of the longest prefix acknowledged in any earlier view.
         let mut longest_acknowledged: Option<(u32, u32)> = None;
         for (view, (primary, entry_count)) in &self.view_starts {
-            while let Some((earlier_view, acknowledged)) = acknowledgements.next_if(|(earlier_view, _)| *earlier_view < view) {
-                if longest_acknowledged.is_none_or(|(_, longest)| *acknowledged > longest) {
-                    longest_acknowledged = Some((*earlier_view, *acknowledged));
+            while let Some((earlier_view, acked_count)) = acknowledgements.next_if(|(earlier_view, _)| *earlier_view < view) {
+                if longest_acknowledged.is_none_or(|(_, longest)| *acked_count > longest) {
+                    longest_acknowledged = Some((*earlier_view, *acked_count));
                 }
             }
-            let longer_prefix = longest_acknowledged.filter(|(_, acknowledged)| acknowledged > entry_count);
-            if let Some((earlier_view, acknowledged)) = longer_prefix {
+            let longer_prefix = longest_acknowledged.filter(|(_, acked_count)| acked_count > entry_count);
+            if let Some((earlier_view, acked_count)) = longer_prefix {
                 return Some(format!(
-                    "view {view} began on {primary} with log length {entry_count}, but view {earlier_view} acknowledged up to entry {acknowledged}"
+                    "view {view} began on {primary} with log length {entry_count}, but view {earlier_view} acknowledged up to entry {acked_count}"
                 ));
             }
         }
@@ -93,8 +94,8 @@ impl Monitor<PrimaryBackupNode> for ViewMonitor {
                 self.view_starts.insert(view, (node, entry_count));
             }
             Fact::Acknowledged { view, entry_count } => {
-                let acknowledged = self.acknowledged.entry(view).or_default();
-                *acknowledged = entry_count.max(*acknowledged);
+                let acked_count = self.acknowledged_counts.entry(view).or_default();
+                *acked_count = entry_count.max(*acked_count);
                 // A new acknowledgement can cause a violation only if a later view has already begun.
                 if self.view_starts.range(view + 1..).next().is_none() {
                     return Ok(());

@@ -1,4 +1,4 @@
-//! Options of primary-backup replication, and its planted mistakes.
+//! Options of primary-backup replication, and its planted mistakes (deliberate bugs that the checks must catch).
 
 use crate::options::OptionError;
 use crate::registry::Job;
@@ -23,7 +23,7 @@ pub struct Options {
     /// Failure timeout: how long a node may be silent before the view server considers it down.
     #[option(name = "patience", default = "500ms")]
     pub failure_timeout: Nanos,
-    /// How long a primary waits for a backup's answer before it resends a message. The actual wait may be up to twice as long.
+    /// How long a primary waits for a backup's answer before it resends a message. The actual wait is up to twice as long.
     #[option(name = "resend", default = "100ms")]
     pub resend_interval: Nanos,
     /// The data type that each key stores.
@@ -54,7 +54,7 @@ pub enum Failover {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A node acknowledges a write before it is on disk, so the write is lost if all replicas crash.
+    /// A node acknowledges a write before the write is on disk, so the write is lost if all replicas crash.
     #[variant(caught_by = NOTHING_LOST.name)]
     AnswerBeforeSync,
     /// A node recovers from a crash without replaying its log, but considers itself up to date.
@@ -73,15 +73,15 @@ impl Options {
 
     /// Fills in `view_server`. Rejects a cluster too small for a view server, and a timeout shorter than the heartbeat interval.
     fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
-        let nodes = job.setup.nodes;
+        let node_count = job.setup.nodes;
         if self.failover == Failover::ViewServer {
-            if nodes < 3 {
+            if node_count < 3 {
                 let message = format!(
-                    "a view server, a primary and a backup need three nodes, but `nodes` is {nodes}; set `nodes = 3`, or failover to `none`"
+                    "a view server, a primary and a backup need three nodes, but `nodes` is {node_count}; set `nodes = 3`, or failover to `none`"
                 );
                 return Err(OptionError { field: "failover", message });
             }
-            self.view_server = Some(NodeId(nodes - 1));
+            self.view_server = Some(NodeId(node_count - 1));
         }
         if self.failure_timeout < self.heartbeat_interval {
             let message = "must be at least as long as heartbeat, or every node would be considered down";

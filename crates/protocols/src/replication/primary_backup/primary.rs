@@ -1,6 +1,6 @@
 //! The primary role. A *view* is a numbered configuration with one primary and its backups. In a new view, the primary first
-//! brings its backups up to date and asks the view server (the coordinator) to activate the view. It then orders client
-//! commands, replicates them, and replies once they are *safe*, which means that they would survive a crash.
+//! brings its backups up to date and asks the view server (the coordinator) to activate the view. The primary then orders client
+//! commands, replicates them, and replies once they are durable.
 
 use super::actor::Ctx;
 use super::log::{Entry, Log, Position};
@@ -20,7 +20,8 @@ pub(super) struct PrimaryState {
     view: u32,
     /// Length of the log when the view began.
     view_start: u32,
-    /// The latest read-confirmation round started. In each round, all backups confirm that they are still in this view.
+    /// The number of the latest confirmation round. Before the primary serves a read, all backups must confirm in a new round
+    /// that they are still in this view.
     read_round: u32,
     backups: Vec<BackupProgress>,
     /// Reads that are waiting for confirmation, in order of arrival.
@@ -30,7 +31,7 @@ pub(super) struct PrimaryState {
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct PendingRead {
-    /// The round that all backups must confirm first.
+    /// The confirmation round that all backups must answer before this read is served.
     round: u32,
     operation: OpId,
     request: Request,
@@ -39,33 +40,33 @@ struct PendingRead {
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct BackupProgress {
     node: NodeId,
-    /// Number of entries that are safe at the backup. `None` until the backup has caught up.
-    safe_entries: Option<u32>,
+    /// Number of entries that are durable at the backup. `None` until the backup has caught up.
+    durable_count: Option<u32>,
     /// Number of entries that were sent to the backup.
-    sent_entries: u32,
-    /// The latest read-confirmation round that the backup has answered.
+    sent_count: u32,
+    /// The latest confirmation round that the backup has answered.
     read_round: u32,
     /// How often the resend timer has fired since the backup's last reply. Retransmission starts at the second tick, because at
     /// the first tick the reply may still be in flight.
-    unanswered_ticks: u32,
+    unanswered_tick_count: u32,
 }
 
 impl PrimaryState {
     pub(super) fn new(view: &View, view_start: u32) -> PrimaryState {
-        let unprobed = |&node: &NodeId| BackupProgress {
+        let initial_progress = |&node: &NodeId| BackupProgress {
             node,
-            safe_entries: None,
-            sent_entries: view_start,
+            durable_count: None,
+            sent_count: view_start,
             read_round: 0,
-            unanswered_ticks: 0,
+            unanswered_tick_count: 0,
         };
-        let backups = view.backups.iter().map(unprobed).collect();
+        let backups = view.backups.iter().map(initial_progress).collect();
         PrimaryState { view: view.number, view_start, backups, ..PrimaryState::default() }
     }
 
-    /// Number of entries that are safe at every backup; `u32::MAX` if there are no backups.
-    fn safe_at_backups(&self) -> u32 {
-        self.backups.iter().map(|backup| backup.safe_entries.unwrap_or(0)).min().unwrap_or(u32::MAX)
+    /// Number of entries that are durable at every backup; `u32::MAX` if there are no backups.
+    fn durable_count_at_backups(&self) -> u32 {
+        self.backups.iter().map(|backup| backup.durable_count.unwrap_or(0)).min().unwrap_or(u32::MAX)
     }
 
     /// The latest round that every backup has confirmed.
@@ -75,15 +76,15 @@ impl PrimaryState {
 
     /// Sends the log entries at `indices` to one backup. An empty range probes the backup without sending entries.
     fn send_entries(&self, ctx: Ctx<'_, '_>, log: &Log, committed: u32, to: NodeId, reason: AppendReason, indices: Range<u32>) {
-        let first = indices.start.min(indices.end);
+        let first_index = indices.start.min(indices.end);
         let append = Append {
             view: self.view,
             view_start_length: self.view_start,
             read_round: self.read_round,
-            previous_view: log.view_before(first),
-            first_index: first,
+            previous_view: log.view_before(first_index),
+            first_index,
             committed_count: committed,
-            entries: SharedContent::new(log.range(first..indices.end).to_vec()),
+            entries: SharedContent::new(log.range(first_index..indices.end).to_vec()),
         };
         ctx.send(to, Message::Append(reason, append));
     }
@@ -112,10 +113,10 @@ impl Replica {
         }
     }
 
-    /// Sends each backup an empty `Append` to find out how far its log matches. Called once the primary's own log is durable, so
-    /// that a restart cannot change the entries on which the view starts.
+    /// Sends each backup an empty `Append` to find out how much of the backup's log matches. Runs once the primary's log is
+    /// durable, so that a restart cannot change the entries with which the view starts.
     pub(super) fn probe_backups(&mut self, ctx: Ctx<'_, '_>) {
-        let (log, committed) = (&self.log, self.committed);
+        let (log, committed) = (&self.log, self.committed_count);
         let Role::Primary(primary) = &mut self.role else { return };
         for backup in &primary.backups {
             primary.send_entries(ctx, log, committed, backup.node, AppendReason::New, primary.view_start..primary.view_start);
@@ -124,13 +125,13 @@ impl Replica {
         self.try_activate(ctx);
     }
 
-    /// Activates the view, or asks the view server to do so, once the primary has durably joined the view and, in synchronous
-    /// mode, all backups have caught up.
+    /// Activates the view, or asks the view server to do so. Does nothing until the primary's `Joined` record is durable and, in
+    /// synchronous mode, all backups have caught up.
     fn try_activate(&mut self, ctx: Ctx<'_, '_>) {
         let (options, joined_view) = (ctx.options(), self.joined_view());
         let Role::Primary(primary) = &mut self.role else { return };
         let are_backups_ready =
-            options.mode == Mode::Asynchronous || primary.backups.iter().all(|backup| backup.safe_entries.is_some());
+            options.mode == Mode::Asynchronous || primary.backups.iter().all(|backup| backup.durable_count.is_some());
         if primary.is_active || joined_view != primary.view || !are_backups_ready {
             return;
         }
@@ -155,9 +156,9 @@ impl Replica {
         primary.is_active = true;
         let (view, view_start) = (primary.view, primary.view_start);
         ctx.fact(Fact::Primary { view, entry_count: view_start });
-        // The entries inherited from earlier views include everything acknowledged so far, and all of them are safe by now.
+        // Commit the entries inherited from earlier views. They include every acknowledged entry, and are durable by now.
         if self.commit(ctx, view_start) {
-            ctx.fact(Fact::Acknowledged { view, entry_count: self.committed });
+            ctx.fact(Fact::Acknowledged { view, entry_count: self.committed_count });
         }
         for (operation, request) in std::mem::take(&mut self.queued_requests) {
             self.request(ctx, operation, request);
@@ -173,7 +174,7 @@ impl Replica {
         if !request.may_change_state() {
             return self.handle_read(ctx, operation, request);
         }
-        self.waiting_for_commit.insert(operation);
+        self.operations_awaiting_commit.insert(operation);
         if !self.log.has_unapplied(operation) {
             let (view, primary) = (self.latest_view, self.id);
             self.append_entry(ctx, Entry { view, primary, command: Command { operation, request } });
@@ -184,9 +185,9 @@ impl Replica {
         }
     }
 
-    /// Serves a read. To rule out writes by a newer primary, every backup must confirm, after the read has arrived, that it is
-    /// still in this view. The read is answered immediately in asynchronous mode, or if no newer primary can exist because there
-    /// is no view server or no backup.
+    /// Serves a read. To rule out writes by a newer primary, every backup must first confirm that it is still in this view, in a
+    /// round that starts after the read arrived. Skips the confirmation in asynchronous mode, and if no newer primary can exist
+    /// (there is no view server or no backup).
     fn handle_read(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
         let options = ctx.options();
         let has_no_backups = self.primary_state().is_none_or(|primary| primary.backups.is_empty());
@@ -195,7 +196,7 @@ impl Replica {
         }
         let Some(primary) = self.primary_state() else { return };
         primary.pending_reads.push_back(PendingRead { round: primary.read_round + 1, operation, request });
-        // If a round is in flight, the next one starts when that round completes.
+        // If a round is in flight, this read's round starts when the current round completes.
         if primary.confirmed_round() == primary.read_round {
             self.start_confirmation_round(ctx);
         }
@@ -203,11 +204,11 @@ impl Replica {
 
     /// Asks every backup, with an empty `Append`, to confirm that it is still in this view.
     fn start_confirmation_round(&mut self, ctx: Ctx<'_, '_>) {
-        let (log, committed) = (&self.log, self.committed);
+        let (log, committed) = (&self.log, self.committed_count);
         let Role::Primary(primary) = &mut self.role else { return };
         primary.read_round += 1;
         for backup in &primary.backups {
-            primary.send_entries(ctx, log, committed, backup.node, AppendReason::New, backup.sent_entries..backup.sent_entries);
+            primary.send_entries(ctx, log, committed, backup.node, AppendReason::New, backup.sent_count..backup.sent_count);
         }
         primary.set_resend_timer(ctx);
     }
@@ -215,14 +216,14 @@ impl Replica {
     /// Replicates unsent entries to the backups that have caught up.
     fn send_new_entries(&mut self, ctx: Ctx<'_, '_>) {
         let sendable_len = self.sendable_entry_count(ctx);
-        let (log, committed) = (&self.log, self.committed);
+        let (log, committed) = (&self.log, self.committed_count);
         let Role::Primary(primary) = &mut self.role else { return };
         let mut has_sent = false;
         for index in 0..primary.backups.len() {
-            let BackupProgress { node, safe_entries, sent_entries, .. } = primary.backups[index];
-            if safe_entries.is_some() && sent_entries < sendable_len {
-                primary.send_entries(ctx, log, committed, node, AppendReason::New, sent_entries..sendable_len);
-                primary.backups[index].sent_entries = sendable_len;
+            let BackupProgress { node, durable_count, sent_count, .. } = primary.backups[index];
+            if durable_count.is_some() && sent_count < sendable_len {
+                primary.send_entries(ctx, log, committed, node, AppendReason::New, sent_count..sendable_len);
+                primary.backups[index].sent_count = sendable_len;
                 has_sent = true;
             }
         }
@@ -231,36 +232,36 @@ impl Replica {
         }
     }
 
-    /// Length of the log prefix that may be replicated: the whole log in synchronous mode, and only the locally safe entries in
+    /// Length of the log prefix that may be replicated: the whole log in synchronous mode, and only the locally durable ones in
     /// asynchronous mode.
     fn sendable_entry_count(&self, ctx: Ctx<'_, '_>) -> u32 {
         match ctx.options().mode {
             Mode::Synchronous => self.log.len(),
-            Mode::Asynchronous => self.safe_entry_count(ctx),
+            Mode::Asynchronous => self.durable_entry_count(ctx),
         }
     }
 
-    /// Called when more of the log has become durable. `has_started_write` is true if the next fsync has just started. In
-    /// synchronous mode, entries are replicated when their local fsync starts, so that the two proceed in parallel.
-    pub(super) fn handle_durable_entries(&mut self, ctx: Ctx<'_, '_>, has_started_write: bool) {
+    /// Runs when more of the log has become durable. `has_started_sync` is true if the next fsync has just started. Synchronous
+    /// mode sends entries to the backups when their local fsync starts, so that the fsync and the replication overlap.
+    pub(super) fn handle_durable_entries(&mut self, ctx: Ctx<'_, '_>, has_started_sync: bool) {
         self.try_activate(ctx);
         self.commit_and_answer(ctx);
-        if has_started_write || ctx.options().mode == Mode::Asynchronous {
+        if has_started_sync || ctx.options().mode == Mode::Asynchronous {
             self.send_new_entries(ctx);
         }
     }
 
-    /// Commits the entries that are safe and answers their clients, then answers the reads whose round is confirmed.
+    /// Commits the entries that are durable and answers their clients, then answers the reads whose round is confirmed.
     fn commit_and_answer(&mut self, ctx: Ctx<'_, '_>) {
-        let safe_len = self.safe_entry_count(ctx);
+        let local_durable_count = self.durable_entry_count(ctx);
         let Some(primary) = self.primary_state().filter(|primary| primary.is_active) else { return };
         let view = primary.view;
-        let commit_len = match ctx.options().mode {
-            Mode::Synchronous => safe_len.min(primary.safe_at_backups()),
-            Mode::Asynchronous => safe_len,
+        let commit_count = match ctx.options().mode {
+            Mode::Synchronous => local_durable_count.min(primary.durable_count_at_backups()),
+            Mode::Asynchronous => local_durable_count,
         };
-        if self.commit(ctx, commit_len) {
-            ctx.fact(Fact::Acknowledged { view, entry_count: self.committed });
+        if self.commit(ctx, commit_count) {
+            ctx.fact(Fact::Acknowledged { view, entry_count: self.committed_count });
         }
         let Some(primary) = self.primary_state() else { return };
         let last_confirmed_round = primary.confirmed_round();
@@ -275,16 +276,16 @@ impl Replica {
         }
     }
 
-    /// Handles `Acked`: records how many entries are safe at a backup.
-    pub(super) fn handle_acked(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, read_round: u32, safe_entries: u32) {
-        let safe_entries = safe_entries.min(self.log.len());
+    /// Handles `Acked`: records how many entries are durable at a backup.
+    pub(super) fn handle_acked(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, read_round: u32, durable_count: u32) {
+        let durable_count = durable_count.min(self.log.len());
         let Some(primary) = self.primary_state().filter(|primary| primary.view == view) else { return };
         let Some(backup) = primary.backups.iter_mut().find(|backup| backup.node == from) else { return };
-        let is_first_ack = backup.safe_entries.is_none();
-        backup.safe_entries = Some(safe_entries.max(backup.safe_entries.unwrap_or(0)));
-        backup.sent_entries = backup.sent_entries.max(safe_entries);
+        let is_first_ack = backup.durable_count.is_none();
+        backup.durable_count = Some(durable_count.max(backup.durable_count.unwrap_or(0)));
+        backup.sent_count = backup.sent_count.max(durable_count);
         backup.read_round = backup.read_round.max(read_round);
-        backup.unanswered_ticks = 0;
+        backup.unanswered_tick_count = 0;
         if primary.is_active {
             self.commit_and_answer(ctx);
             if is_first_ack {
@@ -295,10 +296,10 @@ impl Replica {
         }
     }
 
-    /// Handles `LogMismatch`: sends the backup all entries after the prefix that its log shares with the primary's.
+    /// Handles `LogMismatch`: sends the backup all entries after the prefix that the two logs share.
     pub(super) fn handle_log_mismatch(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, view_ends: &[Position]) {
         let sendable_len = self.sendable_entry_count(ctx);
-        let (log, committed) = (&self.log, self.committed);
+        let (log, committed) = (&self.log, self.committed_count);
         let Role::Primary(primary) = &mut self.role else { return };
         if primary.view != view {
             return;
@@ -306,7 +307,7 @@ impl Replica {
         let Some(index) = primary.backups.iter().position(|backup| backup.node == from) else { return };
         primary.send_entries(ctx, log, committed, from, AppendReason::CatchUp, log.common_prefix_len(view_ends)..sendable_len);
         let backup = &mut primary.backups[index];
-        (backup.sent_entries, backup.unanswered_ticks) = (sendable_len, 0);
+        (backup.sent_count, backup.unanswered_tick_count) = (sendable_len, 0);
         primary.set_resend_timer(ctx);
     }
 
@@ -314,25 +315,25 @@ impl Replica {
     pub(super) fn handle_resend_timer(&mut self, ctx: Ctx<'_, '_>) {
         let options = ctx.options();
         let sendable_len = self.sendable_entry_count(ctx);
-        let (log, committed, joined_view) = (&self.log, self.committed, self.joined_view());
+        let (log, committed, joined_view) = (&self.log, self.committed_count, self.joined_view());
         let Role::Primary(primary) = &mut self.role else { return };
         primary.is_resend_timer_set = false;
         if joined_view != primary.view {
-            return; // the backups have not been probed yet
+            return; // the backups are not probed until the primary's `Joined` record is durable
         }
         let mut awaits_answers = !primary.is_active;
         for index in 0..primary.backups.len() {
-            let BackupProgress { node, safe_entries, sent_entries, read_round, .. } = primary.backups[index];
-            if safe_entries.is_none_or(|safe_entries| safe_entries < sent_entries) || read_round < primary.read_round {
-                primary.backups[index].unanswered_ticks += 1;
+            let BackupProgress { node, durable_count, sent_count, read_round, .. } = primary.backups[index];
+            if durable_count.is_none_or(|durable_count| durable_count < sent_count) || read_round < primary.read_round {
+                primary.backups[index].unanswered_tick_count += 1;
                 awaits_answers = true;
-                if primary.backups[index].unanswered_ticks > 1 {
-                    let unacknowledged_entries = match safe_entries {
-                        Some(safe_entries) => safe_entries..sent_entries,
+                if primary.backups[index].unanswered_tick_count > 1 {
+                    let unacknowledged_entries = match durable_count {
+                        Some(durable_count) => durable_count..sent_count,
                         // The backup's position is unknown, so resend from the start of this view.
                         None => primary.view_start..sendable_len,
                     };
-                    primary.backups[index].sent_entries = unacknowledged_entries.end;
+                    primary.backups[index].sent_count = unacknowledged_entries.end;
                     primary.send_entries(ctx, log, committed, node, AppendReason::Retry, unacknowledged_entries);
                 }
             }
@@ -340,7 +341,7 @@ impl Replica {
         // This planted mistake drops unresponsive backups without a view change, so a deposed primary keeps serving clients.
         if options.mistake == Some(Mistake::TwoPrimaries) && primary.is_active {
             let ticks_max = options.failure_timeout.div_ceil(options.resend_interval);
-            primary.backups.retain(|backup| u64::from(backup.unanswered_ticks) < ticks_max);
+            primary.backups.retain(|backup| u64::from(backup.unanswered_tick_count) < ticks_max);
         }
         if awaits_answers {
             primary.set_resend_timer(ctx);
@@ -349,7 +350,7 @@ impl Replica {
         self.commit_and_answer(ctx);
     }
 
-    /// Steps down as primary. Pending reads are requeued, to be served in the next view or redirected.
+    /// Steps down as primary. Requeues the pending reads, which the next view serves or redirects.
     pub(super) fn step_down(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Primary(primary) = std::mem::replace(&mut self.role, Role::Idle) else { return };
         ctx.cancel_timer(Timer::Resend);

@@ -1,5 +1,5 @@
 //! Recovers a primary-backup replica from its disk after a restart. Without a view server (the coordinator that picks the
-//! primary), node 0 is always the primary, so if its log may be incomplete it must first fetch the logs of all other replicas.
+//! primary), node 0 is always the primary. If its log may be incomplete, node 0 first fetches the logs of all other replicas.
 
 use super::actor::Ctx;
 use super::log::{Entry, Log};
@@ -35,17 +35,17 @@ impl Replica {
                 }
             }
         }
-        self.durable_entry_count = self.log.len();
+        self.synced_entry_count = self.log.len();
         self.latest_view = self.latest_view.max(self.log.position().view);
         if let Some(damage) = ctx.damage() {
             ctx.fact(Fact::Damaged);
-            // If no readable record follows the damage, it may be a write torn by the crash. Otherwise durable data is lost.
+            // If no readable record follows the damage, the crash may have torn the last write. Otherwise durable data is lost.
             let (log_status, record) = match damage.readable_after {
                 0 => (LogStatus::Torn, Record::TailTorn),
                 _ => (LogStatus::Lost, Record::RecordLost),
             };
             self.log_status = log_status;
-            self.damage_record = self.journal.append(ctx, record);
+            self.damage_record_number = self.journal.append(ctx, record);
             self.journal.force(ctx);
         }
         ctx.report_digest(self.machine().digest());
@@ -62,7 +62,7 @@ impl Replica {
                 // The backups may have entries from the unreadable tail, except in asynchronous mode, which replicates only
                 // durable entries.
                 LogStatus::Torn => has_backups && options.mode == Mode::Synchronous,
-                // Acknowledged writes are missing. With no backup to restore them from, the primary never serves clients again.
+                // Acknowledged writes are missing. If there are no backups, no reply ever arrives, so the primary never serves.
                 LogStatus::Lost => true,
             };
             if must_collect_logs {
@@ -81,8 +81,8 @@ impl Replica {
         self.enter_view(ctx, View::new(latest_view + 1, self.id, backups));
     }
 
-    /// Collects a backup's log. Once all logs have arrived, the fixed primary continues from the most up-to-date one. In
-    /// synchronous mode no acknowledged entry is lost this way, because every backup has them all.
+    /// Stores a backup's log. Once all logs have arrived, the fixed primary adopts the most up-to-date log and starts a view. In
+    /// synchronous mode this loses no acknowledged entry, because every backup has all such entries.
     pub(super) fn handle_fetched_log(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, entries: SharedContent<Vec<Entry>>) {
         let Role::CollectingLogs(fetched_logs) = &mut self.role else { return };
         fetched_logs.insert(from, (view, entries));
@@ -91,11 +91,11 @@ impl Replica {
         }
         let fetched_logs = std::mem::take(fetched_logs);
         let latest_view = fetched_logs.values().map(|(latest, _)| *latest).fold(self.latest_view, u32::max);
-        let most_complete = fetched_logs.values().map(|(_, entries)| Log::new(entries)).max_by_key(Log::position);
-        if let Some(most_complete) = most_complete.filter(|log| log.position() > self.log.position()) {
-            let common_len = self.log.common_prefix_len(&most_complete.view_ends());
+        let newest_log = fetched_logs.values().map(|(_, entries)| Log::new(entries)).max_by_key(Log::position);
+        if let Some(newest_log) = newest_log.filter(|log| log.position() > self.log.position()) {
+            let common_len = self.log.common_prefix_len(&newest_log.view_ends());
             self.truncate(ctx, common_len);
-            most_complete.range(common_len..most_complete.len()).iter().for_each(|entry| self.append_entry(ctx, entry.clone()));
+            newest_log.range(common_len..newest_log.len()).iter().for_each(|entry| self.append_entry(ctx, entry.clone()));
         }
         self.start_next_view(ctx, latest_view);
     }

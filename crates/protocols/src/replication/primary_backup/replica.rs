@@ -1,5 +1,6 @@
 //! The replica state and the view changes that primaries and backups share. A *view* is a numbered configuration of one primary
-//! and its backups. See `recovery.rs` for restarts, `primary.rs` for the primary role, and `backup.rs` for the backup role.
+//! and its backups. A replica has *joined* a view once its log has caught up with the primary's. The *view server* picks the
+//! primary. See `recovery.rs` for restarts, `primary.rs` for the primary role, and `backup.rs` for the backup role.
 
 use super::actor::Ctx;
 use super::backup::BackupState;
@@ -19,24 +20,25 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Replica {
     pub(super) id: NodeId,
+    /// The write-ahead log on disk. Its records are numbered, and include the entries of `log`.
     pub(super) journal: Journal,
     disk_watch: DiskWatch,
     pub(super) log: Log,
     /// `(record number, log length after that record)` for each entry that is not durable yet.
     unsynced_entries: VecDeque<(u64, u32)>,
-    /// Number of durable entries. Invariant: at most the length of the log.
-    pub(super) durable_entry_count: u32,
+    /// Number of entries that are on disk. Invariant: at most the length of the log.
+    pub(super) synced_entry_count: u32,
     machine: Machine,
-    /// Number of applied entries. Invariant: `applied <= committed <= log.len()`.
-    applied: u32,
+    /// Number of applied entries. Invariant: `applied_count <= committed_count <= log.len()`.
+    applied_count: u32,
     /// Number of entries that this replica knows to be committed.
-    pub(super) committed: u32,
+    pub(super) committed_count: u32,
     pub(super) log_status: LogStatus,
     /// `(record number, view)` of a `Joined` record that is not durable yet.
     pending_join: Option<(u64, u32)>,
-    /// Record number of the damage marker written during recovery, or 0. The replica sends no reports to the view server until
-    /// that record is durable.
-    pub(super) damage_record: u64,
+    /// The number of the record with which recovery marked the log as damaged, or 0. The replica sends no reports to the view
+    /// server until that record is durable.
+    pub(super) damage_record_number: u64,
     /// The highest view number seen. Messages from earlier views are rejected.
     pub(super) latest_view: u32,
     /// The current view. `None` after a restart, until the replica learns of a view.
@@ -45,7 +47,7 @@ pub struct Replica {
     /// Requests queued until there is an active primary.
     pub(super) queued_requests: VecDeque<(OpId, Request)>,
     /// Operations that this primary has logged but not yet answered.
-    pub(super) waiting_for_commit: BTreeSet<OpId>,
+    pub(super) operations_awaiting_commit: BTreeSet<OpId>,
 }
 
 /// What is known about the completeness of a replica's log.
@@ -81,7 +83,7 @@ impl Replica {
             Role::Backup(_) => "backup",
         };
         let values =
-            [("view", u64::from(self.latest_view)), ("committed", u64::from(self.committed)), ("log", u64::from(self.log.len()))];
+            [("view", self.latest_view.into()), ("committed", self.committed_count.into()), ("log", self.log.len().into())];
         StateSummary { role, is_highlighted: matches!(self.role, Role::Primary(_)), values }
     }
 
@@ -92,18 +94,18 @@ impl Replica {
             disk_watch: DiskWatch::default(),
             log: Log::default(),
             unsynced_entries: VecDeque::new(),
-            durable_entry_count: 0,
+            synced_entry_count: 0,
             machine: Machine::new(object),
-            applied: 0,
-            committed: 0,
+            applied_count: 0,
+            committed_count: 0,
             log_status: LogStatus::Fresh,
             pending_join: None,
-            damage_record: 0,
+            damage_record_number: 0,
             latest_view: 0,
             view: None,
             role: Role::Idle,
             queued_requests: VecDeque::new(),
-            waiting_for_commit: BTreeSet::new(),
+            operations_awaiting_commit: BTreeSet::new(),
         }
     }
 
@@ -115,7 +117,7 @@ impl Replica {
         &self.machine
     }
 
-    /// The latest view in which the log caught up with the primary's. 0 if it never has, or has been damaged since.
+    /// The latest view that this replica has joined. 0 if there is none, or if the log has been damaged since.
     pub fn joined_view(&self) -> u32 {
         match self.log_status {
             LogStatus::Joined(view) => view,
@@ -131,7 +133,7 @@ impl Replica {
         }
     }
 
-    /// Appends an entry to the in-memory log and to the journal, without forcing it to disk.
+    /// Appends an entry to the in-memory log and to the journal, without syncing the journal.
     pub(super) fn append_entry(&mut self, ctx: Ctx<'_, '_>, entry: Entry) {
         let record = self.journal.append(ctx, Record::Entry(entry.clone()));
         self.log.push(entry);
@@ -145,21 +147,21 @@ impl Replica {
         }
         self.journal.append(ctx, Record::Truncated(length));
         self.log.truncate(length);
-        self.durable_entry_count = self.durable_entry_count.min(length);
+        self.synced_entry_count = self.synced_entry_count.min(length);
         for (_, length_after_record) in &mut self.unsynced_entries {
             *length_after_record = length.min(*length_after_record);
         }
-        self.committed = self.committed.min(length);
-        if self.applied > length {
+        self.committed_count = self.committed_count.min(length);
+        if self.applied_count > length {
             self.rebuild_state_machine(ctx);
         }
     }
 
     /// Rebuilds the state machine after applied commands were truncated from the log. This happens to a former primary that
-    /// answered clients before its backups had the commands.
+    /// applied commands before its backups had received them (asynchronous mode).
     fn rebuild_state_machine(&mut self, ctx: Ctx<'_, '_>) {
         let old_machine = std::mem::replace(&mut self.machine, Machine::new(ctx.options().object));
-        self.applied = 0;
+        self.applied_count = 0;
         self.log.mark_all_unapplied();
         self.apply_committed(ctx);
         self.machine.report_replaced(ctx, &old_machine);
@@ -168,18 +170,18 @@ impl Replica {
 
     /// Applies the committed entries and replies to their waiting clients. Returns whether any client was answered.
     fn apply_committed(&mut self, ctx: Ctx<'_, '_>) -> bool {
-        let (applied_before, mut has_answered) = (self.applied, false);
-        while self.applied < self.committed {
-            let Entry { primary, command, .. } = self.log.entry(self.applied).clone();
-            self.applied += 1;
+        let (applied_before, mut has_answered) = (self.applied_count, false);
+        while self.applied_count < self.committed_count {
+            let Entry { primary, command, .. } = self.log.entry(self.applied_count).clone();
+            self.applied_count += 1;
             self.log.mark_applied(command.operation);
             let response = self.machine.apply(ctx, &command, primary);
-            if self.waiting_for_commit.remove(&command.operation) {
+            if self.operations_awaiting_commit.remove(&command.operation) {
                 ctx.reply(command.operation, response);
                 has_answered = true;
             }
         }
-        if self.applied > applied_before {
+        if self.applied_count > applied_before {
             ctx.report_digest(self.machine.digest());
         }
         has_answered
@@ -187,18 +189,18 @@ impl Replica {
 
     /// Advances the commit index to `entry_count` and applies the entries. Returns whether any client was answered.
     pub(super) fn commit(&mut self, ctx: Ctx<'_, '_>, entry_count: u32) -> bool {
-        self.committed = self.committed.max(entry_count.min(self.log.len()));
+        self.committed_count = self.committed_count.max(entry_count.min(self.log.len()));
         self.apply_committed(ctx)
     }
 
-    /// Number of entries that would survive a crash of this node. `Mistake::AnswerBeforeSync` counts unsynced ones too.
-    pub(super) fn safe_entry_count(&self, ctx: Ctx<'_, '_>) -> u32 {
-        if ctx.options().mistake == Some(Mistake::AnswerBeforeSync) { self.log.len() } else { self.durable_entry_count }
+    /// Number of entries that this replica treats as durable. With `Mistake::AnswerBeforeSync`, includes unsynced entries.
+    pub(super) fn durable_entry_count(&self, ctx: Ctx<'_, '_>) -> u32 {
+        if ctx.options().mistake == Some(Mistake::AnswerBeforeSync) { self.log.len() } else { self.synced_entry_count }
     }
 
     /// Appends a `Joined` record, which states that this replica has caught up with the primary of `view`. The replica counts as
     /// joined only once the record is durable.
-    pub(super) fn log_joined_view(&mut self, ctx: Ctx<'_, '_>, view: u32) {
+    pub(super) fn append_joined_record(&mut self, ctx: Ctx<'_, '_>, view: u32) {
         if self.joined_view() < view && self.pending_join.is_none_or(|(_, pending_view)| pending_view < view) {
             let record = self.journal.append(ctx, Record::Joined(view));
             self.pending_join = Some((record, view));
@@ -211,30 +213,30 @@ impl Replica {
         self.journal.synced(upto);
         while let Some((_, length)) = self.unsynced_entries.front().copied().filter(|(record, _)| *record <= upto) {
             self.unsynced_entries.pop_front();
-            self.durable_entry_count = length;
+            self.synced_entry_count = length;
         }
         if let Some((_, view)) = self.pending_join.take_if(|(record, _)| *record <= upto) {
             self.log_status = LogStatus::Joined(view);
             match self.role {
                 Role::Primary(_) => self.probe_backups(ctx),
-                _ => ctx.fact(Fact::SyncedUp(view)),
+                _ => ctx.fact(Fact::CaughtUp(view)),
             }
         }
-        let has_started_write = self.journal.force(ctx);
+        let has_started_sync = self.journal.force(ctx);
         match self.role {
-            Role::Primary(_) => self.handle_durable_entries(ctx, has_started_write),
+            Role::Primary(_) => self.handle_durable_entries(ctx, has_started_sync),
             Role::Backup(_) => self.acknowledge(ctx),
             Role::Idle | Role::CollectingLogs(_) => {}
         }
     }
 
-    /// Leaves the current view and enters another one.
+    /// Leaves the current view, and takes the role that `view` assigns to this replica.
     pub(super) fn enter_view(&mut self, ctx: Ctx<'_, '_>, view: View) {
         self.step_down(ctx);
         self.latest_view = self.latest_view.max(view.number);
         if view.primary == self.id {
             self.role = Role::Primary(PrimaryState::new(&view, self.log.len()));
-            self.log_joined_view(ctx, view.number);
+            self.append_joined_record(ctx, view.number);
             self.journal.force(ctx);
         } else if view.backups.contains(&self.id) {
             ctx.fact(Fact::Backup(view.number));
@@ -250,7 +252,7 @@ impl Replica {
     /// those commands may still take effect.
     fn redirect_queued_requests(&mut self, ctx: Ctx<'_, '_>) {
         let Some(primary) = self.view.as_ref().map(|view| view.primary).filter(|primary| *primary != self.id) else { return };
-        self.waiting_for_commit.clear();
+        self.operations_awaiting_commit.clear();
         for (operation, _) in self.queued_requests.drain(..) {
             ctx.redirect(operation, primary);
         }
@@ -260,7 +262,7 @@ impl Replica {
         match &self.view {
             Some(view) if view.primary != self.id => ctx.redirect(operation, view.primary),
             _ if self.active_primary_view().is_some() => self.handle_request(ctx, operation, request),
-            // Queue the request. A retry replaces its queued predecessor.
+            // Queue the request. A retry replaces the queued request of the same operation.
             _ => {
                 self.queued_requests.retain(|(waiting, _)| *waiting != operation);
                 self.queued_requests.push_back((operation, request));
@@ -268,16 +270,16 @@ impl Replica {
         }
     }
 
-    /// Reports this replica's state to the view server. A replica whose disk is hung stays silent, so that the view server
-    /// excludes it.
+    /// Reports this replica's state to the view server. A replica whose disk is hung stays silent, so that the view server drops
+    /// the replica from the view.
     pub(super) fn send_report(&self, ctx: Ctx<'_, '_>) {
         let Some(server) = ctx.options().view_server else { return };
-        if self.journal.durable() < self.damage_record || self.disk_watch.is_hung(ctx.options().missed_heartbeats_max()) {
+        if self.journal.durable() < self.damage_record_number || self.disk_watch.is_hung(ctx.options().missed_heartbeats_max()) {
             return;
         }
         let view = self.view.as_ref().map_or(0, |view| view.number);
-        let is_torn = self.log_status == LogStatus::Torn;
-        let report = ReplicaReport { view, joined_view: self.joined_view(), is_torn, position: self.log.position() };
+        let has_torn_tail = self.log_status == LogStatus::Torn;
+        let report = ReplicaReport { view, joined_view: self.joined_view(), has_torn_tail, position: self.log.position() };
         ctx.send(server, Message::Ping(report));
     }
 
@@ -296,13 +298,13 @@ impl Replica {
         self.send_report(ctx);
     }
 
-    /// Whether this replica may become the primary of `view`: its log must still be as complete as when the view server chose it,
-    /// and it must not have been in that view before a restart.
+    /// Whether this replica may become the primary of `view`. The log must be as complete as when the view server chose this
+    /// replica, and this replica must not have been in `view` before a restart.
     fn may_lead(&self, view: &View) -> bool {
-        view.number > self.latest_view && self.joined_view() >= view.previous_active && self.log.position() >= view.min_position
+        view.number > self.latest_view && self.joined_view() >= view.last_active_view && self.log.position() >= view.min_position
     }
 
-    /// Returns whether to accept `from` as the primary of `view_number`. Enters that view if it is newer than the current one.
+    /// Returns whether to accept `from` as the primary of `view_number`. Enters that view if that view is new to this replica.
     pub(super) fn accept_primary(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view_number: u32) -> bool {
         let has_view_server = ctx.options().view_server.is_some();
         let current_view = self.view.as_ref().map(|view| view.number);
@@ -330,7 +332,7 @@ impl Replica {
                     self.send_report(ctx);
                 }
                 if let Role::Primary(primary) = &self.role {
-                    primary.send_heartbeat(ctx, self.committed);
+                    primary.send_heartbeat(ctx, self.committed_count);
                 }
                 ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
             }

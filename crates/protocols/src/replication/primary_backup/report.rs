@@ -13,7 +13,7 @@ use quorate_check::{Verdict, durable};
 use quorate_engine::{NodeId, OpId, Time};
 use serde_json::{Value, json};
 
-/// Maximum number of views that the report's JSON summary (`evidence`) lists.
+/// Maximum number of views in the report's JSON details (`evidence`).
 const VIEWS_LISTED_MAX: usize = 100;
 
 /// A view whose primary started to serve clients.
@@ -66,8 +66,8 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
     report.evidence = run.with_evidence(|| evidence(run, report, &active_views, lost_count));
 }
 
-/// The authoritative log at the end of the run: the log of the latest view's active primary or, if that node is down, of a
-/// replica that had caught up in the last active view.
+/// The authoritative log at the end of the run: the log of the latest view's active primary. If that node is down, the log of a
+/// replica that had caught up with that primary. The error says why no such log exists.
 fn surviving_log<'a>(run: &'a RunView<'_, PrimaryBackupNode>) -> Result<&'a Log, String> {
     let replicas = || {
         run.live().filter_map(|(_, node)| match node {
@@ -104,6 +104,7 @@ fn evidence(run: &RunView<'_, PrimaryBackupNode>, report: &Report, views: &[Acti
     };
     json!({
         "mode": options.mode.name(),
+        // The number of replicas that store the data.
         "copies": replica_count,
         "view_server": options.view_server.map(|node| node.to_string()),
         "views": views.iter().take(VIEWS_LISTED_MAX).map(describe_view).collect::<Vec<Value>>(),
@@ -117,6 +118,7 @@ fn evidence(run: &RunView<'_, PrimaryBackupNode>, report: &Report, views: &[Acti
             "forced_writes_per_write": 1 + backup_count,
             "delays_before_answer": if is_synchronous && backup_count > 0 { 2 } else { 0 },
         },
+        // Messages sent, by kind: new entries, read confirmations, acknowledgements, retransmissions and catch-up transfers.
         "measured": {
             "append": sent_count("append"),
             "confirm": sent_count("confirm"),

@@ -1,9 +1,9 @@
 //! The view server, which stores no data and decides which replica is the primary. A *view* is a numbered configuration of one
-//! primary and its backups. The server persists each view before announcing it. It starts a new view when a member of the current
-//! view stops reporting, when the primary restarts, or when an excluded replica returns.
+//! primary and its backups. The server persists each view before announcing the view. The server starts a new view when a member
+//! of the current view stops reporting, when the primary restarts, or when an excluded replica returns.
 //!
-//! A view becomes *active* once its backups have caught up with (*joined*) its primary. The next primary must have joined the
-//! last active view, because only then is it certain to have every acknowledged command.
+//! A replica has *joined* a view once its log has caught up with the primary's. A view becomes *active* once the backups have
+//! joined. The next primary must have joined the last active view, because only such a replica has every acknowledged command.
 
 use super::actor::Ctx;
 use super::message::{Message, Record, ReplicaReport, Timer, View};
@@ -18,13 +18,13 @@ pub struct ViewServer {
     view: View,
     /// The latest view that has been activated. Invariant: `active_view.number <= view.number`.
     active_view: View,
-    /// `(record number, view)` of the next view, while its record is being written.
+    /// `(record number, view)` of the next view, while the view's record is being written.
     pending_view: Option<(u64, View)>,
-    /// `(record number, primary)` of an activation, while its record is being written. The primary is notified afterwards.
+    /// `(record number, primary)` of an activation whose record is being written. The primary is notified once that write ends.
     pending_activation: Option<(u64, NodeId)>,
     /// Indexed by node.
     replicas: Vec<ReplicaStatus>,
-    /// Whether view records were lost. If so, any further decision could be unsafe.
+    /// If true, view records were lost. The server then starts and activates no more views, because doing so could be unsafe.
     has_lost_views: bool,
 }
 
@@ -40,14 +40,14 @@ struct ReplicaStatus {
 }
 
 impl ViewServer {
-    pub(super) fn new(nodes: u32) -> ViewServer {
+    pub(super) fn new(node_count: u32) -> ViewServer {
         ViewServer {
             journal: Journal::recovered(0),
             view: View::none(),
             active_view: View::none(),
             pending_view: None,
             pending_activation: None,
-            replicas: vec![ReplicaStatus::default(); nodes as usize - 1],
+            replicas: vec![ReplicaStatus::default(); node_count as usize - 1],
             has_lost_views: false,
         }
     }
@@ -76,6 +76,7 @@ impl ViewServer {
         self.replicas.iter_mut().for_each(|replica| replica.latest_view = last_view);
         if let Some(damage) = ctx.damage() {
             ctx.fact(Fact::Damaged);
+            // An unreadable last record is only a torn write. If readable records follow the damage, a durable record is lost.
             if damage.readable_after > 0 {
                 self.halt_view_changes(ctx);
             }
@@ -121,7 +122,7 @@ impl ViewServer {
         }
     }
 
-    /// Records a replica's report. A report from a view that this server does not know proves that view records were lost.
+    /// Records a replica's report. A report that names a view unknown to this server proves that view records were lost.
     fn handle_ping(&mut self, ctx: Ctx<'_, '_>, from: NodeId, report: ReplicaReport) {
         let latest_known_view = self.pending_view.as_ref().map_or(self.view.number, |(_, next)| next.number);
         if report.view.max(report.joined_view) > latest_known_view {
@@ -138,7 +139,7 @@ impl ViewServer {
         }
     }
 
-    /// Persists the activation of the view, then confirms it to the primary.
+    /// Persists the activation of the view, then sends `Activated` to the primary.
     fn handle_activate(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32) {
         if view != self.view.number || from != self.view.primary || self.pending_view.is_some() || self.has_lost_views {
             return;
@@ -162,17 +163,19 @@ impl ViewServer {
         ctx.redirect(operation, self.view.primary);
     }
 
-    /// Starts the next view if one is needed and some replica is eligible to lead it.
+    /// Starts the next view if a view change is needed and some replica is eligible to be primary.
     fn start_view_if_needed(&mut self, ctx: Ctx<'_, '_>) {
         let missed_max = ctx.options().missed_heartbeats_max();
         if self.pending_view.is_some() || self.has_lost_views {
             return;
         }
         let live_replicas: Vec<NodeId> = self.all_replicas().filter(|node| self.is_up(*node, missed_max)).collect();
-        let Some((primary, previous_active)) = self.primary_for_next_view(&live_replicas, missed_max) else { return };
+        let Some((primary, last_active_view)) = self.choose_next_primary(&live_replicas, missed_max) else {
+            return;
+        };
         let backups = live_replicas.into_iter().filter(|node| *node != primary).collect();
         let min_position = self.replicas[primary.index()].report.map_or(self.view.min_position, |report| report.position);
-        let next = View { number: self.view.number + 1, primary, backups, previous_active, min_position };
+        let next = View { number: self.view.number + 1, primary, backups, last_active_view, min_position };
         self.replicas[primary.index()].latest_view = 0;
         let record = self.journal.append(ctx, Record::View(next.clone()));
         self.pending_view = Some((record, next));
@@ -189,9 +192,9 @@ impl ViewServer {
         replica.report.is_some() && replica.missed_heartbeats < missed_max
     }
 
-    /// If a new view is needed, returns `(its primary, number of the active view that this primary must have joined)`. A new view
-    /// is needed when the primary has failed, when a backup is down, or when a replica outside the active view is up.
-    fn primary_for_next_view(&self, live_replicas: &[NodeId], missed_max: u32) -> Option<(NodeId, u32)> {
+    /// If a new view is needed, returns the new primary and the number of the active view that the new primary must have joined.
+    /// A new view is needed when the primary has failed, when a backup is down, or when a replica outside the active view is up.
+    fn choose_next_primary(&self, live_replicas: &[NodeId], missed_max: u32) -> Option<(NodeId, u32)> {
         let view = &self.view;
         let is_down = |node: &NodeId| self.replicas[node.index()].missed_heartbeats >= missed_max;
         if view.number == 0 {
@@ -205,23 +208,23 @@ impl ViewServer {
         let is_active = view.number == self.active_view.number;
         let can_add_backup = is_active && live_replicas.iter().any(|node| *node != view.primary && !view.backups.contains(node));
         let needs_new_view = can_add_backup || view.backups.iter().any(is_down);
-        needs_new_view.then_some((view.primary, if is_active { view.number } else { view.previous_active }))
+        needs_new_view.then_some((view.primary, if is_active { view.number } else { view.last_active_view }))
     }
 
-    /// Whether the primary has restarted, or has lost the log for which it was chosen. Such a primary must not continue in the
-    /// same view, because it could assign different commands to the same log indices.
+    /// Whether the primary has restarted, or has lost entries since it was chosen. Such a primary must not continue in the same
+    /// view, because it could assign different commands to log indices that it has already used.
     fn has_lost_state(&self, primary: NodeId) -> bool {
         let replica = &self.replicas[primary.index()];
         replica.report.is_some_and(|report| {
             let has_forgotten_view = report.view == 0 && replica.latest_view.max(report.joined_view) == self.view.number;
-            has_forgotten_view || report.joined_view < self.view.previous_active || report.position < self.view.min_position
+            has_forgotten_view || report.joined_view < self.view.last_active_view || report.position < self.view.min_position
         })
     }
 
-    /// Picks a replacement for a failed primary, and returns `(the replica, number of the active view that it must have joined)`.
-    /// Prefers a replica that has all acknowledged entries. If there is none, but all members of the active view are up, picks
-    /// the member with the most up-to-date torn log: most likely all replicas crashed together and lost only unacknowledged
-    /// writes.
+    /// Picks a replacement for a failed primary, and returns the replica and the active view that the replica must have joined.
+    /// Prefers a replica that has all acknowledged entries. If there is none but all members of the active view are up, picks the
+    /// most up-to-date member among those whose log has a torn tail. In that case all members most likely crashed together, and
+    /// lost only unacknowledged writes.
     fn choose_successor(&self, live_replicas: &[NodeId]) -> Option<(NodeId, u32)> {
         let active_number = self.active_view.number;
         if active_number == 0 {
@@ -237,7 +240,7 @@ impl ViewServer {
         if !members().all(|node| report_of(node).is_some()) {
             return None;
         }
-        let members_with_torn_log = members().filter(|node| report_of(*node).is_some_and(|report| report.is_torn));
+        let members_with_torn_log = members().filter(|node| report_of(*node).is_some_and(|report| report.has_torn_tail));
         members_with_torn_log.max_by_key(|node| report_of(*node).map(|report| report.position)).map(|node| (node, 0))
     }
 }

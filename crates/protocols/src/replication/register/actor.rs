@@ -14,7 +14,7 @@ pub const STORAGE_NODE: NodeId = NodeId(0);
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// Combine all waiting records into one forced write (fsync). If false, each record is forced separately.
+    /// If true, one forced write (fsync) covers all waiting records. If false, each record is forced separately.
     #[option(default = true)]
     pub group_commit: bool,
     #[option(mistake)]
@@ -23,7 +23,7 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// The node answers as soon as a record is appended, before it is durable, so a crash loses acknowledged writes.
+    /// The node answers as soon as a record is appended, before the record is durable, so a crash loses acknowledged writes.
     #[variant(caught_by = RECOVERS_ACKED_WRITES)]
     AnswerBeforeSync,
     /// The node recovers from a crash without reading its log, so every write is lost.
@@ -33,7 +33,7 @@ pub enum Mistake {
 
 type Ctx<'a> = Context<'a, RegisterNode>;
 
-/// A node of the protocol. Only [`STORAGE_NODE`] uses the fields other than `is_storage_node`.
+/// Only [`STORAGE_NODE`] has state. On other nodes, `is_storage_node` is false and the remaining fields are unused.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct RegisterNode {
     is_storage_node: bool,
@@ -43,7 +43,7 @@ pub struct RegisterNode {
     applied_operations: Vec<OpId>,
     /// (record number, command) for each logged command that is not durable yet, in log order.
     unsynced_commands: VecDeque<(u64, Command)>,
-    /// Set if a durable record was unreadable. The node then refuses all requests.
+    /// True if a durable record was unreadable. The node then refuses all requests.
     is_damaged: bool,
 }
 
@@ -59,12 +59,12 @@ pub enum Record {
 pub enum Fact {
     /// The node has replayed its log and is serving clients.
     #[fact(leads)]
-    Serving { writes: u32 },
+    Serving { write_count: u32 },
     /// The node found a corrupt record in its log during recovery, and refuses all requests.
     Damaged,
-    /// Clients have received responses to this many writes.
+    /// The node has acknowledged this many writes to clients in total.
     #[fact(unnamed, unkept)]
-    Acknowledged { writes: u32 },
+    Acknowledged { write_count: u32 },
 }
 
 /// Property: a restarted node has every command that it acknowledged.
@@ -78,11 +78,11 @@ impl Monitor<RegisterNode> for DurabilityMonitor {
     const PROPERTIES: &'static [&'static str] = &[RECOVERS_ACKED_WRITES];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
-        let DurabilityMonitor(acknowledged) = self;
+        let DurabilityMonitor(acknowledged_count) = self;
         match *fact {
-            Fact::Acknowledged { writes } => *acknowledged = writes.max(*acknowledged),
-            Fact::Serving { writes } if writes < *acknowledged => {
-                let evidence = format!("{node} recovers only {writes} of {acknowledged} acknowledged writes");
+            Fact::Acknowledged { write_count } => *acknowledged_count = write_count.max(*acknowledged_count),
+            Fact::Serving { write_count } if write_count < *acknowledged_count => {
+                let evidence = format!("{node} recovers only {write_count} of {acknowledged_count} acknowledged writes");
                 return Err(PropertyViolation { property: RECOVERS_ACKED_WRITES, evidence });
             }
             Fact::Serving { .. } | Fact::Damaged => {}
@@ -104,19 +104,19 @@ impl RegisterNode {
 
     /// Applies the commands whose records are durable, and replies to their clients.
     fn apply_durable_commands(&mut self, ctx: &mut Ctx<'_>) {
-        let answerable_upto = match ctx.options().mistake {
+        let last_answerable_record = match ctx.options().mistake {
             Some(Mistake::AnswerBeforeSync) => self.journal.appended(),
             _ => self.journal.durable(),
         };
         let applied_before = self.applied_operations.len();
-        while self.unsynced_commands.front().is_some_and(|(record, _)| *record <= answerable_upto)
+        while self.unsynced_commands.front().is_some_and(|(record, _)| *record <= last_answerable_record)
             && let Some((_, command)) = self.unsynced_commands.pop_front()
         {
             let response = self.apply(ctx, &command);
             ctx.reply(command.operation, response);
         }
         if self.applied_operations.len() > applied_before {
-            ctx.fact(Fact::Acknowledged { writes: self.applied_operations.len() as u32 });
+            ctx.fact(Fact::Acknowledged { write_count: self.applied_operations.len() as u32 });
             ctx.report_digest(self.state_machine.digest());
         }
     }
@@ -172,7 +172,7 @@ impl Actor for RegisterNode {
             }
         }
         ctx.report_digest(self.state_machine.digest());
-        ctx.fact(Fact::Serving { writes: self.applied_operations.len() as u32 });
+        ctx.fact(Fact::Serving { write_count: self.applied_operations.len() as u32 });
     }
 
     fn message(&mut self, _: &mut Ctx<'_>, _: NodeId, message: NoMessage) {

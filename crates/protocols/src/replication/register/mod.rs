@@ -1,11 +1,11 @@
-//! Durable registers on a single node, as a baseline for the replicated protocols. The node first appends every change to a
-//! write-ahead log and forces the log to disk before replying to the client (Gray 1978). Reads return only durable values, which
-//! a crash cannot undo. After a restart, the node replays the log. Requests are idempotent: a retry with the same operation id
-//! gets the original reply.
+//! Durable registers on a single node, as a baseline for the replicated protocols. The node appends every change to a write-ahead
+//! log, and forces (syncs) the log to disk before replying to the client (Gray 1978). Reads return only durable values, so a
+//! crash cannot undo a value that was read. After a restart, the node replays the log. Requests are idempotent: a retry with the
+//! same operation id gets the original reply.
 //!
-//! A single copy cannot detect all damage. An unreadable last record may be a torn write that was never acknowledged, or a
-//! corrupted durable record; the node assumes a torn write and discards the record. If readable records follow the unreadable
-//! one, a durable record is corrupt. The node then reports the damage and refuses all requests, because its replies could be
+//! With a single copy, some damage goes undetected. An unreadable last record may be a torn write that was never acknowledged, or
+//! a corrupted durable record; the node assumes a torn write and discards the record. If readable records follow the unreadable
+//! record, a durable record is corrupt. The node then reports the damage and refuses all requests, because its replies could be
 //! stale (Alagappan et al., "Protocol-aware recovery for consensus-based storage", FAST 2018, §2 and §3). Repair needs a second
 //! copy; see `primary-backup`.
 //!
@@ -16,7 +16,7 @@
 //! | deduplication by operation id (Birrell and Nelson 1984, "call identifier") | `answer` of [`super::machine::Machine`] |
 //! | crash versus corruption (Alagappan et al. 2018) | `recover` of [`actor::RegisterNode`] |
 //!
-//! Node 0 holds the registers; all other nodes redirect clients to it.
+//! Node 0 holds the registers; all other nodes redirect clients to node 0.
 
 pub mod actor;
 mod report;
@@ -41,7 +41,7 @@ impl Declaration for RegisterNode {
     const SUMMARY: &'static str =
         "durable registers on one node, with a write-ahead log that is forced to disk before each reply";
     const SOURCE: &'static str = "Gray 1978, §5.8 (write-ahead log); DeWitt et al. 1984 (group commit)";
-    /// Empty because `report` runs the linearizability check itself, on a history that it also needs for other checks.
+    /// Empty because `report` builds the history once, and runs the linearizability check along with the other checks.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[

@@ -30,11 +30,13 @@ pub(super) fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
             "copies": 1,
             "acknowledged_writes": writes.iter().filter(|write| write.acknowledged.is_some()).count(),
             "logged_writes": logged_count,
+            // The theoretical cost of a write that shares its fsync with no other write.
             "per_write_alone": { "messages_between_replicas": 0, "forced_writes": 1 },
             "measured": {
                 "messages_between_replicas": ledger.between_replicas().sent,
                 "forced_writes": ledger.forced_writes,
             },
+            // The failure that the data survives; null if this run lost an acknowledged write.
             "survives": (!is_refuted(report, &[RECOVERS_ACKED_WRITES, judge::NOTHING_LOST.name])).then_some("a crash, but not the loss of its disk"),
         })
     });
