@@ -19,7 +19,7 @@ pub(crate) fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
 }
 
 /// Drops the metrics whose value is `None`, such as a [`mean`] or a [`ratio`] without samples.
-pub(crate) fn with_value(metrics: impl IntoIterator<Item = (&'static str, Option<f64>)>) -> Vec<(&'static str, f64)> {
+pub(crate) fn defined_metrics(metrics: impl IntoIterator<Item = (&'static str, Option<f64>)>) -> Vec<(&'static str, f64)> {
     metrics.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
 }
 

@@ -1,7 +1,7 @@
 //! The cost of broadcasts: messages, bytes and forced writes (fsyncs) per broadcast, and message delays until the last delivery.
 
 use super::checks::{BroadcastActor, DeliveryMonitor, EventKind};
-use crate::measurements::{mean, ratio, with_value};
+use crate::measurements::{defined_metrics, mean, ratio};
 use crate::order::MessageId;
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
@@ -84,7 +84,7 @@ impl MessageTimelines {
         let broadcast_count = run.monitor.broadcasts.len();
         let per_broadcast = |amount: u64| ratio(amount, broadcast_count as u64);
         let spans = || self.by_message.values().filter_map(|timeline| timeline.broadcast.zip(timeline.last_delivery));
-        let metrics = with_value([
+        let metrics = defined_metrics([
             (BROADCAST_COUNT.name, Some(broadcast_count as f64)),
             (DELIVERY_COUNT.name, Some(run.monitor.delivery_count() as f64)),
             (MESSAGES_PER_BROADCAST.name, per_broadcast(counted_kinds().map(|(_, counts)| counts.sent).sum())),

@@ -70,7 +70,7 @@ impl Declaration for HybridCounter {
         LINEARIZABLE,
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(LOST_INCREMENTS_METRIC, "acknowledged increments that are missing from the final value"),
+        MetricInfo::count(LOST_INCREMENTS_METRIC, "sum of the acknowledged increments missing from the final value"),
         MetricInfo::count(FAST_PATH_METRIC, "operations that a replica answered without contacting others"),
         MetricInfo::count(SLOW_PATH_METRIC, "slow-path proposals that were committed"),
         MetricInfo::seconds(SLOW_LATENCY_METRIC, "mean time from a proposal until its replica learns that it is committed"),

@@ -16,7 +16,7 @@
 //! increments. Riak had this bug (riak_kv issue 679, pull requests 1094 and 1643), which the variant `actor-id-reuse` reproduces.
 //!
 //! **Lost increments.** With `w = 1`, an acknowledged increment may exist on only one disk, and is lost if that disk fails before
-//! the increment is replicated. This is not a violation; the metric `riak.lost_with_disks` counts such increments.
+//! the increment is replicated. This is not a violation; the metric `riak.lost_with_disks` sums such increments.
 //!
 //! | Riak | here |
 //! |---|---|
@@ -74,7 +74,7 @@ impl Declaration for RiakCounters {
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(
             LOST_WITH_DISKS_METRIC,
-            "acknowledged increments that were lost because every disk that held them was lost",
+            "sum of the acknowledged increments that were lost with all disks that held them",
         ),
         MetricInfo::count(READ_REPAIRS_METRIC, "read repairs: stale vnodes that a read detected and updated"),
         MetricInfo::ratio(

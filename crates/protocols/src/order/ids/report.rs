@@ -5,7 +5,7 @@ use super::monitor::Fact;
 use super::node::{ALLOCATOR, Node};
 use super::options::Scheme;
 use super::{CLOCK_WAIT, FORCED_WRITES_PER_ID, IDS_RECEIVED, IDS_WASTED, MESSAGES_PER_ID, OUT_OF_ORDER_SHARE, snowflake};
-use crate::measurements::{count_sent, ratio, with_value};
+use crate::measurements::{count_sent, defined_metrics, ratio};
 use quorate::prelude::*;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{SECOND, seconds};
@@ -38,7 +38,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let wasted_count = reserved_count.saturating_sub(received_count + unissued_count);
     let clock_wait_ns: Nanos = sum_facts(run, |fact| if let Fact::Waited(duration) = fact { Some(*duration) } else { None });
     let out_of_order_count = count_out_of_order(&received);
-    report.metrics.extend(with_value([
+    report.metrics.extend(defined_metrics([
         (IDS_RECEIVED.name, Some(received_count as f64)),
         (IDS_WASTED.name, Some(wasted_count as f64)),
         (CLOCK_WAIT.name, Some(clock_wait_ns as f64 / SECOND as f64)),

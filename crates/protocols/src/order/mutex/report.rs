@@ -4,7 +4,7 @@ use super::monitor::Fact;
 use super::node::Node;
 use super::options::Links;
 use super::{ENTRY_COUNT, MEAN_SYNC_DELAY, MEAN_WAIT, MESSAGES_PER_ENTRY, MutexAlgorithm, NO_STARVATION, SECTIONS_DISJOINT};
-use crate::measurements::{count_sent, ratio, with_value};
+use crate::measurements::{count_sent, defined_metrics, ratio};
 use quorate::prelude::*;
 use quorate_check::exclusion::{self, Section};
 use quorate_engine::outcome::StopReason;
@@ -90,7 +90,7 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     report.metrics.push((ENTRY_COUNT.name, entry_count as f64));
     let means =
         [(MESSAGES_PER_ENTRY.name, messages_per_entry), (MEAN_WAIT.name, mean_wait), (MEAN_SYNC_DELAY.name, mean_sync_delay)];
-    report.metrics.extend(with_value(means));
+    report.metrics.extend(defined_metrics(means));
     report.evidence = run.with_evidence(|| {
         let inter_node_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.role != MessagePurpose::Client);
         json!({

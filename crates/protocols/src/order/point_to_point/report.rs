@@ -4,7 +4,7 @@ use super::dedup_window::DedupWindow;
 use super::fact::Fact;
 use super::node::Node;
 use super::options::Guarantee;
-use crate::measurements::{mean, metrics_as_json, ratio, with_value};
+use crate::measurements::{defined_metrics, mean, metrics_as_json, ratio};
 use crate::order::MessageId;
 use crate::order::{checks, costs};
 use quorate::prelude::*;
@@ -84,7 +84,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         (DUPLICATES_DROPPED.name, dropped_duplicate_count as f64),
         (DEDUP_ENTRIES.name, dedup_entry_count as f64),
     ]);
-    report.metrics.extend(with_value([
+    report.metrics.extend(defined_metrics([
         (PACKETS_PER_MESSAGE.name, per_message(traffic.sent)),
         (BYTES_PER_MESSAGE.name, per_message(traffic.bytes)),
         (FORCED_WRITES_PER_MESSAGE.name, per_message(ledger.forced_writes)),

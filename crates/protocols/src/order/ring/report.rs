@@ -6,7 +6,7 @@ use super::monitor::Fact;
 use super::node::Process;
 use super::options::SequencingMode;
 use super::{BUSIEST_SHARE, MESSAGES_PER_BROADCAST, REGENERATIONS, ROTATION_TIME, TOKEN_HOPS, TOKEN_WAIT};
-use crate::measurements::{mean, ratio, with_value};
+use crate::measurements::{defined_metrics, mean, ratio};
 use crate::order::MessageId;
 use crate::order::sequencer::epoch::Epoch;
 use crate::order::{checks, request};
@@ -56,7 +56,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let sent_count: u64 =
         report.outcome.ledger.by_kind().take(Message::BROADCAST_KIND_COUNT).map(|(_, counts)| counts.sent).sum();
     let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<BTreeSet<&MessageId>>().len();
-    report.metrics.extend(with_value([
+    report.metrics.extend(defined_metrics([
         (TOKEN_WAIT.name, mean(token_waits_sec())),
         (ROTATION_TIME.name, mean_rotation_sec),
         (MESSAGES_PER_BROADCAST.name, ratio(sent_count, sequenced_count as u64)),

@@ -3,7 +3,7 @@
 use super::node::Node;
 use super::options::Mode;
 use super::{FORCED_WRITES_PER_JOB, MEAN_JOB_TIME, MESSAGES_PER_ITEM, MESSAGES_PER_JOB, REPROCESSED_COUNT, RETRIES_PER_JOB};
-use crate::measurements::{count_sent, mean, metrics_as_json, ratio, sent_counts_as_json, with_value};
+use crate::measurements::{count_sent, defined_metrics, mean, metrics_as_json, ratio, sent_counts_as_json};
 use crate::patterns::sums::Request;
 use quorate::prelude::*;
 use quorate_engine::outcome::OperationStatus;
@@ -22,7 +22,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         finished_jobs.filter_map(|(_, job)| Some(seconds(job.completed()?.0 - job.invoked()?.0))).collect();
     let ledger = &outcome.ledger;
     let messages_per_job = ratio(count_sent(ledger, MessagePurpose::Protocol), job_count);
-    let metrics = with_value([
+    let metrics = defined_metrics([
         (REPROCESSED_COUNT, Some(run.monitor.reprocessed_count() as f64)),
         (MESSAGES_PER_JOB, messages_per_job),
         (MESSAGES_PER_ITEM, messages_per_job.map(|messages| messages / items_per_job)),

@@ -8,7 +8,7 @@ use super::{
     BUSIEST_NODE_LOAD, CONFIRMATION_TIME, COVERAGE, MESSAGES_PER_UPDATE, PROPAGATION_TIME, RETRIES_PER_UPDATE, UNCONFIRMED_NODES,
 };
 use crate::harness::CONVERGES;
-use crate::measurements::{count_sent, mean, metrics_as_json, ratio, sent_counts_as_json, with_value};
+use crate::measurements::{count_sent, defined_metrics, mean, metrics_as_json, ratio, sent_counts_as_json};
 use crate::patterns::sums::{Request, Response};
 use quorate::prelude::*;
 use quorate_engine::outcome::OperationOutcome;
@@ -54,7 +54,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let per_update = |amount: u64| ratio(amount, timelines.len() as u64);
     let mean_of = |value: &dyn Fn(&UpdateTimeline) -> Option<f64>| mean(timelines.iter().filter_map(value));
     let coverage = |timeline: &UpdateTimeline| 1.0 - timeline.nodes_without_update.len() as f64 / live_count as f64;
-    let metrics = with_value([
+    let metrics = defined_metrics([
         (MESSAGES_PER_UPDATE, per_update(count_sent(ledger, MessagePurpose::Protocol))),
         (RETRIES_PER_UPDATE, per_update(count_sent(ledger, MessagePurpose::Retry))),
         (BUSIEST_NODE_LOAD, per_update(u64::from(busiest_traffic.sent) + u64::from(busiest_traffic.received))),

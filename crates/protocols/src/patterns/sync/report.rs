@@ -5,7 +5,7 @@ use super::node::Node;
 use super::options::{AnnounceTo, OnUpdate};
 use super::{MEAN_STALENESS, REPAIRS_PER_UPDATE, TRANSFER_BYTES_PER_UPDATE, TRANSFERS_PER_UPDATE, VERSIONS_PER_SEC};
 use crate::harness::CONVERGES;
-use crate::measurements::{count_sent, mean, metrics_as_json, ratio, sent_counts_as_json, with_value};
+use crate::measurements::{count_sent, defined_metrics, mean, metrics_as_json, ratio, sent_counts_as_json};
 use crate::registers::Request;
 use quorate::prelude::*;
 use quorate_engine::outcome::OperationStatus;
@@ -29,7 +29,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let update_count = sent.filter(|((request, _), _)| matches!(request, Request::Write(..))).count() as u64;
     let run_seconds = seconds(outcome.ended.0);
     let staleness_by_update = measure_staleness(run, report);
-    let metrics = with_value([
+    let metrics = defined_metrics([
         (TRANSFERS_PER_UPDATE, ratio(transfers().map(|counts| counts.sent).sum(), update_count)),
         (TRANSFER_BYTES_PER_UPDATE, ratio(transfers().map(|counts| counts.bytes).sum(), update_count)),
         (REPAIRS_PER_UPDATE, ratio(count_sent(ledger, MessagePurpose::Recovery), update_count)),
