@@ -25,6 +25,7 @@ mod reports;
 mod scaling;
 mod schedule;
 mod shrink;
+mod spill;
 mod table;
 mod topology;
 mod valid;

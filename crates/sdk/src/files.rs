@@ -1,7 +1,7 @@
 //! Writes files atomically, and searches folders recursively.
 
 use crate::output::CliError;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 /// Whether to replace an existing file.
@@ -13,7 +13,12 @@ pub(crate) enum Overwrite {
 
 /// Writes a file atomically, replacing any existing file.
 pub(crate) fn write_file(path: &Path, content: &str) -> Result<(), CliError> {
-    write_atomically(path, content.as_bytes(), ".tmp", Overwrite::Always).map_err(|error| CliError::io("write", path, &error))
+    copy_to_file(path, content.as_bytes())
+}
+
+/// Like [`write_file`], for content that may not fit in memory.
+pub(crate) fn copy_to_file(path: &Path, content: impl Read) -> Result<(), CliError> {
+    write_atomically(path, content, ".tmp", Overwrite::Always).map_err(|error| CliError::io("write", path, &error))
 }
 
 /// Writes a new file atomically, and never overwrites one.
@@ -28,7 +33,12 @@ pub(crate) fn write_new_file(path: &Path, content: &str) -> Result<(), CliError>
 
 /// Writes a temporary file in the same folder and renames it into place. The permissions follow the user's umask, rather than the
 /// private default of temporary files.
-pub(crate) fn write_atomically(path: &Path, bytes: &[u8], temporary_prefix: &str, overwrite: Overwrite) -> io::Result<()> {
+pub(crate) fn write_atomically(
+    path: &Path,
+    mut content: impl Read,
+    temporary_prefix: &str,
+    overwrite: Overwrite,
+) -> io::Result<()> {
     let mut builder = tempfile::Builder::new();
     #[cfg(unix)]
     {
@@ -37,7 +47,7 @@ pub(crate) fn write_atomically(path: &Path, bytes: &[u8], temporary_prefix: &str
     }
     let mut file = builder.prefix(temporary_prefix).suffix(".tmp").tempfile_in(path.parent().unwrap_or(Path::new(".")))?;
     // Write through the inner `File`, so that error messages do not mention the temporary name.
-    file.as_file_mut().write_all(bytes)?;
+    io::copy(&mut content, file.as_file_mut())?;
     file.as_file().sync_all()?;
     let renamed = match overwrite {
         Overwrite::Always => file.persist(path),

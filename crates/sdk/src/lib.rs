@@ -44,6 +44,7 @@ mod run;
 mod scenario_file;
 mod show;
 mod shrink;
+mod spill;
 mod subject;
 #[cfg(feature = "parquet")]
 mod sweep;

@@ -16,7 +16,10 @@ pub(crate) fn run_jobs<T: Send>(
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
 ) -> Result<Vec<T>, CliError> {
     let mut results = Vec::new();
-    run_in_blocks(&thread_pool(threads)?, count, count, unit, run, |result| results.push(result))?;
+    run_in_blocks(&thread_pool(threads)?, count, count, unit, run, |result| {
+        results.push(result);
+        Ok(())
+    })?;
     Ok(results)
 }
 
@@ -26,7 +29,7 @@ pub(crate) fn stream_jobs<T: Send>(
     count: u64,
     unit: &str,
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
-    consume: impl FnMut(T),
+    consume: impl FnMut(T) -> Result<(), CliError>,
 ) -> Result<(), CliError> {
     // Threads wait for each other at the end of a block. With this many jobs each, the wait is a small share of the time.
     const JOBS_PER_THREAD: u64 = 512;
@@ -40,7 +43,7 @@ fn run_in_blocks<T: Send>(
     jobs_per_block: u64,
     unit: &str,
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
-    mut consume: impl FnMut(T),
+    mut consume: impl FnMut(T) -> Result<(), CliError>,
 ) -> Result<(), CliError> {
     let progress = progress_bar(count, unit);
     let run_job = |job: u64| {
@@ -52,7 +55,7 @@ fn run_in_blocks<T: Send>(
     while start < count && outcome.is_ok() {
         let end = count.min(start + jobs_per_block);
         let results = pool.install(|| run_until_error(start..end, run_job));
-        outcome = results.into_iter().try_for_each(|result| result.map(&mut consume));
+        outcome = results.into_iter().try_for_each(|result| result.and_then(&mut consume));
         start = end;
     }
     progress.finish_and_clear();

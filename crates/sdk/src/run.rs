@@ -8,8 +8,9 @@ use crate::output::{CliError, Status, json_text, print, uses_colour};
 use crate::parallel::stream_jobs;
 use crate::planted;
 use crate::playground;
-use crate::result_folder;
+use crate::result_folder::{self, RunLines};
 use crate::scenario_file;
+use crate::spill;
 use crate::version::with_commit;
 use quorate_check::history::write;
 use quorate_engine::Time;
@@ -20,7 +21,7 @@ use quorate_lab::expect::{StoppingRule, VerdictStatus};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
 use quorate_lab::run::{
-    ReportDetail, ResultColumns, RunFailure, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate, trace_seed,
+    ReportDetail, RunFailure, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate, trace_seed,
 };
 use quorate_lab::schedule::{ScheduleScope, write_out};
 use quorate_lab::text::SOURCE_BYTES_MAX;
@@ -101,18 +102,19 @@ fn run_many(flags: &RunFlags, plan: &Plan, first_seed: u64, seed_count: u32, sty
         }
         Ok(report.brief())
     };
-    let (mut results, mut result_lines) = (ResultColumns::default(), String::new());
+    let mut results = spill::accumulator(plan);
+    let mut run_lines = flags.out.as_deref().map(RunLines::new).transpose()?;
     stream_jobs(flags.threads, seed_count.into(), "seeds", run, |result| {
-        if flags.out.is_some() {
-            result_lines += &format!("{}\n", result.to_json(plan));
+        if let Some(lines) = &mut run_lines {
+            lines.push(&result.to_json(plan))?;
         }
-        results.push(result);
+        results.add_run(result).map_err(spill::error)
     })?;
-    let summary = results.summarise(plan, StoppingRule::FixedSample);
+    let summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
     let document = json_text(&with_commit(summary.to_json()));
-    if let Some(out) = &flags.out {
+    if let (Some(out), Some(lines)) = (&flags.out, run_lines) {
         write_file(&out.join("report.json"), &document)?;
-        write_file(&out.join("runs.jsonl"), &result_lines)?;
+        lines.finish()?;
     }
     let text = || match (flags.full, summary.first_failed_seed) {
         (true, _) => summary.to_text(style, |seed| replay_command_with_flags(flags, seed)),

@@ -2,107 +2,77 @@
 
 use super::format::{describe_interval, format_number, format_value};
 use super::judge::NO_ANSWERED_OPERATION;
-use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
-use super::{Comparator, Comparison, MetricRef, Statistic, Subject};
+use super::verdict::{ExpectationVerdict, StoppingRule, VerdictStatus};
+use super::{Comparator, Comparison, MetricRef, Statistic};
 use crate::metrics::{self, Unit};
 use crate::report::text::numbers::count_with_noun;
 use crate::statistics::{
-    ConfidenceSequence, Interval, Latencies, Moments, PooledLatencies, Quantile, mean, quantile_interval,
-    sequential_quantile_interval, share_interval, sorted, standard_deviation,
+    ConfidenceSequence, Interval, Latencies, MergedLatencies, Moments, OrderStatistics, Quantile, interval_between,
+    quantile_ranks, sequential_quantile_ranks, share_interval,
 };
 use std::borrow::Cow;
 
 impl Comparison {
-    /// Judges several runs as a sample. `per_run` holds the result of judging each run individually.
-    pub(super) fn judge_runs<S: RunResults>(
-        &self,
-        runs: &[S],
-        rule: StoppingRule,
-        per_run: ExpectationVerdict,
-    ) -> ExpectationVerdict {
-        let values: Vec<f64> = runs.iter().map(|run| self.value_of(run)).collect();
-        let (worst, worst_run_value) = self.worst_run(&values);
-        let estimate = match &self.subject {
-            Subject::EachRun(_) => return ExpectationVerdict { value: Some(worst_run_value), worst: Some(worst), ..per_run },
-            // A run either counts against a rate or does not, so the first failed run in `per_run.worst` is already the worst.
-            Subject::Rate(_) => return self.judge_rate(runs.len() as u64, rule, per_run),
-            Subject::Operations(quantile) => self.judge_operations(*quantile, runs),
-            Subject::Statistic(statistic, metric) => {
-                let mut verdict = self.judge_statistic(*statistic, metric, &values, rule);
-                let missing_count = runs.iter().filter(|run| run.metric(&metric.name).is_none()).count();
-                if missing_count > 0 {
-                    let missing_runs = count_with_noun(missing_count as u64, "run");
-                    verdict.add_remark(format!("{missing_runs} without {} counted as the worst case", metric.name));
-                }
-                verdict
-            }
-        };
-        estimate.with_run_counts(ExpectationVerdict { worst: Some(worst), ..per_run })
-    }
-
-    /// Returns the index and value of the run that violates the bound the most or satisfies it the least. Ties go to the earliest
-    /// run.
-    fn worst_run(&self, values: &[f64]) -> (usize, f64) {
-        let badness = |value: f64| match self.comparator {
-            Comparator::Equal => (value - self.bound).abs(),
-            Comparator::Less | Comparator::AtMost => value,
-            Comparator::Greater | Comparator::AtLeast => -value,
-        };
-        let worse = |worst: (usize, f64), candidate: (usize, f64)| {
-            if badness(candidate.1) > badness(worst.1) { candidate } else { worst }
-        };
-        values.iter().copied().enumerate().reduce(worse).unwrap_or((0, f64::NAN))
-    }
-
-    /// Compares a statistic over the values of the runs with the bound.
-    fn judge_statistic(
+    /// Compares a statistic over the values of the runs with the bound. Each clone of `measured` is one pass over the runs.
+    pub(super) fn judge_statistic(
         &self,
         statistic: Statistic,
         metric: &MetricRef,
-        values: &[f64],
+        measured: impl Iterator<Item = Option<f64>> + Clone,
         rule: StoppingRule,
     ) -> ExpectationVerdict {
-        let sorted_values = sorted(values);
-        let level = self.level();
-        let (moments, support) = (Moments::of(values), metrics::support(&metric.name, metric.unit));
-        let (value, interval) = match (statistic, rule) {
-            (Statistic::Mean, _) if self.confidence.is_some() => {
-                (mean(values), Some(moments.conservative_interval(support, level)))
+        let missing_count = measured.clone().filter(Option::is_none).count() as u64;
+        let values = measured.map(|value| value.unwrap_or(self.worst_value()));
+        let (mean, moments) = Moments::in_passes(values.clone());
+        let (runs, level, support) = (moments.count, self.level(), metrics::support(&metric.name, metric.unit));
+        let value_at = |rank: u64| OrderStatistics::of(values.clone(), runs, [rank]).at(rank);
+        let (value, interval) = match statistic {
+            Statistic::Mean if self.confidence.is_some() => (mean, Some(moments.conservative_interval(support, level))),
+            Statistic::Mean => (mean, Some(moments.interval(support, level))),
+            Statistic::Min => (value_at(1), None),
+            Statistic::Max => (value_at(runs), None),
+            Statistic::StandardDeviation => {
+                (moments.standard_deviation().filter(|value| !value.is_nan()).unwrap_or(f64::INFINITY), None)
             }
-            (Statistic::Mean, _) => (mean(values), Some(moments.interval(support, level))),
-            (Statistic::Min, _) => (sorted_values[0], None),
-            (Statistic::Max, _) => (sorted_values[sorted_values.len() - 1], None),
-            (Statistic::StandardDeviation, _) => {
-                (standard_deviation(values).filter(|value| !value.is_nan()).unwrap_or(f64::INFINITY), None)
-            }
-            (Statistic::Quantile(quantile), StoppingRule::FixedSample) => {
-                (quantile.of(&sorted_values), Some(quantile_interval(&sorted_values, quantile, level)))
-            }
-            (Statistic::Quantile(quantile), StoppingRule::Sequential { .. }) => {
-                (quantile.of(&sorted_values), Some(sequential_quantile_interval(&sorted_values, quantile, level)))
+            Statistic::Quantile(quantile) => {
+                let (lower, upper) = match rule {
+                    StoppingRule::FixedSample => quantile_ranks(runs, quantile, level),
+                    StoppingRule::Sequential { .. } => sequential_quantile_ranks(runs, quantile, level),
+                };
+                let rank = quantile.rank(runs);
+                let found = OrderStatistics::of(values.clone(), runs, [lower, Some(rank), upper].into_iter().flatten());
+                (found.at(rank), Some(interval_between((lower, upper), |rank| found.at(rank))))
             }
         };
-        let observed = format!("{statistic} is {} over {} runs", format_value(value, metric.unit), values.len());
+        let observed = format!("{statistic} is {} over {runs} runs", format_value(value, metric.unit));
         let mut verdict = self.compare_with_bound(value, interval, observed, metric.unit);
         let remark = self.sample_size_remark(statistic, metric, &moments, rule, verdict.standing);
         remark.into_iter().for_each(|remark| verdict.add_remark(remark));
+        if missing_count > 0 {
+            let missing_runs = count_with_noun(missing_count, "run");
+            verdict.add_remark(format!("{missing_runs} without {} counted as the worst case", metric.name));
+        }
         verdict
     }
 
     /// Compares a quantile over the operations of all runs with the bound.
-    fn judge_operations<S: RunResults>(&self, quantile: Quantile, runs: &[S]) -> ExpectationVerdict {
-        let latencies: Vec<Cow<'_, Latencies>> = runs.iter().map(RunResults::latencies).collect();
-        let pooled = PooledLatencies::of(latencies.iter().map(|run| &**run));
-        let Some(value) = pooled.all().quantile(quantile) else {
+    pub(super) fn judge_operations<'r>(
+        &self,
+        quantile: Quantile,
+        latencies: impl Iterator<Item = Cow<'r, Latencies>> + Clone,
+        runs: u64,
+    ) -> ExpectationVerdict {
+        let merged = MergedLatencies::of(latencies.clone());
+        let Some(value) = merged.all.quantile(quantile) else {
             return self.compare_with_bound(self.worst_value(), None, NO_ANSWERED_OPERATION.to_string(), Unit::Seconds);
         };
-        let operations = format!("{} from {} runs", count_with_noun(pooled.all().count(), "operation"), runs.len());
+        let operations = format!("{} from {runs} runs", count_with_noun(merged.all.count(), "operation"));
         let observed = format!("{quantile} is {} over {operations}", format_value(value, Unit::Seconds));
-        self.compare_with_bound(value, Some(pooled.interval(quantile, self.level())), observed, Unit::Seconds)
+        self.compare_with_bound(value, Some(merged.interval(latencies, quantile, self.level())), observed, Unit::Seconds)
     }
 
     /// Compares the share of runs that satisfy the condition with the bound.
-    fn judge_rate(&self, runs: u64, rule: StoppingRule, per_run: ExpectationVerdict) -> ExpectationVerdict {
+    pub(super) fn judge_rate(&self, runs: u64, rule: StoppingRule, per_run: ExpectationVerdict) -> ExpectationVerdict {
         // Undecided runs count against the rate.
         let unfavourable_runs = per_run.failed + per_run.undecided;
         let matching_runs = if self.comparator.is_upper_bound() { unfavourable_runs } else { runs - unfavourable_runs };

@@ -9,7 +9,7 @@
 
 use super::format::format_value;
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
-use super::{Claim, Comparator, Comparison, Expectation, Statistic, Subject};
+use super::{Claim, Comparator, Comparison, Expectation, ExpectationTally, Statistic, Subject};
 use crate::metrics::Unit;
 use quorate_check::Verdict;
 
@@ -41,15 +41,9 @@ impl Expectation {
 
     /// Judges runs in seed order.
     pub fn judge_many<S: RunResults>(&self, runs: &[S], rule: StoppingRule) -> ExpectationVerdict {
-        if let [] | [_] = runs {
-            let no_runs_verdict = || ExpectationVerdict { observed: "no runs".to_string(), ..ExpectationVerdict::default() };
-            return runs.first().map_or_else(no_runs_verdict, |run| self.judge_one(run));
-        }
-        let per_run = self.claim.judge_each_run(runs);
-        match &self.claim {
-            Claim::Check(_) => per_run,
-            Claim::Compare(comparison) => comparison.judge_runs(runs, rule, per_run),
-        }
+        let mut tally = ExpectationTally::new(self);
+        runs.iter().for_each(|run| tally.add_run(run));
+        tally.verdict(|metric| runs.iter().map(|run| run.metric(&metric.name)), runs.iter().map(RunResults::latencies), rule)
     }
 }
 
@@ -67,36 +61,6 @@ impl Claim {
         }
     }
 
-    /// Judges each run in isolation. The claim fails if any run fails, and is otherwise undecided if any run is undecided.
-    fn judge_each_run<S: RunResults>(&self, runs: &[S]) -> ExpectationVerdict {
-        let mut verdict = ExpectationVerdict { standing: VerdictStatus::Held, ..ExpectationVerdict::default() };
-        let mut first_undecided = None;
-        for (index, run) in runs.iter().enumerate() {
-            match self.judge_run(run) {
-                VerdictStatus::Held => {}
-                VerdictStatus::Failed => {
-                    verdict.failed += 1;
-                    verdict.first_failed.get_or_insert(index);
-                }
-                VerdictStatus::Undecided => {
-                    verdict.undecided += 1;
-                    first_undecided.get_or_insert(index);
-                }
-            }
-        }
-        verdict.worst = verdict.first_failed;
-        let describe = |status_name: &str, run_count: u64, first_index: usize| {
-            let first_run = self.describe_run(&runs[first_index]);
-            format!("{status_name} in {run_count} of {} runs; in the first: {first_run}", runs.len())
-        };
-        (verdict.standing, verdict.observed) = match (verdict.first_failed, first_undecided) {
-            (Some(first_index), _) => (VerdictStatus::Failed, describe("failed", verdict.failed, first_index)),
-            (None, Some(first_index)) => (VerdictStatus::Undecided, describe("undecided", verdict.undecided, first_index)),
-            (None, None) => (VerdictStatus::Held, format!("held in all {} runs", runs.len())),
-        };
-        verdict
-    }
-
     /// If a single run cannot decide the claim, returns a noun phrase for the error message, such as "a rate".
     pub(crate) fn needs_several_runs(&self) -> Option<&'static str> {
         match self {
@@ -109,7 +73,7 @@ impl Claim {
     }
 
     /// Describes the value or evidence that a run produced for this claim.
-    fn describe_run(&self, run: &impl RunResults) -> String {
+    pub(super) fn describe_run(&self, run: &impl RunResults) -> String {
         match self {
             Claim::Check(name) => judge_check(name, run).1,
             Claim::Compare(comparison) => match &comparison.subject {
@@ -144,6 +108,15 @@ impl Comparison {
         match self.comparator {
             Comparator::Less | Comparator::AtMost | Comparator::Equal => f64::INFINITY,
             Comparator::Greater | Comparator::AtLeast => f64::NEG_INFINITY,
+        }
+    }
+
+    /// Orders values by how much they violate the bound, or how little they satisfy it.
+    pub(super) fn badness(&self, value: f64) -> f64 {
+        match self.comparator {
+            Comparator::Equal => (value - self.bound).abs(),
+            Comparator::Less | Comparator::AtMost => value,
+            Comparator::Greater | Comparator::AtLeast => -value,
         }
     }
 

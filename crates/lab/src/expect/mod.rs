@@ -12,6 +12,7 @@ mod parse;
 mod range;
 mod sample_size;
 mod sequential_test;
+mod tally;
 #[cfg(test)]
 mod tests;
 mod verdict;
@@ -21,6 +22,7 @@ pub(crate) use bound::{dimension_of, in_unit};
 pub use metric_ref::{MessageFilter, MetricRef, MetricSource};
 pub(crate) use parse::{FILTERABLE, parse_metric, parse_over_operations, parse_statistic};
 pub use sequential_test::SequentialTest;
+pub(crate) use tally::ExpectationTally;
 pub use verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 
 use crate::arithmetic::Parameters;

@@ -1,146 +1,212 @@
-//! Stores the results of consecutive seeds by column, until they are summarised. Exact quantiles need every value, but most
-//! metrics and verdicts are the same in all runs, and those are stored only once.
+//! Append-only columns that can be read any number of times. The columns of a [`ColumnStore`] share a memory budget, and write
+//! the values beyond it to a file that the caller provides.
+//!
+//! The file consists of blocks. Each starts with two words, the offset of the column's next block and the length of its own
+//! payload, so a column needs no index that would grow with its length.
 
-use super::multi_run::{NumberedRun, summarise_runs};
-use super::{MultiRunReport, SeedResult};
-use crate::expect::{RunResults, StoppingRule};
-use crate::plan::Plan;
 use crate::statistics::Latencies;
-use quorate_check::Verdict;
 use quorate_engine::outcome::Digest;
 use std::borrow::Cow;
-use std::sync::Arc;
+use std::cell::RefCell;
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::iter;
 
-/// How many of the most recently stored verdict lists to search for a duplicate before storing a new list.
-const DEDUP_WINDOW: usize = 16;
+/// A column writes a block once it has this many bytes.
+const BLOCK_BYTES: usize = 32 << 10;
 
-/// The results of consecutive seeds of one plan.
-#[derive(Debug, Default)]
-pub struct ResultColumns {
-    first_seed: u64,
-    digests: Vec<Digest>,
-    metrics: Vec<(&'static str, Column)>,
-    /// Filtered message counts, such as `messages(kind = append)`.
-    slices: Vec<(Arc<str>, Column)>,
-    /// The verdicts on all checks of a run. Runs with equal verdicts share a list.
-    check_lists: Vec<Vec<(&'static str, Verdict)>>,
-    /// For each run, the index of its verdicts in `check_lists`.
-    check_list_indices: Vec<usize>,
-    latencies: Vec<Latencies>,
-}
+/// Storage for the results that exceed the memory budget, such as a temporary file.
+pub trait SpillFile: Read + Write + Seek + Send {}
 
-/// The values of one metric. NaN stands for a missing value; no metric is ever NaN.
-#[derive(Debug)]
-enum Column {
-    Constant(f64),
-    Varying(Vec<f64>),
-}
+impl<F: Read + Write + Seek + Send> SpillFile for F {}
 
-impl Column {
-    fn new(value: Option<f64>) -> Column {
-        Column::Constant(value.unwrap_or(f64::NAN))
+/// A value that a column can hold.
+pub(super) trait Record: Clone + 'static {
+    fn memory_bytes(&self) -> usize {
+        size_of::<Self>()
     }
 
-    /// Appends a value to a column of `length` values.
-    fn push(&mut self, length: usize, value: Option<f64>) {
+    fn encode(&self, bytes: &mut Vec<u8>);
+
+    /// Decodes the first record of `words`, and returns it with the remaining words.
+    fn decode(words: &[Word]) -> (Self, &[Word]);
+}
+
+type Word = [u8; 8];
+
+impl Record for f64 {
+    fn encode(&self, bytes: &mut Vec<u8>) {
+        bytes.extend(self.to_le_bytes());
+    }
+
+    fn decode(words: &[Word]) -> (f64, &[Word]) {
+        (f64::from_le_bytes(words[0]), &words[1..])
+    }
+}
+
+impl Record for Digest {
+    fn encode(&self, bytes: &mut Vec<u8>) {
+        bytes.extend(self.0.to_le_bytes());
+    }
+
+    fn decode(words: &[Word]) -> (Digest, &[Word]) {
+        let [low, high] = [words[0], words[1]].map(|word| u128::from(u64::from_le_bytes(word)));
+        (Digest(high << 64 | low), &words[2..])
+    }
+}
+
+impl Record for Latencies {
+    fn memory_bytes(&self) -> usize {
+        size_of::<Latencies>() + self.heap_bytes()
+    }
+
+    fn encode(&self, bytes: &mut Vec<u8>) {
+        bytes.extend((self.counts().len() as u64).to_le_bytes());
+        for (max, count) in self.counts() {
+            bytes.extend(max.to_le_bytes());
+            bytes.extend(count.to_le_bytes());
+        }
+    }
+
+    fn decode(words: &[Word]) -> (Latencies, &[Word]) {
+        let (buckets, rest) = words[1..].split_at(2 * u64::from_le_bytes(words[0]) as usize);
+        let counts = buckets.as_chunks().0.iter().map(|[max, count]| (u64::from_le_bytes(*max), u64::from_le_bytes(*count)));
+        (Latencies::from_counts(counts), rest)
+    }
+}
+
+/// The memory budget and the file that several columns share.
+pub(super) struct ColumnStore {
+    free_memory_bytes: usize,
+    file: RefCell<Box<dyn SpillFile>>,
+    /// A pass that cannot read a block ends early and leaves its error here, so that statistics can take plain iterators.
+    read_error: RefCell<Option<io::Error>>,
+}
+
+impl ColumnStore {
+    pub(super) fn new(memory_bytes: usize, file: Box<dyn SpillFile>) -> ColumnStore {
+        ColumnStore { free_memory_bytes: memory_bytes, file: RefCell::new(file), read_error: RefCell::new(None) }
+    }
+
+    /// Evaluates `passes`, which reads columns of this store. Discards the result if any of its reads failed.
+    pub(super) fn read<T>(&self, passes: impl FnOnce() -> T) -> io::Result<T> {
+        let result = passes();
+        self.read_error.take().map_or(Ok(result), Err)
+    }
+
+    /// Appends a block, links it to the block at `previous`, and returns its offset.
+    fn write_block(&mut self, payload: &[u8], previous: Option<u64>) -> io::Result<u64> {
+        let file = self.file.get_mut();
+        let offset = file.seek(SeekFrom::End(0))?;
+        file.write_all([0, payload.len() as u64].map(u64::to_le_bytes).as_flattened())?;
+        file.write_all(payload)?;
+        if let Some(previous) = previous {
+            file.seek(SeekFrom::Start(previous))?;
+            file.write_all(&offset.to_le_bytes())?;
+        }
+        Ok(offset)
+    }
+
+    /// Returns the payload of a block and the offset of the next one.
+    fn read_block(&self, offset: u64) -> io::Result<(Vec<u8>, Option<u64>)> {
+        let mut file = self.file.borrow_mut();
+        let mut header = [Word::default(); 2];
+        file.seek(SeekFrom::Start(offset))?;
+        file.read_exact(header.as_flattened_mut())?;
+        let [next, length] = header.map(u64::from_le_bytes);
+        let mut payload = vec![0; length as usize];
+        file.read_exact(&mut payload)?;
+        // A block follows its predecessor in the file, so the offset 0 is free to mark the last block.
+        Ok((payload, (next > 0).then_some(next)))
+    }
+
+    fn payloads(&self, first_block: Option<u64>) -> impl Iterator<Item = Vec<u8>> + Clone {
+        let mut next_block = first_block;
+        iter::from_fn(move || {
+            let block = self.read_block(next_block.take()?);
+            let (payload, next) = block.map_err(|error| self.read_error.replace(Some(error))).ok()?;
+            next_block = next;
+            Some(payload)
+        })
+    }
+}
+
+/// A sequence of values: first those that fit the memory budget, then those in the file, then those of an unfinished block.
+pub(super) struct Column<T> {
+    in_memory: Vec<T>,
+    first_block: Option<u64>,
+    last_block: Option<u64>,
+    unwritten: Vec<u8>,
+}
+
+impl<T: Record> Column<T> {
+    pub(super) fn new() -> Column<T> {
+        Column { in_memory: Vec::new(), first_block: None, last_block: None, unwritten: Vec::new() }
+    }
+
+    pub(super) fn push(&mut self, value: T, store: &mut ColumnStore) -> io::Result<()> {
+        // Once the budget is spent it stays at 0, so a small value never overtakes a large one that was spilled.
+        store.free_memory_bytes = store.free_memory_bytes.saturating_sub(value.memory_bytes());
+        if store.free_memory_bytes > 0 {
+            self.in_memory.push(value);
+            return Ok(());
+        }
+        value.encode(&mut self.unwritten);
+        if self.unwritten.len() >= BLOCK_BYTES {
+            self.last_block = Some(store.write_block(&self.unwritten, self.last_block)?);
+            self.first_block = self.first_block.or(self.last_block);
+            self.unwritten.clear();
+        }
+        Ok(())
+    }
+
+    /// Returns one pass over the values. Call this only within [`ColumnStore::read`].
+    pub(super) fn iter<'c>(&'c self, store: &'c ColumnStore) -> impl Iterator<Item = Cow<'c, T>> + Clone {
+        let payloads = store.payloads(self.first_block).map(Cow::Owned).chain([Cow::Borrowed(&self.unwritten[..])]);
+        let spilled = payloads.flat_map(|payload| decode_block(&payload));
+        self.in_memory.iter().map(Cow::Borrowed).chain(spilled.map(Cow::Owned))
+    }
+}
+
+fn decode_block<T: Record>(payload: &[u8]) -> Vec<T> {
+    let (mut records, mut words) = (Vec::new(), payload.as_chunks().0);
+    while !words.is_empty() {
+        let (record, rest) = T::decode(words);
+        records.push(record);
+        words = rest;
+    }
+    records
+}
+
+/// The values of one metric. Most metrics are the same in all runs, so the leading repetitions of the first value are only
+/// counted. NaN stands for a missing value; no metric is ever NaN.
+pub(super) struct MetricColumn {
+    first: f64,
+    repetitions: usize,
+    /// All values from the first that differs.
+    rest: Option<Column<f64>>,
+}
+
+impl MetricColumn {
+    pub(super) fn new() -> MetricColumn {
+        MetricColumn::missing(0)
+    }
+
+    /// The column of a metric for which none of `runs` runs has a value.
+    pub(super) fn missing(runs: usize) -> MetricColumn {
+        MetricColumn { first: f64::NAN, repetitions: runs, rest: None }
+    }
+
+    pub(super) fn push(&mut self, value: Option<f64>, store: &mut ColumnStore) -> io::Result<()> {
         let value = value.unwrap_or(f64::NAN);
-        match self {
-            Column::Constant(constant) if constant.to_bits() == value.to_bits() => {}
-            Column::Constant(constant) => {
-                *self = Column::Varying(std::iter::repeat_n(*constant, length).chain([value]).collect())
-            }
-            Column::Varying(values) => values.push(value),
+        if self.rest.is_none() && (self.repetitions == 0 || value.to_bits() == self.first.to_bits()) {
+            (self.first, self.repetitions) = (value, self.repetitions + 1);
+            return Ok(());
         }
+        self.rest.get_or_insert_with(Column::new).push(value, store)
     }
 
-    fn get(&self, index: usize) -> Option<f64> {
-        let value = match self {
-            Column::Constant(constant) => *constant,
-            Column::Varying(values) => values[index],
-        };
-        (!value.is_nan()).then_some(value)
-    }
-}
-
-impl ResultColumns {
-    /// Adds the result of the next seed.
-    ///
-    /// # Panics
-    /// If the seed does not follow the previous one.
-    pub fn push(&mut self, run: SeedResult) {
-        let length = self.digests.len();
-        if length == 0 {
-            self.first_seed = run.seed;
-            self.metrics = run.metrics.iter().map(|(name, value)| (*name, Column::new(*value))).collect();
-            self.slices = run.slices.iter().map(|(name, value)| (name.clone(), Column::new(*value))).collect();
-        }
-        assert_eq!(run.seed, self.first_seed + length as u64, "the seeds must be consecutive");
-        self.digests.push(run.digest);
-        self.metrics.iter_mut().zip(run.metrics).for_each(|((_, column), (_, value))| column.push(length, value));
-        self.slices.iter_mut().zip(run.slices).for_each(|((_, column), (_, value))| column.push(length, value));
-        let list_count = self.check_lists.len();
-        let duplicate_index = (0..list_count).rev().take(DEDUP_WINDOW).find(|index| self.check_lists[*index] == run.checks);
-        if duplicate_index.is_none() {
-            self.check_lists.push(run.checks);
-        }
-        self.check_list_indices.push(duplicate_index.unwrap_or(list_count));
-        self.latencies.push(run.latencies);
-    }
-
-    /// Gives the same report as [`super::summarise`].
-    ///
-    /// # Panics
-    /// If there are no results.
-    pub fn summarise<'p>(&self, plan: &'p Plan, rule: StoppingRule) -> MultiRunReport<'p> {
-        let rows: Vec<Row<'_>> = (0..self.digests.len()).map(|index| Row { columns: self, index }).collect();
-        summarise_runs(plan, &rows, rule)
-    }
-}
-
-/// The result of one seed within the columns.
-struct Row<'c> {
-    columns: &'c ResultColumns,
-    index: usize,
-}
-
-impl RunResults for Row<'_> {
-    fn metric(&self, name: &str) -> Option<f64> {
-        let ResultColumns { metrics, slices, .. } = self.columns;
-        let metric = metrics.iter().find(|(metric, _)| *metric == name).map(|(_, column)| column);
-        metric.or_else(|| slices.iter().find(|(slice, _)| **slice == *name).map(|(_, column)| column))?.get(self.index)
-    }
-
-    fn check(&self, name: &str) -> Option<&Verdict> {
-        self.checks().iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
-    }
-
-    fn latencies(&self) -> Cow<'_, Latencies> {
-        Cow::Borrowed(self.stored_latencies())
-    }
-}
-
-impl NumberedRun for Row<'_> {
-    fn seed(&self) -> u64 {
-        self.columns.first_seed + self.index as u64
-    }
-
-    fn digest(&self) -> Digest {
-        self.columns.digests[self.index]
-    }
-
-    fn checks(&self) -> &[(&'static str, Verdict)] {
-        &self.columns.check_lists[self.columns.check_list_indices[self.index]]
-    }
-
-    fn metric_at(&self, index: usize) -> Option<f64> {
-        self.columns.metrics[index].1.get(self.index)
-    }
-
-    fn slice_at(&self, index: usize) -> Option<f64> {
-        self.columns.slices[index].1.get(self.index)
-    }
-
-    fn stored_latencies(&self) -> &Latencies {
-        &self.columns.latencies[self.index]
+    pub(super) fn iter<'c>(&'c self, store: &'c ColumnStore) -> impl Iterator<Item = Option<f64>> + Clone {
+        let rest = self.rest.iter().flat_map(|rest| rest.iter(store)).map(|value| *value);
+        iter::repeat_n(self.first, self.repetitions).chain(rest).map(|value| (!value.is_nan()).then_some(value))
     }
 }

@@ -7,6 +7,8 @@
 
 #![warn(missing_docs)]
 
+mod accumulator;
+mod check_tally;
 mod columns;
 mod measure;
 mod multi_run;
@@ -15,11 +17,14 @@ mod service;
 #[allow(missing_docs, reason = "internal to reports; not public API")]
 pub mod sides;
 
-pub use columns::ResultColumns;
+pub use accumulator::RunAccumulator;
+pub use check_tally::CheckSummary;
+pub(crate) use check_tally::summarise_checks;
+pub use columns::SpillFile;
 pub(crate) use measure::{answered_operations, summarise_latencies};
-pub use multi_run::{CheckSummary, MultiRunReport, OperationLatencies, summarise};
-pub(crate) use multi_run::{combined_digest, digest_of_runs, summarise_checks};
-pub use sequential::SequentialRuns;
+pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
+pub(crate) use multi_run::{combined_digest, digest_of_runs};
+pub use sequential::{SequentialRuns, StoppingTest};
 
 use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::plan::Plan;
@@ -75,7 +80,7 @@ pub struct RunReport<'p> {
     pub history: Option<History>,
 }
 
-/// The compact result of one run, which is all that multi-run reports keep in memory.
+/// The compact result of one run, which is all that multi-run reports need.
 #[derive(Clone, PartialEq, Debug)]
 pub struct SeedResult {
     /// The seed of the run.

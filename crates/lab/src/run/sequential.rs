@@ -5,35 +5,64 @@ use super::{MultiRunReport, SeedResult, summarise};
 use crate::expect::{SequentialTest, StoppingRule};
 use crate::plan::Plan;
 
-/// The runs so far, and the state of the test for each expectation.
+/// Decides when a plan has had enough runs. It keeps no results.
 #[derive(Debug)]
-pub struct SequentialRuns<'p> {
-    plan: &'p Plan,
+pub struct StoppingTest<'p> {
     tests: Vec<SequentialTest<'p>>,
-    runs: Vec<SeedResult>,
+    runs: u64,
     budget: u64,
     /// Disables early stopping: the whole budget is run and then tested once.
     is_fixed_sample: bool,
 }
 
-impl<'p> SequentialRuns<'p> {
+impl<'p> StoppingTest<'p> {
     /// `budget` is the maximum number of runs, at least 1. `is_fixed_sample` disables early stopping.
-    pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> SequentialRuns<'p> {
+    pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> StoppingTest<'p> {
         let tests = plan.expectations.iter().map(|expectation| SequentialTest::new(expectation, budget)).collect();
-        SequentialRuns { plan, tests, runs: Vec::new(), budget, is_fixed_sample }
+        StoppingTest { tests, runs: 0, budget, is_fixed_sample }
     }
 
     /// Whether no more runs are needed.
     pub fn is_decided(&self) -> bool {
-        let has_spent_budget = self.runs.len() as u64 >= self.budget;
         // A scenario without expectations has only checks, which get the whole budget.
         let may_stop_early = !self.is_fixed_sample && !self.tests.is_empty();
-        has_spent_budget || may_stop_early && self.tests.iter().all(SequentialTest::is_decided)
+        self.runs >= self.budget || may_stop_early && self.tests.iter().all(SequentialTest::is_decided)
+    }
+
+    /// Adds the run of the next seed.
+    pub fn add_run(&mut self, run: &SeedResult) {
+        self.tests.iter_mut().for_each(|test| test.add_run(run));
+        self.runs += 1;
+    }
+
+    /// The rule by which the runs must be summarised.
+    pub fn rule(&self) -> StoppingRule {
+        if self.is_fixed_sample { StoppingRule::FixedSample } else { StoppingRule::Sequential { budget: self.budget } }
+    }
+}
+
+/// A [`StoppingTest`] that keeps every result in memory. For many seeds, use the test with a [`super::RunAccumulator`] instead.
+#[derive(Debug)]
+pub struct SequentialRuns<'p> {
+    plan: &'p Plan,
+    test: StoppingTest<'p>,
+    runs: Vec<SeedResult>,
+}
+
+impl<'p> SequentialRuns<'p> {
+    /// Takes the arguments of [`StoppingTest::new`].
+    pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> SequentialRuns<'p> {
+        SequentialRuns { plan, test: StoppingTest::new(plan, budget, is_fixed_sample), runs: Vec::new() }
+    }
+
+    /// Whether no more runs are needed.
+    pub fn is_decided(&self) -> bool {
+        self.test.is_decided()
     }
 
     /// Adds the run of the next seed.
     pub fn add_run(&mut self, run: SeedResult) {
-        self.tests.iter_mut().for_each(|test| test.add_run(&run));
+        self.test.add_run(&run);
         self.runs.push(run);
     }
 
@@ -42,8 +71,6 @@ impl<'p> SequentialRuns<'p> {
     /// # Panics
     /// If there are no runs.
     pub fn finish(self) -> (MultiRunReport<'p>, Vec<SeedResult>) {
-        let rule =
-            if self.is_fixed_sample { StoppingRule::FixedSample } else { StoppingRule::Sequential { budget: self.budget } };
-        (summarise(self.plan, &self.runs, rule), self.runs)
+        (summarise(self.plan, &self.runs, self.test.rule()), self.runs)
     }
 }

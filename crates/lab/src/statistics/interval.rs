@@ -4,7 +4,7 @@
 use super::bisection::bisect_integers;
 use super::share::ConfidenceSequence;
 use super::special::t_quantile;
-use super::{Quantile, mean};
+use super::{Moments, Quantile};
 use libm::{exp, lgamma, log, log1p, sqrt};
 
 /// A closed interval, whose ends may be infinite.
@@ -25,9 +25,7 @@ impl Interval {
 
 /// Returns the sample standard deviation, or `None` for fewer than two values.
 pub fn standard_deviation(values: &[f64]) -> Option<f64> {
-    let mean = mean(values);
-    let sum_of_squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
-    (values.len() > 1).then(|| sqrt(sum_of_squares / (values.len() as f64 - 1.0)))
+    Moments::of(values).standard_deviation()
 }
 
 /// Returns the standard error of the mean, or `None` for fewer than two values.
@@ -46,7 +44,7 @@ pub(super) fn student_interval(mean: f64, standard_error: f64, count: f64, level
 /// number of values below the true quantile is binomial (David and Nagaraja, *Order Statistics*, 7.1). The coverage is at least
 /// `level`.
 pub fn quantile_interval(sorted: &[f64], quantile: Quantile, level: f64) -> Interval {
-    interval_between(sorted, quantile_ranks(sorted.len() as u64, quantile, level))
+    interval_between(quantile_ranks(sorted.len() as u64, quantile, level), |rank| sorted[rank as usize - 1])
 }
 
 /// Returns the 1-based ranks of the two order statistics that bound a quantile of `count` values. A rank is `None` if the sample
@@ -75,9 +73,14 @@ pub(crate) fn quantile_ranks(count: u64, quantile: Quantile, level: f64) -> (Opt
 /// A confidence interval of a quantile that stays valid when it is recomputed after every value (Howard and Ramdas, Bernoulli 28,
 /// 2022, with a different confidence sequence). It contains the values whose rank is plausible for the quantile.
 pub fn sequential_quantile_interval(sorted: &[f64], quantile: Quantile, level: f64) -> Interval {
-    let (probability, count) = (quantile.to_f64(), sorted.len() as u64);
+    interval_between(sequential_quantile_ranks(sorted.len() as u64, quantile, level), |rank| sorted[rank as usize - 1])
+}
+
+/// Like [`quantile_ranks`], for [`sequential_quantile_interval`].
+pub(crate) fn sequential_quantile_ranks(count: u64, quantile: Quantile, level: f64) -> (Option<u64>, Option<u64>) {
+    let probability = quantile.to_f64();
     let (min_hits, max_hits) = ConfidenceSequence::tuned_for(probability).plausible_hits(probability, count, level);
-    interval_between(sorted, ((min_hits > 0).then_some(min_hits), (max_hits < count).then_some(max_hits + 1)))
+    ((min_hits > 0).then_some(min_hits), (max_hits < count).then_some(max_hits + 1))
 }
 
 /// Returns how many runs without a failure show, at confidence `level`, that the success probability is at least `share`
@@ -99,9 +102,8 @@ pub fn sequential_runs_to_bound(share: f64, level: f64) -> u64 {
 }
 
 /// Returns the interval between the values at two 1-based ranks. A missing rank gives an infinite end.
-fn interval_between(sorted: &[f64], (lower, upper): (Option<u64>, Option<u64>)) -> Interval {
-    let value_at_rank = |rank: u64| sorted[rank as usize - 1];
-    Interval { low: lower.map_or(f64::NEG_INFINITY, value_at_rank), high: upper.map_or(f64::INFINITY, value_at_rank) }
+pub(crate) fn interval_between((lower, upper): (Option<u64>, Option<u64>), value_at: impl Fn(u64) -> f64) -> Interval {
+    Interval { low: lower.map_or(f64::NEG_INFINITY, &value_at), high: upper.map_or(f64::INFINITY, &value_at) }
 }
 
 /// Returns a number of successes below which the binomial tail is less than 1e-30 and can be skipped in sums.
@@ -119,7 +121,7 @@ pub(super) fn binomial_probability(count: u64, successes: u64, probability: f64)
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Moments, Support};
+    use super::super::Support;
     use super::*;
 
     #[test]

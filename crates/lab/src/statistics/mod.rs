@@ -7,21 +7,25 @@ mod exponent;
 mod interval;
 mod moments;
 mod operations;
+mod order_statistics;
+pub(crate) mod select;
 mod share;
 mod special;
 
 pub(crate) use exponent::fit_exponent;
-pub(crate) use interval::quantile_ranks;
 pub use interval::{
     Interval, quantile_interval, runs_to_bound, sequential_quantile_interval, sequential_runs_to_bound, standard_deviation,
     standard_error,
 };
+pub(crate) use interval::{interval_between, quantile_ranks, sequential_quantile_ranks};
 pub(crate) use moments::is_binary;
 pub use moments::{Moments, Support, hoeffding_interval};
+pub(crate) use operations::MergedLatencies;
 pub use operations::{Latencies, PooledLatencies};
+pub(crate) use order_statistics::OrderStatistics;
 pub use share::{ConfidenceSequence, share_interval};
 
-use std::fmt;
+use std::{fmt, iter};
 
 /// A quantile as an exact ratio, strictly between 0 and 1.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -122,27 +126,28 @@ impl Summary {
 
     /// Like [`Summary::of`], with `censored` additional values that count as infinite. `None` if `observed` is empty.
     pub fn with_censored(observed: &[f64], censored: u64, support: Support) -> Option<Summary> {
-        if observed.is_empty() {
+        Summary::in_passes(observed.iter().copied(), observed.len() as u64, censored, support)
+    }
+
+    /// Like [`Summary::with_censored`] for `count` observed values, in bounded memory. Each clone of `observed` is one pass.
+    pub(crate) fn in_passes(
+        observed: impl Iterator<Item = f64> + Clone,
+        count: u64,
+        censored: u64,
+        support: Support,
+    ) -> Option<Summary> {
+        if count == 0 {
             return None;
         }
-        let values = [observed, &vec![f64::INFINITY; censored as usize]].concat();
-        let sorted = sorted(&values);
-        let moments = Moments::of(&values);
+        let (values, total) = (observed.chain(iter::repeat_n(f64::INFINITY, censored as usize)), count + censored);
+        let ranks = [1, Quantile::P50.rank(total), Quantile::P90.rank(total), Quantile::P99.rank(total), total];
+        let order_statistics = OrderStatistics::of(values.clone(), total, ranks);
+        let [min, p50, p90, p99, max] = ranks.map(|rank| order_statistics.at(rank));
+        let (mean, moments) = Moments::in_passes(values);
         let ci95 = moments.interval(support, 0.95);
         // For values between 0 and 1, `Moments::interval` already falls back to a distribution-free interval.
         let runs_needed = if support == Support::Share { None } else { moments.values_needed() };
-        Some(Summary {
-            count: observed.len() as u64,
-            censored,
-            mean: mean(&values),
-            p50: Quantile::P50.of(&sorted),
-            p90: Quantile::P90.of(&sorted),
-            p99: Quantile::P99.of(&sorted),
-            min: sorted[0],
-            max: sorted[sorted.len() - 1],
-            ci95,
-            runs_needed,
-        })
+        Some(Summary { count, censored, mean, p50, p90, p99, min, max, ci95, runs_needed })
     }
 }
 

@@ -36,21 +36,31 @@ pub struct Moments {
 impl Moments {
     /// Computes the moments of a sample, which must not be empty.
     pub fn of(values: &[f64]) -> Moments {
-        let mean = super::mean(values);
-        let sum_of_deviations =
-            |power: i32| values.iter().map(|value| (0..power).fold(1.0, |product, _| product * (value - mean))).sum::<f64>();
-        let (min, max) =
-            values.iter().fold((f64::INFINITY, f64::NEG_INFINITY), |(min, max), value| (value.min(min), value.max(max)));
-        Moments {
-            count: values.len() as u64,
-            // If all values are equal, use that value: the computed mean may have a rounding error.
-            mean: if min == max { min } else { mean },
-            sum_of_squares: sum_of_deviations(2),
-            sum_of_cubes: sum_of_deviations(3),
-            min,
-            max,
-            is_binary: values.iter().all(|value| is_binary(*value)),
-        }
+        assert!(!values.is_empty(), "the moments of an empty sample are undefined");
+        Moments::in_passes(values.iter().copied()).1
+    }
+
+    /// Computes the moments in two passes over `values`. Also returns the mean as [`super::mean`] computes it, which keeps its
+    /// rounding error if all values are equal.
+    pub(crate) fn in_passes(values: impl Iterator<Item = f64> + Clone) -> (f64, Moments) {
+        let (mut count, mut min, mut max, mut all_binary) = (0, f64::INFINITY, f64::NEG_INFINITY, true);
+        let observe = |value: &f64| {
+            (count, min, max) = (count + 1, value.min(min), value.max(max));
+            all_binary &= is_binary(*value);
+        };
+        let mean = values.clone().inspect(observe).sum::<f64>() / count as f64;
+        let add_powers = |(squares, cubes): (f64, f64), deviation: f64| {
+            (squares + deviation * deviation, cubes + deviation * deviation * deviation)
+        };
+        let (sum_of_squares, sum_of_cubes) = values.map(|value| value - mean).fold((0.0, 0.0), add_powers);
+        // If all values are equal, use that value: the computed mean may have a rounding error.
+        let exact_mean = if min == max { min } else { mean };
+        (mean, Moments { count, mean: exact_mean, sum_of_squares, sum_of_cubes, min, max, is_binary: all_binary })
+    }
+
+    /// Returns the sample standard deviation, or `None` for fewer than two values.
+    pub(crate) fn standard_deviation(&self) -> Option<f64> {
+        (self.count > 1).then(|| sqrt(self.sum_of_squares / (self.count as f64 - 1.0)))
     }
 
     pub fn all_equal(&self) -> bool {

@@ -4,10 +4,13 @@
 use super::bisection::bisect_integers;
 use super::{Interval, Moments, Quantile, Support};
 use quorate_engine::time::{Nanos, seconds};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// Latencies that agree in this many leading bits share a bucket.
 const BUCKET_BITS: u32 = 11;
+/// Up to this many runs, an interval buffers one number per run, which saves every second pass over their histograms.
+const BUFFERED_RUNS_MAX: u64 = 1 << 16;
 
 /// The latencies of one run's operations, as a histogram with a relative bucket width below 0.1 %.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -40,13 +43,25 @@ impl Latencies {
     }
 
     /// Builds the histogram from each bucket's `(largest latency, number of operations)`, in ascending order.
-    fn from_counts(buckets: impl Iterator<Item = (Nanos, u64)>) -> Latencies {
+    pub(crate) fn from_counts(buckets: impl Iterator<Item = (Nanos, u64)>) -> Latencies {
         let mut cumulative_count = 0;
         let buckets = buckets.map(|(max, count)| {
             cumulative_count += count;
             Bucket { max, cumulative_count }
         });
         Latencies { buckets: buckets.collect() }
+    }
+
+    /// The inverse of [`Latencies::from_counts`].
+    pub(crate) fn counts(&self) -> impl ExactSizeIterator<Item = (Nanos, u64)> {
+        let mut previous_cumulative = 0;
+        self.buckets.iter().map(move |Bucket { max, cumulative_count }| {
+            (*max, cumulative_count - std::mem::replace(&mut previous_cumulative, *cumulative_count))
+        })
+    }
+
+    pub(crate) fn heap_bytes(&self) -> usize {
+        self.buckets.capacity() * size_of::<Bucket>()
     }
 
     pub fn count(&self) -> u64 {
@@ -85,38 +100,65 @@ impl Latencies {
 #[derive(Clone, Debug)]
 pub struct PooledLatencies<'r> {
     runs: Vec<&'r Latencies>,
-    all: Latencies,
+    merged: MergedLatencies,
 }
 
 impl<'r> PooledLatencies<'r> {
     /// Pools the latencies of several runs. The order of the runs does not matter.
     pub fn of(runs: impl IntoIterator<Item = &'r Latencies>) -> PooledLatencies<'r> {
         let runs: Vec<&Latencies> = runs.into_iter().collect();
-        // Maps the upper limit of each bucket to (largest latency, number of operations).
-        let mut counts: BTreeMap<Nanos, (Nanos, u64)> = BTreeMap::new();
-        for run in &runs {
-            let mut previous_cumulative = 0;
-            for Bucket { max, cumulative_count } in &run.buckets {
-                let (merged_max, count) = counts.entry(bucket_end(*max)).or_default();
-                (*merged_max, *count) = ((*merged_max).max(*max), *count + (cumulative_count - previous_cumulative));
-                previous_cumulative = *cumulative_count;
-            }
-        }
-        PooledLatencies { runs, all: Latencies::from_counts(counts.into_values()) }
+        let merged = MergedLatencies::of(runs.iter().copied().map(Cow::Borrowed));
+        PooledLatencies { runs, merged }
     }
 
     /// Returns the merged histogram of all runs.
     pub fn all(&self) -> &Latencies {
-        &self.all
+        &self.merged.all
+    }
+
+    /// The confidence interval of a quantile, in seconds. An end is infinite if there are too few runs to bound it.
+    pub fn interval(&self, quantile: Quantile, level: f64) -> Interval {
+        self.merged.interval(self.runs.iter().copied().map(Cow::Borrowed), quantile, level)
+    }
+}
+
+/// The merged latencies of several runs. The size does not depend on the number of runs, which the caller keeps.
+#[derive(Clone, Debug)]
+pub(crate) struct MergedLatencies {
+    pub(crate) all: Latencies,
+    run_count: u64,
+    /// The largest number of operations in one run.
+    largest_run_size: u64,
+}
+
+impl MergedLatencies {
+    pub(crate) fn of<'r>(runs: impl Iterator<Item = Cow<'r, Latencies>>) -> MergedLatencies {
+        // Maps the upper limit of each bucket to (largest latency, number of operations).
+        let mut counts: BTreeMap<Nanos, (Nanos, u64)> = BTreeMap::new();
+        let (mut run_count, mut largest_run_size) = (0, 0);
+        for run in runs {
+            run_count += 1;
+            largest_run_size = largest_run_size.max(run.count());
+            for (max, count) in run.counts() {
+                let (merged_max, merged_count) = counts.entry(bucket_end(max)).or_default();
+                (*merged_max, *merged_count) = ((*merged_max).max(max), *merged_count + count);
+            }
+        }
+        MergedLatencies { all: Latencies::from_counts(counts.into_values()), run_count, largest_run_size }
     }
 
     /// The confidence interval of a quantile, in seconds. For each candidate latency, every run contributes the fraction of its
     /// operations that took no longer, and a confidence interval of the mean fraction decides whether the candidate is plausible.
-    /// An end of the interval is infinite if there are too few runs to bound it.
-    pub fn interval(&self, quantile: Quantile, level: f64) -> Interval {
+    /// `runs` must be the runs that were merged. Each candidate takes one or two passes over them.
+    pub(crate) fn interval<'r>(
+        &self,
+        runs: impl Iterator<Item = Cow<'r, Latencies>> + Clone,
+        quantile: Quantile,
+        level: f64,
+    ) -> Interval {
         let Some(bucket_index) = self.all.bucket_index(quantile) else { return Interval::UNBOUNDED };
         let (probability, buckets) = (quantile.to_f64(), &self.all.buckets);
-        let largest_run_size = self.runs.iter().map(|run| run.count()).max().unwrap_or(0) as f64;
+        let largest_run_size = self.largest_run_size as f64;
         // Computes the confidence interval of the fraction of operations that fall into `buckets`. Each run is one observation,
         // weighted by its number of operations and shifted so that the mean equals `probability` exactly when the pooled fraction
         // does.
@@ -124,9 +166,13 @@ impl<'r> PooledLatencies<'r> {
             let end = buckets.last().map(|bucket| bucket_end(bucket.max));
             let count_up_to = |run: &Latencies| end.map_or(0, |end| run.count_up_to(end));
             let weighted_share =
-                |run: &&Latencies| probability + (count_up_to(run) as f64 - probability * run.count() as f64) / largest_run_size;
-            let shares: Vec<f64> = self.runs.iter().map(|run| weighted_share(run).clamp(0.0, 1.0)).collect();
-            Moments::of(&shares).conservative_interval(Support::Share, level)
+                |run: &Latencies| probability + (count_up_to(run) as f64 - probability * run.count() as f64) / largest_run_size;
+            let shares = runs.clone().map(|run| weighted_share(&run).clamp(0.0, 1.0));
+            let (_, moments) = match self.run_count <= BUFFERED_RUNS_MAX {
+                true => Moments::in_passes(Vec::from_iter(shares).iter().copied()),
+                false => Moments::in_passes(shares),
+            };
+            moments.conservative_interval(Support::Share, level)
         };
         // Search outwards from the point estimate for the first bucket on each side that the runs rule out.
         let steps_up = exponential_search(buckets.len() - bucket_index, |step| {

@@ -2,9 +2,9 @@
 //! memory. The first pass over the rows computes the moments; later passes, if needed, find the exact quantiles.
 
 use super::Column;
-use super::select::{RankSelection, from_sort_key, sort_key};
 use super::summary::{LEVEL, MetricSummary};
 use crate::metrics;
+use crate::statistics::select::{RankSelection, from_sort_key, sort_key};
 use crate::statistics::{Interval, Moments, Quantile, Support, is_binary, quantile_ranks};
 use std::collections::BTreeMap;
 

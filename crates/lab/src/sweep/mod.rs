@@ -1,7 +1,7 @@
 //! A sweep runs one scenario over a grid of parameter values and many seeds, and produces one row per run in a fixed order.
 //! `grid` defines the points (combinations of values), `manifest` maps rows to runs, and `partitioning` splits the rows into
 //! parts (one file each) and assigns the parts to shards (one process each). `columns` and `rows` hold the results and their
-//! digest; `select`, `summary` and `print` summarise them. This module uses no files or threads.
+//! digest; `summary` and `print` summarise them. This module uses no files or threads.
 
 mod column_totals;
 mod columns;
@@ -10,7 +10,6 @@ mod manifest;
 mod partitioning;
 mod print;
 mod rows;
-mod select;
 mod summary;
 
 pub use columns::Column;

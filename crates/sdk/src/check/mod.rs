@@ -15,12 +15,13 @@ use crate::parallel::{run_jobs, run_until_error};
 use crate::report::{self, ScenarioSource};
 use crate::run::{classify_failure, run_error};
 use crate::scenario_file::{self, SourceTexts};
+use crate::spill;
 use crate::validate::scenario_files;
 use quorate_harness::registry::Registry;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
-use quorate_lab::run::{MultiRunReport, RunFailure, SeedResult, SequentialRuns, check_with_protocol, run_seed_result};
+use quorate_lab::run::{MultiRunReport, RunAccumulator, RunFailure, StoppingTest, check_with_protocol, run_seed_result};
 use quorate_lab::text::{is_table, line_of};
 use std::path::{Path, PathBuf};
 
@@ -146,14 +147,17 @@ fn check_file<'p>(flags: &CheckFlags, file: &Path, plan: &'p Plan) -> Result<(Ch
     let source = SourceTexts::read(file)?;
     let overrides = scenario_file::overrides(&flags.set)?;
     let add_replay = |case: Case| {
-        let failure = case.seed.map(|seed| Failure {
-            seed,
-            digest: runs[(seed - report.first_seed) as usize].digest.to_string(),
-            replay: replay_command(file, &flags.set, seed),
-            shrink: command_words("shrink", file, &flags.set, seed).join(" "),
-        });
+        let describe_failure = |seed| {
+            runs.digest_of(seed).map_err(spill::error).map(|digest| Failure {
+                seed,
+                digest: digest.to_string(),
+                replay: replay_command(file, &flags.set, seed),
+                shrink: command_words("shrink", file, &flags.set, seed).join(" "),
+            })
+        };
+        let failure = case.seed.map(describe_failure).transpose()?;
         let line = case.expectation.as_ref().and_then(|name| line_of(&source.source(), &overrides, "expect", name));
-        CheckedCase { case, failure, line }
+        Ok(CheckedCase { case, failure, line })
     };
     let checked = CheckedFile {
         file: file.to_path_buf(),
@@ -163,7 +167,7 @@ fn check_file<'p>(flags: &CheckFlags, file: &Path, plan: &'p Plan) -> Result<(Ch
         seed_budget,
         first_seed: report.first_seed,
         digest: report.digest.to_string(),
-        cases: report.cases().into_iter().map(add_replay).collect(),
+        cases: report.cases().into_iter().map(add_replay).collect::<Result<_, CliError>>()?,
     };
     Ok((checked, report))
 }
@@ -182,7 +186,7 @@ pub(crate) fn run_seeds<'p>(
     seeds: Seeds,
     file: &Path,
     run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
-) -> Result<(MultiRunReport<'p>, Vec<SeedResult>), CliError> {
+) -> Result<(MultiRunReport<'p>, RunAccumulator<'p>), CliError> {
     /// Number of seeds that run in parallel before the expectations are tested again. Results after the deciding seed are
     /// discarded.
     const SEEDS_PER_BLOCK: u64 = 32;
@@ -195,9 +199,10 @@ pub(crate) fn run_seeds<'p>(
         )));
     }
     // Results are added in seed order, so the stopping point does not depend on the number of threads.
-    let mut sequential = SequentialRuns::new(plan, seed_budget, matches!(seeds, Seeds::All(_)));
+    let mut stopping = StoppingTest::new(plan, seed_budget, matches!(seeds, Seeds::All(_)));
+    let mut runs = spill::accumulator(plan);
     let mut next_index = 0;
-    while !sequential.is_decided() {
+    while !stopping.is_decided() {
         let block = next_index..seed_budget.min(next_index + SEEDS_PER_BLOCK);
         next_index = block.end;
         let run = |index: u64| {
@@ -205,13 +210,15 @@ pub(crate) fn run_seeds<'p>(
             run_seed_result(plan, seed).map_err(|failure| run_error(seed, &failure))
         };
         for run in run_until_error(block, run) {
-            if sequential.is_decided() {
+            if stopping.is_decided() {
                 break;
             }
-            sequential.add_run(run?);
+            let run = run?;
+            stopping.add_run(&run);
+            runs.add_run(run).map_err(spill::error)?;
         }
     }
-    Ok(sequential.finish())
+    Ok((runs.summarise(stopping.rule()).map_err(spill::error)?, runs))
 }
 
 /// Number of cases by verdict, over all files.

@@ -9,6 +9,7 @@ use crate::parallel::thread_pool;
 use crate::plot::runs::{RunResult, run_seeds};
 use crate::run::run_error;
 use crate::scenario_file;
+use crate::spill;
 use quorate_harness::registry::Registry;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::VerdictStatus;
@@ -41,7 +42,8 @@ pub(super) fn result_page(registry: &Registry, flags: &ReportFlags, path: &Path)
     let run_error = |seed, failure: &RunFailure| result.run_error(seed, failure);
     let seeds = Seeds::All(result.seeds.unwrap_or(1));
     let (report, runs) = thread_pool(flags.threads)?.install(|| check::run_seeds(&result.plan, seeds, path, &run_error))?;
-    result.check_digest(if result.seeds.is_some() { report.digest } else { runs[0].digest })?;
+    let digest = if result.seeds.is_some() { report.digest } else { runs.digest_of(report.first_seed).map_err(spill::error)? };
+    result.check_digest(digest)?;
     Ok((page(&result.plan, &report, &ScenarioSource::Page, flags.threads, &run_error)?, report.verdict.into()))
 }
 

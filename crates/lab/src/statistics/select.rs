@@ -14,7 +14,7 @@ const BUFFERED_MAX: u64 = 2_048;
 /// A search for the values at given ranks. While [`RankSelection::needs_pass`] is true, the caller must `add` every value once,
 /// in any order, and then call `end_pass`.
 #[derive(Clone, Debug)]
-pub(super) struct RankSelection {
+pub(crate) struct RankSelection {
     ranges: Vec<KeyRange>,
     /// `(rank, sort key)` of each rank resolved so far.
     found: Vec<(u64, u64)>,
@@ -36,20 +36,20 @@ struct KeyRange {
 }
 
 /// Maps a value to an integer with the same order as `total_cmp`.
-pub(super) fn sort_key(value: f64) -> u64 {
+pub(crate) fn sort_key(value: f64) -> u64 {
     let bits = value.to_bits();
     // Invert negative floats entirely, and set the sign bit of the others.
     bits ^ if bits >> 63 == 1 { u64::MAX } else { 1 << 63 }
 }
 
 /// The inverse of [`sort_key`].
-pub(super) fn from_sort_key(key: u64) -> f64 {
+pub(crate) fn from_sort_key(key: u64) -> f64 {
     f64::from_bits(key ^ if key >> 63 == 1 { 1 << 63 } else { u64::MAX })
 }
 
 impl RankSelection {
     /// Starts a search among `count` values between two sort keys.
-    pub(super) fn new(low: u64, high: u64, count: u64, ranks: impl IntoIterator<Item = u64>) -> RankSelection {
+    pub(crate) fn new(low: u64, high: u64, count: u64, ranks: impl IntoIterator<Item = u64>) -> RankSelection {
         let mut ranks: Vec<u64> = ranks.into_iter().collect();
         ranks.sort_unstable();
         ranks.dedup();
@@ -59,7 +59,7 @@ impl RankSelection {
     }
 
     /// Resolves the ranks directly from a complete histogram of sort keys, so that no further pass is needed.
-    pub(super) fn from_counts(counts: &BTreeMap<u64, u64>, ranks: impl IntoIterator<Item = u64>) -> RankSelection {
+    pub(crate) fn from_counts(counts: &BTreeMap<u64, u64>, ranks: impl IntoIterator<Item = u64>) -> RankSelection {
         // Accumulate the counts to get the highest rank of each distinct value.
         let add_counts = |count_up_to: &mut u64, (key, count): (&u64, &u64)| {
             *count_up_to += count;
@@ -70,12 +70,12 @@ impl RankSelection {
         RankSelection { ranges: Vec::new(), found: ranks.into_iter().map(|rank| (rank, key_at(rank))).collect() }
     }
 
-    pub(super) fn needs_pass(&self) -> bool {
+    pub(crate) fn needs_pass(&self) -> bool {
         !self.ranges.is_empty()
     }
 
     /// Adds a value during a pass. Values outside the ranges that are still searched are ignored.
-    pub(super) fn add(&mut self, value: f64) {
+    pub(crate) fn add(&mut self, value: f64) {
         let key = sort_key(value);
         for range in &mut self.ranges {
             if key < range.low {
@@ -91,7 +91,7 @@ impl RankSelection {
         }
     }
 
-    pub(super) fn end_pass(&mut self) {
+    pub(crate) fn end_pass(&mut self) {
         for mut range in std::mem::take(&mut self.ranges) {
             if range.counts.is_empty() {
                 range.buffered.sort_unstable();
@@ -125,7 +125,7 @@ impl RankSelection {
     }
 
     /// Returns the value at `rank`. Call this only when no more passes are needed.
-    pub(super) fn value_at(&self, rank: u64) -> f64 {
+    pub(crate) fn value_at(&self, rank: u64) -> f64 {
         let found = self.found.iter().find(|(known, _)| *known == rank);
         from_sort_key(found.expect("the search must be finished and must include this rank").1)
     }

@@ -1,0 +1,103 @@
+//! Judges an expectation over runs that arrive one at a time. The tally has a fixed size: it counts the verdicts on the single
+//! runs, and gets the values again only if a statistic needs them.
+
+use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
+use super::{Claim, Expectation, MetricRef, Subject};
+use crate::statistics::Latencies;
+use std::borrow::Cow;
+
+pub(crate) struct ExpectationTally<'p> {
+    expectation: &'p Expectation,
+    runs: usize,
+    /// The verdict on the first run alone, which stands if no other run follows.
+    first_verdict: Option<ExpectationVerdict>,
+    failed: Occurrences,
+    undecided: Occurrences,
+    /// The index and value of the run that violates the bound the most or satisfies it the least. Ties go to the earliest run.
+    worst: Option<(usize, f64)>,
+}
+
+/// The runs that have one status when judged alone.
+#[derive(Default)]
+struct Occurrences {
+    count: u64,
+    /// The index and the description of the first such run.
+    first: Option<(usize, String)>,
+}
+
+impl<'p> ExpectationTally<'p> {
+    pub(crate) fn new(expectation: &'p Expectation) -> ExpectationTally<'p> {
+        let (failed, undecided) = Default::default();
+        ExpectationTally { expectation, runs: 0, first_verdict: None, failed, undecided, worst: None }
+    }
+
+    /// Adds the next run in seed order.
+    pub(crate) fn add_run(&mut self, run: &impl RunResults) {
+        let (claim, index) = (&self.expectation.claim, self.runs);
+        self.runs += 1;
+        self.first_verdict.get_or_insert_with(|| self.expectation.judge_one(run));
+        let occurrences = match claim.judge_run(run) {
+            VerdictStatus::Held => None,
+            VerdictStatus::Failed => Some(&mut self.failed),
+            VerdictStatus::Undecided => Some(&mut self.undecided),
+        };
+        if let Some(occurrences) = occurrences {
+            occurrences.count += 1;
+            occurrences.first.get_or_insert_with(|| (index, claim.describe_run(run)));
+        }
+        if let Claim::Compare(comparison) = claim {
+            let value = comparison.value_of(run);
+            if self.worst.is_none_or(|(_, worst)| comparison.badness(value) > comparison.badness(worst)) {
+                self.worst = Some((index, value));
+            }
+        }
+    }
+
+    /// Judges the runs so far. `values_of` and `latencies` must yield one item for each of them, in the same order.
+    pub(crate) fn verdict<'r, V: Iterator<Item = Option<f64>> + Clone>(
+        &self,
+        values_of: impl FnOnce(&'p MetricRef) -> V,
+        latencies: impl Iterator<Item = Cow<'r, Latencies>> + Clone,
+        rule: StoppingRule,
+    ) -> ExpectationVerdict {
+        if self.runs < 2 {
+            let no_runs_verdict = || ExpectationVerdict { observed: "no runs".to_string(), ..ExpectationVerdict::default() };
+            return self.first_verdict.clone().unwrap_or_else(no_runs_verdict);
+        }
+        let (per_run, runs) = (self.judge_each_run(), self.runs as u64);
+        let (Claim::Compare(comparison), Some((worst, worst_value))) = (&self.expectation.claim, self.worst) else {
+            return per_run;
+        };
+        let estimate = match &comparison.subject {
+            Subject::EachRun(_) => return ExpectationVerdict { value: Some(worst_value), worst: Some(worst), ..per_run },
+            // A run either counts against a rate or does not, so the first failed run in `per_run.worst` is already the worst.
+            Subject::Rate(_) => return comparison.judge_rate(runs, rule, per_run),
+            Subject::Operations(quantile) => comparison.judge_operations(*quantile, latencies, runs),
+            Subject::Statistic(statistic, metric) => comparison.judge_statistic(*statistic, metric, values_of(metric), rule),
+        };
+        estimate.with_run_counts(ExpectationVerdict { worst: Some(worst), ..per_run })
+    }
+
+    /// Judges each run in isolation. The claim fails if any run fails, and is otherwise undecided if any run is undecided.
+    fn judge_each_run(&self) -> ExpectationVerdict {
+        let ExpectationTally { runs, failed, undecided, .. } = self;
+        let describe = |status: VerdictStatus, count: u64, first_run: &str| {
+            (status, format!("{} in {count} of {runs} runs; in the first: {first_run}", status.name()))
+        };
+        let (standing, observed) = match (&failed.first, &undecided.first) {
+            (Some((_, first_run)), _) => describe(VerdictStatus::Failed, failed.count, first_run),
+            (None, Some((_, first_run))) => describe(VerdictStatus::Undecided, undecided.count, first_run),
+            (None, None) => (VerdictStatus::Held, format!("held in all {runs} runs")),
+        };
+        let first_failed = failed.first.as_ref().map(|(index, _)| *index);
+        ExpectationVerdict {
+            standing,
+            observed,
+            failed: failed.count,
+            undecided: undecided.count,
+            first_failed,
+            worst: first_failed,
+            ..ExpectationVerdict::default()
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! Counts how often each check failed, over runs that arrive one at a time.
+
+use super::SeedResult;
+use crate::expect::{RunResults, VerdictStatus};
+use quorate_check::Verdict;
+
+/// The result of one check over many runs.
+#[derive(Clone, PartialEq, Debug)]
+pub struct CheckSummary {
+    /// The name of the check.
+    pub name: &'static str,
+    /// Failed if any run failed, otherwise undecided if any run is undecided.
+    pub standing: VerdictStatus,
+    /// Number of runs with a violation.
+    pub failed: u64,
+    /// Number of runs in which the check was undecided.
+    pub undecided: u64,
+    /// Number of runs in which the check was skipped, because the protocol does not guarantee the property under the faults
+    /// of that run.
+    pub not_judged: u64,
+    /// The first seed with a violation.
+    pub first_failed_seed: Option<u64>,
+    /// The evidence of the first violation. Without violations, the reason given by the first undecided run; if all runs were
+    /// skipped, the reason for skipping.
+    pub evidence: String,
+    /// The 95 % upper confidence bound on the failure rate. `None` unless the check was evaluated and always held.
+    pub failures_below: Option<f64>,
+}
+
+/// A tally for each check that appears in any run. Some checks are reported only by runs in which they failed, so a run that does
+/// not report a check passed it.
+#[derive(Default)]
+pub(super) struct CheckTallies {
+    runs: u64,
+    checks: Vec<(&'static str, CheckTally)>,
+}
+
+#[derive(Default)]
+struct CheckTally {
+    failed: Occurrences,
+    undecided: Occurrences,
+    not_judged: Occurrences,
+}
+
+/// The runs with one kind of verdict.
+#[derive(Default)]
+struct Occurrences {
+    count: u64,
+    /// The seed and the evidence of the first such run.
+    first: Option<(u64, String)>,
+}
+
+impl CheckTallies {
+    pub(super) fn add_run(&mut self, run: &SeedResult) {
+        self.runs += 1;
+        for (name, _) in &run.checks {
+            if !self.checks.iter().any(|(known, _)| known == name) {
+                self.checks.push((name, CheckTally::default()));
+            }
+        }
+        for (name, tally) in &mut self.checks {
+            let (occurrences, evidence) = match run.check(name) {
+                None | Some(Verdict::Ok) => continue,
+                Some(Verdict::Violation(evidence)) => (&mut tally.failed, evidence),
+                Some(Verdict::Unknown(reason)) => (&mut tally.undecided, reason),
+                Some(Verdict::NotJudged(reason)) => (&mut tally.not_judged, reason),
+            };
+            occurrences.count += 1;
+            occurrences.first.get_or_insert_with(|| (run.seed, evidence.clone()));
+        }
+    }
+
+    pub(super) fn summaries(&self) -> Vec<CheckSummary> {
+        self.checks.iter().map(|(name, tally)| tally.summary(name, self.runs)).collect()
+    }
+}
+
+impl CheckTally {
+    fn summary(&self, name: &'static str, runs: u64) -> CheckSummary {
+        let CheckTally { failed, undecided, not_judged } = self;
+        let judged_runs = runs - not_judged.count;
+        let (standing, evidence_run) = match (&failed.first, &undecided.first) {
+            (Some(first), _) => (VerdictStatus::Failed, Some(first)),
+            (None, Some(first)) => (VerdictStatus::Undecided, Some(first)),
+            (None, None) => (VerdictStatus::Held, not_judged.first.as_ref().filter(|_| judged_runs == 0)),
+        };
+        CheckSummary {
+            name,
+            standing,
+            failed: failed.count,
+            undecided: undecided.count,
+            not_judged: not_judged.count,
+            first_failed_seed: failed.first.as_ref().map(|(seed, _)| *seed),
+            evidence: evidence_run.map_or_else(String::new, |(_, evidence)| evidence.clone()),
+            failures_below: (standing == VerdictStatus::Held && judged_runs > 0).then(|| failure_rate_bound(judged_runs)),
+        }
+    }
+}
+
+pub(crate) fn summarise_checks(runs: &[SeedResult]) -> Vec<CheckSummary> {
+    let mut tallies = CheckTallies::default();
+    runs.iter().for_each(|run| tallies.add_run(run));
+    tallies.summaries()
+}
+
+/// The one-sided 95 % Clopper-Pearson upper bound on the probability of an event that never occurred in `runs` runs.
+/// Approximately 3 / `runs` (the rule of three).
+fn failure_rate_bound(runs: u64) -> f64 {
+    -libm::expm1(libm::log(0.05) / runs as f64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::statistics::Latencies;
+    use quorate_engine::outcome::Digest;
+
+    fn run(seed: u64, checks: &[(&'static str, Verdict)]) -> SeedResult {
+        SeedResult {
+            seed,
+            digest: Digest(0),
+            verdict: VerdictStatus::Held,
+            checks: checks.to_vec(),
+            metrics: Vec::new(),
+            slices: Vec::new(),
+            latencies: Latencies::default(),
+        }
+    }
+
+    #[test]
+    fn the_failure_rate_bound_follows_the_rule_of_three() {
+        for (runs, bound) in [(1, 0.95), (2, 0.776_393), (10, 0.258_866), (1_000, 0.002_991_2)] {
+            assert!((failure_rate_bound(runs) - bound).abs() < 1e-6, "{runs}: {}", failure_rate_bound(runs));
+        }
+    }
+
+    #[test]
+    fn checks_reported_by_a_single_run_are_included() {
+        let broken = ("rare", Verdict::Violation("evidence".to_string()));
+        let runs = [run(3, &[("usual", Verdict::Ok)]), run(4, &[("usual", Verdict::Ok), broken])];
+        let summaries = summarise_checks(&runs);
+        let summaries: Vec<_> = summaries.iter().map(|check| (check.name, check.failed, check.first_failed_seed)).collect();
+        assert_eq!(summaries, [("usual", 0, None), ("rare", 1, Some(4))]);
+    }
+}
