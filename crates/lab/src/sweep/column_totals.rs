@@ -1,15 +1,13 @@
 //! Accumulates one metric (a column) over the runs of one point of a sweep's parameter grid, without keeping all values in
 //! memory. The first pass over the rows computes the moments; later passes, if needed, find the exact quantiles.
 
-use super::Column;
 use super::select::{RankSelection, from_sort_key, sort_key};
 use super::summary::{LEVEL, MetricSummary};
+use super::value_counts::{Added, ValueCounts};
+use super::{Cell, Cells, Column};
 use crate::metrics;
 use crate::statistics::{Interval, Moments, Quantile, Support, is_binary, quantile_ranks};
-use std::collections::BTreeMap;
-
-/// A column with at most this many distinct values is kept as an exact histogram, so its quantiles need only one pass.
-const DISTINCT_MAX: usize = 256;
+use std::iter::repeat_n;
 
 /// The rank of a quantile and of the ends of its confidence interval. An end is `None` if it is unbounded.
 #[derive(Clone, Copy, Debug)]
@@ -33,9 +31,9 @@ pub(super) struct ColumnTotals {
     support: Support,
     min: u64,
     max: u64,
-    /// Number of occurrences of each value, or `None` once there are more than [`DISTINCT_MAX`] distinct values. Most metrics are
-    /// small counts and stay below the limit.
-    histogram: Option<BTreeMap<u64, u64>>,
+    /// Number of occurrences of each value, or `None` once there are too many distinct values. Most metrics are small counts
+    /// and stay below the limit, so their quantiles need only one pass.
+    histogram: Option<ValueCounts>,
     /// Every value of the column, if the point has few enough runs to keep them in memory.
     buffered: Vec<f64>,
     /// The search for the quantiles, which starts after the first pass.
@@ -60,7 +58,7 @@ impl ColumnTotals {
             support: metrics::support(&column.name, column.unit),
             min: u64::MAX,
             max: 0,
-            histogram: Some(BTreeMap::new()),
+            histogram: Some(ValueCounts::default()),
             buffered: Vec::new(),
             selection: None,
         }
@@ -71,49 +69,58 @@ impl ColumnTotals {
     }
 
     /// Adds a block of rows during the first pass.
-    pub(super) fn add_block(&mut self, column: &[Option<f64>], should_buffer: bool) {
-        let present_values = || column.iter().copied().flatten();
-        let Some(first) = present_values().next() else { return };
-        if column.iter().all(|value| value.map(f64::to_bits) == Some(first.to_bits())) {
-            // Fast path for a constant block. It is the common case, because most counters are 0 in every run.
-            self.merge_moments(column.len() as f64, first, 0.0, 0.0);
-            self.record_occurrences(sort_key(first), column.len() as u64);
-        } else {
-            let mut keys: Vec<u64> = present_values().map(sort_key).collect();
-            let count = keys.len() as f64;
-            let mean = present_values().sum::<f64>() / count;
-            let sum =
-                |power: i32| present_values().map(|value| (0..power).fold(1.0, |product, _| product * (value - mean))).sum();
-            self.merge_moments(count, mean, sum(2), sum(3));
-            if self.histogram.is_some() {
-                keys.sort_unstable();
-                keys.chunk_by(|first, other| first == other)
-                    .for_each(|group| self.record_occurrences(group[0], group.len() as u64));
-            } else {
-                keys.iter().for_each(|key| self.update_range(*key));
+    pub(super) fn add_block(&mut self, column: &Cells, should_buffer: bool) {
+        match column {
+            Cells::Constant { cell, len } => {
+                if let Some(value) = cell.value() {
+                    self.add_constant(value, *len, should_buffer);
+                }
             }
+            Cells::Varying(cells) => self.add_varying(cells, should_buffer),
         }
+    }
+
+    fn add_constant(&mut self, value: f64, count: usize, should_buffer: bool) {
+        self.merge_moments(count as f64, value, 0.0, 0.0);
+        self.record_occurrences(sort_key(value), count as u64);
+        // A product would round differently from the sum in row order. Zeros, the most common constant, need no additions.
+        if value != 0.0 {
+            self.sum = repeat_n(value, count).fold(self.sum, |sum, value| sum + value);
+        }
+        if should_buffer {
+            self.buffered.extend(repeat_n(value, count));
+        }
+    }
+
+    fn add_varying(&mut self, cells: &[Cell], should_buffer: bool) {
+        let present_values = || cells.iter().filter_map(|cell| cell.value());
         // Summing in row order gives exactly the same mean as other reports of these runs.
-        self.sum = present_values().fold(self.sum, |sum, value| sum + value);
+        let (count, block_sum, sum) = present_values()
+            .fold((0_u64, -0.0, self.sum), |(count, block_sum, sum), value| (count + 1, block_sum + value, sum + value));
+        let mean = block_sum / count as f64;
+        let (squares, cubes) = present_values().map(|value| value - mean).fold((-0.0, -0.0), |(squares, cubes), deviation| {
+            (squares + deviation * deviation, cubes + deviation * deviation * deviation)
+        });
+        self.merge_moments(count as f64, mean, squares, cubes);
+        self.sum = sum;
+        present_values().for_each(|value| self.record_occurrences(sort_key(value), 1));
         if should_buffer {
             self.buffered.extend(present_values());
         }
     }
 
     /// Records `count` occurrences of one value. Discards the histogram once it has too many distinct values.
+    #[inline]
     fn record_occurrences(&mut self, key: u64, count: u64) {
-        self.update_range(key);
         if let Some(histogram) = &mut self.histogram {
-            *histogram.entry(key).or_insert(0) += count;
-            if histogram.len() > DISTINCT_MAX {
-                self.histogram = None;
+            match histogram.add(key, count) {
+                Added::Known => return,
+                Added::New => {}
+                Added::Overflow => self.histogram = None,
             }
         }
-    }
-
-    fn update_range(&mut self, key: u64) {
         (self.min, self.max) = (self.min.min(key), self.max.max(key));
-        self.is_binary &= is_binary(from_sort_key(key));
+        self.is_binary = self.is_binary && is_binary(from_sort_key(key));
     }
 
     /// Merges the sums of squares and cubes of another sample (Chan, Golub and LeVeque 1983, pairwise update; for cubes Pébay
@@ -136,7 +143,7 @@ impl ColumnTotals {
     pub(super) fn finish_first_pass(&mut self, ranks: &[Ranks; 3], should_buffer: bool) {
         let wanted_ranks = ranks.iter().flat_map(|ranks| [Some(ranks.estimate), ranks.low, ranks.high]).flatten();
         self.selection = Some(match self.histogram.take() {
-            Some(histogram) => RankSelection::from_counts(&histogram, wanted_ranks),
+            Some(histogram) => RankSelection::from_counts(&histogram.sorted(), wanted_ranks),
             None => {
                 let mut selection = RankSelection::new(self.min, self.max, self.count, wanted_ranks);
                 while should_buffer && selection.needs_pass() {
@@ -150,9 +157,12 @@ impl ColumnTotals {
     }
 
     /// Adds a block of rows during a later pass.
-    pub(super) fn add_in_later_pass(&mut self, column: &[Option<f64>]) {
-        if let Some(selection) = &mut self.selection {
-            column.iter().flatten().for_each(|value| selection.add(*value));
+    pub(super) fn add_in_later_pass(&mut self, column: &Cells) {
+        let Some(selection) = &mut self.selection else { return };
+        let add = |cell: Cell| cell.value().into_iter().for_each(|value| selection.add(value));
+        match column {
+            Cells::Constant { cell, len } => repeat_n(*cell, *len).for_each(add),
+            Cells::Varying(cells) => cells.iter().copied().for_each(add),
         }
     }
 

@@ -1,8 +1,9 @@
 //! A sweep runs one scenario over a grid of parameter values and many seeds, and produces one row per run in a fixed order.
 //! `grid` defines the points (combinations of values), `manifest` maps rows to runs, and `partitioning` splits the rows into
-//! parts (one file each) and assigns the parts to shards (one process each). `columns` and `rows` hold the results and their
-//! digest; `select`, `summary` and `print` summarise them. This module uses no files or threads.
+//! parts (one file each) and assigns the parts to shards (one process each). `columns`, `cells` and `rows` hold the results and
+//! their digest; `select`, `summary` and `print` summarise them. This module uses no files or threads.
 
+mod cells;
 mod column_totals;
 mod columns;
 mod grid;
@@ -12,7 +13,9 @@ mod print;
 mod rows;
 mod select;
 mod summary;
+mod value_counts;
 
+pub use cells::{Cell, Cells};
 pub use columns::Column;
 pub use grid::{Axis, grid, settings};
 pub(crate) use grid::{parse_number, value_indices};
@@ -173,7 +176,7 @@ mod tests {
             sweep.push(&mut rows, &result);
         }
         let index = sweep.manifest.columns.iter().position(|column| column.name == "messages.total").unwrap();
-        let messages: Vec<f64> = rows.values[index].iter().copied().flatten().collect();
+        let messages: Vec<f64> = rows.values[index].clone().into_iter().flatten().collect();
         // Each node sends to one other node per round, so more nodes send more messages.
         assert!(messages[2] > messages[1] && rows.len() == 5, "{messages:?}");
     }

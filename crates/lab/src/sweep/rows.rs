@@ -2,7 +2,7 @@
 //! which includes the row number. It is therefore independent of how the rows are split into files and of the order in which they
 //! are added, but changes if any row is altered, moved or missing.
 
-use super::Manifest;
+use super::{Cell, Cells, Manifest};
 use crate::expect::VerdictStatus;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::{Hasher64, mix};
@@ -15,19 +15,19 @@ pub struct Rows {
     pub first: u64,
     pub digests: Vec<Digest>,
     pub verdicts: Vec<VerdictStatus>,
-    /// The values of each column; `None` where a run has none. Invariant: columns have equal length and contain no NaN.
-    pub values: Vec<Vec<Option<f64>>>,
+    /// The values of each column. Invariant: columns have equal length and contain no NaN.
+    pub values: Vec<Cells>,
 }
 
 impl Rows {
     pub fn empty(first: u64, columns: usize) -> Rows {
-        Rows { first, digests: Vec::new(), verdicts: Vec::new(), values: vec![Vec::new(); columns] }
+        Rows { first, digests: Vec::new(), verdicts: Vec::new(), values: vec![Cells::EMPTY; columns] }
     }
 
+    /// Makes room for more rows. A column allocates its share only when it starts to vary.
     pub fn reserve(&mut self, additional: usize) {
         self.digests.reserve_exact(additional);
         self.verdicts.reserve_exact(additional);
-        self.values.iter_mut().for_each(|column| column.reserve_exact(additional));
     }
 
     pub fn len(&self) -> usize {
@@ -47,15 +47,15 @@ impl Rows {
     ) {
         self.digests.push(digest);
         self.verdicts.push(verdict);
-        let mut value_count = 0;
+        let (length, capacity) = (self.len(), self.digests.capacity());
+        let (columns, mut value_count) = (self.values.as_mut_slice(), 0);
         for (value, column) in values {
-            self.values[*column].push(value);
+            columns[*column].push(Cell::new(value), capacity);
             value_count += 1;
         }
         // Pad the columns that this run's protocol does not have.
-        if value_count < self.values.len() {
-            let length = self.digests.len();
-            self.values.iter_mut().for_each(|column| column.resize(length, None));
+        if value_count < columns.len() {
+            columns.iter_mut().filter(|column| column.len() < length).for_each(|column| column.push(Cell::MISSING, capacity));
         }
     }
 
@@ -64,12 +64,14 @@ impl Rows {
         assert_eq!(self.first + self.len() as u64, other.first, "an appended block must start right after the last row");
         self.digests.extend(other.digests);
         self.verdicts.extend(other.verdicts);
-        self.values.iter_mut().zip(other.values).for_each(|(column, more)| column.extend(more));
+        let capacity = self.digests.capacity();
+        self.values.iter_mut().zip(other.values).for_each(|(column, more)| column.append(more, capacity));
     }
 }
 
-/// Number of rows hashed together, so that their hash states fit into the L1 cache.
-const ROWS_PER_CHUNK: usize = 512;
+/// Number of rows hashed together. Each step of a row's hash waits for a multiplication, so interleaving several rows keeps the
+/// processor busy. The states of this many rows still fit into registers.
+const INTERLEAVED_ROWS: usize = 8;
 
 /// The digest of the rows added so far. They may be added in any order, but each only once.
 #[derive(Clone, Debug)]
@@ -101,22 +103,30 @@ impl RowDigest {
             hash.write_u64(verdict_code(rows.verdicts[index]));
             hash
         };
-        // Hashing column by column interleaves the rows' independent hashes, which exploits instruction-level parallelism.
-        for start in (0..rows.len()).step_by(ROWS_PER_CHUNK) {
-            let chunk = start..rows.len().min(start + ROWS_PER_CHUNK);
-            let mut hashes: Vec<Hasher64> = chunk.clone().map(&mut start_hash).collect();
-            for column in &rows.values {
-                for (hash, value) in hashes.iter_mut().zip(&column[chunk.clone()]) {
-                    // Missing values are hashed like a NaN, which no column contains.
-                    hash.write_u64(value.map_or(u64::MAX, f64::to_bits));
-                }
-            }
-            for (row, hash) in (rows.first + start as u64..).zip(&hashes) {
-                let hash = hash.finish64();
-                self.sum = self.sum.wrapping_add(u128::from(mix(hash, row)) << 64 | u128::from(hash));
-            }
+        let interleaved_end = rows.len() - rows.len() % INTERLEAVED_ROWS;
+        for start in (0..interleaved_end).step_by(INTERLEAVED_ROWS) {
+            self.add_hashes::<INTERLEAVED_ROWS>(rows, start, std::array::from_fn(|offset| start_hash(start + offset)));
+        }
+        for index in interleaved_end..rows.len() {
+            self.add_hashes(rows, index, [start_hash(index)]);
         }
         self.rows += rows.len() as u64;
+    }
+
+    /// Completes the hashes of the `N` rows from index `start` with their metrics, and adds them to the sum.
+    fn add_hashes<const N: usize>(&mut self, rows: &Rows, start: usize, mut hashes: [Hasher64; N]) {
+        for column in &rows.values {
+            match column {
+                Cells::Constant { cell, .. } => hashes.iter_mut().for_each(|hash| hash.write_u64(cell.bits())),
+                Cells::Varying(cells) => {
+                    hashes.iter_mut().zip(&cells[start..][..N]).for_each(|(hash, cell)| hash.write_u64(cell.bits()));
+                }
+            }
+        }
+        for (row, hash) in (rows.first + start as u64..).zip(hashes) {
+            let hash = hash.finish64();
+            self.sum = self.sum.wrapping_add(u128::from(mix(hash, row)) << 64 | u128::from(hash));
+        }
     }
 
     /// Adds the rows of another digest.
@@ -169,6 +179,12 @@ mod tests {
         rows
     }
 
+    fn edit_column(rows: &mut Rows, column: usize, edit: impl FnOnce(&mut [Option<f64>])) {
+        let mut values: Vec<Option<f64>> = rows.values[column].clone().into_iter().collect();
+        edit(&mut values);
+        rows.values[column] = values.into_iter().collect();
+    }
+
     fn digest(blocks: &[Rows]) -> Digest {
         let (manifest, mut digest) = (manifest(), RowDigest::EMPTY);
         blocks.iter().for_each(|block| digest.add(&manifest, block));
@@ -194,13 +210,13 @@ mod tests {
             |rows| rows.digests[5].0 ^= 1,
             |rows| rows.digests[5].0 ^= 1 << 127,
             |rows| rows.verdicts[64] = VerdictStatus::Undecided,
-            |rows| rows.values[1][7] = None,
-            |rows| rows.values[0][0] = Some(-0.0),
-            |rows| rows.values[1].swap(8, 9),
+            |rows| edit_column(rows, 1, |values| values[7] = None),
+            |rows| edit_column(rows, 0, |values| values[0] = Some(-0.0)),
+            |rows| edit_column(rows, 1, |values| values.swap(8, 9)),
             |rows| {
                 rows.digests.swap(3, 4);
-                rows.values[0].swap(3, 4);
-                rows.values[1].swap(3, 4);
+                edit_column(rows, 0, |values| values.swap(3, 4));
+                edit_column(rows, 1, |values| values.swap(3, 4));
             },
         ];
         for change in changes {
@@ -218,6 +234,6 @@ mod tests {
         let mut rows = Rows::empty(0, 3);
         rows.push(Digest(0), VerdictStatus::Held, [(Some(1.0), &2)].into_iter());
         rows.push(Digest(0), VerdictStatus::Held, [(Some(2.0), &0), (None, &1)].into_iter());
-        assert_eq!(rows.values, [vec![None, Some(2.0)], vec![None, None], vec![Some(1.0), None]]);
+        assert_eq!(rows.values, [[None, Some(2.0)], [None, None], [Some(1.0), None]].map(Cells::from_iter));
     }
 }

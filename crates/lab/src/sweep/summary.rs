@@ -2,7 +2,7 @@
 //! passes over the rows if a point has too many runs to buffer.
 
 use super::column_totals::{ColumnTotals, Ranks};
-use super::{Manifest, Rows};
+use super::{Cells, Manifest, Rows};
 use crate::expect::VerdictStatus;
 use crate::statistics::{Interval, Quantile};
 use std::collections::BTreeMap;
@@ -89,7 +89,7 @@ impl PointSummariser {
     }
 
     /// Adds rows during a later pass. `values[i]` holds the values of the column with index `columns[i]`.
-    pub fn add_columns(&mut self, values: &[Vec<Option<f64>>], columns: &[usize]) {
+    pub fn add_columns(&mut self, values: &[Cells], columns: &[usize]) {
         for (index, column) in columns.iter().zip(values) {
             self.columns[*index].add_in_later_pass(column);
         }
@@ -157,7 +157,7 @@ mod tests {
                     first,
                     digests: vec![Digest(0); block.len()],
                     verdicts: verdicts.collect(),
-                    values: vec![block.to_vec()],
+                    values: vec![block.iter().copied().collect()],
                 };
                 match pending_columns.as_slice() {
                     [] => summariser.add_rows(&manifest, &rows),

@@ -2,10 +2,12 @@
 //! combination of settings, and each run is one *row*. A *part* is a file of consecutive rows, and a *shard* is a range of parts.
 //! Intact parts are kept, so the same command resumes an interrupted sweep.
 
+mod chunks;
 mod columns;
 mod folder;
 pub(crate) mod merge;
 mod part;
+mod part_rows;
 pub(crate) mod read;
 pub(crate) mod scenario_copy;
 mod work;

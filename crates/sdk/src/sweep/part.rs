@@ -1,29 +1,29 @@
-//! Encodes and decodes the parts of a sweep. A part is a Parquet file with consecutive rows, one per run. The encoding is
+//! Encodes and verifies the parts of a sweep. A part is a Parquet file with consecutive rows, one per run. The encoding is
 //! deterministic. The metadata identifies the sweep and the rows, and contains a checksum of the whole file.
 
-use super::columns::{hex_column, parse_hex};
+use super::chunks::{write_constant, write_plain};
+use super::columns::{VERDICTS, plain_digests, push_plain_text};
+use super::part_rows::PartRows;
 use bytes::Bytes;
 use parquet::basic::{Compression, Encoding, LogicalType, Repetition, Type as Physical};
-use parquet::column::reader::{ColumnReaderImpl, get_typed_column_reader};
 use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, Int64Type};
 use parquet::errors::{ParquetError, Result as ParquetResult};
 use parquet::file::metadata::KeyValue;
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
-use parquet::file::reader::{FileReader, RowGroupReader};
+use parquet::file::reader::FileReader;
 use parquet::file::serialized_reader::SerializedFileReader;
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
-use parquet::schema::types::{ColumnPath, Type, TypePtr};
+use parquet::schema::types::{ColumnDescPtr, ColumnPath, Type, TypePtr};
 use quorate_engine::random::Hasher64;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::sweep::{FORMAT, Manifest, RowDigest, Rows};
+use quorate_lab::sweep::{Cell, Cells, FORMAT, Manifest, RowDigest, Rows};
 use std::hash::Hasher;
+use std::iter::repeat_n;
 use std::sync::Arc;
 
 /// The metadata key of the checksum. The file is written with the placeholder as its value, which is then patched in place.
 const CHECKSUM_KEY: &str = "quorate.check";
 const CHECKSUM_PLACEHOLDER: &str = "0000000000000000";
-
-const VERDICTS: [VerdictStatus; 3] = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided];
 
 /// Why a file is not the expected part.
 #[derive(Debug, PartialEq, Eq)]
@@ -53,35 +53,15 @@ impl PartError {
 pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResult<Vec<u8>> {
     let properties = writer_properties(manifest, rows);
     let mut file = SerializedFileWriter::new(Vec::new(), schema(manifest)?, Arc::new(properties))?;
+    // The columns after the axes and the seed: digest, verdict, and the metrics.
+    let columns = file.schema_descr().columns()[manifest.axes.len() + 1..].to_vec();
     let mut group = file.next_row_group()?;
-    let points_and_seeds: Vec<(u64, u64)> =
-        (rows.first..rows.first + rows.len() as u64).map(|row| manifest.point_and_seed(row)).collect();
-    for (axis_index, axis) in manifest.axes.iter().enumerate() {
-        let value_indices = points_and_seeds.iter().map(|(point, _)| manifest.value_indices(*point)[axis_index]);
-        match axis.numbers() {
-            Some(numbers) => {
-                let values: Vec<f64> = value_indices.map(|value_index| numbers[value_index]).collect();
-                write_column::<DoubleType>(&mut group, &values, None)?;
-            }
-            None => {
-                let texts: Vec<ByteArray> = axis.values.iter().map(|value| ByteArray::from(value.as_str())).collect();
-                let values: Vec<ByteArray> = value_indices.map(|value_index| texts[value_index].clone()).collect();
-                write_column::<ByteArrayType>(&mut group, &values, None)?;
-            }
-        }
-    }
-    write_column::<Int64Type>(&mut group, &points_and_seeds.iter().map(|(_, seed)| *seed as i64).collect::<Vec<_>>(), None)?;
-    write_column::<ByteArrayType>(&mut group, &hex_column(&rows.digests), None)?;
-    let names = VERDICTS.map(|verdict| (verdict, ByteArray::from(verdict.name())));
-    let name_of = |verdict: &VerdictStatus| names.iter().find(|(named, _)| named == verdict).map(|(_, name)| name.clone());
-    write_column::<ByteArrayType>(&mut group, &rows.verdicts.iter().filter_map(name_of).collect::<Vec<_>>(), None)?;
-    let (mut values, mut levels) = (Vec::with_capacity(rows.len()), Vec::with_capacity(rows.len()));
-    for metric in &rows.values {
-        values.clear();
-        levels.clear();
-        values.extend(metric.iter().flatten());
-        levels.extend(metric.iter().map(|value| i16::from(value.is_some())));
-        write_column::<DoubleType>(&mut group, &values, Some(&levels))?;
+    write_axes_and_seeds(&mut group, manifest, rows)?;
+    // Digests are random, so compression would save less than a tenth of their size.
+    write_plain(&mut group, columns[0].clone(), plain_digests(&rows.digests), rows.len())?;
+    write_verdicts(&mut group, columns[1].clone(), &rows.verdicts)?;
+    for (column, cells) in columns[2..].iter().zip(&rows.values) {
+        write_metric(&mut group, column.clone(), cells)?;
     }
     group.close()?;
     for (key, value) in part_metadata(manifest, part, rows) {
@@ -93,6 +73,68 @@ pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResu
     let checksum = format!("{:016x}", compute_checksum(&bytes));
     bytes[checksum_start..checksum_start + checksum.len()].copy_from_slice(checksum.as_bytes());
     Ok(bytes)
+}
+
+fn write_axes_and_seeds(
+    group: &mut SerializedRowGroupWriter<'_, Vec<u8>>,
+    manifest: &Manifest,
+    rows: &Rows,
+) -> ParquetResult<()> {
+    // For each point in the part: the index of its value on each axis, and its number of rows.
+    let mut points: Vec<(Vec<usize>, usize)> = Vec::new();
+    let mut seeds: Vec<i64> = Vec::with_capacity(rows.len());
+    while seeds.len() < rows.len() {
+        let row = rows.first + seeds.len() as u64;
+        let (point, first_seed) = manifest.point_and_seed(row);
+        let count = (manifest.rows_of(point).end - row).min((rows.len() - seeds.len()) as u64);
+        seeds.extend((0..count).map(|offset| (first_seed + offset) as i64));
+        points.push((manifest.value_indices(point), count as usize));
+    }
+    for (axis_index, axis) in manifest.axes.iter().enumerate() {
+        let value_indices = points.iter().flat_map(|(indices, count)| repeat_n(indices[axis_index], *count));
+        match axis.numbers() {
+            Some(numbers) => {
+                let values: Vec<f64> = value_indices.map(|value_index| numbers[value_index]).collect();
+                write_column::<DoubleType>(group, &values, None)?;
+            }
+            None => {
+                let texts: Vec<ByteArray> = axis.values.iter().map(|value| ByteArray::from(value.as_str())).collect();
+                let values: Vec<ByteArray> = value_indices.map(|value_index| texts[value_index].clone()).collect();
+                write_column::<ByteArrayType>(group, &values, None)?;
+            }
+        }
+    }
+    write_column::<Int64Type>(group, &seeds, None)
+}
+
+fn write_verdicts(
+    group: &mut SerializedRowGroupWriter<'_, Vec<u8>>,
+    column: ColumnDescPtr,
+    verdicts: &[VerdictStatus],
+) -> ParquetResult<()> {
+    if let Some(first) = verdicts.first().filter(|first| verdicts.iter().all(|verdict| verdict == *first)) {
+        let mut name = Vec::new();
+        push_plain_text(&mut name, first.name().as_bytes());
+        return write_constant(group, column, Some(&name), verdicts.len());
+    }
+    let names = VERDICTS.map(|verdict| (verdict, ByteArray::from(Bytes::from_static(verdict.name().as_bytes()))));
+    let name_of = |verdict: &VerdictStatus| names.iter().find(|(named, _)| named == verdict).map(|(_, name)| name.clone());
+    write_column::<ByteArrayType>(group, &verdicts.iter().filter_map(name_of).collect::<Vec<_>>(), None)
+}
+
+fn write_metric(group: &mut SerializedRowGroupWriter<'_, Vec<u8>>, column: ColumnDescPtr, cells: &Cells) -> ParquetResult<()> {
+    match cells {
+        Cells::Constant { cell, len } => {
+            let bytes = cell.value().map(f64::to_le_bytes);
+            write_constant(group, column, bytes.as_ref().map(|bytes| &bytes[..]), *len)
+        }
+        Cells::Varying(cells) => {
+            let mut values = Vec::with_capacity(cells.len());
+            values.extend(cells.iter().filter_map(|cell| cell.value()));
+            let levels: Vec<i16> = cells.iter().map(|cell| i16::from(*cell != Cell::MISSING)).collect();
+            write_column::<DoubleType>(group, &values, Some(&levels))
+        }
+    }
 }
 
 /// Writes the next column. For an optional column, `levels` holds Parquet's definition levels: 0 for a null and 1 for a value.
@@ -155,20 +197,21 @@ fn writer_properties(manifest: &Manifest, rows: &Rows) -> WriterProperties {
         .set_offset_index_disabled(true)
         .set_column_statistics_enabled(path("seed"), EnabledStatistics::Chunk)
         .set_column_dictionary_enabled(path("seed"), false)
-        .set_column_encoding(path("seed"), Encoding::DELTA_BINARY_PACKED)
-        .set_column_dictionary_enabled(path("digest"), false);
+        .set_column_encoding(path("seed"), Encoding::DELTA_BINARY_PACKED);
     for axis in &manifest.axes {
         builder = builder.set_column_statistics_enabled(path(&axis.key), EnabledStatistics::Chunk);
     }
-    for (metric, values) in manifest.columns.iter().zip(&rows.values) {
-        builder = builder.set_column_dictionary_enabled(path(&metric.name), has_repeated_values(values));
+    for (metric, cells) in manifest.columns.iter().zip(&rows.values) {
+        if matches!(cells, Cells::Varying(cells) if !has_repeated_values(cells)) {
+            builder = builder.set_column_dictionary_enabled(path(&metric.name), false);
+        }
     }
     builder.build()
 }
 
 /// Estimates from the first 256 values whether dictionary encoding pays off.
-fn has_repeated_values(values: &[Option<f64>]) -> bool {
-    let mut sampled: Vec<u64> = values.iter().flatten().take(256).map(|value| value.to_bits()).collect();
+fn has_repeated_values(cells: &[Cell]) -> bool {
+    let mut sampled: Vec<u64> = cells.iter().filter_map(|cell| cell.value()).take(256).map(f64::to_bits).collect();
     let sample_size = sampled.len();
     sampled.sort_unstable();
     sampled.dedup();
@@ -241,87 +284,12 @@ pub(crate) fn open(manifest: &Manifest, part: u64, bytes: Vec<u8>) -> Result<Par
     Ok(Part { file, digest: metadata_value("quorate.digest") })
 }
 
-/// Reads the rows of a part in order, in blocks.
-pub(crate) struct PartRows {
-    next_row: u64,
-    digests: ColumnReaderImpl<ByteArrayType>,
-    verdicts: ColumnReaderImpl<ByteArrayType>,
-    metrics: Vec<ColumnReaderImpl<DoubleType>>,
-    /// Number of rows by which `digests` and `verdicts` lag behind `metrics`, because [`PartRows::values`] does not read them.
-    skipped_rows: usize,
-}
-
 impl Part {
     /// Starts reading at the part's first row, whose number is `first_row`. `metric_columns` are indices into the manifest's
     /// columns.
     pub(crate) fn read(&self, manifest: &Manifest, first_row: u64, metric_columns: &[usize]) -> ParquetResult<PartRows> {
-        let group = self.file.get_row_group(0)?;
-        // The columns are: one per axis, then seed, digest, verdict, and the metrics.
-        let digest_column = manifest.axes.len() + 1;
-        let metrics = metric_columns
-            .iter()
-            .map(|column| typed_reader::<DoubleType>(&*group, digest_column + 2 + column))
-            .collect::<ParquetResult<_>>()?;
-        let (digests, verdicts) = (typed_reader(&*group, digest_column)?, typed_reader(&*group, digest_column + 1)?);
-        Ok(PartRows { next_row: first_row, digests, verdicts, metrics, skipped_rows: 0 })
+        PartRows::new(&*self.file.get_row_group(0)?, manifest, first_row, metric_columns)
     }
-}
-
-fn typed_reader<T: DataType>(group: &dyn RowGroupReader, column: usize) -> ParquetResult<ColumnReaderImpl<T>> {
-    Ok(get_typed_column_reader::<T>(group.get_column_reader(column)?))
-}
-
-impl PartRows {
-    /// Reads the next `count` rows. Fails if there are fewer.
-    pub(crate) fn next(&mut self, count: usize) -> ParquetResult<Rows> {
-        let skipped_rows = std::mem::take(&mut self.skipped_rows);
-        let digests = read_texts(&mut self.digests, skipped_rows, count)?;
-        let verdicts = read_texts(&mut self.verdicts, skipped_rows, count)?;
-        let parse_verdict = |name: &ByteArray| VERDICTS.into_iter().find(|verdict| verdict.name().as_bytes() == name.data());
-        let rows = Rows {
-            first: self.next_row,
-            digests: digests.iter().map(|text| parse_hex(text.data())).collect::<Option<_>>().ok_or_else(malformed_rows)?,
-            verdicts: verdicts.iter().map(parse_verdict).collect::<Option<_>>().ok_or_else(malformed_rows)?,
-            values: self.read_columns(count)?,
-        };
-        self.next_row += count as u64;
-        Ok(rows)
-    }
-
-    /// Reads only the metrics of the next `count` rows, which is much faster than whole rows.
-    pub(crate) fn values(&mut self, count: usize) -> ParquetResult<Vec<Vec<Option<f64>>>> {
-        let values = self.read_columns(count)?;
-        self.next_row += count as u64;
-        self.skipped_rows += count;
-        Ok(values)
-    }
-
-    fn read_columns(&mut self, count: usize) -> ParquetResult<Vec<Vec<Option<f64>>>> {
-        let (mut values, mut levels) = (Vec::with_capacity(count), Vec::with_capacity(count));
-        let mut column = |reader: &mut ColumnReaderImpl<DoubleType>| {
-            values.clear();
-            levels.clear();
-            let (read_count, ..) = reader.read_records(count, Some(&mut levels), None, &mut values)?;
-            let mut present_values = values.iter().copied();
-            let column: Vec<Option<f64>> =
-                levels.iter().map(|level| if *level == 1 { present_values.next() } else { None }).collect();
-            if read_count == count && column.len() == count { Ok(column) } else { Err(malformed_rows()) }
-        };
-        self.metrics.iter_mut().map(&mut column).collect()
-    }
-}
-
-/// Skips `skip_count` values, then reads `count` values.
-fn read_texts(reader: &mut ColumnReaderImpl<ByteArrayType>, skip_count: usize, count: usize) -> ParquetResult<Vec<ByteArray>> {
-    let mut values = Vec::with_capacity(count);
-    let skipped = reader.skip_records(skip_count)?;
-    let (read_count, ..) = reader.read_records(count, None, None, &mut values)?;
-    if skipped == skip_count && read_count == count { Ok(values) } else { Err(malformed_rows()) }
-}
-
-/// The error for a file whose checksum is valid but whose rows are malformed.
-fn malformed_rows() -> ParquetError {
-    ParquetError::General("the rows are malformed".to_string())
 }
 
 #[cfg(test)]
@@ -350,14 +318,18 @@ mod tests {
     fn rows(manifest: &Manifest, part: u64) -> Rows {
         let range = manifest.partitioning.rows_of(part);
         let mut rows = Rows::empty(range.start, 4);
-        for row in range {
+        for row in range.clone() {
             rows.digests.push(Digest(u128::from(row).wrapping_mul(0x1234_5678_9abc_def0_1234_5678_9abc_def1)));
-            rows.verdicts.push([VerdictStatus::Held, VerdictStatus::Undecided, VerdictStatus::Failed][row as usize % 3]);
-            rows.values[0].push(Some(1.0));
-            rows.values[1].push((row % 5 == 0).then_some(-0.0));
-            rows.values[2].push(None);
-            rows.values[3].push(Some(if row == 3 { f64::INFINITY } else { row as f64 / 7.0 }));
+            // The verdicts of part 2 are constant.
+            rows.verdicts.push(VERDICTS[if part == 2 { 1 } else { row as usize % 3 }]);
         }
+        let metrics: [fn(u64) -> Option<f64>; 4] = [
+            |_| Some(1.0),
+            |row| (row % 5 == 0).then_some(-0.0),
+            |_| None,
+            |row| Some(if row == 3 { f64::INFINITY } else { row as f64 / 7.0 }),
+        ];
+        rows.values = metrics.map(|metric| range.clone().map(metric).collect()).to_vec();
         rows
     }
 
@@ -375,11 +347,14 @@ mod tests {
             assert_eq!(read_back, rows);
             assert!(full_reader.next(1).is_err(), "reading past the end fails");
             let mut subset_reader = part.read(&manifest, rows.first, &[3, 1]).unwrap();
+            let past_the_end = part.read(&manifest, rows.first, &[0]).unwrap().values(rows.len() + 1);
+            assert!(past_the_end.is_err(), "a constant column ends with the part");
             let half = rows.len() / 2;
-            let mut values = subset_reader.values(half).unwrap();
+            let values = subset_reader.values(half).unwrap();
             let rest = subset_reader.next(rows.len() - half).unwrap();
             assert_eq!((rest.first, &rest.digests[..]), (rows.first + half as u64, &rows.digests[half..]));
-            values.iter_mut().zip(rest.values).for_each(|(column, more)| column.extend(more));
+            let values: Vec<Cells> =
+                values.into_iter().zip(rest.values).map(|(start, rest)| start.into_iter().chain(rest).collect()).collect();
             assert_eq!(values, [rows.values[3].clone(), rows.values[1].clone()]);
         }
     }

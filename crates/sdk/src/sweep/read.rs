@@ -1,12 +1,13 @@
 //! Reads the rows (runs) of a sweep in order, in blocks. At most one part (Parquet file) is in memory at a time.
 
 use super::folder::Folder;
-use super::part::{self, Part, PartError, PartRows};
+use super::part::{self, Part, PartError};
+use super::part_rows::PartRows;
 use super::resume_command;
 use crate::output::CliError;
 use parquet::errors::{ParquetError, Result as ParquetResult};
 use quorate_engine::outcome::Digest;
-use quorate_lab::sweep::{Manifest, Rows, format_ranges};
+use quorate_lab::sweep::{Cells, Manifest, Rows, format_ranges};
 use std::path::Path;
 
 const BLOCK_ROWS_MAX: u64 = 4_096;
@@ -109,7 +110,7 @@ impl Reader<'_> {
     }
 
     /// Like [`Reader::next`], but returns only the metrics, by column, which is faster.
-    pub(crate) fn values(&mut self, end: u64) -> Result<Option<Vec<Vec<Option<f64>>>>, CliError> {
+    pub(crate) fn values(&mut self, end: u64) -> Result<Option<Vec<Cells>>, CliError> {
         self.read_block(end, PartRows::values)
     }
 
