@@ -41,25 +41,7 @@ pub enum Cells {
 impl Cells {
     pub const EMPTY: Cells = Cells::Constant { cell: Cell::MISSING, len: 0 };
 
-    pub(super) fn len(&self) -> usize {
-        match self {
-            Cells::Constant { len, .. } => *len,
-            Cells::Varying(cells) => cells.len(),
-        }
-    }
-
-    /// Appends a cell. If the column starts to vary, it allocates room for `capacity` cells.
-    #[inline]
-    pub(super) fn push(&mut self, next: Cell, capacity: usize) {
-        match self {
-            Cells::Constant { cell, len } if *cell == next => *len += 1,
-            Cells::Constant { cell, len: len @ 0 } => (*cell, *len) = (next, 1),
-            Cells::Constant { .. } => self.extend_varying(&[next], capacity),
-            Cells::Varying(cells) => cells.push(next),
-        }
-    }
-
-    /// Appends the cells of the following rows. `capacity` is as in [`Cells::push`].
+    /// Appends the cells of the following rows. If the column starts to vary, it allocates room for `capacity` cells.
     pub(super) fn append(&mut self, other: Cells, capacity: usize) {
         match (&mut *self, other) {
             (_, Cells::Constant { len: 0, .. }) => {}
@@ -82,6 +64,22 @@ impl Cells {
             }
         }
     }
+}
+
+/// Splits a table with `width` cells per row into its columns.
+pub(super) fn transpose(table: &[Cell], width: usize) -> Vec<Cells> {
+    let Some(first_row) = table.get(..width).filter(|row| !row.is_empty()) else { return vec![Cells::EMPTY; width] };
+    // Comparing whole rows without branches lets the compiler use vector instructions.
+    let mut changed_bits = vec![0; width];
+    for row in table.chunks_exact(width) {
+        changed_bits.iter_mut().zip(row.iter().zip(first_row)).for_each(|(bits, (cell, first))| *bits |= cell.0 ^ first.0);
+    }
+    let len = table.len() / width;
+    let column = |index: usize| match changed_bits[index] {
+        0 => Cells::Constant { cell: first_row[index], len },
+        _ => Cells::Varying(table.chunks_exact(width).map(|row| row[index]).collect()),
+    };
+    (0..width).map(column).collect()
 }
 
 impl From<Vec<Cell>> for Cells {
@@ -128,8 +126,8 @@ mod tests {
                 let whole: Cells = values.iter().copied().collect();
                 assert_eq!(bits(&whole.clone().into_iter().collect::<Vec<_>>()), bits(&values));
                 for cut in 0..=values.len() {
-                    let mut cells = Cells::EMPTY;
-                    values[..cut].iter().for_each(|value| cells.push(Cell::new(*value), 0));
+                    let table: Vec<Cell> = values[..cut].iter().flat_map(|value| [Cell::MISSING, Cell::new(*value)]).collect();
+                    let mut cells = transpose(&table, 2).remove(1);
                     cells.append(values[cut..].iter().copied().collect(), 0);
                     assert_eq!(cells, whole, "{values:?} cut at {cut}");
                 }

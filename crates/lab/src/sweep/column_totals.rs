@@ -3,10 +3,10 @@
 
 use super::select::{RankSelection, from_sort_key, sort_key};
 use super::summary::{LEVEL, MetricSummary};
-use super::value_counts::{Added, ValueCounts};
-use super::{Cell, Cells, Column};
+use super::{Cell, Cells, Column, Dictionary};
 use crate::metrics;
 use crate::statistics::{Interval, Moments, Quantile, Support, is_binary, quantile_ranks};
+use std::collections::BTreeMap;
 use std::iter::repeat_n;
 
 /// The rank of a quantile and of the ends of its confidence interval. An end is `None` if it is unbounded.
@@ -33,11 +33,35 @@ pub(super) struct ColumnTotals {
     max: u64,
     /// Number of occurrences of each value, or `None` once there are too many distinct values. Most metrics are small counts
     /// and stay below the limit, so their quantiles need only one pass.
-    histogram: Option<ValueCounts>,
+    histogram: Option<Histogram>,
     /// Every value of the column, if the point has few enough runs to keep them in memory.
     buffered: Vec<f64>,
     /// The search for the quantiles, which starts after the first pass.
     selection: Option<RankSelection>,
+}
+
+#[derive(Clone, Default, Debug)]
+struct Histogram {
+    dictionary: Dictionary,
+    /// The number of occurrences of each key of `dictionary`.
+    counts: Vec<u64>,
+}
+
+impl Histogram {
+    /// Returns false if the key is new and the histogram is full.
+    #[inline]
+    fn add(&mut self, key: u64, count: u64) -> bool {
+        let Some(index) = self.dictionary.intern(key) else { return false };
+        match self.counts.get_mut(usize::from(index)) {
+            Some(total) => *total += count,
+            None => self.counts.push(count),
+        }
+        true
+    }
+
+    fn sorted(&self) -> BTreeMap<u64, u64> {
+        self.dictionary.keys().iter().copied().zip(self.counts.iter().copied()).collect()
+    }
 }
 
 impl Ranks {
@@ -58,7 +82,7 @@ impl ColumnTotals {
             support: metrics::support(&column.name, column.unit),
             min: u64::MAX,
             max: 0,
-            histogram: Some(ValueCounts::default()),
+            histogram: Some(Histogram::default()),
             buffered: Vec::new(),
             selection: None,
         }
@@ -82,7 +106,7 @@ impl ColumnTotals {
 
     fn add_constant(&mut self, value: f64, count: usize, should_buffer: bool) {
         self.merge_moments(count as f64, value, 0.0, 0.0);
-        self.record_occurrences(sort_key(value), count as u64);
+        self.record_occurrences([value].into_iter(), count as u64);
         // A product would round differently from the sum in row order. Zeros, the most common constant, need no additions.
         if value != 0.0 {
             self.sum = repeat_n(value, count).fold(self.sum, |sum, value| sum + value);
@@ -103,22 +127,26 @@ impl ColumnTotals {
         });
         self.merge_moments(count as f64, mean, squares, cubes);
         self.sum = sum;
-        present_values().for_each(|value| self.record_occurrences(sort_key(value), 1));
+        self.record_occurrences(present_values(), 1);
         if should_buffer {
             self.buffered.extend(present_values());
         }
     }
 
-    /// Records `count` occurrences of one value. Discards the histogram once it has too many distinct values.
-    #[inline]
-    fn record_occurrences(&mut self, key: u64, count: u64) {
-        if let Some(histogram) = &mut self.histogram {
-            match histogram.add(key, count) {
-                Added::Known => return,
-                Added::New => {}
-                Added::Overflow => self.histogram = None,
+    /// Records `count` occurrences of each value. Discards the histogram once it has too many distinct values.
+    fn record_occurrences(&mut self, values: impl Iterator<Item = f64> + Clone, count: u64) {
+        if let Some(mut histogram) = self.histogram.take() {
+            let known_count = histogram.counts.len();
+            if values.clone().all(|value| histogram.add(sort_key(value), count)) {
+                histogram.dictionary.keys()[known_count..].iter().for_each(|key| self.update_range(*key));
+                self.histogram = Some(histogram);
+                return;
             }
         }
+        values.for_each(|value| self.update_range(sort_key(value)));
+    }
+
+    fn update_range(&mut self, key: u64) {
         (self.min, self.max) = (self.min.min(key), self.max.max(key));
         self.is_binary = self.is_binary && is_binary(from_sort_key(key));
     }

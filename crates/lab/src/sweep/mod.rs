@@ -6,6 +6,7 @@
 mod cells;
 mod column_totals;
 mod columns;
+mod dictionary;
 mod grid;
 mod manifest;
 mod partitioning;
@@ -13,10 +14,10 @@ mod print;
 mod rows;
 mod select;
 mod summary;
-mod value_counts;
 
 pub use cells::{Cell, Cells};
 pub use columns::Column;
+pub use dictionary::Dictionary;
 pub use grid::{Axis, grid, settings};
 pub(crate) use grid::{parse_number, value_indices};
 pub use manifest::{FORMAT, Manifest, ManifestError};
@@ -29,6 +30,7 @@ use crate::plan::Plan;
 use crate::run::{RunFailure, SeedResult, run_seed_result, simulate};
 use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
+use std::ops::Range;
 
 /// A sweep that is ready to run.
 #[derive(Clone, Debug)]
@@ -102,15 +104,27 @@ impl Sweep {
         run_seed_result(&self.plans[point as usize], seed)
     }
 
-    /// Creates an empty block of rows whose first row number is `first`.
-    pub fn rows_from(&self, first: u64) -> Rows {
-        Rows::empty(first, self.manifest.columns.len())
-    }
-
-    /// Appends the result of the next row.
-    pub fn push(&self, rows: &mut Rows, result: &SeedResult) {
-        let (point, _) = self.manifest.point_and_seed(rows.first + rows.len() as u64);
-        rows.push(result.digest, result.verdict, columns::column_values(result).zip(&self.column_indices[point as usize]));
+    /// Runs a block of rows in order.
+    ///
+    /// # Errors
+    /// Stops at the first row for which [`Sweep::run`] fails, and returns that row's number with the failure.
+    pub fn run_rows(&self, range: Range<u64>) -> Result<Rows, (u64, RunFailure)> {
+        let (count, width) = ((range.end - range.start) as usize, self.manifest.columns.len());
+        let mut rows = Rows::empty(range.start, 0);
+        rows.reserve(count);
+        // Each run evicts the block from the L1 cache, so the cells are first stored by row, where they take few cache lines.
+        // Columns that a run's protocol does not have stay empty.
+        let mut table = vec![Cell::MISSING; count * width];
+        for (index, row) in range.enumerate() {
+            let result = self.run(row).map_err(|failure| (row, failure))?;
+            let (point, _) = self.manifest.point_and_seed(row);
+            let (cells, indices) = (&mut table[index * width..][..width], &self.column_indices[point as usize][..]);
+            columns::column_values(&result).enumerate().for_each(|(position, value)| cells[indices[position]] = Cell::new(value));
+            rows.digests.push(result.digest);
+            rows.verdicts.push(result.verdict);
+        }
+        rows.values = cells::transpose(&table, width);
+        Ok(rows)
     }
 }
 
@@ -169,16 +183,30 @@ mod tests {
     #[test]
     fn a_row_holds_the_run_of_its_point_and_seed() {
         let sweep = sweep(TEXT, "nodes=3,4", &[], 5, 10);
-        let mut rows = sweep.rows_from(3);
-        for row in 3..8 {
+        let rows = sweep.run_rows(3..8).unwrap();
+        for (index, row) in (3..8).enumerate() {
             let result = sweep.run(row).unwrap();
-            assert_eq!(result.seed, 10 + row % 5);
-            sweep.push(&mut rows, &result);
+            assert_eq!((result.seed, result.digest, result.verdict), (10 + row % 5, rows.digests[index], rows.verdicts[index]));
+            let values = rows.values.iter().map(|column| column.clone().into_iter().nth(index).unwrap());
+            assert!(values.eq(columns::column_values(&result)), "row {row}");
         }
         let index = sweep.manifest.columns.iter().position(|column| column.name == "messages.total").unwrap();
         let messages: Vec<f64> = rows.values[index].clone().into_iter().flatten().collect();
         // Each node sends to one other node per round, so more nodes send more messages.
         assert!(messages[2] > messages[1] && rows.len() == 5, "{messages:?}");
+    }
+
+    #[test]
+    fn columns_that_a_run_does_not_have_are_empty() {
+        let mut sweep = sweep(TEXT, "nodes=3,4", &[], 2, 1);
+        // Give one metric of the second point a column of its own, as if that point had another protocol.
+        let added = sweep.manifest.columns.len();
+        let moved = sweep.manifest.columns.iter().position(|column| column.name == "messages.total").unwrap();
+        sweep.manifest.columns.push(sweep.manifest.columns[moved].clone());
+        sweep.column_indices[1][moved] = added;
+        let rows = sweep.run_rows(0..4).unwrap();
+        let is_present = |column: usize| rows.values[column].clone().into_iter().map(|value| value.is_some()).collect::<Vec<_>>();
+        assert_eq!([is_present(moved), is_present(added)], [[true, true, false, false], [false, false, true, true]]);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! which includes the row number. It is therefore independent of how the rows are split into files and of the order in which they
 //! are added, but changes if any row is altered, moved or missing.
 
-use super::{Cell, Cells, Manifest};
+use super::{Cells, Manifest};
 use crate::expect::VerdictStatus;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::{Hasher64, mix};
@@ -36,27 +36,6 @@ impl Rows {
 
     pub fn is_empty(&self) -> bool {
         self.digests.is_empty()
-    }
-
-    /// Appends a row. Each value comes with the index of its column.
-    pub(super) fn push<'c>(
-        &mut self,
-        digest: Digest,
-        verdict: VerdictStatus,
-        values: impl Iterator<Item = (Option<f64>, &'c usize)>,
-    ) {
-        self.digests.push(digest);
-        self.verdicts.push(verdict);
-        let (length, capacity) = (self.len(), self.digests.capacity());
-        let (columns, mut value_count) = (self.values.as_mut_slice(), 0);
-        for (value, column) in values {
-            columns[*column].push(Cell::new(value), capacity);
-            value_count += 1;
-        }
-        // Pad the columns that this run's protocol does not have.
-        if value_count < columns.len() {
-            columns.iter_mut().filter(|column| column.len() < length).for_each(|column| column.push(Cell::MISSING, capacity));
-        }
     }
 
     /// Appends the block that follows this one.
@@ -171,12 +150,16 @@ mod tests {
     }
 
     fn rows(first: u64, count: u64) -> Rows {
-        let mut rows = Rows::empty(first, 2);
-        for row in first..first + count {
-            let values = [(Some(row as f64), &0), ((row % 3 > 0).then_some(0.5), &1)];
-            rows.push(Digest(u128::from(row) << 70), VerdictStatus::Held, values.into_iter());
+        let numbers = || first..first + count;
+        Rows {
+            first,
+            digests: numbers().map(|row| Digest(u128::from(row) << 70)).collect(),
+            verdicts: vec![VerdictStatus::Held; count as usize],
+            values: vec![
+                numbers().map(|row| Some(row as f64)).collect(),
+                numbers().map(|row| (row % 3 > 0).then_some(0.5)).collect(),
+            ],
         }
-        rows
     }
 
     fn edit_column(rows: &mut Rows, column: usize, edit: impl FnOnce(&mut [Option<f64>])) {
@@ -227,13 +210,5 @@ mod tests {
         for (index, one) in digests.iter().enumerate() {
             assert!(!digests[..index].contains(one), "{index}");
         }
-    }
-
-    #[test]
-    fn columns_that_a_run_does_not_have_are_empty() {
-        let mut rows = Rows::empty(0, 3);
-        rows.push(Digest(0), VerdictStatus::Held, [(Some(1.0), &2)].into_iter());
-        rows.push(Digest(0), VerdictStatus::Held, [(Some(2.0), &0), (None, &1)].into_iter());
-        assert_eq!(rows.values, [[None, Some(2.0)], [None, None], [Some(1.0), None]].map(Cells::from_iter));
     }
 }

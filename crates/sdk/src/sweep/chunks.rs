@@ -1,7 +1,7 @@
-//! Writes and recognises Parquet column chunks whose layout is known in advance. The `parquet` crate handles every value of a
-//! column separately, which for short runs costs several percent of the simulation. A constant chunk takes a few bytes and the
-//! same time for any number of rows.
+//! Writes the common kinds of Parquet column chunks directly, and recognises constant ones. The general writer of the `parquet`
+//! crate costs several percent of a short simulation. A constant chunk takes the same time for any number of rows.
 
+use super::rle;
 use bytes::Bytes;
 use parquet::basic::Encoding;
 use parquet::column::page::{CompressedPage, Page, PageWriter};
@@ -11,6 +11,7 @@ use parquet::file::metadata::ColumnChunkMetaData;
 use parquet::file::reader::RowGroupReader;
 use parquet::file::writer::{SerializedPageWriter, SerializedRowGroupWriter, TrackedWrite};
 use parquet::schema::types::ColumnDescPtr;
+use quorate_lab::sweep::{Cell, Dictionary};
 
 /// Larger chunks are not examined, because that would decompress their pages twice. A constant chunk has about 50 bytes.
 const CONSTANT_CHUNK_BYTES_MAX: i64 = 96;
@@ -24,11 +25,50 @@ pub(super) fn write_constant(
 ) -> ParquetResult<()> {
     let mut data = if column.max_def_level() > 0 { constant_levels(value.is_some(), rows) } else { Vec::new() };
     if value.is_some() {
-        // Indices into a dictionary of one value have a bit width of 0, so their run consists of its header alone.
+        // The page states the bit width of the indices, which is 0 for a dictionary of one value.
         data.push(0);
-        push_run_header(&mut data, rows);
+        rle::push_repeated(&mut data, 0, rows, 0);
     }
-    write_chunk(group, column, value, data, rows)
+    write_chunk(group, column, value.map(|value| (value.to_vec(), 1)), data, rows)
+}
+
+/// The dictionary encoding of an optional column of doubles.
+pub(super) struct IndexedColumn {
+    dictionary: Dictionary,
+    /// The dictionary index of each value that is present.
+    indices: Vec<u8>,
+}
+
+impl IndexedColumn {
+    /// Returns `None` if there are too many distinct values, or if they repeat too rarely for a dictionary to save space.
+    pub(super) fn new(cells: &[Cell]) -> Option<IndexedColumn> {
+        let (mut dictionary, mut indices) = (Dictionary::default(), Vec::with_capacity(cells.len()));
+        for value in cells.iter().filter_map(|cell| cell.value()) {
+            indices.push(dictionary.intern(value.to_bits())?);
+        }
+        (dictionary.keys().len() * 2 <= indices.len()).then_some(IndexedColumn { dictionary, indices })
+    }
+
+    /// `cells` must be those passed to [`IndexedColumn::new`].
+    pub(super) fn write(
+        &self,
+        group: &mut SerializedRowGroupWriter<'_, Vec<u8>>,
+        column: ColumnDescPtr,
+        cells: &[Cell],
+    ) -> ParquetResult<()> {
+        let mut data = if self.indices.len() == cells.len() {
+            constant_levels(true, cells.len())
+        } else {
+            let levels: Vec<u8> = cells.iter().map(|cell| u8::from(*cell != Cell::MISSING)).collect();
+            with_size_prefix(|output| rle::push_values(output, &levels, 1))
+        };
+        let keys = self.dictionary.keys();
+        let bit_width = keys.len().next_power_of_two().ilog2().max(1) as usize;
+        data.push(bit_width as u8);
+        rle::push_values(&mut data, &self.indices, bit_width);
+        let values = keys.iter().flat_map(|key| key.to_le_bytes()).collect();
+        write_chunk(group, column, Some((values, keys.len())), data, cells.len())
+    }
 }
 
 /// Writes a required column whose values are already in Parquet's plain encoding.
@@ -41,11 +81,12 @@ pub(super) fn write_plain(
     write_chunk(group, column, None, values, rows)
 }
 
-/// Writes an uncompressed chunk with one data page. If there is a `dictionary_value`, the page holds indices rather than values.
+/// Writes an uncompressed chunk with one data page. If there is a `dictionary` (its values in the plain encoding,
+/// and their number), the page holds indices rather than values.
 fn write_chunk(
     group: &mut SerializedRowGroupWriter<'_, Vec<u8>>,
     column: ColumnDescPtr,
-    dictionary_value: Option<&[u8]>,
+    dictionary: Option<(Vec<u8>, usize)>,
     data: Vec<u8>,
     rows: usize,
 ) -> ParquetResult<()> {
@@ -55,14 +96,14 @@ fn write_chunk(
         let size = page.buffer().len();
         writer.write_page(CompressedPage::new(page, size)).map(|written| written.offset as i64)
     };
-    let dictionary_page = dictionary_value.map(|value| Page::DictionaryPage {
-        buf: Bytes::copy_from_slice(value),
-        num_values: 1,
+    let dictionary_page = dictionary.map(|(values, count)| Page::DictionaryPage {
+        buf: values.into(),
+        num_values: count as u32,
         encoding: Encoding::PLAIN,
         is_sorted: false,
     });
     let dictionary_offset = dictionary_page.map(&mut write_page).transpose()?;
-    let encoding = if dictionary_value.is_some() { Encoding::RLE_DICTIONARY } else { Encoding::PLAIN };
+    let encoding = if dictionary_offset.is_some() { Encoding::RLE_DICTIONARY } else { Encoding::PLAIN };
     let data_offset = write_page(Page::DataPage {
         buf: data.into(),
         num_values: rows as u32,
@@ -126,24 +167,19 @@ pub(super) fn read_constant(group: &dyn RowGroupReader, column: usize) -> Parque
     Ok(None)
 }
 
-/// The definition levels of an optional column as a single run, preceded by their size in bytes.
+/// The definition levels of an optional column as a single run.
 fn constant_levels(is_present: bool, rows: usize) -> Vec<u8> {
-    let mut levels = Vec::with_capacity(16);
-    levels.extend([0; 4]);
-    push_run_header(&mut levels, rows);
-    levels.push(u8::from(is_present));
-    levels[0] = (levels.len() - 4) as u8;
-    levels
+    with_size_prefix(|output| rle::push_repeated(output, u8::from(is_present), rows, 1))
 }
 
-/// Starts a run of equal values in Parquet's RLE/bit-packing hybrid encoding: twice the run's length, in ULEB128.
-fn push_run_header(output: &mut Vec<u8>, length: usize) {
-    let mut header = length << 1;
-    while header >= 0x80 {
-        output.push(header as u8 | 0x80);
-        header >>= 7;
-    }
-    output.push(header as u8);
+/// In a data page, the definition levels follow their size in bytes.
+fn with_size_prefix(push_levels: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    let mut output = Vec::with_capacity(16);
+    output.extend([0; 4]);
+    push_levels(&mut output);
+    let size = output.len() as u32 - 4;
+    output[..4].copy_from_slice(&size.to_le_bytes());
+    output
 }
 
 #[cfg(test)]
@@ -156,6 +192,7 @@ mod tests {
     use parquet::file::writer::SerializedFileWriter;
     use parquet::record::RowAccessor;
     use parquet::schema::parser::parse_message_type;
+    use quorate_engine::random::mix;
     use std::sync::Arc;
 
     /// Builds a file with one optional column.
@@ -192,6 +229,26 @@ mod tests {
                 assert_eq!(constant_of(&file), Some(constant(value)), "{rows} rows");
             }
         }
+    }
+
+    #[test]
+    fn the_general_reader_decodes_indexed_chunks() {
+        for distinct in [1, 2, 3, 4, 5, 9, 17, 33, 65, 129, 256] {
+            // Longer runs of equal values and of nulls switch between the two kinds of run.
+            for (run_length, has_nulls) in [(1, false), (1, true), (11, false), (45, true)] {
+                let value =
+                    |run: u64| (!has_nulls || !mix(run, 1).is_multiple_of(4)).then(|| (mix(run, 2) % distinct) as f64 / 3.0);
+                let cells: Vec<Cell> = (0..1_000 + distinct).map(|row| Cell::new(value(row / run_length))).collect();
+                let file = file(|group, column| IndexedColumn::new(&cells).unwrap().write(group, column, &cells).unwrap());
+                let decoded = file.get_row_iter(None).unwrap().map(|row| Cell::new(row.unwrap().get_double(0).ok()));
+                assert!(decoded.eq(cells), "{distinct} values in runs of {run_length}, nulls: {has_nulls}");
+                assert_eq!(constant_of(&file).is_some(), distinct == 1 && !has_nulls);
+            }
+        }
+        let cycle =
+            |distinct: u32, rows: u32| (0..rows).map(|row| Cell::new(Some(f64::from(row % distinct)))).collect::<Vec<_>>();
+        let is_indexed = |(distinct, rows)| IndexedColumn::new(&cycle(distinct, rows)).is_some();
+        assert_eq!([(256, 1_000), (257, 1_000), (10, 20), (10, 19)].map(is_indexed), [true, false, true, false]);
     }
 
     #[test]

@@ -9,6 +9,7 @@ pub(crate) mod merge;
 mod part;
 mod part_rows;
 pub(crate) mod read;
+mod rle;
 pub(crate) mod scenario_copy;
 mod work;
 

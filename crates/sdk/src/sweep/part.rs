@@ -1,7 +1,7 @@
 //! Encodes and verifies the parts of a sweep. A part is a Parquet file with consecutive rows, one per run. The encoding is
 //! deterministic. The metadata identifies the sweep and the rows, and contains a checksum of the whole file.
 
-use super::chunks::{write_constant, write_plain};
+use super::chunks::{IndexedColumn, write_constant, write_plain};
 use super::columns::{VERDICTS, plain_digests, push_plain_text};
 use super::part_rows::PartRows;
 use bytes::Bytes;
@@ -51,7 +51,8 @@ impl PartError {
 
 /// Encodes a part. `rows` are all of its rows.
 pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResult<Vec<u8>> {
-    let properties = writer_properties(manifest, rows);
+    let metrics: Vec<MetricColumn<'_>> = rows.values.iter().map(MetricColumn::new).collect();
+    let properties = writer_properties(manifest, &metrics);
     let mut file = SerializedFileWriter::new(Vec::new(), schema(manifest)?, Arc::new(properties))?;
     // The columns after the axes and the seed: digest, verdict, and the metrics.
     let columns = file.schema_descr().columns()[manifest.axes.len() + 1..].to_vec();
@@ -60,8 +61,8 @@ pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResu
     // Digests are random, so compression would save less than a tenth of their size.
     write_plain(&mut group, columns[0].clone(), plain_digests(&rows.digests), rows.len())?;
     write_verdicts(&mut group, columns[1].clone(), &rows.verdicts)?;
-    for (column, cells) in columns[2..].iter().zip(&rows.values) {
-        write_metric(&mut group, column.clone(), cells)?;
+    for (column, metric) in columns[2..].iter().zip(&metrics) {
+        metric.write(&mut group, column.clone())?;
     }
     group.close()?;
     for (key, value) in part_metadata(manifest, part, rows) {
@@ -122,17 +123,37 @@ fn write_verdicts(
     write_column::<ByteArrayType>(group, &verdicts.iter().filter_map(name_of).collect::<Vec<_>>(), None)
 }
 
-fn write_metric(group: &mut SerializedRowGroupWriter<'_, Vec<u8>>, column: ColumnDescPtr, cells: &Cells) -> ParquetResult<()> {
-    match cells {
-        Cells::Constant { cell, len } => {
-            let bytes = cell.value().map(f64::to_le_bytes);
-            write_constant(group, column, bytes.as_ref().map(|bytes| &bytes[..]), *len)
+/// The cells of a metric, with the cheapest way to encode them.
+enum MetricColumn<'r> {
+    Constant(Cell, usize),
+    Indexed(IndexedColumn, &'r [Cell]),
+    /// Left to the general writer, which also compresses the column.
+    General(&'r [Cell]),
+}
+
+impl MetricColumn<'_> {
+    fn new(cells: &Cells) -> MetricColumn<'_> {
+        match cells {
+            Cells::Constant { cell, len } => MetricColumn::Constant(*cell, *len),
+            Cells::Varying(cells) => {
+                IndexedColumn::new(cells).map_or(MetricColumn::General(cells), |indexed| MetricColumn::Indexed(indexed, cells))
+            }
         }
-        Cells::Varying(cells) => {
-            let mut values = Vec::with_capacity(cells.len());
-            values.extend(cells.iter().filter_map(|cell| cell.value()));
-            let levels: Vec<i16> = cells.iter().map(|cell| i16::from(*cell != Cell::MISSING)).collect();
-            write_column::<DoubleType>(group, &values, Some(&levels))
+    }
+
+    fn write(&self, group: &mut SerializedRowGroupWriter<'_, Vec<u8>>, column: ColumnDescPtr) -> ParquetResult<()> {
+        match self {
+            MetricColumn::Constant(cell, len) => {
+                let bytes = cell.value().map(f64::to_le_bytes);
+                write_constant(group, column, bytes.as_ref().map(|bytes| &bytes[..]), *len)
+            }
+            MetricColumn::Indexed(indexed, cells) => indexed.write(group, column, cells),
+            MetricColumn::General(cells) => {
+                let mut values = Vec::with_capacity(cells.len());
+                values.extend(cells.iter().filter_map(|cell| cell.value()));
+                let levels: Vec<i16> = cells.iter().map(|cell| i16::from(*cell != Cell::MISSING)).collect();
+                write_column::<DoubleType>(group, &values, Some(&levels))
+            }
         }
     }
 }
@@ -187,8 +208,9 @@ fn schema(manifest: &Manifest) -> ParquetResult<TypePtr> {
     Type::group_type_builder("rows").with_fields(columns).build().map(Arc::new)
 }
 
-/// Chooses the encoding of each column. The choice depends only on the data, so that the bytes are deterministic.
-fn writer_properties(manifest: &Manifest, rows: &Rows) -> WriterProperties {
+/// Chooses the encoding of the columns that the general writer handles. The choice depends only on the data, so that the bytes
+/// are deterministic.
+fn writer_properties(manifest: &Manifest, metrics: &[MetricColumn<'_>]) -> WriterProperties {
     let path = |name: &str| ColumnPath::new(vec![name.to_string()]);
     let mut builder = WriterProperties::builder()
         .set_created_by(format!("quorate {}", manifest.quorate))
@@ -201,8 +223,8 @@ fn writer_properties(manifest: &Manifest, rows: &Rows) -> WriterProperties {
     for axis in &manifest.axes {
         builder = builder.set_column_statistics_enabled(path(&axis.key), EnabledStatistics::Chunk);
     }
-    for (metric, cells) in manifest.columns.iter().zip(&rows.values) {
-        if matches!(cells, Cells::Varying(cells) if !has_repeated_values(cells)) {
+    for (metric, column) in manifest.columns.iter().zip(metrics) {
+        if matches!(column, MetricColumn::General(cells) if !has_repeated_values(cells)) {
             builder = builder.set_column_dictionary_enabled(path(&metric.name), false);
         }
     }

@@ -114,7 +114,7 @@ impl SharedWork<'_> {
             let Some(blocks) = self.store_block(&block, rows) else { continue };
             let part = self.parts[block.part_index];
             let range = self.sweep.manifest.partitioning.rows_of(part);
-            let mut part_rows = self.sweep.rows_from(range.start);
+            let mut part_rows = Rows::empty(range.start, self.sweep.manifest.columns.len());
             part_rows.reserve((range.end - range.start) as usize);
             blocks.into_iter().flatten().for_each(|rows| part_rows.append(rows));
             match part::encode(&self.sweep.manifest, part, &part_rows) {
@@ -152,23 +152,20 @@ impl SharedWork<'_> {
     /// Runs the rows of a block, or returns `None` if a row fails. Blocks are claimed in order and each runs up to its first
     /// failure, so the lowest failing row is always found.
     fn run_block(&self, block: &Block) -> Option<Rows> {
-        let mut rows = self.sweep.rows_from(block.first);
-        rows.reserve((block.end - block.first) as usize);
-        for row in block.first..block.end {
-            match self.sweep.run(row) {
-                Ok(result) => self.sweep.push(&mut rows, &result),
-                Err(failure) => {
-                    let mut state = self.lock_state();
-                    if state.first_failure.as_ref().is_none_or(|(first, _)| row < *first) {
-                        state.first_failure = Some((row, failure));
-                    }
-                    self.state_changed.notify_all();
-                    return None;
+        match self.sweep.run_rows(block.first..block.end) {
+            Ok(rows) => {
+                self.progress.inc(block.end - block.first);
+                Some(rows)
+            }
+            Err((row, failure)) => {
+                let mut state = self.lock_state();
+                if state.first_failure.as_ref().is_none_or(|(first, _)| row < *first) {
+                    state.first_failure = Some((row, failure));
                 }
+                self.state_changed.notify_all();
+                None
             }
         }
-        self.progress.inc(block.end - block.first);
-        Some(rows)
     }
 
     /// Stores the rows of a block. Returns all blocks of the part if it is complete.
