@@ -2,7 +2,7 @@
 //! which includes the row number. It is therefore independent of how the rows are split into files and of the order in which they
 //! are added, but changes if any row is altered, moved or missing.
 
-use super::Manifest;
+use super::{Cells, Manifest};
 use crate::expect::VerdictStatus;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::{Hasher64, mix};
@@ -15,19 +15,19 @@ pub struct Rows {
     pub first: u64,
     pub digests: Vec<Digest>,
     pub verdicts: Vec<VerdictStatus>,
-    /// The values of each column; `None` where a run has none. Invariant: columns have equal length and contain no NaN.
-    pub values: Vec<Vec<Option<f64>>>,
+    /// The values of each column. Invariant: columns have equal length and contain no NaN.
+    pub values: Vec<Cells>,
 }
 
 impl Rows {
     pub fn empty(first: u64, columns: usize) -> Rows {
-        Rows { first, digests: Vec::new(), verdicts: Vec::new(), values: vec![Vec::new(); columns] }
+        Rows { first, digests: Vec::new(), verdicts: Vec::new(), values: vec![Cells::EMPTY; columns] }
     }
 
+    /// Makes room for more rows. A column allocates its share only when it starts to vary.
     pub fn reserve(&mut self, additional: usize) {
         self.digests.reserve_exact(additional);
         self.verdicts.reserve_exact(additional);
-        self.values.iter_mut().for_each(|column| column.reserve_exact(additional));
     }
 
     pub fn len(&self) -> usize {
@@ -38,38 +38,19 @@ impl Rows {
         self.digests.is_empty()
     }
 
-    /// Appends a row. Each value comes with the index of its column.
-    pub(super) fn push<'c>(
-        &mut self,
-        digest: Digest,
-        verdict: VerdictStatus,
-        values: impl Iterator<Item = (Option<f64>, &'c usize)>,
-    ) {
-        self.digests.push(digest);
-        self.verdicts.push(verdict);
-        let mut value_count = 0;
-        for (value, column) in values {
-            self.values[*column].push(value);
-            value_count += 1;
-        }
-        // Pad the columns that this run's protocol does not have.
-        if value_count < self.values.len() {
-            let length = self.digests.len();
-            self.values.iter_mut().for_each(|column| column.resize(length, None));
-        }
-    }
-
     /// Appends the block that follows this one.
     pub fn append(&mut self, other: Rows) {
         assert_eq!(self.first + self.len() as u64, other.first, "an appended block must start right after the last row");
         self.digests.extend(other.digests);
         self.verdicts.extend(other.verdicts);
-        self.values.iter_mut().zip(other.values).for_each(|(column, more)| column.extend(more));
+        let capacity = self.digests.capacity();
+        self.values.iter_mut().zip(other.values).for_each(|(column, more)| column.append(more, capacity));
     }
 }
 
-/// Number of rows hashed together, so that their hash states fit into the L1 cache.
-const ROWS_PER_CHUNK: usize = 512;
+/// Number of rows hashed together. Each step of a row's hash waits for a multiplication, so interleaving several rows keeps the
+/// processor busy. The states of this many rows still fit into registers.
+const INTERLEAVED_ROWS: usize = 8;
 
 /// The digest of the rows added so far. They may be added in any order, but each only once.
 #[derive(Clone, Debug)]
@@ -101,22 +82,30 @@ impl RowDigest {
             hash.write_u64(verdict_code(rows.verdicts[index]));
             hash
         };
-        // Hashing column by column interleaves the rows' independent hashes, which exploits instruction-level parallelism.
-        for start in (0..rows.len()).step_by(ROWS_PER_CHUNK) {
-            let chunk = start..rows.len().min(start + ROWS_PER_CHUNK);
-            let mut hashes: Vec<Hasher64> = chunk.clone().map(&mut start_hash).collect();
-            for column in &rows.values {
-                for (hash, value) in hashes.iter_mut().zip(&column[chunk.clone()]) {
-                    // Missing values are hashed like a NaN, which no column contains.
-                    hash.write_u64(value.map_or(u64::MAX, f64::to_bits));
-                }
-            }
-            for (row, hash) in (rows.first + start as u64..).zip(&hashes) {
-                let hash = hash.finish64();
-                self.sum = self.sum.wrapping_add(u128::from(mix(hash, row)) << 64 | u128::from(hash));
-            }
+        let interleaved_end = rows.len() - rows.len() % INTERLEAVED_ROWS;
+        for start in (0..interleaved_end).step_by(INTERLEAVED_ROWS) {
+            self.add_hashes::<INTERLEAVED_ROWS>(rows, start, std::array::from_fn(|offset| start_hash(start + offset)));
+        }
+        for index in interleaved_end..rows.len() {
+            self.add_hashes(rows, index, [start_hash(index)]);
         }
         self.rows += rows.len() as u64;
+    }
+
+    /// Completes the hashes of the `N` rows from index `start` with their metrics, and adds them to the sum.
+    fn add_hashes<const N: usize>(&mut self, rows: &Rows, start: usize, mut hashes: [Hasher64; N]) {
+        for column in &rows.values {
+            match column {
+                Cells::Constant { cell, .. } => hashes.iter_mut().for_each(|hash| hash.write_u64(cell.bits())),
+                Cells::Varying(cells) => {
+                    hashes.iter_mut().zip(&cells[start..][..N]).for_each(|(hash, cell)| hash.write_u64(cell.bits()));
+                }
+            }
+        }
+        for (row, hash) in (rows.first + start as u64..).zip(hashes) {
+            let hash = hash.finish64();
+            self.sum = self.sum.wrapping_add(u128::from(mix(hash, row)) << 64 | u128::from(hash));
+        }
     }
 
     /// Adds the rows of another digest.
@@ -161,12 +150,22 @@ mod tests {
     }
 
     fn rows(first: u64, count: u64) -> Rows {
-        let mut rows = Rows::empty(first, 2);
-        for row in first..first + count {
-            let values = [(Some(row as f64), &0), ((row % 3 > 0).then_some(0.5), &1)];
-            rows.push(Digest(u128::from(row) << 70), VerdictStatus::Held, values.into_iter());
+        let numbers = || first..first + count;
+        Rows {
+            first,
+            digests: numbers().map(|row| Digest(u128::from(row) << 70)).collect(),
+            verdicts: vec![VerdictStatus::Held; count as usize],
+            values: vec![
+                numbers().map(|row| Some(row as f64)).collect(),
+                numbers().map(|row| (row % 3 > 0).then_some(0.5)).collect(),
+            ],
         }
-        rows
+    }
+
+    fn edit_column(rows: &mut Rows, column: usize, edit: impl FnOnce(&mut [Option<f64>])) {
+        let mut values: Vec<Option<f64>> = rows.values[column].clone().into_iter().collect();
+        edit(&mut values);
+        rows.values[column] = values.into_iter().collect();
     }
 
     fn digest(blocks: &[Rows]) -> Digest {
@@ -194,13 +193,13 @@ mod tests {
             |rows| rows.digests[5].0 ^= 1,
             |rows| rows.digests[5].0 ^= 1 << 127,
             |rows| rows.verdicts[64] = VerdictStatus::Undecided,
-            |rows| rows.values[1][7] = None,
-            |rows| rows.values[0][0] = Some(-0.0),
-            |rows| rows.values[1].swap(8, 9),
+            |rows| edit_column(rows, 1, |values| values[7] = None),
+            |rows| edit_column(rows, 0, |values| values[0] = Some(-0.0)),
+            |rows| edit_column(rows, 1, |values| values.swap(8, 9)),
             |rows| {
                 rows.digests.swap(3, 4);
-                rows.values[0].swap(3, 4);
-                rows.values[1].swap(3, 4);
+                edit_column(rows, 0, |values| values.swap(3, 4));
+                edit_column(rows, 1, |values| values.swap(3, 4));
             },
         ];
         for change in changes {
@@ -211,13 +210,5 @@ mod tests {
         for (index, one) in digests.iter().enumerate() {
             assert!(!digests[..index].contains(one), "{index}");
         }
-    }
-
-    #[test]
-    fn columns_that_a_run_does_not_have_are_empty() {
-        let mut rows = Rows::empty(0, 3);
-        rows.push(Digest(0), VerdictStatus::Held, [(Some(1.0), &2)].into_iter());
-        rows.push(Digest(0), VerdictStatus::Held, [(Some(2.0), &0), (None, &1)].into_iter());
-        assert_eq!(rows.values, [vec![None, Some(2.0)], vec![None, None], vec![Some(1.0), None]]);
     }
 }
