@@ -93,6 +93,12 @@ impl Chunks {
         Some((&chunk.entries[..entry_count], Bag { newest: chunk.older, count: bag.count - entry_count as u32 }))
     }
 
+    /// The entries of a bag that has exactly one chunk.
+    #[inline]
+    pub(super) fn only_chunk_mut(&mut self, bag: Bag) -> &mut [Entry] {
+        &mut self.chunk_mut(bag.newest).entries[..bag.count()]
+    }
+
     /// Returns a bag's newest chunk to the free list. The caller must have read the chunk's entries already.
     #[inline]
     pub(super) fn release(&mut self, bag: Bag) {

@@ -3,8 +3,8 @@
 //!
 //! The lowest digit starts at bit `align` (0 to 7) of the key. Lower bits matter only when a slot is sorted.
 
-use super::Entry;
 use super::chunks::{Bag, Chunks};
+use super::{Entry, Key};
 
 const LEVELS: usize = 16;
 const SLOTS_PER_LEVEL: usize = 256;
@@ -49,32 +49,32 @@ impl Levels {
         self.align + 8 * level
     }
 
-    /// The fast path of a push, in 64-bit arithmetic. Applies if the entry's time is in a later slot than `cursor_time` (the
-    /// wheel's current position) and that slot's newest chunk has room. Returns whether it added the entry.
-    #[inline(always)]
-    pub(super) fn try_push_by_time(&mut self, cursor_time: u64, entry: Entry) -> bool {
-        let (digits, cursor_digits) = (entry.key.time() >> self.align, cursor_time >> self.align);
-        if digits <= cursor_digits {
-            return false;
-        }
-        let time_level = (digits ^ cursor_digits).ilog2() / 8;
-        match self.slots.get_mut(Self::index(FIRST_TIME_LEVEL + time_level, (digits >> (8 * time_level)) as u8)) {
-            Some(bag) if !bag.needs_chunk() => {
-                self.chunks.push(bag, entry);
-                true
+    /// Adds each entry at the level of the highest digit in which its key differs from `cursor`. All keys must be greater.
+    pub(super) fn place_all(&mut self, entries: &[Entry], cursor: u128) {
+        let align = self.align % 8;
+        let cursor_digits = Key(cursor).time() >> align;
+        for entry in entries {
+            // Usually the times decide, which needs only 64-bit arithmetic.
+            let digits = entry.key.time() >> align;
+            if let Some(highest_bit) = (digits ^ cursor_digits).checked_ilog2() {
+                self.push(FIRST_TIME_LEVEL + highest_bit / 8, (digits >> (highest_bit & !7)) as u8, entry);
+            } else {
+                self.push_all(self.level_of(entry.key.0 ^ cursor), std::slice::from_ref(entry));
             }
-            _ => false,
         }
     }
 
+    /// Adds all entries at `level`.
+    #[inline(never)]
+    pub(super) fn push_all(&mut self, level: u32, entries: &[Entry]) {
+        let shift = self.bits_below(level);
+        entries.iter().for_each(|entry| self.push(level, (entry.key.0 >> shift) as u8, entry));
+    }
+
     #[inline(always)]
-    pub(super) fn push(&mut self, level: u32, entry: Entry) {
-        let digit = match level.checked_sub(FIRST_TIME_LEVEL) {
-            Some(time_level) => (entry.key.time() >> self.bits_below(time_level)) as u8,
-            None => (entry.key.0 >> self.bits_below(level)) as u8,
-        };
+    fn push(&mut self, level: u32, digit: u8, entry: &Entry) {
         match self.slots.get_mut(Self::index(level, digit)) {
-            Some(bag) if !bag.needs_chunk() => self.chunks.push(bag, entry),
+            Some(bag) if !bag.needs_chunk() => self.chunks.push(bag, *entry),
             _ => self.push_into_new_chunk(level, digit, entry),
         }
     }
@@ -82,7 +82,7 @@ impl Levels {
     /// The slow path of `push`, for a slot that needs a new chunk.
     #[cold]
     #[inline(never)]
-    fn push_into_new_chunk(&mut self, level: u32, digit: u8, entry: Entry) {
+    fn push_into_new_chunk(&mut self, level: u32, digit: u8, entry: &Entry) {
         if self.slots.is_empty() {
             self.slots = vec![Bag::EMPTY; LEVELS * SLOTS_PER_LEVEL];
         }
@@ -90,7 +90,7 @@ impl Levels {
         self.occupied_slots[level as usize][usize::from(digit) / 64] |= 1 << (digit % 64);
         let bag = &mut self.slots[Self::index(level, digit)];
         self.chunks.grow(bag);
-        self.chunks.push(bag, entry);
+        self.chunks.push(bag, *entry);
     }
 
     /// Removes the first occupied slot of the lowest occupied level. Returns the level and the entries.
@@ -103,28 +103,19 @@ impl Levels {
         Some((level, self.take_first_of(level)))
     }
 
-    /// The slot that [`Levels::take_first`] would remove.
-    #[inline]
-    pub(super) fn first(&self) -> Option<Bag> {
-        let level = (self.occupied_levels != 0).then(|| self.occupied_levels.trailing_zeros())?;
-        Some(self.slots[Self::index(level, self.first_digit(level))])
-    }
-
-    /// Passes every entry of a removed bag to `handle_entry`, and frees its memory.
+    /// Passes the entries of a removed bag to `handle_entries`, and frees its memory.
     ///
     /// Each chunk is copied first, because the copy reads memory sequentially, whereas handling entries in place would stall on
-    /// each cache line. Copying also frees the chunk for reuse by `handle_entry`.
+    /// each cache line. Copying also frees the chunk for reuse by `handle_entries`.
     #[inline]
-    pub(super) fn drain(&mut self, mut bag: Bag, mut handle_entry: impl FnMut(&mut Self, Entry)) {
+    pub(super) fn drain(&mut self, mut bag: Bag, mut handle_entries: impl FnMut(&mut Self, &[Entry])) {
         let mut copy = std::mem::take(&mut self.chunk_copy);
         while let Some((entries, rest)) = self.chunks.newest_chunk(bag) {
             copy.clear();
             copy.extend_from_slice(entries);
             self.chunks.release(bag);
             bag = rest;
-            for &entry in &copy {
-                handle_entry(self, entry);
-            }
+            handle_entries(self, &copy);
         }
         self.chunk_copy = copy;
     }

@@ -11,8 +11,9 @@
 //! | `levels` | the wheel's slots and their bitmaps, one level per digit of the key |
 //! | `chunks` | the memory pool for the slots |
 //! | `bucket` | the open bucket: sorted entries, ready to pop |
+//! | `sort` | sorts a slot when it becomes the open bucket |
 //! | `tick` | adapts the width of buckets to the observed entries |
-//! | `prefetch` | loads the destinations of the next bucket into the processor's cache |
+//! | `prefetch` | loads the destinations of the next entries into the processor's cache |
 //! | `hold` | [`Hold`]: the hold model, a benchmark that compares the wheel with std's binary heap |
 
 mod bucket;
@@ -22,6 +23,7 @@ mod hold;
 mod levels;
 mod payload;
 mod prefetch;
+mod sort;
 #[cfg(test)]
 mod tests;
 mod tick;

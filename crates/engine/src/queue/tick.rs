@@ -1,16 +1,20 @@
-//! Adapts the timing wheel's *tick* (the time span of a bucket, a power of two in ns) to the sizes of recently sorted buckets.
+//! Adapts the timing wheel's *tick*: the time span of a bucket, a power of two in ns.
 //!
-//! The tick affects only speed, never order. Changing it rebuilds the wheel. To amortise the rebuild, the tick changes only after
-//! at least as many entries have been observed as are currently pending.
+//! Wide buckets are cheap to sort, and spare their entries a cascade. But a *late* entry, one that is pushed into the middle of
+//! the open bucket, must go through a heap. So buckets grow until they are large or get about one late entry each.
+//!
+//! The tick affects only speed, never order. Changing it rebuilds the wheel, so a change requires a sample of entries that is
+//! proportional to the number of pending ones.
 
-use std::cmp::Ordering;
-
-/// If buckets have fewer entries than this on average, they are too narrow.
-const ENTRIES_PER_BUCKET_MIN: u64 = 8;
-/// If buckets have more distinct times than this on average, they are too wide.
-const TIMES_PER_BUCKET_MAX: u64 = 64;
-/// The base-2 logarithm of the target number of entries per bucket.
-const TARGET_ENTRIES_LOG2: u32 = 4;
+/// Buckets with fewer entries than this on average are widened, even if that causes late entries.
+const MEAN_ENTRIES_MIN: u64 = 8;
+/// Buckets with at most this many entries on average, late ones included, are never narrowed.
+const SMALL_ENTRIES_MAX: u64 = 24;
+/// Larger buckets are narrowed if they get more late entries than this on average. One costs about as much as opening a bucket.
+const MEAN_LATE_ENTRIES_MAX: u64 = 3;
+/// Without late entries, buckets are widened to this mean size, unless the largest would exceed [`LARGEST_ENTRIES_TARGET`].
+const MEAN_ENTRIES_TARGET: u64 = 128;
+const LARGEST_ENTRIES_TARGET: u64 = 2_048;
 /// The minimum number of entries to observe before the tick may change.
 const SAMPLE_ENTRIES_MIN: u64 = 512;
 /// A tick of 1 ns. A tick is stored as the position of the lowest key bit that distinguishes buckets; time starts at bit 64.
@@ -20,24 +24,39 @@ const BIT_MAX: u32 = 64 + 56;
 /// The initial tick: 2^10 ns.
 const INITIAL_BIT: u32 = 64 + 10;
 
-/// The current tick, and statistics of the buckets opened since the last decision.
+/// The current tick, and the data for the next decision.
 #[derive(Clone, Debug)]
 pub(super) struct Tick {
     bit: u32,
+    sample: Sample,
+    /// Whether the last change widened the buckets.
+    has_widened: bool,
+    /// Multiplies the sample size after the buckets were narrowed. It grows whenever a widening has to be undone, so that the
+    /// tick stops oscillating even if no width suits the event times.
+    backoff_factor: u64,
+}
+
+/// Statistics of the buckets that were opened since the last decision.
+#[derive(Clone, Default, Debug)]
+struct Sample {
     buckets: u64,
     entries: u64,
-    /// The number of distinct times among `entries`. Narrowing a bucket cannot separate entries with equal times.
-    times: u64,
-    /// Multiplies the sample size required for a change. Doubles whenever a change reverses the previous change, so that the tick
-    /// stops oscillating even if no width suits the event times.
-    sample_size_factor: u64,
-    /// The direction of the last decision: wider, narrower or unchanged.
-    last_direction: Ordering,
+    late_entries: u64,
+    /// The size of the largest bucket. With bursts, the mean says little about the buckets that most entries are in.
+    entries_max: u64,
+    /// The buckets that were too large to sort, and their entries. `buckets` and `entries` include them.
+    oversized_buckets: u64,
+    oversized_entries: u64,
 }
 
 impl Tick {
-    pub(super) const fn new() -> Self {
-        Self { bit: INITIAL_BIT, buckets: 0, entries: 0, times: 0, sample_size_factor: 1, last_direction: Ordering::Equal }
+    pub(super) fn new() -> Self {
+        Self { bit: INITIAL_BIT, sample: Sample::default(), has_widened: false, backoff_factor: 1 }
+    }
+
+    /// The widest tick that is at most `span_ns` long, but not narrower than the initial one.
+    pub(super) fn spanning(span_ns: u64) -> Self {
+        Self { bit: (BIT_MIN + span_ns.max(1).ilog2()).clamp(INITIAL_BIT, BIT_MAX), ..Self::new() }
     }
 
     /// The lowest bit of the key that differs between two buckets.
@@ -46,55 +65,73 @@ impl Tick {
         self.bit
     }
 
-    /// Records that a bucket with this many entries and distinct times was opened.
+    /// Records that a bucket with this many entries was opened.
     #[inline]
-    pub(super) fn record_bucket(&mut self, entries: usize, times: usize) {
-        self.buckets += 1;
-        self.entries += entries as u64;
-        self.times += times as u64;
+    pub(super) fn record_bucket(&mut self, entries: usize) {
+        self.sample.buckets += 1;
+        self.sample.entries += entries as u64;
+        self.sample.entries_max = self.sample.entries_max.max(entries as u64);
+    }
+
+    /// Records a bucket that is too large to sort, and that a narrower tick would split.
+    pub(super) fn record_oversized_bucket(&mut self, entries: usize) {
+        self.record_bucket(entries);
+        self.sample.oversized_buckets += 1;
+        self.sample.oversized_entries += entries as u64;
     }
 
     /// Records a push into the middle of the open bucket, which is evidence that buckets are too wide.
     #[inline]
     pub(super) fn record_late_entry(&mut self) {
-        self.times += 1;
-    }
-
-    /// The number of entries and buckets observed since the last decision.
-    #[cfg(test)]
-    pub(super) fn counts(&self) -> (u64, u64) {
-        (self.entries, self.buckets)
+        self.sample.late_entries += 1;
     }
 
     /// Whether there is enough data for a decision, given the number of pending entries.
     #[inline]
     pub(super) fn has_enough_samples(&self, pending: usize) -> bool {
-        self.entries >= self.sample_size_factor * (pending as u64).max(SAMPLE_ENTRIES_MIN)
+        let factor = if self.has_widened { 1 } else { self.backoff_factor };
+        self.sample.entries + self.sample.late_entries >= factor * (pending as u64 / 8).max(SAMPLE_ENTRIES_MIN)
     }
 
-    /// Decides on the tick and resets the statistics. Returns whether the tick changed.
+    /// Decides on the tick and starts a new sample. Returns whether the tick changed.
     #[cold]
     #[inline(never)]
     pub(super) fn adapt(&mut self) -> bool {
-        let (entries, times) = (self.entries / self.buckets, self.times / self.buckets);
-        let bit = if times > TIMES_PER_BUCKET_MAX {
-            self.bit.saturating_sub(times.ilog2() - TARGET_ENTRIES_LOG2).max(BIT_MIN)
+        let doublings = std::mem::take(&mut self.sample).doublings();
+        let bit = self.bit.saturating_add_signed(doublings).clamp(BIT_MIN, BIT_MAX);
+        if bit == self.bit {
+            return false;
+        }
+        if self.has_widened && doublings < 0 {
+            self.backoff_factor = (16 * self.backoff_factor).min(1 << 12);
+        }
+        (self.bit, self.has_widened) = (bit, doublings > 0);
+        true
+    }
+}
+
+impl Sample {
+    /// How often the width of buckets should be doubled; negative if it should be halved.
+    fn doublings(&self) -> i32 {
+        let log2_of_ratio = |a: u64, b: u64| a.max(1).ilog2() as i32 - b.max(1).ilog2() as i32;
+        let mean_entries = self.entries / self.buckets.max(1);
+        let is_small = (self.entries + self.late_entries) / self.buckets.max(1) <= SMALL_ENTRIES_MAX;
+        // A doubling gives a bucket twice as many entries, and twice the share of late ones.
+        let to_one_late_entry = (self.late_entries > 0).then(|| log2_of_ratio(self.buckets, self.late_entries) / 2);
+        if self.oversized_entries * 2 > self.entries {
+            log2_of_ratio(LARGEST_ENTRIES_TARGET, self.oversized_entries / self.oversized_buckets)
+        } else if self.late_entries > MEAN_LATE_ENTRIES_MAX * self.buckets && !is_small {
+            to_one_late_entry.unwrap_or(0).min(-1)
         } else if self.entries * 4 < self.buckets * 5 {
-            // Nearly all buckets hold a single entry, so the spacing of entries is unknown. Widen by one level (a factor of 256).
-            (self.bit + 8).min(BIT_MAX)
-        } else if entries < ENTRIES_PER_BUCKET_MIN {
-            (self.bit + TARGET_ENTRIES_LOG2 - entries.max(1).ilog2()).min(BIT_MAX)
+            // Nearly all buckets hold a single entry, so the spacing of entries is unknown. Widen by one level.
+            8
+        } else if mean_entries < MEAN_ENTRIES_MIN {
+            log2_of_ratio(2 * MEAN_ENTRIES_MIN, mean_entries)
         } else {
-            self.bit
-        };
-        let direction = bit.cmp(&self.bit);
-        self.sample_size_factor = match direction {
-            Ordering::Equal => 1,
-            _ if direction == self.last_direction.reverse() => (self.sample_size_factor * 2).min(1 << 20),
-            _ => self.sample_size_factor,
-        };
-        (self.bit, self.buckets, self.entries, self.times, self.last_direction) = (bit, 0, 0, 0, direction);
-        direction.is_ne()
+            let to_mean_target = log2_of_ratio(MEAN_ENTRIES_TARGET, mean_entries);
+            let to_largest_target = log2_of_ratio(LARGEST_ENTRIES_TARGET, self.entries_max);
+            to_mean_target.min(to_largest_target).min(to_one_late_entry.unwrap_or(i32::MAX)).max(0)
+        }
     }
 }
 
@@ -102,48 +139,38 @@ impl Tick {
 mod tests {
     use super::*;
 
-    /// Checks by how many bits the tick changes after a run of buckets with `entries` entries at `times` distinct times.
-    fn check(entries: usize, times: usize, expected_change: i32) {
-        let mut tick = Tick::new();
+    /// Records equal buckets until the tick can decide. Returns their total size, and by how many bits the tick changed.
+    fn decide(tick: &mut Tick, entries: usize, late_entries: usize) -> (usize, i32) {
+        let (bit_before, mut total) = (tick.bit(), 0);
         while !tick.has_enough_samples(1_000) {
-            tick.record_bucket(entries, times);
-        }
-        let changed = tick.adapt();
-        assert_eq!(tick.bit() as i32 - INITIAL_BIT as i32, expected_change, "{entries} entries, {times} times per bucket");
-        assert_eq!(changed, expected_change != 0);
-        assert!(!tick.has_enough_samples(1), "a decision resets the statistics");
-    }
-
-    #[test]
-    fn narrow_buckets_are_widened_and_wide_ones_narrowed() {
-        check(1, 1, 8);
-        check(2, 2, 3);
-        check(4, 4, 2);
-        check(7, 7, 2);
-        check(8, 8, 0);
-        check(64, 64, 0);
-        check(65, 65, -2);
-        check(1_024, 1_024, -6);
-        check(1_000_000, 1_000_000, -10);
-        check(1_000_000, 1, 0);
-    }
-
-    #[test]
-    fn changes_that_reverse_each_other_become_rarer() {
-        let mut tick = Tick::new();
-        let mut entries_per_change = Vec::new();
-        for round in 0..6 {
-            let bit_before = tick.bit();
-            let mut entries = 0;
-            while !tick.has_enough_samples(1_000) {
-                let size = if round % 2 == 0 { 1 } else { 500 };
-                tick.record_bucket(size, size);
-                entries += size;
+            if entries > 10_000 {
+                tick.record_oversized_bucket(entries)
+            } else {
+                tick.record_bucket(entries)
             }
-            tick.adapt();
-            entries_per_change.push(entries / 1_000);
-            assert_ne!(tick.bit(), bit_before);
+            (0..late_entries).for_each(|_| tick.record_late_entry());
+            total += entries;
         }
-        assert_eq!(entries_per_change, [1, 1, 2, 4, 8, 16]);
+        assert_eq!(tick.adapt(), tick.bit() != bit_before);
+        assert!(!tick.has_enough_samples(1), "a decision starts a new sample");
+        (total, tick.bit() as i32 - bit_before as i32)
+    }
+
+    #[test]
+    fn buckets_grow_until_they_are_large_or_get_late_entries() {
+        let cases = [(1, 0, 8), (2, 0, 3), (7, 7, 2), (8, 0, 4), (8, 1, 0), (12, 12, 0), (64, 0, 1), (128, 0, 0), (4_000, 3, 0)];
+        let too_wide = [(64, 4, -1), (4_000, 64, -3), (16_384, 0, -3), (1_000_000, 0, -8)];
+        for (entries, late_entries, change) in cases.into_iter().chain(too_wide) {
+            assert_eq!(decide(&mut Tick::new(), entries, late_entries).1, change, "{entries} entries, {late_entries} late");
+        }
+    }
+
+    #[test]
+    fn a_widening_that_had_to_be_undone_is_tried_ever_more_rarely() {
+        let mut tick = Tick::new();
+        for expected_entries in [512, 16 * 512, 256 * 512] {
+            assert_eq!(decide(&mut tick, 64, 0), (expected_entries, 1));
+            assert_eq!(decide(&mut tick, 128, 4), (512, -1));
+        }
     }
 }

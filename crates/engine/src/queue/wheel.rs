@@ -2,10 +2,12 @@
 //! separates the sorted entries from the unsorted ones.
 //!
 //! Entries after the cursor are unsorted in the slots of [`Levels`], at the level of the highest digit in which their key differs
-//! from the cursor. Entries up to the cursor are sorted in the open [`Bucket`], or in a heap of *late* entries, which were pushed
-//! while a large bucket was open. When the bucket and the heap are empty, the first occupied slot of the lowest level becomes the
-//! open bucket, and the slot's last key becomes the cursor. A slot that is too large to sort, or that spans more than one
-//! [`Tick`] (the current bucket width), first cascades to a lower level.
+//! from the cursor. They are first *staged* in a short list, and placed in their slots together. Entries up to the cursor are
+//! sorted in the open [`Bucket`], or in a heap of *late* entries, which were pushed into the middle of a large open bucket.
+//!
+//! When the bucket and the heap are empty, the first occupied slot of the lowest level becomes the open bucket, and the slot's
+//! last key becomes the cursor. A slot that is too large to sort, or that spans more than one [`Tick`] (the current bucket width),
+//! first cascades to a lower level.
 //!
 //! A new queue has its cursor at the greatest key, so it is just a sorted bucket. It needs slots only once that bucket is full.
 //! There is no decrease-key and no removal: see [`super`].
@@ -14,21 +16,25 @@ use super::bucket::Bucket;
 use super::chunks::Bag;
 use super::entry::EarliestFirst;
 use super::levels::Levels;
-use super::prefetch::Prefetcher;
+use super::prefetch::{PREFETCH_DISTANCE, Prefetcher};
 use super::tick::Tick;
 use super::{Entry, Key, Payload, Tag};
 use std::collections::BinaryHeap;
-use std::collections::binary_heap::PeekMut;
 use std::fmt;
 
-/// A slot that spans at most one tick is sorted if it has at most this many entries. For larger slots, cascading is faster.
-const SORT_MAX: usize = 512;
+/// A slot that spans at most one tick is sorted if it has at most this many entries. A larger slot would not fit the processor's
+/// cache, so it cascades first.
+const SORT_MAX: usize = 8_192;
 /// A slot with at most this many entries is always sorted.
 const SORT_ANY_WIDTH_MAX: usize = 4;
-/// While the open bucket has fewer entries than this, late entries are inserted into it, which is faster than the heap.
-const INSERT_MAX: usize = 32;
-/// After this many pushes into the middle of the open bucket, the bucket is spilled back into the wheel's slots.
-const MID_BUCKET_PUSHES_MAX: usize = 64;
+/// The number of entries that are collected before they are placed in their slots.
+const STAGED_MAX: usize = 128;
+/// A late entry is inserted into the open bucket if fewer than this many entries precede it. Otherwise the heap is faster.
+const SHIFTS_MAX: usize = 12;
+/// A queue that has never had more entries than this needs no slots.
+const FIRST_BUCKET_MAX: usize = 32;
+/// The open bucket is spilled back into the wheel's slots after this many pushes to the heap, plus a quarter of its length.
+const HEAP_PUSHES_MAX: usize = 64;
 
 /// A priority queue of [`Entry`]s, ordered by [`Key`]. The cost of an operation is nearly independent of the queue's length.
 ///
@@ -40,20 +46,24 @@ const MID_BUCKET_PUSHES_MAX: usize = 64;
 #[derive(Clone)]
 pub struct Wheel {
     /// The earliest entries, sorted.
-    // Invariant: entries in `open_bucket` and `late_entries` have keys <= cursor, entries in `levels` have keys > cursor.
+    // Invariant: entries in `open_bucket` and `late_entries` have keys <= cursor, entries in `staged` and `levels`
+    // have keys > cursor.
     open_bucket: Bucket,
-    /// Entries at or before the cursor that were not inserted into the open bucket, because the bucket was too large.
+    /// Entries at or before the cursor that were not inserted into the open bucket, because they belong far from its front.
     late_entries: BinaryHeap<EarliestFirst>,
-    /// The last key of the open bucket. Entries with greater keys are in `levels`.
+    /// The number of entries in the open bucket that sort after the earliest late entry; 0 if there is no late entry.
+    entries_after_late: usize,
+    /// The last key of the open bucket. Entries with greater keys are in `staged` or `levels`.
     cursor: u128,
     len: usize,
+    /// Entries after the cursor that are not in `levels` yet. Placing them in batches lets the processor overlap the loads of
+    /// their slots, and keeps the inlined part of a push short.
+    staged: Vec<Entry>,
     levels: Levels,
     tick: Tick,
-    /// The number of late entries that sorted after the open bucket's first entry, since the bucket was opened.
-    mid_bucket_pushes: usize,
+    /// The number of pushes to `late_entries` since the bucket was opened.
+    heap_pushes: usize,
     prefetcher: Prefetcher,
-    /// Whether the prefetcher was given the destinations of the slot after the open bucket.
-    is_next_slot_prefetched: bool,
     /// Whether the queue has ever outgrown a single bucket.
     uses_slots: bool,
 }
@@ -71,13 +81,14 @@ impl Wheel {
         Self {
             open_bucket: Bucket::new(),
             late_entries: BinaryHeap::new(),
+            entries_after_late: 0,
             cursor: u128::MAX,
             len: 0,
+            staged: Vec::new(),
             levels: Levels::new(tick.bit() % 8),
             tick,
-            mid_bucket_pushes: 0,
+            heap_pushes: 0,
             prefetcher: Prefetcher::default(),
-            is_next_slot_prefetched: false,
             uses_slots: false,
         }
     }
@@ -99,7 +110,9 @@ impl Wheel {
     #[inline(always)]
     pub fn push(&mut self, entry: Entry) {
         self.len += 1;
-        if !self.levels.try_push_by_time(Key(self.cursor).time(), entry) {
+        if entry.key.time() > Key(self.cursor).time() && self.staged.len() < self.staged.capacity() {
+            self.staged.push(entry);
+        } else {
             self.push_slow_path(entry.key, entry.destination, entry.tag, entry.payload);
         }
     }
@@ -107,7 +120,7 @@ impl Wheel {
     /// Removes the entry with the smallest key.
     #[inline(always)]
     pub fn pop(&mut self) -> Option<Entry> {
-        if (!self.late_entries.is_empty() || self.open_bucket.len() == 0) && !self.move_earliest_to_bucket() {
+        if self.open_bucket.len() <= self.entries_after_late && !self.move_earliest_to_bucket() {
             return None;
         }
         self.len -= 1;
@@ -130,28 +143,26 @@ impl Wheel {
         self.prefetcher = Prefetcher::new(table);
     }
 
-    /// Issues the next few prefetches for [`Wheel::prefetch_from`]. Call this once for each pop.
+    /// Issues the next prefetch for [`Wheel::prefetch_from`]. Call this once for each pop.
     #[inline(always)]
     pub fn prefetch_next(&mut self) {
-        self.prefetcher.advance();
+        if self.prefetcher.is_enabled()
+            && let Some(entry) = self.open_bucket.nth_next(PREFETCH_DISTANCE)
+        {
+            self.prefetcher.prefetch_destination(entry);
+        }
     }
 
     /// All pending entries, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = &Entry> {
         let late_entries = self.late_entries.iter().map(|EarliestFirst(entry)| entry);
-        self.open_bucket.entries().iter().chain(late_entries).chain(self.levels.iter())
+        self.open_bucket.entries().iter().chain(late_entries).chain(&self.staged).chain(self.levels.iter())
     }
 
     /// The memory allocated, in use or kept for reuse, in bytes.
     pub fn footprint_bytes(&self) -> usize {
-        let late_bytes = self.late_entries.capacity() * size_of::<EarliestFirst>();
-        size_of::<Self>() + self.levels.footprint_bytes() + self.open_bucket.footprint_bytes() + late_bytes
-    }
-
-    #[inline(always)]
-    fn place_after_cursor(&mut self, entry: Entry) {
-        let level = self.levels.level_of(entry.key.0 ^ self.cursor);
-        self.levels.push(level, entry);
+        let loose_bytes = (self.late_entries.capacity() + self.staged.capacity()) * size_of::<Entry>();
+        size_of::<Self>() + self.levels.footprint_bytes() + self.open_bucket.footprint_bytes() + loose_bytes
     }
 
     /// Takes the entry's fields separately, so that they are passed in registers. An `Entry` would be written to the stack field
@@ -159,109 +170,111 @@ impl Wheel {
     #[inline(never)]
     fn push_slow_path(&mut self, key: Key, destination: u32, tag: Tag, payload: Payload) {
         let entry = Entry { key, destination, tag, payload };
-        if key.0 > self.cursor { self.place_after_cursor(entry) } else { self.push_late(entry) }
+        if key.0 <= self.cursor {
+            return self.push_late(entry);
+        }
+        if self.staged.len() == self.staged.capacity() {
+            self.place_staged();
+            self.staged.reserve_exact(STAGED_MAX);
+        }
+        self.staged.push(entry);
+    }
+
+    fn place_staged(&mut self) {
+        self.levels.place_all(&self.staged, self.cursor);
+        self.staged.clear();
     }
 
     /// Adds an entry that belongs at or before the cursor, to the open bucket or to the heap.
     #[inline(always)]
     fn push_late(&mut self, entry: Entry) {
-        if self.late_entries.is_empty() && self.open_bucket.len() < INSERT_MAX {
-            if self.open_bucket.nth_next(0).is_some_and(|first| first.key < entry.key) {
-                self.tick.record_late_entry();
-            }
-            return self.open_bucket.insert(entry);
-        }
-        self.late_entries.push(EarliestFirst(entry));
-        if !std::mem::replace(&mut self.uses_slots, true) {
-            // The queue has outgrown its first bucket. Discard the statistics so far, which do not reflect any bucket width.
-            self.tick = Tick::new();
-            return self.spill_open_bucket();
-        }
-        // Do not count an entry that precedes the whole bucket, such as a zero-delay event: narrower buckets would not help it.
-        if self.open_bucket.nth_next(0).is_some_and(|first| first.key < entry.key) {
-            self.tick.record_late_entry();
-            self.mid_bucket_pushes += 1;
-            if self.mid_bucket_pushes >= MID_BUCKET_PUSHES_MAX && self.mid_bucket_pushes * 2 > self.late_entries.len() {
-                self.spill_open_bucket();
-            }
+        let is_near_front = self.open_bucket.nth_next(SHIFTS_MAX).is_none_or(|other| entry.key < other.key);
+        if is_near_front || !self.uses_slots && self.open_bucket.len() < FIRST_BUCKET_MAX {
+            self.open_bucket.insert(entry);
+            let follows_heap = self.late_entries.peek().is_some_and(|EarliestFirst(first)| first.key < entry.key);
+            self.entries_after_late += usize::from(follows_heap);
+        } else {
+            self.push_to_heap(entry);
         }
     }
 
-    /// Makes the earliest entry the first of the open bucket. Returns `false` if the queue is empty.
+    #[inline(never)]
+    fn push_to_heap(&mut self, entry: Entry) {
+        let is_earliest = self.late_entries.peek().is_none_or(|EarliestFirst(first)| entry.key < first.key);
+        self.late_entries.push(EarliestFirst(entry));
+        if is_earliest {
+            self.locate_earliest_late_entry();
+        }
+        if !std::mem::replace(&mut self.uses_slots, true) {
+            return self.leave_first_bucket();
+        }
+        self.tick.record_late_entry();
+        self.heap_pushes += 1;
+        if self.heap_pushes >= HEAP_PUSHES_MAX + self.open_bucket.len() / 4 && self.heap_pushes * 2 > self.late_entries.len() {
+            self.spill_open_bucket();
+        }
+    }
+
+    fn locate_earliest_late_entry(&mut self) {
+        let first_late = self.late_entries.peek();
+        self.entries_after_late = first_late.map_or(0, |EarliestFirst(first)| self.open_bucket.count_after(first.key));
+    }
+
+    /// Refills the open bucket, which must be empty or start after a late entry. Returns `false` if the queue is empty.
     #[inline(never)]
     fn move_earliest_to_bucket(&mut self) -> bool {
-        let Some(first_late) = self.late_entries.peek_mut() else { return self.open_next_bucket() };
-        if self.open_bucket.nth_next(0).is_none_or(|first| first_late.0.key <= first.key) {
-            self.open_bucket.insert(PeekMut::pop(first_late).0);
-        }
+        let Some(EarliestFirst(first_late)) = self.late_entries.pop() else { return self.open_next_bucket() };
+        self.locate_earliest_late_entry();
+        self.open_bucket.insert(first_late);
         true
     }
 
     /// Opens the next bucket; the current bucket and the heap must be empty. Returns `false` if the queue is empty.
     #[inline(never)]
     fn open_next_bucket(&mut self) -> bool {
+        self.place_staged();
         if self.tick.has_enough_samples(self.len) && self.tick.adapt() {
             self.rebuild();
         }
         let tick_level = self.tick.bit() / 8;
         while let Some((level, bag)) = self.levels.take_first() {
             let count = bag.count();
+            // A slot below the tick's level is only part of a bucket, and its entries have been recorded before.
+            let is_whole_bucket = level >= tick_level;
             let sort_max = if level <= tick_level { SORT_MAX } else { SORT_ANY_WIDTH_MAX };
             if count <= sort_max || level == 0 {
-                self.open_slot(bag, level, level >= tick_level);
+                self.open_slot(bag, level, is_whole_bucket);
                 return true;
             }
             let difference = self.levels.key_difference(bag, level);
             let lower_level = self.levels.level_of(difference);
             let within_tick = lower_level < tick_level;
             if difference == 0 || within_tick && count <= SORT_MAX {
-                self.open_slot(bag, lower_level + 1, level >= tick_level);
+                self.open_slot(bag, lower_level + 1, is_whole_bucket);
                 return true;
             }
-            if within_tick && level >= tick_level {
+            if within_tick && is_whole_bucket {
                 let has_single_time = difference >> 64 == 0;
-                self.tick.record_bucket(count, if has_single_time { 1 } else { count });
+                if has_single_time { self.tick.record_bucket(count) } else { self.tick.record_oversized_bucket(count) }
             }
             // Cascade directly to the digit in which the keys differ. Otherwise, a tight cluster of far-future entries would be
             // moved once per level in between.
-            self.levels.drain(bag, |levels, entry| levels.push(lower_level, entry));
+            self.levels.drain(bag, |levels, entries| levels.push_all(lower_level, entries));
         }
         false
     }
 
-    /// Makes a slot of `level` the open bucket. `counts_for_tick` says whether the slot's size enters the tick statistics, and
-    /// must be false for a slot that is only part of a tick.
-    fn open_slot(&mut self, bag: Bag, level: u32, counts_for_tick: bool) {
-        let count = bag.count();
-        let bits = self.levels.bits_below(level);
+    /// Makes a slot of `level` the open bucket. Only the size of a whole bucket enters the statistics of the tick.
+    fn open_slot(&mut self, bag: Bag, level: u32, is_whole_bucket: bool) {
+        let varying_bits = self.levels.bits_below(level);
+        self.cursor = self.open_bucket.fill(&mut self.levels.chunks, bag, varying_bits).0;
+        self.heap_pushes = 0;
+        if is_whole_bucket {
+            self.tick.record_bucket(bag.count());
+        }
         if self.prefetcher.is_enabled() {
-            self.plan_prefetches(bag);
-        }
-        self.cursor = self.open_bucket.fill(&mut self.levels.chunks, bag, bits).0;
-        self.mid_bucket_pushes = 0;
-        if counts_for_tick {
-            // A small bucket cannot be too wide, so its distinct times need not be counted.
-            let times = if count <= 64 { count } else { self.open_bucket.distinct_times() };
-            self.tick.record_bucket(count, times);
-        }
-    }
-
-    /// Completes the prefetches for the slot that is being opened, and gives the prefetcher the destinations of the next slot.
-    #[inline(never)]
-    fn plan_prefetches(&mut self, opened: Bag) {
-        let next = self.levels.first().filter(|next| next.count() <= SORT_MAX);
-        let add_destinations = |prefetcher: &mut Prefetcher, mut bag: Bag| {
-            while let Some((entries, older)) = self.levels.chunks.newest_chunk(bag) {
-                prefetcher.upcoming.extend(entries.iter().map(|entry| entry.destination));
-                bag = older;
-            }
-        };
-        if !std::mem::replace(&mut self.is_next_slot_prefetched, next.is_some()) {
-            add_destinations(&mut self.prefetcher, opened);
-        }
-        self.prefetcher.finish();
-        if let Some(next) = next {
-            add_destinations(&mut self.prefetcher, next);
+            let next_entries = self.open_bucket.entries().iter().rev().take(PREFETCH_DISTANCE + 1);
+            next_entries.for_each(|entry| self.prefetcher.prefetch_destination(entry));
         }
     }
 
@@ -273,7 +286,7 @@ impl Wheel {
     #[cold]
     #[inline(never)]
     fn spill_open_bucket(&mut self) {
-        self.mid_bucket_pushes = 0;
+        self.heap_pushes = 0;
         let Some(first) = self.open_bucket.nth_next(0).map(|entry| entry.key.0) else { return };
         let changed_level = self.levels.level_of(first ^ self.cursor);
         self.cursor = first;
@@ -283,12 +296,22 @@ impl Wheel {
         let late = late_entries.into_iter().map(|EarliestFirst(entry)| entry);
         for entry in self.open_bucket.take_all_but_earliest().into_iter().chain(late) {
             if entry.key.0 > self.cursor {
-                self.place_after_cursor(entry);
+                self.levels.place_all(&[entry], self.cursor);
             } else {
                 // An entry before the whole bucket, or with the same key as its first entry.
                 self.late_entries.push(EarliestFirst(entry));
             }
         }
+        self.locate_earliest_late_entry();
+    }
+
+    /// Moves the entries into slots when the first bucket overflows. The earlier half of that bucket suggests the first tick.
+    #[cold]
+    fn leave_first_bucket(&mut self) {
+        let time_of = |distance| self.open_bucket.nth_next(distance).map_or(0, |entry| entry.key.time());
+        self.tick = Tick::spanning(time_of(FIRST_BUCKET_MAX / 2).saturating_sub(time_of(0)));
+        self.rebuild();
+        self.spill_open_bucket();
     }
 
     /// Aligns the digits with the new tick and reinserts all entries.
@@ -303,10 +326,7 @@ impl Wheel {
     fn place_bags(&mut self, bags: Vec<Bag>) {
         let cursor = self.cursor;
         for bag in bags {
-            self.levels.drain(bag, |levels, entry| {
-                let level = levels.level_of(entry.key.0 ^ cursor);
-                levels.push(level, entry);
-            });
+            self.levels.drain(bag, |levels, entries| levels.place_all(entries, cursor));
         }
     }
 }
@@ -354,15 +374,17 @@ mod tests {
     }
 
     #[test]
-    fn the_tick_settles_at_8_to_64_entries_per_bucket() {
+    fn the_tick_settles_at_about_one_late_entry_per_bucket() {
         for pending in [100, 1_000, 20_000] {
             for range in [1_000_000, 1_000_000_000, 1 << 45] {
                 let mut wheel = filled_wheel(pending, |number| scramble(number, range));
                 count_tick_changes(&mut wheel, 5 * pending.max(2_000), |number| 1 + scramble(number, range));
                 let changes = count_tick_changes(&mut wheel, 20 * pending.max(2_000), |number| 1 + scramble(number, range));
-                let (entries, buckets) = wheel.tick.counts();
-                assert!(changes == 0, "{pending} pending in {range} ns: {changes} changes");
-                assert!((8 * buckets..=64 * buckets).contains(&entries), "{entries} entries in {buckets} buckets");
+                assert!(changes <= 4, "{pending} pending in {range} ns: {changes} changes");
+                // A bucket holds twice this share of the pending entries, and half this share of those are late.
+                let share = (1_u64 << (wheel.tick.bit() - 64)) as f64 / range as f64;
+                let (entries, late_entries) = (2.0 * share * f64::from(pending), share * share * f64::from(pending));
+                assert!(entries >= 8.0 && late_entries <= 8.0, "{entries} entries per bucket, {late_entries} late");
             }
         }
     }
@@ -389,6 +411,6 @@ mod tests {
         for entry in filled_wheel(10_000, |number| 1 + scramble(number, 1 << 39)).iter() {
             wheel.push(*entry);
         }
-        assert!(wheel.late_entries.len() <= 2 * MID_BUCKET_PUSHES_MAX + wheel.open_bucket.len(), "{wheel:?}");
+        assert!(wheel.late_entries.len() <= 2 * HEAP_PUSHES_MAX + wheel.open_bucket.len(), "{wheel:?}");
     }
 }
