@@ -80,7 +80,10 @@ impl Clock {
         // advance(t) = floor(rate * (t - drift_changed_at)), so the first t with advance(t) >= target is ceil(target / rate).
         let target = u128::from(self.advance_since_drift_change(now)) + u128::from(delay);
         let rate = ns_per_second(self.drift_ppb);
-        let true_duration = (target * BILLION).div_ceil(rate);
+        let true_duration = match small_product(target, self.drift_ppb) {
+            Some(product) => target.wrapping_add_signed(-i128::from(product.div_euclid(rate as i64))),
+            None => (target * BILLION).div_ceil(rate),
+        };
         // For a delay of zero, rounding may give an instant before `now`.
         (self.drift_changed_at + u64::try_from(true_duration).unwrap_or(u64::MAX)).max(now)
     }
@@ -130,6 +133,9 @@ impl Clock {
         if self.drift_ppb == 0 {
             return true_duration;
         }
+        if let Some(product) = small_product(true_duration.into(), self.drift_ppb) {
+            return true_duration.saturating_add_signed(product.div_euclid(BILLION as i64));
+        }
         let rate = ns_per_second(self.drift_ppb);
         u64::try_from(u128::from(true_duration) * rate / BILLION).unwrap_or(u64::MAX)
     }
@@ -154,6 +160,13 @@ const BILLION: u128 = 1_000_000_000;
 /// The speed of a clock with this drift, in ns per true second.
 fn ns_per_second(drift_ppb: i64) -> u128 {
     BILLION.wrapping_add_signed(i128::from(drift_ppb))
+}
+
+/// `duration * drift_ppb` if it certainly fits 64 bits, as it does for 19 hours at 100 ppm. That spares a slow 128-bit division.
+#[inline]
+fn small_product(duration: u128, drift_ppb: i64) -> Option<i64> {
+    let duration = u64::try_from(duration).ok()?;
+    (duration.leading_zeros() + drift_ppb.unsigned_abs().leading_zeros() > u64::BITS).then(|| duration as i64 * drift_ppb)
 }
 
 /// `SINE` is in fixed point, with this many fractional bits.
@@ -233,6 +246,18 @@ mod tests {
         assert_eq!(clock.elapsed(Time(SECOND)), 1_000_000_000 + 20_000, "the monotonic clock does not jump");
         clock.set_drift(Time(SECOND), -100_000_000);
         assert_eq!(clock.elapsed(Time(2 * SECOND)), 1_000_020_000 + 900_000_000);
+    }
+
+    #[test]
+    fn short_and_long_durations_follow_the_same_formula() {
+        for drift_ppb in [-DRIFT_PPB_MAX, -20_001, -1, 1, 100_003, DRIFT_PPB_MAX] {
+            for duration in (0..60).flat_map(|bit| [(1 << bit) - 1, 1 << bit, (1 << bit) + 12_345]) {
+                let (clock, rate) = (Clock::new(0, drift_ppb), ns_per_second(drift_ppb));
+                assert_eq!(u128::from(clock.elapsed(Time(duration))), u128::from(duration) * rate / BILLION);
+                let deadline = clock.deadline_after(Time::ZERO, duration);
+                assert_eq!(u128::from(deadline.0), (u128::from(duration) * BILLION).div_ceil(rate), "{drift_ppb} ppb");
+            }
+        }
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use super::Distribution;
 use super::parts::{Part, Shape};
 use super::table::Table;
-use crate::random::{TWO_POW_64, lane};
+use crate::random::{TWO_POW_64, lane, wide_multiply};
 use std::sync::Arc;
 
 /// A sampler for a valid distribution.
@@ -122,7 +122,7 @@ impl Mixture {
 /// Maps `draw` onto `0..=span` as `draw` * (`span` + 1) / 2^64, without overflow. The bias is at most 2^-64.
 #[inline]
 fn scale_draw(draw: u64, span: u64) -> u64 {
-    let product = u128::from(draw) * u128::from(span);
+    let product = wide_multiply(draw, span);
     let (_, carry) = (product as u64).overflowing_add(draw);
     (product >> 64) as u64 + u64::from(carry)
 }

@@ -16,7 +16,7 @@
 //! Discrete distributions do not use tables, because interpolation would add values between their steps.
 
 use super::distribution::Tail;
-use crate::random::TWO_POW_64;
+use crate::random::{TWO_POW_64, wide_multiply};
 
 /// The base-2 logarithm of the number of cells per octave.
 const CELL_BITS: u32 = 5;
@@ -72,7 +72,7 @@ impl Table {
 /// The point between `low` and `high` at `position` / 2^64, rounded to the nearest integer.
 #[inline]
 fn interpolate(low: u64, high: u64, position: u64) -> u64 {
-    let rise = u128::from(high - low) * u128::from(position) + (1 << 63);
+    let rise = wide_multiply(high - low, position) + (1 << 63);
     // At most `high`, because the rise is less than (high - low + 1) * 2^64.
     low + (rise >> 64) as u64
 }

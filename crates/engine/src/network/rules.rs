@@ -94,10 +94,12 @@ impl LinkRules {
     }
 
     /// Whether [`LinkRules::apply`] may affect the message with this draw. Ignores burst loss.
+    #[inline]
     pub(super) fn may_affect_message(&self, draw: u64) -> bool {
-        self.loss.happens(lane(draw, LOSS_LANE))
-            || self.duplication.happens(lane(draw, DUPLICATION_LANE))
-            || self.reordering.as_ref().is_some_and(|(probability, _)| probability.happens(lane(draw, REORDERING_LANE)))
+        let happens = |probability: Probability, number| !probability.is_never() && probability.happens(lane(draw, number));
+        happens(self.loss, LOSS_LANE)
+            || happens(self.duplication, DUPLICATION_LANE)
+            || self.reordering.as_ref().is_some_and(|(probability, _)| happens(*probability, REORDERING_LANE))
             || self.extra_delay.is_some()
             || self.draw_corruption(draw).is_some()
     }

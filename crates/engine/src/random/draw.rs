@@ -4,7 +4,7 @@
 //! (Daniel Lemire, "Fast Random Integer Generation in an Interval", ACM TOMACS 29(1), 2019). A rejected draw is replaced by a
 //! value derived from that draw and the attempt number, so every choice consumes exactly one draw of its random stream.
 
-use super::mixer::redraw;
+use super::mixer::{redraw, wide_multiply};
 
 /// 64 random bits from which to make a choice. Stateless: the same draw always gives the same choice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -18,7 +18,7 @@ impl Draw {
     #[inline]
     pub const fn below(self, bound: u64) -> u64 {
         assert!(bound != 0, "a choice needs at least one alternative");
-        let product = self.0 as u128 * bound as u128;
+        let product = wide_multiply(self.0, bound);
         // The rejection threshold, 2^64 mod `bound`, is less than `bound`, so this test avoids the division for nearly all draws.
         if product as u64 >= bound {
             return (product >> 64) as u64;

@@ -17,10 +17,27 @@ const C1: u64 = 0xe703_7ed1_a0b4_28db;
 const C2: u64 = 0x8ebc_6af0_9c88_c6e3;
 const C3: u64 = 0x5899_65cc_7537_4cc3;
 
+/// The 128-bit product. WebAssembly has no instruction for it, and would call a slow function for full 128-bit factors.
+#[inline(always)]
+pub(crate) const fn wide_multiply(a: u64, b: u64) -> u128 {
+    if cfg!(target_family = "wasm") { multiply_by_halves(a, b) } else { a as u128 * b as u128 }
+}
+
+#[inline(always)]
+const fn multiply_by_halves(a: u64, b: u64) -> u128 {
+    const LOW_HALF: u64 = u32::MAX as u64;
+    let (a_low, a_high, b_low, b_high) = (a & LOW_HALF, a >> 32, b & LOW_HALF, b >> 32);
+    // No sum overflows, because a product of two halves leaves room for two more halves.
+    let first_cross = a_high * b_low + ((a_low * b_low) >> 32);
+    let second_cross = a_low * b_high + (first_cross & LOW_HALF);
+    let high = a_high * b_high + (first_cross >> 32) + (second_cross >> 32);
+    (high as u128) << 64 | a.wrapping_mul(b) as u128
+}
+
 /// The exclusive or of the two halves of the 128-bit product.
 #[inline(always)]
 const fn folded_multiply(a: u64, b: u64) -> u64 {
-    let product = a as u128 * b as u128;
+    let product = wide_multiply(a, b);
     product as u64 ^ (product >> 64) as u64
 }
 
@@ -98,6 +115,15 @@ const fn finish_mix(mixed_a: u64, b: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn multiplying_by_halves_gives_the_full_product() {
+        let edge_cases = [0, 1, u32::MAX.into(), 1 << 32, u64::MAX - 1, u64::MAX];
+        let factors: Vec<u64> = (0..200).map(|index| mix(index, 1)).chain(edge_cases).collect();
+        for (&a, &b) in factors.iter().flat_map(|a| factors.iter().map(move |b| (a, b))) {
+            assert_eq!(multiply_by_halves(a, b), u128::from(a) * u128::from(b), "{a} * {b}");
+        }
+    }
 
     #[test]
     fn results_match_golden_values() {

@@ -27,6 +27,7 @@ mod quality;
 pub use draw::Draw;
 pub use hasher::{Hasher64, StableHasherBuilder};
 pub use keys::{Purpose, RandomStreams};
+pub(crate) use mixer::wide_multiply;
 pub use mixer::{StreamKey, lane, mix};
 pub use permutation::Permutation;
 pub(crate) use probability::TWO_POW_64;
