@@ -17,7 +17,9 @@ use crate::signature::Signatures;
 use crate::time::{Nanos, Time};
 
 /// An action that a handler requests from the simulator. Effects are applied in the order in which they were pushed.
+// An explicit tag is faster to match than one that the compiler hides in the message.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[repr(u8)]
 pub enum Effect<A: Actor> {
     /// Send a message to one node.
     Send(NodeId, A::Message),

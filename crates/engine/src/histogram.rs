@@ -23,7 +23,7 @@ impl Histogram {
         Histogram { buckets: Vec::new(), longest: 0 }
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn record(&mut self, value: Nanos) {
         if value > self.longest || !EXACT_AS_FLOAT.contains(&value) {
             return self.record_slow_path(value);

@@ -265,8 +265,9 @@ impl Ledger {
     pub(crate) fn sent_between_replicas(&self) -> u64 {
         let by_kind = self.kinds.iter().zip(self.counts_by_kind_and_class.chunks_exact(self.classes.len()));
         let replica_kinds = by_kind.filter(|(kind, _)| kind.role != MessagePurpose::Client);
-        // Skip the first class, which is loopback.
-        replica_kinds.flat_map(|(_, by_class)| &by_class[1..]).map(|counts| counts.sent).sum()
+        // These kinds never use the links to clients.
+        let first_class = usize::from(LinkClass::FIRST.0);
+        replica_kinds.map(|(_, by_class)| by_class[first_class..].iter().map(|counts| counts.sent).sum::<u64>()).sum()
     }
 
     #[inline]
@@ -298,7 +299,7 @@ impl Observer for Ledger {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn on_send(
         &mut self,
         node: &mut NodeLedger,

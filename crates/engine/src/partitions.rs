@@ -28,8 +28,10 @@ pub(crate) struct Partitions {
     epoch: u8,
 }
 
-/// The epoch saturates at this value, because an entry of the event queue has only six bits for it. 0 means no epoch.
+/// The greatest epoch that fits the six bits which an entry of the event queue has for it. 0 means no epoch.
 const EPOCH_MAX: u8 = 63;
+/// Follows [`EPOCH_MAX`], and equals no epoch that a message can carry.
+const EPOCHS_EXHAUSTED: u8 = u8::MAX;
 
 #[derive(Clone, Debug)]
 struct ActivePartition {
@@ -70,13 +72,13 @@ impl Partitions {
     /// in which they were sent, so that most can skip the partition check on arrival.
     #[inline]
     pub(crate) fn epoch(&self) -> u8 {
-        self.epoch
+        self.epoch & EPOCH_MAX
     }
 
     /// Returns `true` only if no partition has started since `epoch`. A message that was not blocked then is not blocked now.
     #[inline]
     pub(crate) fn none_started_since(&self, epoch: u8) -> bool {
-        epoch == self.epoch && epoch < EPOCH_MAX
+        epoch == self.epoch
     }
 
     /// Whether the node reached fewer than half of the members, itself included, at the last [`Self::update_isolated`].
@@ -115,7 +117,7 @@ impl Partitions {
     /// Returns the number of classes, if it would exceed [`PARTITION_CLASSES_MAX`].
     pub(crate) fn add(&mut self, id: u32, partition: Partition, fault_index: usize) -> Result<(), usize> {
         self.start_count += 1;
-        self.epoch = EPOCH_MAX.min(self.epoch + 1);
+        self.epoch = if self.epoch < EPOCH_MAX { self.epoch + 1 } else { EPOCHS_EXHAUSTED };
         let is_same = |active: &&mut ActivePartition| active.id == id && active.partition == partition;
         if let Some(existing) = self.active.iter_mut().find(is_same) {
             existing.activations.begin(self.start_count);

@@ -22,6 +22,10 @@ pub(crate) trait Schedule<M> {
         self.push_message(key, to, depth, LinkClass::FIRST, message);
     }
     fn push_event(&mut self, key: Key, to: NodeId, depth: u16, event: Event);
+    /// Adds an [`Event::Timer`], which starts a new causal chain.
+    fn push_timer(&mut self, key: Key, node: NodeId, timer: u8) {
+        self.push_event(key, node, 0, Event::Timer(timer));
+    }
 }
 
 /// A pending event other than the arrival of a message.
@@ -95,6 +99,12 @@ impl<M> Schedule<M> for TimedSchedule<M> {
         self.wheel.push(Entry { key, destination: to.0, tag, payload });
     }
 
+    #[inline(always)]
+    fn push_timer(&mut self, key: Key, node: NodeId, timer: u8) {
+        let (tag, payload) = (Tag::new(TIMER_CLASS, u32::from(timer), 0, 0), self.event_data.put(0));
+        self.wheel.push(Entry { key, destination: node.0, tag, payload });
+    }
+
     #[inline]
     fn push_event(&mut self, key: Key, to: NodeId, depth: u16, event: Event) {
         // Within `OTHER_CLASS`, the tag's timer field identifies the variant. These numbers must match `unpack`.
@@ -116,10 +126,17 @@ impl<M> Schedule<M> for TimedSchedule<M> {
     }
 }
 
-/// The epoch that [`Schedule::push_unblocked_message`] stored in the timer field of a message's tag; 0 for other messages.
+/// The epoch that [`Schedule::push_unblocked_message`] stored in the timer field of a message's tag. For all
+/// other entries, the result is no epoch: 0 for other messages, and between 64 and 254 for other events.
 #[inline]
 pub(crate) fn partition_epoch(tag: Tag) -> u8 {
-    tag.timer() as u8
+    (tag.class() << 6 | tag.timer()) as u8
+}
+
+/// The index of the timer that may be due, if the tag is that of an [`Event::Timer`]. Such an entry needs no unpacking.
+#[inline]
+pub(crate) fn timer_index(tag: Tag) -> Option<u8> {
+    (tag.class() == TIMER_CLASS).then_some(tag.timer() as u8)
 }
 
 fn pack(operation: OpId, number: u32) -> u64 {
@@ -134,9 +151,11 @@ impl<M> TimedSchedule<M> {
         self.wheel.pop()
     }
 
-    /// Reinserts an entry that was popped too early.
-    pub(crate) fn put_back(&mut self, entry: Entry) {
-        self.wheel.push(entry);
+    /// Reinserts an entry that was popped too early. Takes the fields separately, so that the main loop keeps them in registers.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn put_back(&mut self, key: Key, destination: u32, tag: Tag, payload: Payload) {
+        self.wheel.push(Entry { key, destination, tag, payload });
     }
 
     /// Decodes a popped entry and frees its payload. Call this exactly once per entry.
@@ -159,6 +178,12 @@ impl<M> TimedSchedule<M> {
             (_, 7) => Event::WaitOver(OpId(data as u32), (data >> 32) as u32),
             _ => Event::NextOperation,
         })
+    }
+
+    /// Like [`TimedSchedule::unpack`], for an entry that is known to hold a message.
+    #[inline(always)]
+    pub(crate) fn unpack_message(&mut self, payload: Payload) -> M {
+        self.messages.take(payload)
     }
 
     /// See [`Wheel::prefetch_from`].

@@ -6,9 +6,9 @@ use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{Ledger, Observer};
 use crate::outcome::{Digest, NodeTotals, OperationStatus, Outcome, RunError, StopReason};
-use crate::queue::Entry;
+use crate::queue::{Entry, Key, Payload, Tag};
 use crate::random::{Purpose, RandomStreams, mix};
-use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, partition_epoch};
+use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, partition_epoch, timer_index};
 use crate::setup::{Setup, StopCondition, Workload};
 use crate::time::Time;
 use crate::trace::{OperationTexts, Recorder, Trace, TraceSelection};
@@ -159,7 +159,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             };
             // The horizon is the time of the next timeline event (such as a fault) or the end of the run, which must go first.
             if entry.key.time() >= self.world.timeline.horizon() {
-                self.world.schedule.put_back(entry);
+                self.world.schedule.put_back(entry.key, entry.destination, entry.tag, entry.payload);
                 self.process_timeline();
                 if checks_convergence {
                     self.check_convergence();
@@ -179,21 +179,30 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     fn process_entry(&mut self, entry: Entry, delivers_directly: bool) {
         let world = &mut self.world;
         let to = NodeId(entry.destination);
-        let depth = entry.tag.depth();
-        match world.schedule.unpack(entry.tag, entry.payload) {
-            DueEvent::Message(_, message) if delivers_directly && world.is_deliverable(to, partition_epoch(entry.tag)) => {
-                let from = NodeId(world.ranks.id(entry.key.rank()));
-                world.deliver_directly(entry.key, from, to, depth, message);
+        // Only a message from the fast path has a valid epoch.
+        if delivers_directly && world.is_deliverable(to, partition_epoch(entry.tag)) {
+            let from = NodeId(world.ranks.id(entry.key.rank()));
+            let message = world.schedule.unpack_message(entry.payload);
+            return world.deliver_directly(entry.key, from, to, entry.tag.depth(), message);
+        }
+        if let Some(timer) = timer_index(entry.tag) {
+            if world.handle_timer_entry(entry.key, to, timer) {
+                self.record_step(|| StepKind::TimerFires { node: to, timer });
             }
+            return;
+        }
+        self.process_other_entry(entry.key, to, entry.tag, entry.payload);
+    }
+
+    /// Processes an entry that holds neither a timer nor a message from the fast path. Never inlined, to keep the main loop small.
+    #[inline(never)]
+    fn process_other_entry(&mut self, key: Key, to: NodeId, tag: Tag, payload: Payload) {
+        let depth = tag.depth();
+        match self.world.schedule.unpack(tag, payload) {
             DueEvent::Message(class, message) => {
-                let from = NodeId(world.ranks.id(entry.key.rank()));
-                self.record_step(|| StepKind::Arrive { from, to, sequence: entry.key.sequence() });
-                self.world.handle_arrival(Envelope { key: entry.key, class, origin: from, message }, to, depth);
-            }
-            DueEvent::Event(Event::Timer(timer)) => {
-                if world.handle_timer_entry(entry.key, to, timer) {
-                    self.record_step(|| StepKind::TimerFires { node: to, timer });
-                }
+                let from = NodeId(self.world.ranks.id(key.rank()));
+                self.record_step(|| StepKind::Arrive { from, to, sequence: key.sequence() });
+                self.world.handle_arrival(Envelope { key, class, origin: from, message }, to, depth);
             }
             DueEvent::Event(event) => {
                 self.record_step(|| StepKind::EventHandled { to, depth, event });

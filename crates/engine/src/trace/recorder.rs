@@ -113,6 +113,7 @@ impl<A: Actor> Recorder<A> {
     #[inline(always)]
     pub(crate) fn record(&mut self, add: impl FnOnce(&mut Recording<A>)) {
         if let Some(recording) = &mut self.0 {
+            mark_branch_as_cold();
             add(recording);
         }
     }
@@ -122,6 +123,11 @@ impl<A: Actor> Recorder<A> {
         self.0.map(|recording| recording.finish(nodes, outcome, texts))
     }
 }
+
+/// Makes the compiler place the caller's branch apart from the code that runs without tracing, to spare the instruction cache.
+#[cold]
+#[inline]
+fn mark_branch_as_cold() {}
 
 impl<A: Actor> Recording<A> {
     /// Returns whether to store an event that involves the two nodes. Counts selected events that exceed the size limits.

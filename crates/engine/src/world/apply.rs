@@ -11,7 +11,7 @@ use crate::monitor::{Monitor, PropertyViolation, UNIQUE_UPDATES, Violation};
 use crate::outcome::RunError;
 use crate::queue::Key;
 use crate::random::Draw;
-use crate::schedule::{Event, Schedule};
+use crate::schedule::Schedule;
 use crate::script::NodeDraw;
 use crate::time::Nanos;
 use crate::timers::Slots;
@@ -20,13 +20,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Applies the pending effects of node `id` in order. `depth` is the handler's causal depth: the number of messages in the
     /// chain that led to the handler.
     #[inline(never)]
-    pub(super) fn apply_effects(&mut self, id: NodeId, depth: u16) {
-        self.apply_effects_inline(id, depth);
-    }
-
-    /// The body of [`World::apply_effects`], inlined into the main loop.
-    #[inline(always)]
-    pub(super) fn apply_effects_inline(&mut self, id: NodeId, mut depth: u16) {
+    pub(super) fn apply_effects(&mut self, id: NodeId, mut depth: u16) {
         self.handling_node = id;
         // Effects may be large, so they are matched in place. A crash or a full disk clears the list, which ends the loop. The
         // list cannot grow: the only handler that can run here is `disk_full`, which starts and ends with an empty list.
@@ -44,6 +38,24 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         // Empty the list without running destructors. Applied effects own no memory, but `clear` would inspect each one.
         while self.effects.pop().map(std::mem::forget).is_some() {}
+    }
+
+    /// Equivalent to [`World::apply_effects`], but faster for a handler with at most one effect, which is the usual answer to a
+    /// message. If the handler is inlined too, the compiler resolves the `match` and never reads the effect back.
+    #[inline(always)]
+    pub(super) fn apply_few_effects(&mut self, id: NodeId, depth: u16) {
+        match self.effects[..] {
+            [] => {}
+            [Effect::Send(..)] => {
+                let Some(Effect::Send(to, message)) = self.effects.pop() else { unreachable!() };
+                self.send(id, to, depth.saturating_add(1), message);
+            }
+            [Effect::SetTimer(timer, low, high)] => {
+                std::mem::forget(self.effects.pop());
+                self.set_timer(id, timer, low, high);
+            }
+            _ => self.apply_effects(id, depth),
+        }
     }
 
     /// Applies the less common effect at `index`, and returns the causal depth for the effects that follow. Never inlined, so
@@ -87,7 +99,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         // Exploration tries every order of the armed timers, so it needs no random delay.
-        let delay = if low == high || self.exploration_script.is_some() {
+        let delay = if low == high || !S::TIMED && self.exploration_script.is_some() {
             low
         } else {
             // Index the draw by `choices_drawn`, which only the node's own handlers advance. The sequence number is unsuitable,
@@ -95,7 +107,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let draw = self.stream_keys.timer.draw(id.0, node.choices_drawn);
             node.choices_drawn = node.choices_drawn.wrapping_add(1);
             let delay = if low == 0 && high == u64::MAX { draw } else { low + Draw(draw).below(high - low + 1) };
-            self.resolve_draw(NodeDraw::Timer, id, delay, low..=high)
+            match &mut self.active_script {
+                None => delay,
+                Some(script) => script.resolve_draw(NodeDraw::Timer, id, delay, low..=high),
+            }
         };
         let due = match self.clocks.get(id.index()) {
             None => self.now + delay,
@@ -103,10 +118,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         // `u64::MAX` means "not armed", so use the last instant before it.
         let deadline = due.0.min(u64::MAX - 1);
-        let node = &mut self.nodes[id.index()];
         if node.timers.slots_mut()[timer.index()].arm(deadline, sequence) && S::TIMED {
             let key = Key::new(deadline, node.rank, sequence);
-            self.schedule.push_event(key, id, 0, Event::Timer(timer.index() as u8));
+            self.schedule.push_timer(key, id, timer.index() as u8);
         }
     }
 

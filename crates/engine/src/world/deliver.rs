@@ -34,8 +34,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(always)]
     pub(crate) fn deliver_directly(&mut self, key: Key, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
         self.count_delivery(key, LinkClass::FIRST, to, depth, &message);
+        // Besides checking an invariant, this lets the compiler count the effects of an inlined handler.
+        assert!(self.effects.is_empty(), "the effects of the previous handler were not applied");
         self.call_handler(to, |actor, ctx| actor.message(ctx, from, message));
-        self.apply_effects_inline(to, depth);
+        self.apply_few_effects(to, depth);
     }
 
     /// Handles a message that has reached the end of its link.
@@ -133,7 +135,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             TimerEntry::Stale => return false,
             TimerEntry::Requeue(deadline, sequence) => {
                 let key = Key::new(deadline, node.rank, sequence);
-                self.schedule.push_event(key, id, 0, Event::Timer(timer));
+                self.schedule.push_timer(key, id, timer);
                 return false;
             }
             TimerEntry::Fires => {}

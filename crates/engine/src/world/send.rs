@@ -41,9 +41,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             // Untimed drivers (exploration, replay) choose the order of arrivals themselves.
             let delay = if S::TIMED { delay } else { 0 };
             let key = Key::new((self.now + delay).0, sender.rank, sequence);
-            let bytes = || message.wire_len();
-            self.observer.on_send(&mut sender.observer_state, message.kind(), LinkClass::FIRST, bytes, Some(delay));
+            let (kind, bytes) = (message.kind(), message.wire_len());
+            // The queue comes first, because the processor can overlap its chain of loads with the observer's work.
             self.schedule.push_unblocked_message(key, to, depth, self.partitions.epoch(), message);
+            self.observer.on_send(&mut sender.observer_state, kind, LinkClass::FIRST, || bytes, Some(delay));
         } else {
             self.send_slow_path(from, to, depth, message);
         }
