@@ -67,9 +67,9 @@ impl PendingReads {
         !self.pending.is_empty() && self.pending.iter().all(|read| read.round.is_none())
     }
 
-    /// Whether the first read waits for responses to a round.
-    pub(super) fn awaits_responses(&self) -> bool {
-        self.pending.front().is_some_and(|read| read.round.is_some())
+    /// The round whose responses the first read waits for, if that round has begun.
+    pub(super) fn awaited_round(&self) -> Option<u64> {
+        self.pending.front()?.round
     }
 
     /// Assigns the latest round to all reads that have none.

@@ -1,6 +1,6 @@
 //! The state of a Raft leader: the replication progress of each follower, recent responders, and pending client requests.
 
-use super::config::Server;
+use super::config::{Configuration, Server};
 use super::log::{Index, Term};
 use super::transfer::Transfer;
 use crate::consensus::reads::PendingReads;
@@ -106,6 +106,12 @@ impl Leader {
             (follower.to_string(), description)
         };
         self.followers.iter().map(describe_follower).collect::<Map<_, _>>().into()
+    }
+
+    /// Whether the leader and the followers that satisfy `condition` are enough for a quorum, if all of them are voters. Most
+    /// responses complete no quorum, and this test is much faster than [`Configuration::reached_by_quorum`].
+    pub(super) fn may_have_quorum(&self, configuration: &Configuration, condition: impl Fn(&Progress) -> bool) -> bool {
+        self.followers.iter().filter(|(_, progress)| condition(progress)).count() >= configuration.voters.len() / 2
     }
 
     /// The progress of `server`, or `None` if the leader does not track this generation of its node.

@@ -63,7 +63,8 @@ impl Raft {
     /// leadership. Stops at the first read that is not ready.
     fn answer_ready_reads(&mut self, ctx: Ctx<'_, '_>, has_lease: bool) {
         let Role::Leader(leader) = &self.role else { return };
-        if !has_lease && !leader.reads.awaits_responses() {
+        let may_be_confirmed = |round| leader.may_have_quorum(&self.configuration, |progress| progress.acked_round >= round);
+        if !has_lease && !leader.reads.awaited_round().is_some_and(may_be_confirmed) {
             return;
         }
         let confirmed_round = self.confirmed_round();

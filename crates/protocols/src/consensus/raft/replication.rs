@@ -135,7 +135,8 @@ impl Raft {
     /// commitIndex = N" (figure 2).
     fn advance_leader_commit(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &self.role else { return };
-        if self.commit_index >= self.log.last_index() {
+        let has_uncommitted = |progress: &Progress| progress.match_index > self.commit_index;
+        if self.commit_index >= self.log.last_index() || !leader.may_have_quorum(&self.configuration, has_uncommitted) {
             return;
         }
         let majority_index =
