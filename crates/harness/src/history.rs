@@ -6,6 +6,7 @@ use quorate_check::history::{Answer, Call, History, Init, Model, Operation, Outc
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::trace::OperationTexts;
 use quorate_engine::{Actor, Time};
+use std::fmt::Debug;
 
 /// Translates a protocol's requests and responses into the calls and answers of a history.
 pub struct HistoryAdapter<A: Actor> {
@@ -25,31 +26,72 @@ impl<A: Actor> HistoryAdapter<A> {
     }
 }
 
+/// The requests and responses of a run, by operation number. This trait hides their types, so that the functions that read them
+/// are compiled once instead of once per protocol.
+trait Exchanges {
+    fn concerns(&self, index: usize) -> bool;
+    fn call(&self, index: usize, names: &mut ValueTable) -> (Value, Call);
+    fn has_response(&self, index: usize) -> bool;
+    /// `None` if there is no response, or if the operation had no effect.
+    fn answer(&self, index: usize, names: &mut ValueTable) -> Option<Answer>;
+    fn request(&self, index: usize) -> &dyn Debug;
+}
+
+struct Adapted<'a, A: Actor> {
+    adapter: &'a HistoryAdapter<A>,
+    exchanges: &'a [(A::Request, Option<A::Response>)],
+}
+
+impl<A: Actor> Exchanges for Adapted<'_, A> {
+    fn concerns(&self, index: usize) -> bool {
+        (self.adapter.concerns)(&self.exchanges[index].0)
+    }
+
+    fn call(&self, index: usize, names: &mut ValueTable) -> (Value, Call) {
+        (self.adapter.call)(&self.exchanges[index].0, names)
+    }
+
+    fn has_response(&self, index: usize) -> bool {
+        self.exchanges[index].1.is_some()
+    }
+
+    fn answer(&self, index: usize, names: &mut ValueTable) -> Option<Answer> {
+        (self.adapter.answer)(self.exchanges[index].1.as_ref()?, names)
+    }
+
+    fn request(&self, index: usize) -> &dyn Debug {
+        &self.exchanges[index].0
+    }
+}
+
 /// Builds the history of a run, using operation numbers as ids. A process in a history is sequential, so a client with concurrent
 /// operations is split into several processes, numbered `client + k * client_count`.
 pub fn history<A: Actor>(adapter: &HistoryAdapter<A>, run: &RunView<'_, A>, outcomes: &[OperationOutcome]) -> History {
+    build_history(adapter.model, &Adapted { adapter, exchanges: run.exchanges }, outcomes)
+}
+
+fn build_history(model: Model, exchanges: &dyn Exchanges, outcomes: &[OperationOutcome]) -> History {
     let mut names = ValueTable::default();
     let mut processes = Processes::new(outcomes);
     let times = call_times(outcomes);
     let mut sent_indices: Vec<usize> = (0..outcomes.len()).filter(|index| outcomes[*index].invoked().is_some()).collect();
-    sent_indices.retain(|index| (adapter.concerns)(&run.exchanges[*index].0));
+    sent_indices.retain(|index| exchanges.concerns(*index));
     sent_indices.sort_by_key(|index| (times[*index].0, *index));
     let build_operation = |index: usize| {
-        let (outcome, (request, answer), (invoke, end)) = (&outcomes[index], &run.exchanges[index], times[index]);
-        let (client_outcome, response) = match (outcome.status, answer) {
-            (OperationStatus::Ok, Some(answer)) => {
-                ((adapter.answer)(answer, &mut names).map_or(Outcome::Fail, Outcome::Ok), Some(end))
+        let (outcome, (invoke, end)) = (&outcomes[index], times[index]);
+        let (client_outcome, response) = match outcome.status {
+            OperationStatus::Ok if exchanges.has_response(index) => {
+                (exchanges.answer(index, &mut names).map_or(Outcome::Fail, Outcome::Ok), Some(end))
             }
-            (OperationStatus::Refused, _) => (Outcome::Fail, Some(end)),
+            OperationStatus::Refused => (Outcome::Fail, Some(end)),
             _ => (Outcome::Unknown, None),
         };
         let process = processes.assign(outcome.client, invoke, response);
-        let (key, call) = (adapter.call)(request, &mut names);
+        let (key, call) = exchanges.call(index, &mut names);
         Operation { id: index as i64, process, key, call, outcome: client_outcome, invoke, response }
     };
     let operations = sent_indices.into_iter().map(build_operation).collect();
-    let source = String::new();
-    History { model: adapter.model, init: Init::Default, source, time: TimeUnit::Picoseconds, operations, names }
+    History { model, init: Init::Default, source: String::new(), time: TimeUnit::Picoseconds, operations, names }
 }
 
 /// Formats each operation for traces as a generic call, such as `write 5`, rather than as the protocol's own request type.
@@ -57,22 +99,25 @@ pub fn describe_operations<A: Actor>(
     adapter: &HistoryAdapter<A>,
     exchanges: &[(A::Request, Option<A::Response>)],
 ) -> Vec<OperationTexts> {
+    describe_exchanges(&Adapted { adapter, exchanges }, exchanges.len())
+}
+
+fn describe_exchanges(exchanges: &dyn Exchanges, count: usize) -> Vec<OperationTexts> {
     let mut names = ValueTable::default();
-    let mut translate = |request| (adapter.concerns)(request).then(|| (adapter.call)(request, &mut names));
-    let calls: Vec<Option<(Value, Call)>> = exchanges.iter().map(|(request, _)| translate(request)).collect();
+    let translate = |index| exchanges.concerns(index).then(|| exchanges.call(index, &mut names));
+    let calls: Vec<Option<(Value, Call)>> = (0..count).map(translate).collect();
     // Mention keys only if the run uses more than one.
     let mut keys = calls.iter().flatten().map(|(key, _)| *key);
     let first_key = keys.next();
     let has_one_key = keys.all(|key| Some(key) == first_key);
-    let mut texts = Vec::with_capacity(exchanges.len());
-    for (call, (request, response)) in calls.into_iter().zip(exchanges) {
+    let mut texts = Vec::with_capacity(count);
+    for (index, call) in calls.into_iter().enumerate() {
         let Some((key, call)) = call else {
-            texts.push((format!("{request:?}"), None));
+            texts.push((format!("{:?}", exchanges.request(index)), None));
             continue;
         };
         let key = if has_one_key || key == Value::NULL { String::new() } else { format!(" at {}", names.describe(key)) };
-        let answer = response.as_ref().and_then(|response| (adapter.answer)(response, &mut names));
-        let answer = answer.map(|answer| describe_answer(&answer, &names));
+        let answer = exchanges.answer(index, &mut names).map(|answer| describe_answer(&answer, &names));
         texts.push((format!("{}{key}", describe_call(&call, &names)), answer));
     }
     texts

@@ -1,20 +1,24 @@
 //! The generic functions behind every registry entry. They run a declared protocol, apply the checks common to all protocols, and
 //! return plain data. Replicas *publish* digests of their states, which the engine compares to detect convergence.
+//!
+//! The compiler builds a generic function again for every protocol, so these leave most of their work to functions that are not.
 
 use crate::declaration::{Declaration, OptionsOf, RequestOf};
 pub use crate::options::unknown_variant;
 use crate::registry::{Check, CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
 use crate::{history, judge};
+use quorate_check::history::History;
 use quorate_check::{Verdict, eventual};
-use quorate_engine::convergence::{UpdateCoverage, UpdateGuarantee};
+use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage, UpdateGuarantee};
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::monitor::UNIQUE_UPDATES;
-use quorate_engine::outcome::OperationOutcome;
+use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::{PlannedOperation, Population, Workload};
 use quorate_engine::simulate::{self, Run};
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{Actor, Monitor, NodeId, NodeSet, erased};
+use std::fmt::Debug;
 use std::rc::Rc;
 
 /// The view of a finished run from which a protocol writes its part of the report. The engine's outcome is in the [`Report`].
@@ -104,9 +108,7 @@ pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) ->
 /// Applies all checks to a finished run.
 fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Actor>) -> Report {
     let Run { outcome, replicas, answers: exchanges, facts, depths, monitor } = run;
-    let mut report =
-        Report { outcome, checks: Vec::new(), metrics: Vec::new(), evidence: serde_json::Value::Null, history: None };
-    let byzantine_nodes = report.outcome.faulty.clone();
+    let byzantine_nodes = outcome.faulty.clone();
     let view = RunView {
         byzantine_nodes: &byzantine_nodes,
         job,
@@ -117,9 +119,39 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
         depths: &depths,
         monitor: &monitor,
     };
-    let must_converge = D::converges(options);
-    if must_converge {
-        let check = check_convergence(&view, &report);
+    let request_of = |index: usize| exchanges.get(index).map(|(request, _)| request as &dyn Debug);
+    let final_states = D::converges(options).then(|| FinalStates {
+        replicas: final_digests(&view),
+        guarantee: D::Actor::update_guarantee(options),
+        request_of: &request_of,
+    });
+    let mut report = start_report(job, outcome, final_states, <D::Actor as Actor>::Monitor::PROPERTIES);
+    let history = |report: &Report| history::history(&D::history(options), &view, &report.outcome.operations);
+    check_guarantees(&mut report, D::GUARANTEES, &history);
+    D::report(&view, &mut report);
+    attach_history(job, &mut report, &history);
+    report
+}
+
+/// The input of the convergence check, without the protocol's types.
+struct FinalStates<'a> {
+    replicas: Vec<eventual::Replica>,
+    guarantee: UpdateGuarantee,
+    /// Looks up a request by the number of its operation.
+    request_of: &'a dyn Fn(usize) -> Option<&'a dyn Debug>,
+}
+
+fn final_digests<A: Actor>(run: &RunView<'_, A>) -> Vec<eventual::Replica> {
+    run.live().filter_map(|(replica, actor)| Some(eventual::Replica { replica, digest: actor.replica_digest()? })).collect()
+}
+
+/// Starts a report with the checks of convergence and of the monitor's `properties`. `final_states` is `None` if the protocol
+/// need not converge.
+fn start_report(job: &Job<'_>, outcome: Outcome, final_states: Option<FinalStates<'_>>, properties: &[&'static str]) -> Report {
+    let mut report =
+        Report { outcome, checks: Vec::new(), metrics: Vec::new(), evidence: serde_json::Value::Null, history: None };
+    if let Some(final_states) = &final_states {
+        let check = check_convergence(final_states, &report.outcome.convergence);
         if check.verdict != Verdict::Ok {
             report.outcome.convergence.mark_not_converged();
             report.outcome.messages_to_convergence = None;
@@ -127,22 +159,26 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
         report.checks.push(check);
     }
     // A protocol that does not converge may publish no digests.
-    if job.setup.verify && (must_converge || report.outcome.verified > 0) {
+    if job.setup.verify && (final_states.is_some() || report.outcome.verified > 0) {
         report.checks.push(check_digests(&report));
     }
-    for property in <D::Actor as Actor>::Monitor::PROPERTIES {
+    for property in properties {
         report.checks.push(check_property(property, &report));
     }
     // This property applies to every protocol. Report it only if it is violated.
     report.checks.extend(Some(check_property(UNIQUE_UPDATES, &report)).filter(|check| check.verdict != Verdict::Ok));
-    if !D::GUARANTEES.is_empty() {
-        let history = history::history(&D::history(options), &view, &report.outcome.operations);
-        report.checks.extend(D::GUARANTEES.iter().map(|name| judge::run_history_check(name, &history)));
-    }
-    D::report(&view, &mut report);
-    report.history =
-        (job.keep >= ReportDetail::History).then(|| history::history(&D::history(options), &view, &report.outcome.operations));
     report
+}
+
+fn check_guarantees(report: &mut Report, guarantees: &[&'static str], history: &dyn Fn(&Report) -> History) {
+    if !guarantees.is_empty() {
+        let history = history(report);
+        report.checks.extend(guarantees.iter().map(|name| judge::run_history_check(name, &history)));
+    }
+}
+
+fn attach_history(job: &Job<'_>, report: &mut Report, history: &dyn Fn(&Report) -> History) {
+    report.history = (job.keep >= ReportDetail::History).then(|| history(report));
 }
 
 /// Explores all schedules of a job within the bounds.
@@ -158,25 +194,40 @@ pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
     Ok(Replayed { steps: record.len() as u64, difference })
 }
 
-/// Builds the options and the workload. Rejects operations that the protocol does not support before the run starts.
+/// Builds the options and the workload.
 fn prepare<D: Declaration>(job: &Job<'_>) -> Result<(OptionsOf<D>, Workload<RequestOf<D>>), JobError> {
     let options = D::options(job).map_err(JobError::Options)?;
+    let captured_options = options.clone();
+    let workload = build_workload(job, Box::new(move |number, operation| D::request(&captured_options, number, operation)))?;
+    Ok((options, workload))
+}
+
+/// [`Declaration::request`] with the options of a run.
+type ToRequest<R> = Box<dyn Fn(u64, &ClientOperation) -> Result<R, String>>;
+
+/// Rejects operations that the protocol does not support before the run starts.
+fn build_workload<R: 'static>(job: &Job<'_>, to_request: ToRequest<R>) -> Result<Workload<R>, JobError> {
     let mut planned = Vec::with_capacity(job.workload.len());
     for (index, scheduled) in job.workload.iter().enumerate() {
-        let request = D::request(&options, index as u64, &scheduled.ask).map_err(|reason| JobError::Workload(index, reason))?;
+        let request = to_request(index as u64, &scheduled.ask).map_err(|reason| JobError::Workload(index, reason))?;
         let ScheduledOperation { at, client, to, timeout, .. } = *scheduled;
         planned.push(PlannedOperation { at, client, to, request, timeout });
     }
-    for (population_index, population) in job.setup.populations.iter().enumerate() {
-        for operation in sample_operations(population) {
-            D::request(&options, 0, &operation).map_err(|reason| JobError::Population(population_index, reason))?;
-        }
-    }
-    let captured_options = options.clone();
+    check_populations(job, &|operation| to_request(0, operation).map(drop))?;
     let make_request = move |number, operation: &ClientOperation| {
-        D::request(&captured_options, number, operation).expect("every kind of operation was validated before the run")
+        to_request(number, operation).expect("every kind of operation was validated before the run")
     };
-    Ok((options, Workload { planned, make: Rc::new(make_request) }))
+    Ok(Workload { planned, make: Rc::new(make_request) })
+}
+
+fn check_populations(job: &Job<'_>, check_operation: &dyn Fn(&ClientOperation) -> Result<(), String>) -> Result<(), JobError> {
+    for (index, population) in job.setup.populations.iter().enumerate() {
+        sample_operations(population)
+            .iter()
+            .try_for_each(check_operation)
+            .map_err(|reason| JobError::Population(index, reason))?;
+    }
+    Ok(())
 }
 
 /// Returns one sample of each kind of operation that the population can generate, so that unsupported kinds are rejected before
@@ -222,20 +273,17 @@ pub fn unsupported_message(operation: &ClientOperation) -> String {
 
 /// Checks that live replicas end in the same state and hold the acknowledged updates. The digests that they published during the
 /// run must have converged too.
-fn check_convergence<A: Actor>(run: &RunView<'_, A>, report: &Report) -> Check {
-    let convergence = &report.outcome.convergence;
-    let digest_of = |(replica, actor): (u32, &A)| Some(eventual::Replica { replica, digest: actor.replica_digest()? });
-    let replicas: Vec<eventual::Replica> = run.live().filter_map(digest_of).collect();
-    let must_keep_all_updates = A::update_guarantee(run.options) == UpdateGuarantee::All;
+fn check_convergence(final_states: &FinalStates<'_>, convergence: &ConvergenceOutcome) -> Check {
+    let must_keep_all_updates = final_states.guarantee == UpdateGuarantee::All;
     // Replicas need not hold a superseded update, unless some replica overwrote it with an older one (`lost`).
     let required_updates =
         convergence.updates.iter().filter(|update| must_keep_all_updates && update.owed && (update.lost || !update.superseded));
     let describe = |update: &UpdateCoverage| {
-        let name = describe_update(run, update);
+        let name = describe_update(final_states, update);
         eventual::AcknowledgedUpdate { name, holders: update.holders, lost: update.lost }
     };
     let updates: Vec<eventual::AcknowledgedUpdate> = required_updates.map(describe).collect();
-    let verdict = match eventual::judge(&replicas, &updates) {
+    let verdict = match eventual::judge(&final_states.replicas, &updates) {
         Verdict::Ok if convergence.since.is_none() => {
             Verdict::Violation("the final states are equal, but some live replicas have not published their digests".to_string())
         }
@@ -244,8 +292,8 @@ fn check_convergence<A: Actor>(run: &RunView<'_, A>, report: &Report) -> Check {
     Check { name: CONVERGES.name, verdict }
 }
 
-fn describe_update<A: Actor>(run: &RunView<'_, A>, update: &UpdateCoverage) -> String {
-    let request = run.exchanges.get(update.operation.index()).map_or_else(String::new, |(request, _)| format!(" {request:?}"));
+fn describe_update(final_states: &FinalStates<'_>, update: &UpdateCoverage) -> String {
+    let request = (final_states.request_of)(update.operation.index()).map_or_else(String::new, |request| format!(" {request:?}"));
     format!("{} (operation {}{request})", update.update, update.operation.0)
 }
 
