@@ -6,37 +6,43 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use syn::{DeriveInput, Result};
 
+const EXPECTED_ARGUMENTS: &str = "expected a name in quotes, `becomes_leader` (optionally followed by `term_field = …`), \
+    `steps_down`, `no_trigger`, `not_stored` or `monitor_only`";
+
 pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let (mut kinds, mut names, mut kind_arms) = (Vec::new(), UniqueNames::of("facts"), TokenStream::new());
-    let (mut monitor_only_variants, mut leadership_arms, mut summary_arms) = (Vec::new(), TokenStream::new(), TokenStream::new());
+    let (mut unstored_variants, mut leadership_arms, mut summary_arms) = (Vec::new(), TokenStream::new(), TokenStream::new());
     for variant in variants(input, "facts")? {
         let ident = &variant.ident;
-        let (mut name, mut is_named, mut leads) = (kebab_case(ident), true, false);
+        let (mut name, mut is_named, mut leads, mut term_field) = (kebab_case(ident), true, false, None);
         for argument in arguments(&variant.attrs, "fact")?.into_iter().flatten() {
             if let Some(text) = argument.text() {
                 name = text;
                 continue;
             }
             match argument.name.as_str() {
-                "unnamed" => is_named = false,
-                "unkept" => monitor_only_variants.push(ident),
-                "leads" => {
-                    leads = true;
-                    let field = &argument.value;
-                    let (pattern, term) = if field.is_empty() {
-                        (quote! { .. }, quote! { 0 })
-                    } else {
-                        (quote! { #field: term, .. }, quote! { ::core::convert::Into::into(*term) })
-                    };
-                    leadership_arms.extend(quote! {
-                        Self::#ident { #pattern } => Some(::quorate::derived::Leadership::Begins { term: #term }),
-                    });
+                "no_trigger" => is_named = false,
+                "not_stored" => unstored_variants.push(ident),
+                "monitor_only" => {
+                    is_named = false;
+                    unstored_variants.push(ident);
                 }
+                "becomes_leader" if argument.value.is_empty() => leads = true,
+                "term_field" if leads && !argument.value.is_empty() => term_field = Some(argument.value),
                 "steps_down" => {
                     leadership_arms.extend(quote! { Self::#ident { .. } => Some(::quorate::derived::Leadership::Ends), })
                 }
-                _ => return Err(argument.error("expected a name in quotes, `leads`, `steps_down`, `unnamed` or `unkept`")),
+                _ => return Err(argument.error(EXPECTED_ARGUMENTS)),
             }
+        }
+        if leads {
+            let (pattern, term) = match term_field {
+                Some(field) => (quote! { #field: term, .. }, quote! { ::core::convert::Into::into(*term) }),
+                None => (quote! { .. }, quote! { 0 }),
+            };
+            leadership_arms.extend(quote! {
+                Self::#ident { #pattern } => Some(::quorate::derived::Leadership::Begins { term: #term }),
+            });
         }
         let summary = doc_comment(&variant.attrs);
         summary_arms.extend(quote! { Self::#ident { .. } => #summary, });
@@ -49,8 +55,8 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             kind_arms.extend(quote! { Self::#ident { .. } => None, });
         }
     }
-    let is_kept = (!monitor_only_variants.is_empty()).then(|| {
-        quote! { fn is_kept(&self) -> bool { !matches!(self, #(Self::#monitor_only_variants { .. })|*) } }
+    let is_kept = (!unstored_variants.is_empty()).then(|| {
+        quote! { fn is_kept(&self) -> bool { !matches!(self, #(Self::#unstored_variants { .. })|*) } }
     });
     let leadership = (!leadership_arms.is_empty()).then(|| {
         quote! {

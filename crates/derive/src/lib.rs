@@ -69,10 +69,12 @@ pub fn derive_timer(input: TokenStream) -> TokenStream {
 /// Scenarios refer to a fact by its variant's name, and its doc comment becomes the help text. `#[fact(…)]` accepts:
 ///
 /// - `"name"`: overrides the name.
-/// - `leads`: the node is the leader from now on. `leads = term` or `leads = 0` also names the field that holds the term.
+/// - `becomes_leader`: the node is the leader from now on. A following `term_field = view` or `term_field = 0` names the field
+///   that holds the term.
 /// - `steps_down`: the node is no longer the leader.
-/// - `unnamed`: only for monitors and reports; scenarios cannot refer to the fact.
-/// - `unkept`: the fact goes to monitors, but is not stored for the report.
+/// - `no_trigger`: scenarios cannot refer to the fact, for example to trigger a fault.
+/// - `not_stored`: the run does not store the fact for the report. Use this for frequent facts.
+/// - `monitor_only`: both `no_trigger` and `not_stored`.
 #[proc_macro_derive(Fact, attributes(fact))]
 pub fn derive_fact(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), fact::derive)
@@ -106,7 +108,7 @@ pub fn derive_choice(input: TokenStream) -> TokenStream {
 /// - `group`: the field is a struct that derives `Options`, whose options are inlined here.
 /// - `computed`: the field is not an option. It is initialised to its default.
 ///
-/// `#[options(complete = path)]` on the struct names a function that fills in computed fields and validates combinations:
+/// `#[options(finalize = path)]` on the struct names a function that fills in computed fields and validates combinations:
 /// `fn(&mut Options, &Job) -> Result<(), OptionError>`.
 #[proc_macro_derive(Options, attributes(option, options))]
 pub fn derive_options(input: TokenStream) -> TokenStream {

@@ -59,15 +59,15 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         values.extend(quote! { #ident: #value, });
     }
     field_lists.push(quote! { &[#(#own_fields),*] });
-    let complete = match arguments(&input.attrs, "options")?.into_iter().flatten().next() {
+    let finalize = match arguments(&input.attrs, "options")?.into_iter().flatten().next() {
         None => None,
-        Some(argument) if argument.name == "complete" => {
+        Some(argument) if argument.name == "finalize" => {
             let path = argument.value;
             Some(quote! { #path(&mut options, job)?; })
         }
-        Some(argument) => return Err(argument.error("expected `complete = path`")),
+        Some(argument) => return Err(argument.error("expected `finalize = path`")),
     };
-    let mutable = complete.as_ref().map(|_| quote! { mut });
+    let mutable = finalize.as_ref().map(|_| quote! { mut });
     let items = quote! {
         const FIELDS: &'static [::quorate::derived::Field] = {
             const LISTS: &[&[::quorate::derived::Field]] = &[#(#field_lists),*];
@@ -81,7 +81,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             let values = job.options;
             let _ = values;
             let #mutable options = Self { #values };
-            #complete
+            #finalize
             Ok(options)
         }
     };

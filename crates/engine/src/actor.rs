@@ -45,7 +45,7 @@ pub trait Actor: Clone + Eq + Hash + 'static {
 
     /// Called at the start and after each restart, when volatile state is lost and no timer is armed. `records` holds the
     /// surviving log records in append order, and is empty at the first start. If a record is unreadable, the log is truncated
-    /// before that record, and [`Context::damage`] reports the damage.
+    /// before that record, and [`Context::disk_damage`] reports the damage.
     fn recover(&mut self, ctx: &mut Context<'_, Self>, records: &[Self::Record]);
 
     /// Handles a message.

@@ -11,7 +11,7 @@ use crate::actor::Actor;
 use crate::choices::ChoiceSource;
 use crate::clock::Clock;
 use crate::disk::Damage;
-use crate::id::{NodeId, OpId, Update};
+use crate::id::{NodeId, OpId, UpdateId};
 use crate::network::Links;
 use crate::signature::Signatures;
 use crate::time::{Nanos, Time};
@@ -46,14 +46,14 @@ pub enum Effect<A: Actor> {
     /// Exclude this node from the convergence check until it publishes again.
     Withdraw,
     /// Report that the operation created this update, and that this replica has applied it. See [`Context::report_accepted`].
-    Accept(OpId, Update),
+    Accept(OpId, UpdateId),
     /// `Holds(origin, first, last)`: report that this replica has applied the updates `first..=last` of `origin`.
     Holds(NodeId, u32, u32),
     /// `Supersede(old, new)`: report that `new` overwrote `old` in this replica's state.
-    Supersede(Update, Update),
+    Supersede(UpdateId, UpdateId),
     /// Announce an event to the monitor, to triggers and to reports. See [`Context::fact`].
     Fact(A::Fact),
-    /// Make the following effects causally depend on the operation's request. See [`Context::add_cause`].
+    /// Make the following effects causally depend on the operation's request. See [`Context::attribute_to`].
     AddCause(OpId),
     /// Redirect a client to another replica.
     Redirect(OpId, NodeId),
@@ -127,7 +127,7 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// Reads the node's monotonic clock, in ns. It drifts, but never jumps or goes backwards, even across restarts.
-    pub fn elapsed_clock(&mut self) -> u64 {
+    pub fn monotonic_clock(&mut self) -> u64 {
         *self.clock_reads += 1;
         self.clock.unwrap_or(&Clock::TRUE).elapsed(self.now)
     }
@@ -139,7 +139,7 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// The damage to the log that recovery found, if any: the first unreadable record. Later restarts report the same damage
     /// until the node has a new record on disk. Always `None` outside [`Actor::recover`].
-    pub fn damage(&self) -> Option<Damage> {
+    pub fn disk_damage(&self) -> Option<Damage> {
         self.damage
     }
 
@@ -249,14 +249,14 @@ impl<'a, A: Actor> Context<'a, A> {
     ///
     /// Reusing an update for a different operation violates [`crate::monitor::UNIQUE_UPDATES`], and only the first operation
     /// counts. A replica that could forget the update's number in a crash must therefore make that number durable first.
-    pub fn report_accepted(&mut self, operation: OpId, update: Update) {
+    pub fn report_accepted(&mut self, operation: OpId, update: UpdateId) {
         self.effects.push(Effect::Accept(operation, update));
     }
 
     /// Reports to the convergence check that this replica has applied `update`. Call this when an update arrives from another
     /// replica, and again after recovery, because a crash clears these reports. `update` must have been [accepted](Self::report_accepted).
     #[inline]
-    pub fn report_applied(&mut self, update: Update) {
+    pub fn report_applied(&mut self, update: UpdateId) {
         self.effects.push(Effect::Holds(update.origin, update.number, update.number));
     }
 
@@ -269,7 +269,7 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// Reports that `new` overwrote `old` in this replica's state, as a later write to a register does. The convergence check
     /// then expects `new` instead of `old`. If the author of `old` had already seen `new`, `old` counts as a lost update.
-    pub fn report_superseded(&mut self, old: Update, new: Update) {
+    pub fn report_superseded(&mut self, old: UpdateId, new: UpdateId) {
         self.effects.push(Effect::Supersede(old, new));
     }
 
@@ -280,13 +280,13 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// Excludes this replica from the convergence check until its next [`Context::report_digest`]. Call this while it is not a member.
-    pub fn withdraw(&mut self) {
+    pub fn exclude_from_convergence(&mut self) {
         self.effects.push(Effect::Withdraw);
     }
 
     /// Makes the remaining effects of this handler causally depend on the request of `operation`, so that its message delays are
     /// counted. Call this when resuming an operation that had to wait. [`Context::reply`] does so automatically.
-    pub fn add_cause(&mut self, operation: OpId) {
+    pub fn attribute_to(&mut self, operation: OpId) {
         self.effects.push(Effect::AddCause(operation));
     }
 
@@ -340,8 +340,8 @@ pub trait Embeds<B: Actor>: Actor {
     /// Whether to forward the inner actor's replies to clients and its reports on the replicated state. If `false`, they are
     /// dropped, and the outer actor reads results from the inner actor's state. The outer actor may then submit operations that
     /// no client invoked.
-    const FORWARDS_RESULTS: bool = Self::SPEAKS;
-    /// The name of [`Embeds::FORWARDS_RESULTS`] in version 0.1. An actor can override either name.
+    const FORWARDS_REPLIES_AND_REPORTS: bool = Self::SPEAKS;
+    /// The name of [`Embeds::FORWARDS_REPLIES_AND_REPORTS`] in version 0.1. An actor can override either name.
     #[doc(hidden)]
     const SPEAKS: bool = true;
     /// The inner actor's options, taken from the outer actor's.
@@ -360,7 +360,7 @@ pub trait Embeds<B: Actor>: Actor {
 
 /// Converts an inner actor's effect. `None` for facts that the outer actor drops, and for results that it does not forward.
 fn wrap_effect<A: Embeds<B>, B: Actor>(effect: Effect<B>) -> Option<Effect<A>> {
-    if !A::FORWARDS_RESULTS && effect.is_result() {
+    if !A::FORWARDS_REPLIES_AND_REPORTS && effect.is_result() {
         return None;
     }
     Some(match effect {

@@ -4,6 +4,9 @@
 
 use std::fmt;
 
+#[doc(hidden)]
+pub use crate::released::id::*;
+
 /// Identifies a node. Replicas have the ids `0..nodes`, and clients have the ids after those.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct NodeId(pub u32);
@@ -35,15 +38,22 @@ impl OpId {
 
 /// Identifies an update of the replicated state: the `number`-th update that the replica `origin` created for a client. As in a
 /// version vector, a single number `k` can then stand for the first `k` updates of an origin.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Update {
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct UpdateId {
     /// The replica that created the update.
     pub origin: NodeId,
     /// The sequence number at the origin, from 1.
     pub number: u32,
 }
 
-impl fmt::Display for Update {
+/// Traces turn this output into prose, where "update" reads better than the type's name.
+impl fmt::Debug for UpdateId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Update").field("origin", &self.origin).field("number", &self.number).finish()
+    }
+}
+
+impl fmt::Display for UpdateId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}#{}", self.origin, self.number)
     }

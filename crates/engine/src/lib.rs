@@ -49,7 +49,7 @@ pub use actor::{Actor, ClientStep, Fact, FactKind, Leadership, Message, MessageK
 pub use actor::{NoMessage, NoTimer, SingleTimer, Timer};
 pub use context::{Context, Effect, Embeds, Peers};
 pub use drivers::{bench, explore, replay, simulate};
-pub use id::{NodeId, NodeSet, OpId, Update};
+pub use id::{NodeId, NodeSet, OpId, UpdateId};
 pub use monitor::{Monitor, PropertyViolation, Violation};
 pub use signature::{Certificate, Forger, SignatureCosts, Signed};
 pub use time::{Nanos, Time};
@@ -57,4 +57,4 @@ pub use timers::TimerSlot;
 pub use wire::{SharedContent, Sink, Wire};
 
 #[doc(hidden)]
-pub use released::{actor::*, monitor::*, reach, wire::*};
+pub use released::{actor::*, id::*, monitor::*, reach, wire::*};

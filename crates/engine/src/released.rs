@@ -3,6 +3,7 @@
 
 use crate::bench::Bench;
 use crate::clock::{Clock, Spread};
+use crate::disk::Damage;
 use crate::fault::{Degradation, Fault, Partition, TargetSelector, TriggerEvent};
 use crate::latency::{Distribution, RandomDuration};
 use crate::nemesis::Pattern;
@@ -11,7 +12,7 @@ use crate::random::{Probability, Purpose, RandomStreams};
 use crate::setup::Bandwidth;
 use crate::topology::{BroadcastTree, Graph, Routes};
 use crate::workload::ReplicaChoice;
-use crate::{Actor, Context, MessageKind, Nanos, NodeId, NodeSet, OpId, Peers, SharedContent, Time, Update};
+use crate::{Actor, Context, MessageKind, Nanos, NodeId, NodeSet, OpId, Peers, SharedContent, Time, UpdateId};
 use rand_chacha::rand_core::Rng;
 
 pub(crate) mod actor {
@@ -35,6 +36,10 @@ pub(crate) mod fault {
 
 pub(crate) mod histogram {
     pub use crate::histogram::WaitTimes as Waits;
+}
+
+pub(crate) mod id {
+    pub use crate::id::UpdateId as Update;
 }
 
 pub(crate) mod latency {
@@ -117,18 +122,18 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     pub fn elapsed(&mut self) -> u64 {
-        self.elapsed_clock()
+        self.monotonic_clock()
     }
 
     pub fn publish(&mut self, digest: u64) {
         self.report_digest(digest);
     }
 
-    pub fn accept(&mut self, operation: OpId, update: Update) {
+    pub fn accept(&mut self, operation: OpId, update: UpdateId) {
         self.report_accepted(operation, update);
     }
 
-    pub fn holds(&mut self, update: Update) {
+    pub fn holds(&mut self, update: UpdateId) {
         self.report_applied(update);
     }
 
@@ -136,12 +141,20 @@ impl<'a, A: Actor> Context<'a, A> {
         self.report_applied_range(origin, first, last);
     }
 
-    pub fn supersede(&mut self, old: Update, new: Update) {
+    pub fn supersede(&mut self, old: UpdateId, new: UpdateId) {
         self.report_superseded(old, new);
     }
 
+    pub fn withdraw(&mut self) {
+        self.exclude_from_convergence();
+    }
+
+    pub fn damage(&self) -> Option<Damage> {
+        self.disk_damage()
+    }
+
     pub fn rejoin(&mut self, operation: OpId) {
-        self.add_cause(operation);
+        self.attribute_to(operation);
     }
 }
 

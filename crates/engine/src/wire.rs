@@ -2,7 +2,7 @@
 
 #![warn(missing_docs)]
 
-use crate::id::{NodeId, OpId, Update};
+use crate::id::{NodeId, OpId, UpdateId};
 use crate::random::Hasher64;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::{Debug, Formatter};
@@ -50,17 +50,17 @@ pub trait Sink {
     /// Writes a byte string, prefixed with its length as a `u32`.
     fn bytes(&mut self, value: &[u8]);
     /// Adds a nested value by its cached length and digest, without encoding it again.
-    fn precomputed(&mut self, length: u64, digest: u64);
+    fn add_size_and_digest(&mut self, length: u64, digest: u64);
 
     /// Writes eight bytes in two's complement.
     fn i64(&mut self, value: i64) {
         self.u64(value as u64);
     }
 
-    /// The name of [`Sink::precomputed`] in version 0.1.
+    /// The name of [`Sink::add_size_and_digest`] in version 0.1.
     #[doc(hidden)]
     fn known(&mut self, length: u64, digest: u64) {
-        self.precomputed(length, digest);
+        self.add_size_and_digest(length, digest);
     }
 }
 
@@ -85,7 +85,7 @@ impl Sink for ByteCounter {
         self.0 += 4 + value.len() as u64;
     }
     #[inline]
-    fn precomputed(&mut self, length: u64, _: u64) {
+    fn add_size_and_digest(&mut self, length: u64, _: u64) {
         self.0 += length;
     }
 }
@@ -116,7 +116,7 @@ impl Sink for EncodingHasher {
         }
     }
     #[inline]
-    fn precomputed(&mut self, length: u64, digest: u64) {
+    fn add_size_and_digest(&mut self, length: u64, digest: u64) {
         self.0.write_u64(length);
         self.0.write_u64(digest);
     }
@@ -196,7 +196,7 @@ impl<T> Hash for SharedContent<T> {
 impl<T> Wire for SharedContent<T> {
     #[inline]
     fn encode(&self, sink: &mut impl Sink) {
-        sink.precomputed(self.shared.length, self.shared.digest);
+        sink.add_size_and_digest(self.shared.length, self.shared.digest);
     }
 }
 
@@ -238,7 +238,7 @@ impl Wire for OpId {
     }
 }
 
-impl Wire for Update {
+impl Wire for UpdateId {
     #[inline]
     fn encode(&self, sink: &mut impl Sink) {
         self.origin.encode(sink);

@@ -4,7 +4,7 @@ use crate::history::HistoryAdapter;
 use crate::objects::Object;
 use crate::options::{Field, OptionError, Options};
 use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Laws, MetricInfo, Protocol, Report, Variant};
-use crate::run::{self, CONVERGES, RunView, VERIFIED};
+use crate::run::{self, CONVERGES, DIGESTS_MATCH_STATES, RunView};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::Model;
 use quorate_engine::{Actor, Fact, Message};
@@ -83,12 +83,12 @@ impl Protocol {
     /// Builds the registry entry of a declared protocol. The engine is monomorphised for the protocol, which gives the fastest
     /// runs.
     pub const fn of<D: Declaration>() -> Protocol {
-        Protocol { run: run::run::<D>, trace: run::trace::<D>, ..Protocol::erased::<D>() }
+        Protocol { run: run::run::<D>, trace: run::trace::<D>, ..Protocol::on_shared_engine::<D>() }
     }
 
     /// Like [`Protocol::of`], but the protocol runs on the shared, type-erased engine ([`quorate_engine::erased`]). The results
     /// are the same. The protocol compiles several times faster, and each message takes a little longer.
-    pub const fn erased<D: Declaration>() -> Protocol {
+    pub const fn on_shared_engine<D: Declaration>() -> Protocol {
         Protocol {
             name: D::NAME,
             family: D::FAMILY,
@@ -120,7 +120,7 @@ impl Protocol {
 struct CheckList<D>(D);
 
 impl<D: Declaration> CheckList<D> {
-    const CONVERGENCE: &'static [CheckInfo] = if D::CONVERGES { &[CONVERGES, VERIFIED] } else { &[] };
+    const CONVERGENCE: &'static [CheckInfo] = if D::CONVERGES { &[CONVERGES, DIGESTS_MATCH_STATES] } else { &[] };
     const COUNT: usize = Self::CONVERGENCE.len() + D::CHECKS.len() + D::GUARANTEES.len();
     /// Only the first [`CheckList::COUNT`] entries are valid. The rest is padding, as an array's length cannot depend on `D`.
     const ALL: &'static [CheckInfo; CHECKS_MAX] = &{

@@ -20,9 +20,9 @@ pub struct DiskWatch {
 impl DiskWatch {
     /// Checks the disk. Must be called at regular intervals.
     pub fn check(&mut self, journal: &Journal) {
-        let is_stalled = !journal.is_idle() && journal.durable() == self.durable;
+        let is_stalled = !journal.is_idle() && journal.durable_count() == self.durable;
         self.stalled_checks = if is_stalled { self.stalled_checks.saturating_add(1) } else { 0 };
-        self.durable = journal.durable();
+        self.durable = journal.durable_count();
     }
 
     /// Whether the disk is hung. `checks_per_timeout` is the failure-detection timeout, expressed as a number of checks.

@@ -12,8 +12,8 @@ use std::fmt::Debug;
 pub struct HistoryAdapter<A: Actor> {
     /// The kind of object that clients access, such as a register or a counter.
     pub model: Model,
-    /// A filter: returns whether the history includes a request. Requests that do not access the object are omitted.
-    pub concerns: fn(&A::Request) -> bool,
+    /// Whether the history includes a request. Requests that do not access the object are omitted.
+    pub is_in_history: fn(&A::Request) -> bool,
     /// Translates a request into its key (null if the object has no keys) and its call, interning values in the table.
     pub call: fn(&A::Request, &mut ValueTable) -> (Value, Call),
     /// Translates a response into an answer, or into `None` if the operation had no effect.
@@ -22,14 +22,19 @@ pub struct HistoryAdapter<A: Actor> {
 
 impl<A: Actor> HistoryAdapter<A> {
     pub const fn of<O: Object<Request = A::Request, Response = A::Response>>() -> HistoryAdapter<A> {
-        HistoryAdapter { model: O::MODEL, concerns: O::concerns, call: O::call, answer: O::answer }
+        HistoryAdapter {
+            model: O::MODEL,
+            is_in_history: O::is_in_history,
+            call: O::to_history_call,
+            answer: O::to_history_answer,
+        }
     }
 }
 
 /// The requests and responses of a run, by operation number. This trait hides their types, so that the functions that read them
 /// are compiled once instead of once per protocol.
 trait Exchanges {
-    fn concerns(&self, index: usize) -> bool;
+    fn is_in_history(&self, index: usize) -> bool;
     fn call(&self, index: usize, names: &mut ValueTable) -> (Value, Call);
     fn has_response(&self, index: usize) -> bool;
     /// `None` if there is no response, or if the operation had no effect.
@@ -43,8 +48,8 @@ struct Adapted<'a, A: Actor> {
 }
 
 impl<A: Actor> Exchanges for Adapted<'_, A> {
-    fn concerns(&self, index: usize) -> bool {
-        (self.adapter.concerns)(&self.exchanges[index].0)
+    fn is_in_history(&self, index: usize) -> bool {
+        (self.adapter.is_in_history)(&self.exchanges[index].0)
     }
 
     fn call(&self, index: usize, names: &mut ValueTable) -> (Value, Call) {
@@ -67,7 +72,7 @@ impl<A: Actor> Exchanges for Adapted<'_, A> {
 /// Builds the history of a run, using operation numbers as ids. A process in a history is sequential, so a client with concurrent
 /// operations is split into several processes, numbered `client + k * client_count`.
 pub fn history<A: Actor>(adapter: &HistoryAdapter<A>, run: &RunView<'_, A>, outcomes: &[OperationOutcome]) -> History {
-    build_history(adapter.model, &Adapted { adapter, exchanges: run.exchanges }, outcomes)
+    build_history(adapter.model, &Adapted { adapter, exchanges: run.client_calls }, outcomes)
 }
 
 fn build_history(model: Model, exchanges: &dyn Exchanges, outcomes: &[OperationOutcome]) -> History {
@@ -75,7 +80,7 @@ fn build_history(model: Model, exchanges: &dyn Exchanges, outcomes: &[OperationO
     let mut processes = Processes::new(outcomes);
     let times = call_times(outcomes);
     let mut sent_indices: Vec<usize> = (0..outcomes.len()).filter(|index| outcomes[*index].invoked().is_some()).collect();
-    sent_indices.retain(|index| exchanges.concerns(*index));
+    sent_indices.retain(|index| exchanges.is_in_history(*index));
     sent_indices.sort_by_key(|index| (times[*index].0, *index));
     let build_operation = |index: usize| {
         let (outcome, (invoke, end)) = (&outcomes[index], times[index]);
@@ -104,7 +109,7 @@ pub fn describe_operations<A: Actor>(
 
 fn describe_exchanges(exchanges: &dyn Exchanges, count: usize) -> Vec<OperationTexts> {
     let mut names = ValueTable::default();
-    let translate = |index| exchanges.concerns(index).then(|| exchanges.call(index, &mut names));
+    let translate = |index| exchanges.is_in_history(index).then(|| exchanges.call(index, &mut names));
     let calls: Vec<Option<(Value, Call)>> = (0..count).map(translate).collect();
     // Mention keys only if the run uses more than one.
     let mut keys = calls.iter().flatten().map(|(key, _)| *key);

@@ -37,25 +37,25 @@ impl Journal {
     }
 
     /// Starts a forced write, unless one is in flight or all records are durable. Returns whether a write was started.
-    pub fn force<A: Actor>(&mut self, ctx: &mut Context<'_, A>) -> bool {
+    pub fn sync_if_idle<A: Actor>(&mut self, ctx: &mut Context<'_, A>) -> bool {
         let must_start = self.is_idle() && self.durable < self.appended;
         if must_start {
-            self.force_now(ctx);
+            self.sync_now(ctx);
         }
         must_start
     }
 
-    /// Calls [`Journal::force`] if `group_commit` is set, and [`Journal::force_now`] otherwise.
-    pub fn force_for<A: Actor>(&mut self, ctx: &mut Context<'_, A>, group_commit: bool) {
+    /// Calls [`Journal::sync_if_idle`] if `group_commit` is set, and [`Journal::sync_now`] otherwise.
+    pub fn request_sync<A: Actor>(&mut self, ctx: &mut Context<'_, A>, group_commit: bool) {
         if group_commit {
-            self.force(ctx);
+            self.sync_if_idle(ctx);
         } else {
-            self.force_now(ctx);
+            self.sync_now(ctx);
         }
     }
 
     /// Starts a forced write even if another is in flight, bypassing group commit.
-    pub fn force_now<A: Actor>(&mut self, ctx: &mut Context<'_, A>) {
+    pub fn sync_now<A: Actor>(&mut self, ctx: &mut Context<'_, A>) {
         ctx.sync();
         self.forcing = self.appended;
     }
@@ -71,7 +71,7 @@ impl Journal {
         self.forcing == self.durable
     }
 
-    pub fn appended(&self) -> u64 {
+    pub fn appended_count(&self) -> u64 {
         self.appended
     }
 
@@ -80,7 +80,7 @@ impl Journal {
         self.durable == self.appended
     }
 
-    pub fn durable(&self) -> u64 {
+    pub fn durable_count(&self) -> u64 {
         self.durable
     }
 }
@@ -101,7 +101,7 @@ impl<T> Default for SyncQueue<T> {
 impl<T> SyncQueue<T> {
     /// Adds an action that waits for all records appended so far.
     pub fn push(&mut self, journal: &Journal, action: T) {
-        self.queue.push_back((journal.appended(), action));
+        self.queue.push_back((journal.appended_count(), action));
     }
 
     /// Adds an action that waits for record number `record`, which must not be lower than the record of the previous action.
@@ -113,7 +113,7 @@ impl<T> SyncQueue<T> {
     /// Removes the next action whose record is durable.
     pub fn pop_durable(&mut self, journal: &Journal) -> Option<T> {
         let (record, _) = self.queue.front()?;
-        if *record > journal.durable() {
+        if *record > journal.durable_count() {
             return None;
         }
         self.queue.pop_front().map(|(_, action)| action)

@@ -12,7 +12,7 @@ use quorate_check::{Verdict, checks, durable, linearizable, sessions};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::{Actor, OpId, Time};
 
-pub use locks::{Hold, lock_holds};
+pub use locks::{LockInterval, lock_intervals_before};
 
 pub const LINEARIZABLE: CheckInfo = CheckInfo::new(
     "linearizable",
@@ -24,24 +24,23 @@ pub const NOTHING_LOST: CheckInfo = CheckInfo::new(
     "the final log contains every acknowledged write exactly once, in an order consistent with what clients observed",
 );
 
-/// Read validity: reads return no values out of thin air.
-pub const WRITTEN: CheckInfo = CheckInfo::new(
+pub const READS_WERE_WRITTEN: CheckInfo = CheckInfo::new(
     "written",
     "every value read was written to that key; a counter's value is bounded by the additions that must and that may have taken effect",
 );
 
-pub const SESSIONS: CheckInfo = CheckInfo::new(
+pub const SESSION_GUARANTEES: CheckInfo = CheckInfo::new(
     "session-guarantees",
     "every client reads its own writes, never sees older state than before, and has its writes applied in order",
 );
 
-pub const STRICT: CheckInfo =
+pub const STRICT_SERIALIZABLE: CheckInfo =
     CheckInfo::new("strict-serializable", "transactions on lists are strictly serialisable, according to their dependency graph");
 
-pub const EXCLUSION: CheckInfo =
+pub const MUTUAL_EXCLUSION: CheckInfo =
     CheckInfo::new("mutual-exclusion", "no two clients provably hold the same lock at the same time");
 
-pub const FENCING: CheckInfo =
+pub const FENCING_TOKENS: CheckInfo =
     CheckInfo::new("fencing-tokens", "every lock holder gets a unique token that is greater than all earlier tokens");
 
 /// The linearizability search gives up after this many steps. A step is one attempt to linearize an operation.
@@ -64,7 +63,7 @@ pub fn history<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &R
 
 /// Runs the checks for a protocol that totally orders operations. `holds` are the intervals in which clients held locks. Checks
 /// that do not apply to `object` are reported as not judged.
-pub fn order_checks(object: Object, history: &History, holds: &[Hold]) -> Vec<Check> {
+pub fn total_order_checks(object: Object, history: &History, holds: &[LockInterval]) -> Vec<Check> {
     let run_check = |info: &CheckInfo| run_history_check(info.name, history);
     let linearizable = check_linearizable(history);
     let sessions = || {
@@ -73,32 +72,40 @@ pub fn order_checks(object: Object, history: &History, holds: &[Hold]) -> Vec<Ch
         } else {
             sessions::judge_all_guarantees
         };
-        Check { name: SESSIONS.name, verdict: judge(history, &mut Budget::new(SESSION_WORDS_MAX, MEMORY_BYTES_MAX)).verdict }
+        Check {
+            name: SESSION_GUARANTEES.name,
+            verdict: judge(history, &mut Budget::new(SESSION_WORDS_MAX, MEMORY_BYTES_MAX)).verdict,
+        }
     };
     let not_judged = |info: &CheckInfo, reason: &str| Check { name: info.name, verdict: Verdict::NotJudged(reason.to_string()) };
     let [no_locks, no_lists] = ["the workload has no locks", "the workload has no lists"];
     let [session_guarantees, strict, exclusion, fencing] = match object {
         Object::Kv => [
             sessions(),
-            not_judged(&STRICT, "`linearizable` covers registers and their transactions"),
-            not_judged(&EXCLUSION, no_locks),
-            not_judged(&FENCING, no_locks),
+            not_judged(&STRICT_SERIALIZABLE, "`linearizable` covers registers and their transactions"),
+            not_judged(&MUTUAL_EXCLUSION, no_locks),
+            not_judged(&FENCING_TOKENS, no_locks),
         ],
-        Object::ListAppend => [sessions(), run_check(&STRICT), not_judged(&EXCLUSION, no_locks), not_judged(&FENCING, no_locks)],
+        Object::ListAppend => [
+            sessions(),
+            run_check(&STRICT_SERIALIZABLE),
+            not_judged(&MUTUAL_EXCLUSION, no_locks),
+            not_judged(&FENCING_TOKENS, no_locks),
+        ],
         Object::Counter => [
-            not_judged(&SESSIONS, "a counter's value does not reveal which additions it contains"),
-            not_judged(&STRICT, no_lists),
-            not_judged(&EXCLUSION, no_locks),
-            not_judged(&FENCING, no_locks),
+            not_judged(&SESSION_GUARANTEES, "a counter's value does not reveal which additions it contains"),
+            not_judged(&STRICT_SERIALIZABLE, no_lists),
+            not_judged(&MUTUAL_EXCLUSION, no_locks),
+            not_judged(&FENCING_TOKENS, no_locks),
         ],
         Object::Lock => [
-            not_judged(&SESSIONS, "clients cannot read a lock"),
-            not_judged(&STRICT, no_lists),
-            match run_check(&EXCLUSION) {
+            not_judged(&SESSION_GUARANTEES, "clients cannot read a lock"),
+            not_judged(&STRICT_SERIALIZABLE, no_lists),
+            match run_check(&MUTUAL_EXCLUSION) {
                 Check { name, verdict: Verdict::Ok } => Check { name, verdict: locks::check_exclusion(holds) },
                 failed => failed,
             },
-            Check { name: FENCING.name, verdict: locks::check_fencing(holds) },
+            Check { name: FENCING_TOKENS.name, verdict: locks::check_fencing(holds) },
         ],
     };
     vec![linearizable, session_guarantees, strict, exclusion, fencing]
@@ -110,14 +117,18 @@ pub fn run_history_check(name: &'static str, history: &History) -> Check {
     Check { name, verdict: (check.judge)(history, &mut Budget::new(SEARCH_STEPS_MAX, MEMORY_BYTES_MAX)).verdict }
 }
 
-/// Runs [`order_checks`] and [`check_written`]. The latter is skipped for a linearizable history of registers or lists, because
-/// linearizability implies it.
-pub fn order_and_written_checks(object: Object, history: &History, holds: &[Hold]) -> Vec<Check> {
-    let mut checks = order_checks(object, history, holds);
+/// Runs [`total_order_checks`] and [`check_reads_were_written`]. The latter is skipped for a linearizable history of registers or
+/// lists, because linearizability implies it.
+pub fn consistency_checks<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &Report) -> Vec<Check> {
+    check_consistency(object, &history(object, run, report), &lock_intervals_before(run, report, Time::NEVER))
+}
+
+fn check_consistency(object: Object, history: &History, holds: &[LockInterval]) -> Vec<Check> {
+    let mut checks = total_order_checks(object, history, holds);
     let is_linearizable = checks.iter().any(|check| check.name == LINEARIZABLE.name && check.verdict == Verdict::Ok);
     checks.push(match object {
-        Object::Kv | Object::ListAppend if is_linearizable => Check { name: WRITTEN.name, verdict: Verdict::Ok },
-        _ => check_written(object, history),
+        Object::Kv | Object::ListAppend if is_linearizable => Check { name: READS_WERE_WRITTEN.name, verdict: Verdict::Ok },
+        _ => check_reads_were_written(object, history),
     });
     checks
 }
@@ -142,13 +153,13 @@ pub fn check_linearizable(history: &History) -> Check {
 }
 
 /// Checks that every value that was read had been written.
-pub fn check_written(object: Object, history: &History) -> Check {
+pub fn check_reads_were_written(object: Object, history: &History) -> Check {
     let verdict = match object {
         Object::Kv | Object::ListAppend => linearizable::judge_written_values(history),
         Object::Counter => run_history_check("counter-bounds", history).verdict,
         Object::Lock => Verdict::NotJudged("a lock holds no values".to_string()),
     };
-    Check { name: WRITTEN.name, verdict }
+    Check { name: READS_WERE_WRITTEN.name, verdict }
 }
 
 /// Returns the writes that may have taken effect, that is, all that were sent and not refused.
@@ -180,7 +191,7 @@ fn operations<'a, A: ServesObject>(
     run: &'a RunView<'_, A>,
     report: &'a Report,
 ) -> impl Iterator<Item = (u32, &'a Request, Option<&'a Response>, &'a OperationOutcome)> {
-    let exchanges = (0..).zip(run.exchanges).zip(&report.outcome.operations);
+    let exchanges = (0..).zip(run.client_calls).zip(&report.outcome.operations);
     exchanges.map(|((number, (request, response)), operation)| (number, request, response.as_ref(), operation))
 }
 
@@ -218,7 +229,7 @@ pub const fn history_adapter<A: ServesObject>(object: Object) -> HistoryAdapter<
         Object::Counter => Model::Counter,
         Object::Lock => Model::Mutex,
     };
-    HistoryAdapter { model, concerns: |request| !matches!(request, Request::Change(_)), call, answer }
+    HistoryAdapter { model, is_in_history: |request| !matches!(request, Request::Change(_)), call, answer }
 }
 
 fn translate_request(request: &Request, names: &mut ValueTable) -> (Value, Call) {

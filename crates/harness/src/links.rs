@@ -10,7 +10,8 @@
 //! # extern crate quorate_harness as quorate;
 //! use quorate::prelude::*;
 //!
-//! const LINKS: LinkOptions<Resend> = LinkOptions { acknowledged: true, ordered: true, resend: 100_000_000, timer: Resend };
+//! const LINKS: LinkOptions<Resend> =
+//!     LinkOptions { uses_acks: true, is_fifo: true, resend_interval: 100_000_000, timer: Resend };
 //!
 //! #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 //! struct Resend;
@@ -86,11 +87,11 @@ pub enum LinkKinds {}
 pub struct LinkOptions<T> {
     /// Whether messages are acknowledged and retransmitted. If false, the network must be lossless. Messages carry sequence
     /// numbers either way, for reordering and deduplication.
-    pub acknowledged: bool,
+    pub uses_acks: bool,
     /// Whether messages are delivered in order. If not, each is delivered on arrival.
-    pub ordered: bool,
+    pub is_fifo: bool,
     /// The retransmission interval: the time between two checks for unacknowledged messages, in ns.
-    pub resend: Nanos,
+    pub resend_interval: Nanos,
     /// The timer for these checks. When it fires, the protocol must call [`Links::resend`].
     pub timer: T,
 }
@@ -183,14 +184,14 @@ impl<B: Clone> Links<B> {
     ) {
         let peer = self.peers.entry(to).or_default();
         peer.sent += 1;
-        if options.acknowledged {
+        if options.uses_acks {
             if peer.unacknowledged.is_empty() {
                 peer.ticks = 0;
             }
             peer.unacknowledged.push_back(body.clone());
             if !self.is_timer_set {
                 self.is_timer_set = true;
-                ctx.set_timer(options.timer, options.resend);
+                ctx.set_timer(options.timer, options.resend_interval);
             }
         }
         ctx.send(to, Packet::Numbered { number: peer.sent, body });
@@ -211,8 +212,8 @@ impl<B: Clone> Links<B> {
                 Vec::new()
             }
             Packet::Numbered { number, body } | Packet::Again { number, body } => {
-                let delivered = peer.accept(options.ordered, number, body);
-                if options.acknowledged {
+                let delivered = peer.accept(options.is_fifo, number, body);
+                if options.uses_acks {
                     // Acknowledge duplicates as well: the first acknowledgement may have been lost.
                     ctx.send(from, Packet::Ack(peer.received));
                 }
@@ -236,7 +237,7 @@ impl<B: Clone> Links<B> {
             }
         }
         if self.is_timer_set {
-            ctx.set_timer(options.timer, options.resend);
+            ctx.set_timer(options.timer, options.resend_interval);
         }
     }
 }

@@ -6,7 +6,7 @@ use quorate_engine::{Actor, Context};
 /// Whether a restarted node has lost durable records. Call this from [`Actor::recover`].
 pub fn is_disk_lost<A: Actor>(ctx: &Context<'_, A>) -> bool {
     // Damage counts only if readable records follow it. A damaged tail may be a torn write, which was never durable.
-    ctx.disk_is_new() || ctx.damage().is_some_and(|damage| damage.readable_after > 0)
+    ctx.disk_is_new() || ctx.disk_damage().is_some_and(|damage| damage.readable_after > 0)
 }
 
 /// Whether the node lost durable records at this or any earlier restart. On the first detection, `marker` is persisted, so that

@@ -34,7 +34,7 @@ impl<M, R> Outbox<M, R> {
     /// Appends a record and forces it to disk with group commit.
     pub fn append<A: Actor<Message = M, Response = R>>(&mut self, ctx: &mut Context<'_, A>, record: A::Record) {
         self.journal.append(ctx, record);
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 
     /// Sends a message as soon as all records appended so far are durable.
@@ -50,7 +50,7 @@ impl<M, R> Outbox<M, R> {
     /// Marks the first `upto` records as durable and sends whatever was waiting for them. Call this from [`Actor::synced`].
     pub fn synced<A: Actor<Message = M, Response = R>>(&mut self, ctx: &mut Context<'_, A>, upto: u64) {
         self.journal.synced(upto);
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
         while let Some(outgoing) = self.waiting.pop_durable(&self.journal) {
             outgoing.send(ctx);
         }

@@ -8,12 +8,12 @@ pub use crate::outbox::Outbox;
 pub use crate::registry::{Check, CheckInfo, ClientOperation, MetricInfo, Protocol, Registry, Report};
 pub use crate::rounds::{Rounds, majority};
 pub use crate::run::RunView;
-pub use crate::unique::UniqueNumbers;
+pub use crate::unique::IdGenerator;
 pub use quorate_check::Verdict;
 pub use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 pub use quorate_derive::{Choice, Fact, Message, Options, Timer, Variant, Wire};
 pub use quorate_engine::{
     Actor, Certificate, ClientStep, Context, Embeds, Fact, Forger, Message, MessageKind, MessagePurpose, Monitor, Nanos,
-    NoMessage, NoTimer, NodeId, OpId, PropertyViolation, SignatureCosts, Signed, Sink, Time, Timer, Update, Wire,
+    NoMessage, NoTimer, NodeId, OpId, PropertyViolation, SignatureCosts, Signed, Sink, Time, Timer, UpdateId, Wire,
 };
 pub use std::collections::{BTreeMap, BTreeSet};

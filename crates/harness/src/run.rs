@@ -30,18 +30,19 @@ pub struct RunView<'a, A: Actor> {
     /// The final state of each node, or `None` if it is down.
     pub replicas: &'a [Option<A>],
     /// Indexed by operation: the request, and the response if there was one.
-    pub exchanges: &'a [(A::Request, Option<A::Response>)],
+    pub client_calls: &'a [(A::Request, Option<A::Response>)],
     /// The facts (events) that actors reported, in order, each with its time and node.
     pub facts: &'a [(quorate_engine::Time, NodeId, A::Fact)],
     /// For each fact, the length of the longest chain of messages that led to it.
-    pub depths: &'a [u16],
+    pub causal_depths: &'a [u16],
     /// The monitor in its final state. It has seen all facts, including those omitted from `facts`.
     pub monitor: &'a A::Monitor,
 }
 
 impl<A: Actor> RunView<'_, A> {
-    /// Calls `evidence` only if the job asks for it, because building it is a significant part of the cost of a short run.
-    pub fn with_evidence(&self, evidence: impl FnOnce() -> serde_json::Value) -> serde_json::Value {
+    /// Builds the JSON for [`Report::evidence`] only if the job asks for it, because that is a significant part of the cost of a
+    /// short run.
+    pub fn details_if_requested(&self, evidence: impl FnOnce() -> serde_json::Value) -> serde_json::Value {
         if self.job.keep >= ReportDetail::Evidence { evidence() } else { serde_json::Value::Null }
     }
 
@@ -70,7 +71,7 @@ pub const CONVERGES: CheckInfo = CheckInfo::new(
     "live replicas end in the same state, which contains every acknowledged update that the protocol promises to keep, unless a later update superseded it",
 );
 
-pub const VERIFIED: CheckInfo =
+pub const DIGESTS_MATCH_STATES: CheckInfo =
     CheckInfo::new("verified", "the state digests that replicas publish match their states; checked with --verify");
 
 /// Simulates a job on an engine that is monomorphised for the protocol.
@@ -114,9 +115,9 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
         job,
         options,
         replicas: &replicas,
-        exchanges: &exchanges,
+        client_calls: &exchanges,
         facts: &facts,
-        depths: &depths,
+        causal_depths: &depths,
         monitor: &monitor,
     };
     let request_of = |index: usize| exchanges.get(index).map(|(request, _)| request as &dyn Debug);
@@ -312,7 +313,7 @@ fn check_digests(report: &Report) -> Check {
             first.computed
         )),
     };
-    Check { name: VERIFIED.name, verdict }
+    Check { name: DIGESTS_MATCH_STATES.name, verdict }
 }
 
 /// The verdict of the monitor on one property, with the first violation as evidence.

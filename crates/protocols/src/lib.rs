@@ -14,7 +14,7 @@ mod measurements;
 pub mod order;
 pub mod patterns;
 pub mod replication;
-pub mod sorted;
+pub mod sorted_map;
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

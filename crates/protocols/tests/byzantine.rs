@@ -1,6 +1,6 @@
 //! Tests that the checks of PBFT and HotStuff do not fail a correct protocol, and report "not-judged" for an inconclusive run.
 
-use crate::script::{calm_setup, fault_at, run_correct, single_node, verdict, with_disks, write_at};
+use crate::script::{FaultFree, Key, ToNode, fault_at, run_protocol, single_node, verdict, with_disks, write_at};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
@@ -13,12 +13,12 @@ const LATENCY: Distribution = Distribution::Constant { ns: MILLISECOND };
 /// Each fault is `(time in ms, fault)`.
 fn build_setup(node_count: u32, duration_sec: u64, faults: &[(u64, Fault)]) -> Setup {
     let faults = faults.iter().map(|(at_ms, fault)| fault_at(*at_ms, fault.clone())).collect();
-    with_disks(Setup { faults, ..calm_setup(1, node_count, duration_sec, 1) }, LATENCY)
+    with_disks(Setup { faults, ..FaultFree { seed: 1, node_count, duration_sec, latency_ms: 1 }.setup() }, LATENCY)
 }
 
 /// The verdict of the `termination` check for a run with a single write at 1 s.
 fn termination_verdict(setup: &Setup) -> &'static str {
-    let report = run_correct("pbft", &[], setup, &[write_at(1_000, 0, 0)]);
+    let report = run_protocol("pbft", &[], setup, &[write_at(1_000, ToNode(0), Key(0))]);
     report.checks.iter().find(|check| check.name == "termination").expect("the check must be reported").verdict.name()
 }
 
@@ -34,7 +34,12 @@ fn a_replica_that_lost_its_disk_is_not_accused() {
             (1_020, Fault::Crash(primary(), UnsyncedTail::Lost)),
             (1_030, Fault::Restart(NodeSet::range(0, 4))),
         ];
-        let report = run_correct("pbft", &[], &build_setup(4, 2, &faults), &[write_at(1_000, 0, 0), write_at(1_040, 0, 0)]);
+        let report = run_protocol(
+            "pbft",
+            &[],
+            &build_setup(4, 2, &faults),
+            &[write_at(1_000, ToNode(0), Key(0)), write_at(1_040, ToNode(0), Key(0))],
+        );
         assert!(report.metrics.contains(&("byzantine.equivocators", 1.0)), "{disk_fault:?}: the primary must contradict itself");
         assert!(verdict(&report, "accountability").starts_with("ok"), "{disk_fault:?}");
     }

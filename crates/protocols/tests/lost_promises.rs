@@ -1,7 +1,7 @@
 //! A Paxos acceptor whose disk is wiped or corrupted forgets its promises and accepted values. In this test, only that acceptor
 //! and a crashed node knew the chosen value. That acceptor must not help the third node to choose a different value.
 
-use crate::script::{calm_setup, crash_at, fault_at, restart_at, run_correct, single_node, statuses, write_at};
+use crate::script::{FaultFree, Key, ToNode, crash_at, fault_at, restart_at, run_protocol, single_node, statuses, write_at};
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::Setup;
@@ -17,8 +17,18 @@ fn run_with_damaged_disk(protocol: &str, seed: u64, disk_fault: &Fault, extra_re
     }
     faults.extend([restart_at(2_900, 1), restart_at(3_000, 2)]);
     // The writes to key 1 come after the disk fault, so that the damaged record is not the last in the log.
-    let workload = [write_at(1_000, 0, 0), write_at(1_600, 0, 1), write_at(1_700, 0, 1), write_at(5_000, 2, 0)];
-    run_correct(protocol, &[], &Setup { faults, ..calm_setup(seed, 3, 10, 1) }, &workload)
+    let workload = [
+        write_at(1_000, ToNode(0), Key(0)),
+        write_at(1_600, ToNode(0), Key(1)),
+        write_at(1_700, ToNode(0), Key(1)),
+        write_at(5_000, ToNode(2), Key(0)),
+    ];
+    run_protocol(
+        protocol,
+        &[],
+        &Setup { faults, ..FaultFree { seed, node_count: 3, duration_sec: 10, latency_ms: 1 }.setup() },
+        &workload,
+    )
 }
 
 #[test]

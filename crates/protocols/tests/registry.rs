@@ -17,7 +17,7 @@ const SEED_COUNT: u64 = 100;
 const CLOCKS_SEED: u64 = 1;
 
 /// Checks that apply only without crashes and message loss.
-const CALM_WORLD_ONLY_CHECKS: &[&str] = &["commit-when-calm", "served", "one-leader"];
+const FAULT_FREE_ONLY_CHECKS: &[&str] = &["commit-when-calm", "served", "one-leader"];
 
 /// Asserts that a correct protocol passes its checks, and that the report has the checks and metrics that the protocol declares.
 fn assert_report_is_correct(protocol: &Protocol, world: World, seed: u64, options: &Values, report: &Report) {
@@ -25,7 +25,7 @@ fn assert_report_is_correct(protocol: &Protocol, world: World, seed: u64, option
     for check in &report.checks {
         // With its default options, a protocol must pass every check, except checks that need other options or a fault-free
         // world. In the remaining cases a check may also be "not-judged".
-        let may_not_apply = needs_other_options(protocol, check.name) || CALM_WORLD_ONLY_CHECKS.contains(&check.name);
+        let may_not_apply = needs_other_options(protocol, check.name) || FAULT_FREE_ONLY_CHECKS.contains(&check.name);
         let must_pass = *options == default_options(protocol) && !may_not_apply;
         let must_be_ok = must_pass || !matches!(check.verdict, Verdict::NotJudged(_));
         let expected = if must_be_ok { "ok" } else { "not-judged" };
@@ -75,7 +75,7 @@ fn worlds_and_seeds(seeds: std::ops::Range<u64>) -> impl Iterator<Item = (World,
 fn every_check_is_judged_in_some_setting() {
     for protocol in protocols() {
         let passed_checks = |report: Report| report.checks.into_iter().filter(|check| check.verdict == Verdict::Ok);
-        let run_in_worlds = |options| [World::Partition, World::Calm].map(|world| world.run(protocol, 1, &options, "right"));
+        let run_in_worlds = |options| [World::Partition, World::FaultFree].map(|world| world.run(protocol, 1, &options, "right"));
         let reports = option_variations(protocol).into_iter().flat_map(run_in_worlds);
         let passed_check_names: Vec<&str> = reports.flat_map(passed_checks).map(|check| check.name).collect();
         for check in protocol.checks {

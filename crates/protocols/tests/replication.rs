@@ -26,9 +26,8 @@ fn run(protocol: &str, setup: &Setup, options: &Values, workload: &[ScheduledOpe
     report
 }
 
-/// Every message takes 5 ms.
 fn fault_free_setup(seed: u64, node_count: u32) -> Setup {
-    Setup { verify: true, ..calm_setup(seed, node_count, 20, 5) }
+    Setup { verify: true, ..FaultFree { seed, node_count, duration_sec: 20, latency_ms: 5 }.setup() }
 }
 
 /// Gives all nodes disks whose forced writes take a random time between `low_ms` and `high_ms`.
@@ -45,9 +44,9 @@ fn operations_invoked_after(report: &Report, time: Time) -> impl Iterator<Item =
 fn costs_match_the_closed_form() {
     const WRITE_COUNT: u64 = 20;
     const READ_COUNT: u64 = 10;
-    let writes = (0..WRITE_COUNT).map(|index| write_at(2_000 + 100 * index, 0, index as u32 % 3));
+    let writes = (0..WRITE_COUNT).map(|index| write_at(2_000 + 100 * index, ToNode(0), Key(index as u32 % 3)));
     let workload: Vec<ScheduledOperation> =
-        writes.chain((0..READ_COUNT).map(|index| read_at(5_000 + 100 * index, 0, index as u32 % 3))).collect();
+        writes.chain((0..READ_COUNT).map(|index| read_at(5_000 + 100 * index, ToNode(0), Key(index as u32 % 3)))).collect();
     for (node_count, mode, failover) in [
         (2, "synchronous", "none"),
         (2, "asynchronous", "none"),
@@ -81,7 +80,8 @@ fn costs_match_the_closed_form() {
 #[test]
 fn group_commit_forces_all_waiting_writes_at_once() {
     // Four writes arrive during the first forced write, and four during the second.
-    let workload: Vec<ScheduledOperation> = (0..9).map(|index| write_at(1_000 + 5 * index, 0, index as u32)).collect();
+    let workload: Vec<ScheduledOperation> =
+        (0..9).map(|index| write_at(1_000 + 5 * index, ToNode(0), Key(index as u32))).collect();
     // Returns the number of forced writes, the client writes per forced write, and the time of the last response.
     let run_register = |group_commit: bool| {
         let options = options_with("register", &[("group-commit", Value::Flag(group_commit))]);
@@ -98,8 +98,8 @@ fn group_commit_forces_all_waiting_writes_at_once() {
 #[test]
 fn a_register_with_a_damaged_log_refuses_all_requests() {
     let workload: Vec<ScheduledOperation> = (0..20)
-        .map(|index| write_at(1_000 + 100 * index, 0, index as u32))
-        .chain([read_at(5_500, 0, 1), read_at(8_500, 0, 1)])
+        .map(|index| write_at(1_000 + 100 * index, ToNode(0), Key(index as u32)))
+        .chain([read_at(5_500, ToNode(0), Key(1)), read_at(8_500, ToNode(0), Key(1))])
         .collect();
     let (mut refusing_runs, mut truncated_runs) = (0, 0);
     for seed in 0..200 {
@@ -196,8 +196,10 @@ fn without_failover_the_backup_restores_the_primarys_log() {
             fault_at(6_000, Fault::Crash(single_node(0), UnsyncedTail::Torn)),
             restart_at(7_000, 0),
         ];
-        let workload: Vec<ScheduledOperation> =
-            (0..8).map(|index| write_at(1_000 + 1_000 * index, 0, index as u32 % 4)).chain([read_at(10_000, 0, 2)]).collect();
+        let workload: Vec<ScheduledOperation> = (0..8)
+            .map(|index| write_at(1_000 + 1_000 * index, ToNode(0), Key(index as u32 % 4)))
+            .chain([read_at(10_000, ToNode(0), Key(2))])
+            .collect();
         let report = run("primary-backup", &setup, &primary_backup_options("synchronous", "none"), &workload);
         assert_passed(&report, format_args!("seed {seed}"));
         let last = report.outcome.operations.last().expect("the workload must end with a read");
@@ -208,8 +210,9 @@ fn without_failover_the_backup_restores_the_primarys_log() {
 #[test]
 fn a_failover_loses_writes_only_in_asynchronous_mode() {
     // The primary is first partitioned from its backup, then from all nodes. Its clients continue to write.
-    let writes = (0..60).map(|index| write_at(1_000 + 50 * index, 0, index as u32 % 5));
-    let workload: Vec<ScheduledOperation> = writes.chain([read_at(8_000, 1, 0), read_at(8_100, 1, 1)]).collect();
+    let writes = (0..60).map(|index| write_at(1_000 + 50 * index, ToNode(0), Key(index as u32 % 5)));
+    let workload: Vec<ScheduledOperation> =
+        writes.chain([read_at(8_000, ToNode(1), Key(0)), read_at(8_100, ToNode(1), Key(1))]).collect();
     let mut setup = fault_free_setup(3, 3);
     setup.faults = vec![
         fault_at(2_000, Fault::Partition(0, Partition::Groups(vec![single_node(0), single_node(1)]))),
@@ -244,7 +247,7 @@ fn writes_continue_when_a_disk_hangs() {
             let mut setup = with_slow_disks(fault_free_setup(1, 3), 2, 2);
             setup.faults = vec![fault_at(5_000, Fault::SlowDisk(single_node(hanging_node), u32::MAX))];
             let workload: Vec<ScheduledOperation> =
-                (20..180).map(|tenth_of_second| write_at(100 * tenth_of_second, 1 - hanging_node, 0)).collect();
+                (20..180).map(|tenth_of_second| write_at(100 * tenth_of_second, ToNode(1 - hanging_node), Key(0))).collect();
             let report = run(protocol, &setup, &options, &workload);
             // A disk counts as hung after ten failure timeouts of 0.5 s, so the protocols react at about 10 s.
             let late_operations = operations_invoked_after(&report, Time(12 * SECOND));

@@ -9,12 +9,11 @@ use quorate_engine::setup::Setup;
 use quorate_protocols::registry::{ClientOperation, Job, JobError, Report, ScheduledOperation};
 use serde_json::{Value, json};
 
-/// Every message takes 5 ms.
 fn fault_free_setup(node_count: u32) -> Setup {
-    calm_setup(7, node_count, 20, 5)
+    FaultFree { seed: 7, node_count, duration_sec: 20, latency_ms: 5 }.setup()
 }
 
-fn update_at(at_ms: u64, to: u32, amount: i64) -> ScheduledOperation {
+fn update_at(at_ms: u64, ToNode(to): ToNode, amount: i64) -> ScheduledOperation {
     operation_at(at_ms, to, ClientOperation::Update { key: 1, amount })
 }
 
@@ -24,7 +23,7 @@ fn run_variant(protocol: &str, variant: &str, setup: &Setup, workload: &[Schedul
 
 #[test]
 fn gossip_reports_its_convergence() {
-    let report = run_correct("gossip", &[], &fault_free_setup(100), &[update_at(1_500, 0, 1)]);
+    let report = run_protocol("gossip", &[], &fault_free_setup(100), &[update_at(1_500, ToNode(0), 1)]);
     let evidence = &report.evidence;
     assert_eq!(evidence["gossip_protocol"], "push_pull");
     assert_eq!((&evidence["network_size"], &evidence["fanout"]), (&json!(100), &json!(3)));
@@ -43,8 +42,13 @@ fn gossip_reports_its_convergence() {
 
 #[test]
 fn a_negative_pn_counter_reports_its_state_and_merge_history() {
-    let workload = [update_at(1_000, 0, 5), update_at(2_000, 1, -12), update_at(3_000, 0, 3), read_at(15_000, 2, 1)];
-    let report = run_correct("pn-counter", &[], &fault_free_setup(4), &workload);
+    let workload = [
+        update_at(1_000, ToNode(0), 5),
+        update_at(2_000, ToNode(1), -12),
+        update_at(3_000, ToNode(0), 3),
+        read_at(15_000, ToNode(2), Key(1)),
+    ];
+    let report = run_protocol("pn-counter", &[], &fault_free_setup(4), &workload);
     assert_passed(&report, "pn-counter");
     let evidence = &report.evidence;
     assert_eq!((&evidence["crdt_type"], &evidence["node_id"]), (&json!("pn_counter"), &json!("n0")));
@@ -62,8 +66,13 @@ fn a_negative_pn_counter_reports_its_state_and_merge_history() {
 
 #[test]
 fn a_grow_only_counter_refuses_subtractions() {
-    let error = run_variant("g-counter", "right", &fault_free_setup(3), &[update_at(1_000, 0, 5), update_at(2_000, 1, -1)])
-        .expect_err("a negative amount must be rejected");
+    let error = run_variant(
+        "g-counter",
+        "right",
+        &fault_free_setup(3),
+        &[update_at(1_000, ToNode(0), 5), update_at(2_000, ToNode(1), -1)],
+    )
+    .expect_err("a negative amount must be rejected");
     let JobError::Workload(index, reason) = error else { panic!("{error:?}") };
     assert_eq!(index, 1);
     assert!(reason.contains("-1") && reason.contains("pn-counter"), "{reason}");
@@ -81,11 +90,11 @@ fn an_unknown_variant_is_an_error() {
 fn reports_describe_the_effects_of_a_lasting_partition() {
     let sides = vec![NodeSet::range(0, 2), NodeSet::range(2, 5)];
     let setup = Setup { faults: vec![fault_at(1_000, Fault::Partition(0, Partition::Groups(sides)))], ..fault_free_setup(5) };
-    let report = run_correct("gossip", &[], &setup, &[update_at(2_000, 0, 1)]);
+    let report = run_protocol("gossip", &[], &setup, &[update_at(2_000, ToNode(0), 1)]);
     let text = verdict(&report, "converges");
     assert!(text.starts_with("violation: 5 live replicas are in 2 different states: n2, n3, n4 | n0, n1"), "{text}");
     assert!(text.contains("missing at some live replicas: ") && text.contains("n0#1 (operation 0 Write(1, 1)) (only "), "{text}");
-    let report = run_correct("g-counter", &[], &setup, &[update_at(2_000, 0, 1)]);
+    let report = run_protocol("g-counter", &[], &setup, &[update_at(2_000, ToNode(0), 1)]);
     // The check "specified" compares each read with the CRDT's specification.
     assert_eq!(verdict(&report, "specified"), "ok: ", "every read must match the operations that its replica has seen");
     assert_eq!(verdict(&report, "nothing-lost"), "violation: n2 is missing operation n0#1, which was acknowledged to a client");
@@ -96,9 +105,14 @@ fn acknowledged_updates_survive_the_crash_of_their_only_replica() {
     let partition = Fault::Partition(0, Partition::Groups(vec![single_node(0), NodeSet::range(1, 3)]));
     let faults = vec![fault_at(1_000, partition), crash_at(3_000, 0), restart_at(4_000, 0), fault_at(5_000, Fault::Heal(0))];
     let setup = Setup { faults, ..fault_free_setup(3) };
-    let workload = [update_at(2_000, 0, 5), update_at(2_000, 0, 6), update_at(3_500, 0, 7), update_at(4_500, 0, 8)];
+    let workload = [
+        update_at(2_000, ToNode(0), 5),
+        update_at(2_000, ToNode(0), 6),
+        update_at(3_500, ToNode(0), 7),
+        update_at(4_500, ToNode(0), 8),
+    ];
     for protocol in ["gossip", "g-counter", "pn-counter"] {
-        let report = run_correct(protocol, &[], &setup, &workload);
+        let report = run_protocol(protocol, &[], &setup, &workload);
         assert_passed(&report, protocol);
         assert_eq!(statuses(&report), [Ok, Ok, Refused, Ok], "{protocol}: a crashed replica must refuse the update");
         assert_eq!(report.outcome.convergence.updates.len(), 3, "{protocol}");
@@ -108,7 +122,8 @@ fn acknowledged_updates_survive_the_crash_of_their_only_replica() {
 
 #[test]
 fn the_local_protocol_sends_no_messages_and_never_converges() {
-    let report = run_correct("local", &[], &fault_free_setup(3), &[update_at(1_000, 0, 1), update_at(2_000, 0, 1)]);
+    let report =
+        run_protocol("local", &[], &fault_free_setup(3), &[update_at(1_000, ToNode(0), 1), update_at(2_000, ToNode(0), 1)]);
     assert_passed(&report, "local");
     assert_eq!(report.outcome.ledger.between_replicas().sent, 0);
     let convergence = &report.outcome.convergence;

@@ -2,7 +2,7 @@
 //! round. This is the model of Pittel (1987), Frieze and Grimmett (1985) and Karp et al. (2000). The expected values come from
 //! independent simulations of that model. Each test averages 400 runs and allows ±0.15 rounds.
 
-use crate::script::{Overrides, calm_setup, run_correct, write_at};
+use crate::script::{FaultFree, Key, Overrides, ToNode, run_protocol, write_at};
 use quorate_engine::setup::{Setup, StopCondition};
 use quorate_protocols::options::Value;
 use quorate_protocols::registry::Report;
@@ -21,7 +21,12 @@ pub(crate) fn spread_update(
     until: StopCondition,
     options: &Overrides,
 ) -> Report {
-    run_correct(protocol, options, &Setup { until, ..calm_setup(seed, node_count, duration_sec, 1) }, &[write_at(500, 0, 0)])
+    run_protocol(
+        protocol,
+        options,
+        &Setup { until, ..FaultFree { seed, node_count, duration_sec, latency_ms: 1 }.setup() },
+        &[write_at(500, ToNode(0), Key(0))],
+    )
 }
 
 /// Runs gossip with one peer per round, until all nodes have the update. All nodes start their rounds at the same time.

@@ -9,6 +9,7 @@ use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_protocols::options::{Value, Values};
 use quorate_protocols::registry::{ClientOperation, Job, Protocol, Report, ReportDetail, ScheduledOperation, find};
+use std::ops::Range;
 
 /// The options that differ from a protocol's defaults.
 pub(crate) type Overrides = [(&'static str, Value)];
@@ -28,7 +29,7 @@ pub(crate) fn job<'a>(setup: &'a Setup, options: &'a Values, workload: &'a [Sche
     Job { setup, options, variant: "right", workload, text: None, keep: ReportDetail::Evidence }
 }
 
-pub(crate) fn run_correct(protocol: &str, overrides: &Overrides, setup: &Setup, workload: &[ScheduledOperation]) -> Report {
+pub(crate) fn run_protocol(protocol: &str, overrides: &Overrides, setup: &Setup, workload: &[ScheduledOperation]) -> Report {
     (protocol_named(protocol).run)(&job(setup, &options_with(protocol, overrides), workload)).expect("the job must be valid")
 }
 
@@ -49,52 +50,68 @@ pub(crate) fn restart_at(at_ms: u64, node: u32) -> ScheduledFault {
     fault_at(at_ms, Fault::Restart(single_node(node)))
 }
 
-/// Delays every message on `link` (`[from, to]`) during `period_ms` (`[start, end]`).
-pub(crate) fn delay_messages(fault_id: u32, period_ms: [u64; 2], link: [u32; 2], delay: Nanos) -> [ScheduledFault; 2] {
-    let delay = Some(Distribution::Constant { ns: delay }.into());
-    degrade_link(fault_id, period_ms, link, |degradation| Degradation { delay, ..degradation })
+/// A temporary fault of one direction of a link. Each method returns two scheduled faults, which start and end it.
+pub(crate) struct LinkFault {
+    /// Must be unique within a run.
+    pub(crate) id: u32,
+    pub(crate) from: u32,
+    pub(crate) to: u32,
+    pub(crate) during_ms: Range<u64>,
 }
 
-/// Duplicates every message on `link` (`[from, to]`) during `period_ms` (`[start, end]`), and delays one copy by `delay`.
-pub(crate) fn duplicate_messages(fault_id: u32, period_ms: [u64; 2], link: [u32; 2], delay: Nanos) -> [ScheduledFault; 2] {
-    let duplication = Probability::always();
-    let reordering = Some(Reordering { probability: duplication, extra: Distribution::Constant { ns: delay }.into() });
-    degrade_link(fault_id, period_ms, link, |degradation| Degradation { duplication, reordering, ..degradation })
+impl LinkFault {
+    pub(crate) fn delay_messages(self, delay: Nanos) -> [ScheduledFault; 2] {
+        self.schedule(|link| Degradation { delay: Some(Distribution::Constant { ns: delay }.into()), ..link })
+    }
+
+    /// Duplicates every message, and delays one copy by `delay`.
+    pub(crate) fn duplicate_messages(self, delay: Nanos) -> [ScheduledFault; 2] {
+        let duplication = Probability::always();
+        let reordering = Some(Reordering { probability: duplication, extra: Distribution::Constant { ns: delay }.into() });
+        self.schedule(|link| Degradation { duplication, reordering, ..link })
+    }
+
+    pub(crate) fn drop_messages(self) -> [ScheduledFault; 2] {
+        self.schedule(|link| Degradation { loss: Probability::always(), ..link })
+    }
+
+    fn schedule(self, degrade: impl FnOnce(Degradation) -> Degradation) -> [ScheduledFault; 2] {
+        let LinkFault { id, from, to, during_ms } = self;
+        let intact_link = Degradation { both_ways: false, ..Degradation::without_effect(single_node(from), single_node(to)) };
+        [fault_at(during_ms.start, Fault::Degrade(id, degrade(intact_link))), fault_at(during_ms.end, Fault::Mend(id))]
+    }
 }
 
-/// Drops every message on `link` (`[from, to]`) during `period_ms` (`[start, end]`).
-pub(crate) fn drop_messages(fault_id: u32, period_ms: [u64; 2], link: [u32; 2]) -> [ScheduledFault; 2] {
-    degrade_link(fault_id, period_ms, link, |degradation| Degradation { loss: Probability::always(), ..degradation })
-}
-
-/// Returns two faults: one degrades one direction of a link, and the other repairs the link. Both carry `fault_id`.
-fn degrade_link(
-    fault_id: u32,
-    [start_ms, end_ms]: [u64; 2],
-    [from, to]: [u32; 2],
-    change: impl FnOnce(Degradation) -> Degradation,
-) -> [ScheduledFault; 2] {
-    let intact_link = Degradation { both_ways: false, ..Degradation::without_effect(single_node(from), single_node(to)) };
-    [fault_at(start_ms, Fault::Degrade(fault_id, change(intact_link))), fault_at(end_ms, Fault::Mend(fault_id))]
-}
+/// The node to which a client sends its request.
+pub(crate) struct ToNode(pub(crate) u32);
+pub(crate) struct Key(pub(crate) u32);
 
 /// An operation that client 0 sends to node `to`.
 pub(crate) fn operation_at(at_ms: u64, to: u32, operation: ClientOperation) -> ScheduledOperation {
     ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(to), ask: operation, timeout: None }
 }
 
-pub(crate) fn write_at(at_ms: u64, to: u32, key: u32) -> ScheduledOperation {
+pub(crate) fn write_at(at_ms: u64, ToNode(to): ToNode, Key(key): Key) -> ScheduledOperation {
     operation_at(at_ms, to, ClientOperation::Update { key, amount: 1 })
 }
 
-pub(crate) fn read_at(at_ms: u64, to: u32, key: u32) -> ScheduledOperation {
+pub(crate) fn read_at(at_ms: u64, ToNode(to): ToNode, Key(key): Key) -> ScheduledOperation {
     operation_at(at_ms, to, ClientOperation::Read { key })
 }
 
 /// A run with one client and no faults, in which every message takes `latency_ms`.
-pub(crate) fn calm_setup(seed: u64, node_count: u32, duration_sec: u64, latency_ms: u64) -> Setup {
-    let latency = Distribution::Constant { ns: latency_ms * MILLISECOND };
-    Setup { clients: 1, ..Setup::plain(seed, node_count, duration_sec * SECOND, latency) }
+pub(crate) struct FaultFree {
+    pub(crate) seed: u64,
+    pub(crate) node_count: u32,
+    pub(crate) duration_sec: u64,
+    pub(crate) latency_ms: u64,
+}
+
+impl FaultFree {
+    pub(crate) fn setup(self) -> Setup {
+        let latency = Distribution::Constant { ns: self.latency_ms * MILLISECOND };
+        Setup { clients: 1, ..Setup::plain(self.seed, self.node_count, self.duration_sec * SECOND, latency) }
+    }
 }
 
 /// Gives every node a disk on which a sync takes `sync_time`.
@@ -106,7 +123,10 @@ pub(crate) fn with_disks(setup: Setup, sync_time: Distribution) -> Setup {
 /// A 20 s run with one client, in which every message takes 2 ms and every sync 1 ms.
 pub(crate) fn setup_with_faults(node_count: u32, mut faults: Vec<ScheduledFault>) -> Setup {
     faults.sort_by_key(|fault| fault.at);
-    with_disks(Setup { faults, ..calm_setup(1, node_count, 20, 2) }, Distribution::Constant { ns: MILLISECOND })
+    with_disks(
+        Setup { faults, ..FaultFree { seed: 1, node_count, duration_sec: 20, latency_ms: 2 }.setup() },
+        Distribution::Constant { ns: MILLISECOND },
+    )
 }
 
 /// Asserts that every check has the verdict "ok". Unlike [`assert_no_violation`], rejects "not-judged" and "unknown".

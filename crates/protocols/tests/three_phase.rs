@@ -1,7 +1,7 @@
 //! Finds the shortest schedule in which three-phase commit violates atomicity under Skeen's termination protocol, which has no
 //! quorums. Also shows that no schedule of that length violates atomicity when the termination protocol uses quorums.
 
-use crate::script::{job, options_with, protocol_named, write_at};
+use crate::script::{Key, ToNode, job, options_with, protocol_named, write_at};
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
@@ -22,7 +22,7 @@ fn explore_transaction(termination: &'static str, depth: u32) -> SearchResult {
     let setup = Setup { clients: 1, network, ..Setup::plain(1, 2, 20 * SECOND, latency) };
     let options = options_with(PROTOCOL, &[("termination", Value::Choice(termination)), ("retries", Value::Integer(0))]);
     // An update is a transfer between two accounts on neighbouring nodes, so both nodes participate.
-    let workload = [write_at(0, 0, 0)];
+    let workload = [write_at(0, ToNode(0), Key(0))];
     let bounds = SearchBounds { depth, states: 2_000_000, losses: 0, duplications: 0, crashes: 0 };
     let result = (protocol_named(PROTOCOL).explore)(&job(&setup, &options, &workload), &bounds).expect("the job must be valid");
     let SearchResult { states, transitions, complete, .. } = result;

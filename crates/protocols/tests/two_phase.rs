@@ -24,11 +24,11 @@ fn run_two_phase_commit(setup: &Setup, overrides: &Overrides, workload: &[Schedu
         ("commit-timeout", Value::Duration(100 * MILLISECOND)),
         ("retries", Value::Integer(0)),
     ];
-    run_correct("two-phase-commit", &[&common_options[..], overrides].concat(), setup, workload)
+    run_protocol("two-phase-commit", &[&common_options[..], overrides].concat(), setup, workload)
 }
 
 /// A transaction that updates each of `keys`.
-fn transaction_at(at_ms: u64, to: u32, keys: &[u32]) -> ScheduledOperation {
+fn transaction_at(at_ms: u64, ToNode(to): ToNode, keys: &[u32]) -> ScheduledOperation {
     let updates = keys.iter().map(|&key| ClientOperation::Update { key, amount: 1 });
     operation_at(at_ms, to, ClientOperation::Transaction(updates.collect()))
 }
@@ -38,11 +38,12 @@ fn transaction_at(at_ms: u64, to: u32, keys: &[u32]) -> ScheduledOperation {
 /// dropped from then on, so a coordinator that restarted the transaction would abort it.
 #[test]
 fn a_finished_transaction_does_not_start_again() {
-    let mut faults = duplicate_messages(1, [900, 1_100], [0, 3], 2 * SECOND).to_vec();
+    let mut faults = LinkFault { id: 1, from: 0, to: 3, during_ms: 900..1_100 }.duplicate_messages(2 * SECOND).to_vec();
     for node in 0..3 {
-        faults.extend(drop_messages(2 + node, [2_900, 5_000], [node, 3]));
+        faults.extend(LinkFault { id: 2 + node, from: node, to: 3, during_ms: 2_900..5_000 }.drop_messages());
     }
-    let report = run_two_phase_commit(&setup_with_faults(4, faults), &LIST_APPEND, &[transaction_at(1_000, 0, &[0, 1, 2])]);
+    let report =
+        run_two_phase_commit(&setup_with_faults(4, faults), &LIST_APPEND, &[transaction_at(1_000, ToNode(0), &[0, 1, 2])]);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (1.0, 1.0));
     assert_no_violation(&report);
 }
@@ -53,12 +54,12 @@ fn a_finished_transaction_does_not_start_again() {
 #[test]
 fn a_no_vote_that_caused_an_abort_is_not_changed() {
     // The first transaction holds the lock on key 2 for 100 ms, because its decision is delayed.
-    let mut faults = delay_messages(1, [1_012, 1_100], [3, 2], 100 * MILLISECOND).to_vec();
+    let mut faults = LinkFault { id: 1, from: 3, to: 2, during_ms: 1_012..1_100 }.delay_messages(100 * MILLISECOND).to_vec();
     // The second transaction finds key 2 locked. The "no" vote is lost, and a duplicate of the vote request arrives 500 ms later.
-    faults.extend(duplicate_messages(2, [1_000, 1_200], [4, 2], 500 * MILLISECOND));
-    faults.extend(drop_messages(3, [1_000, 1_500], [2, 4]));
+    faults.extend(LinkFault { id: 2, from: 4, to: 2, during_ms: 1_000..1_200 }.duplicate_messages(500 * MILLISECOND));
+    faults.extend(LinkFault { id: 3, from: 2, to: 4, during_ms: 1_000..1_500 }.drop_messages());
     faults.extend([crash_at(1_400, 2), restart_at(1_410, 2)]);
-    let workload = [write_at(1_010, 3, 2), transaction_at(1_030, 4, &[0, 2])];
+    let workload = [write_at(1_010, ToNode(3), Key(2)), transaction_at(1_030, ToNode(4), &[0, 2])];
     let report = run_two_phase_commit(&setup_with_faults(5, faults), &LIST_APPEND, &workload);
     assert_no_violation(&report);
     assert_eq!(metric(&report, "commit.committed"), 1.0);
@@ -85,10 +86,10 @@ fn a_duplicate_abort_does_not_abort_the_retry() {
         retries: Some(retries),
         ..Population::plain(0, 1, NodeSet::range(0, 1), LoadModel::Closed { think_time: think_time.into() })
     };
-    let mut faults = drop_messages(1, [900, 1_900], [3, 1]).to_vec();
-    faults.extend(duplicate_messages(2, [1_950, 2_030], [3, 0], 500 * MILLISECOND));
+    let mut faults = LinkFault { id: 1, from: 3, to: 1, during_ms: 900..1_900 }.drop_messages().to_vec();
+    faults.extend(LinkFault { id: 2, from: 3, to: 0, during_ms: 1_950..2_030 }.duplicate_messages(500 * MILLISECOND));
     // Delay the retry's vote request until the duplicate abort has arrived.
-    faults.extend(delay_messages(3, [2_030, 2_200], [3, 1], 600 * MILLISECOND));
+    faults.extend(LinkFault { id: 3, from: 3, to: 1, during_ms: 2_030..2_200 }.delay_messages(600 * MILLISECOND));
     let setup = Setup { populations: vec![client], ..setup_with_faults(4, faults) };
     let report = run_two_phase_commit(&setup, &[("cooperative", Value::Flag(false))], &[]);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (2.0, 1.0));
@@ -102,14 +103,14 @@ fn a_duplicate_abort_does_not_abort_the_retry() {
 #[test]
 fn an_abort_learned_from_a_peer_is_durable_before_the_no_vote() {
     // Participant 0 never receives the vote request, and the yes vote of participant 1 is lost.
-    let mut faults = drop_messages(1, [900, 1_100], [3, 0]).to_vec();
-    faults.extend(drop_messages(2, [900, 1_100], [1, 3]));
-    faults.extend(duplicate_messages(3, [900, 1_100], [3, 1], 200 * MILLISECOND));
+    let mut faults = LinkFault { id: 1, from: 3, to: 0, during_ms: 900..1_100 }.drop_messages().to_vec();
+    faults.extend(LinkFault { id: 2, from: 1, to: 3, during_ms: 900..1_100 }.drop_messages());
+    faults.extend(LinkFault { id: 3, from: 3, to: 1, during_ms: 900..1_100 }.duplicate_messages(200 * MILLISECOND));
     // After the restart, only the coordinator answers the inquiry.
-    faults.extend(drop_messages(4, [1_250, 2_000], [0, 1]));
+    faults.extend(LinkFault { id: 4, from: 0, to: 1, during_ms: 1_250..2_000 }.drop_messages());
     faults.extend([crash_at(1_300, 1), restart_at(1_310, 1)]);
     let options = [("object", Value::Choice("list-append")), ("presumption", Value::Choice("commit"))];
-    let report = run_two_phase_commit(&setup_with_faults(4, faults), &options, &[transaction_at(1_000, 3, &[0, 1])]);
+    let report = run_two_phase_commit(&setup_with_faults(4, faults), &options, &[transaction_at(1_000, ToNode(3), &[0, 1])]);
     assert_no_violation(&report);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (1.0, 0.0));
 }

@@ -47,12 +47,12 @@ pub struct Tick;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Statement {
     /// A node became the leader, with the support of a majority.
-    #[fact(leads = ballot)]
+    #[fact(becomes_leader, term_field = ballot)]
     Elected { ballot: u64 },
     /// A node stopped being the leader.
     #[fact(steps_down)]
     Deposed { ballot: u64 },
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Decided { index: usize, operation: OpId },
 }
 
@@ -92,7 +92,7 @@ impl Actor for Replica {
     }
 
     fn request(&mut self, ctx: &mut Context<'_, Replica>, operation: OpId, request: Request) {
-        if let Some(response) = self.machine.answer(operation) {
+        if let Some(response) = self.machine.cached_response(operation) {
             return self.outbox.reply(ctx, operation, response.clone());
         }
         self.waiting.insert(operation);
@@ -173,7 +173,7 @@ impl Replica {
             let operation = command.operation;
             ctx.fact(Statement::Decided { index: self.executed, operation });
             self.executed += 1;
-            let response = match self.machine.answer(operation) {
+            let response = match self.machine.cached_response(operation) {
                 Some(response) if ctx.options().mistake != Some(Mistake::ExecuteAgain) => response.clone(),
                 // An operation takes effect only once, whoever proposed it, so all updates may name the same origin.
                 _ => self.machine.apply(ctx, &command, NodeId(0)),

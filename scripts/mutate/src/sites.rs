@@ -40,9 +40,9 @@ const DESCRIBE: &[&str] = &["summary", "describe", "fmt", "encode", "report"];
 
 /// Whether an actor calls this method only to inform judges and reports, so that no behaviour of the protocol depends on it.
 fn is_reporting_method(name: &str) -> bool {
-    let is_report =
-        |subject| ["digest", "accepted", "applied", "applied_range", "superseded", "held", "replaced"].contains(&subject);
-    name.strip_prefix("report_").is_some_and(is_report) || ["fact", "withdraw", "add_cause"].contains(&name)
+    let subjects = ["digest", "accepted", "applied", "applied_range", "superseded", "applied_updates", "superseded_updates"];
+    let is_report = |subject| subjects.contains(&subject);
+    name.strip_prefix("report_").is_some_and(is_report) || ["fact", "exclude_from_convergence", "attribute_to"].contains(&name)
 }
 
 /// Methods whose closure returns a truth value.

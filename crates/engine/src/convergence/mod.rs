@@ -11,7 +11,7 @@ mod tests;
 mod updates;
 
 use crate::collections::HashMap;
-use crate::id::{NodeId, OpId, Update};
+use crate::id::{NodeId, OpId, UpdateId};
 use crate::time::{Nanos, Time};
 pub use curves::CURVES_KEPT;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
@@ -27,7 +27,7 @@ pub enum UpdateGuarantee {
     All,
     /// An update that one live replica holds eventually reaches all live replicas. The update may be lost if all its holders
     /// crash, as with asynchronous replication or non-uniform broadcast.
-    Surviving,
+    IfAnyCopySurvives,
     /// A failover may lose any update. The live replicas must still agree on a state.
     Nothing,
 }
@@ -99,7 +99,7 @@ impl Convergence {
     ///
     /// # Errors
     /// Returns the earlier operation if the update already belongs to a different operation. The new operation is ignored.
-    pub(crate) fn accept(&mut self, now: Time, node: NodeId, operation: OpId, update: Update) -> Result<(), OpId> {
+    pub(crate) fn accept(&mut self, now: Time, node: NodeId, operation: OpId, update: UpdateId) -> Result<(), OpId> {
         let index = self.updates.accept(now, operation, update)?;
         self.record_holder(now, node, index);
         Ok(())
@@ -115,14 +115,14 @@ impl Convergence {
     /// Records that a replica holds the updates `first..=last` of an origin.
     pub(crate) fn record_held_updates(&mut self, now: Time, node: NodeId, origin: NodeId, first: u32, last: u32) {
         for number in first..=last {
-            if let Some(index) = self.updates.index_of(Update { origin, number }) {
+            if let Some(index) = self.updates.index_of(UpdateId { origin, number }) {
                 self.record_holder(now, node, index);
             }
         }
     }
 
     /// Records that `new` replaced `old` in a replica's state. `old` counts as lost if it was written after seeing `new`.
-    pub(crate) fn supersede(&mut self, now: Time, node: NodeId, old: Update, new: Update) {
+    pub(crate) fn supersede(&mut self, now: Time, node: NodeId, old: UpdateId, new: UpdateId) {
         if let (Some(old), Some(new)) = (self.updates.index_of(old), self.updates.index_of(new)) {
             self.updates.supersede(now, node, old, new);
             self.record_holder(now, node, new);

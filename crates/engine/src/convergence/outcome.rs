@@ -1,6 +1,6 @@
 //! The convergence results of a finished run.
 
-use crate::id::{OpId, Update};
+use crate::id::{OpId, UpdateId};
 use crate::time::{Nanos, Time};
 
 /// Whether and when the replicas converged, and how far each update spread. A replica *holds* an update if it has applied it.
@@ -30,7 +30,8 @@ pub struct ConvergenceOutcome {
     pub missing: u32,
     /// The number of acknowledged updates that were overwritten by an older update.
     pub lost: u32,
-    /// The number of acknowledged updates whose holders all crashed, as [`UpdateGuarantee::Surviving`] allows. Not in `missing`.
+    /// The number of acknowledged updates whose holders all crashed, as [`UpdateGuarantee::IfAnyCopySurvives`] allows. Not in
+    /// `missing`.
     pub gone: u32,
     /// All updates in the order of acceptance.
     pub updates: Vec<UpdateCoverage>,
@@ -46,7 +47,7 @@ impl ConvergenceOutcome {
 /// How far an update spread.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UpdateCoverage {
-    pub update: Update,
+    pub update: UpdateId,
     pub operation: OpId,
     /// When the update was accepted.
     pub at: Time,

@@ -5,8 +5,8 @@ use super::*;
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
-fn update(origin: NodeId, number: u32) -> Update {
-    Update { origin, number }
+fn update(origin: NodeId, number: u32) -> UpdateId {
+    UpdateId { origin, number }
 }
 
 fn two_replicas() -> Convergence {
@@ -22,7 +22,7 @@ fn two_replicas_with(guarantee: UpdateGuarantee) -> Convergence {
 }
 
 /// Simulates a write: the update's origin accepts it, acknowledges it and publishes `digest`.
-fn write(convergence: &mut Convergence, at: u64, operation: u32, update: Update, digest: u64) {
+fn write(convergence: &mut Convergence, at: u64, operation: u32, update: UpdateId, digest: u64) {
     convergence.accept(Time(at), update.origin, OpId(operation), update).unwrap();
     convergence.acknowledge(Time(at), OpId(operation), update.origin);
     convergence.publish(Time(at), update.origin, digest);
@@ -117,13 +117,13 @@ fn the_guarantee_decides_whether_an_update_may_vanish_with_its_holders() {
         (outcome.since, outcome.missing, outcome.gone)
     };
     assert_eq!(outcome_under(UpdateGuarantee::All), (None, 1, 0));
-    assert_eq!(outcome_under(UpdateGuarantee::Surviving), (Some(Time(4)), 0, 1));
+    assert_eq!(outcome_under(UpdateGuarantee::IfAnyCopySurvives), (Some(Time(4)), 0, 1));
     assert_eq!(outcome_under(UpdateGuarantee::Nothing), (Some(Time(4)), 1, 0));
 }
 
 #[test]
 fn a_replica_with_the_same_state_as_a_holder_counts_as_a_holder() {
-    let mut convergence = two_replicas_with(UpdateGuarantee::Surviving);
+    let mut convergence = two_replicas_with(UpdateGuarantee::IfAnyCopySurvives);
     write(&mut convergence, 5, 0, update(A, 1), 7);
     let mut diverged = convergence.clone();
     let outcome = convergence.finish();

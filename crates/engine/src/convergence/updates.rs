@@ -3,7 +3,7 @@
 use super::curves::CoverageCurves;
 use super::{UpdateCoverage, UpdateGuarantee};
 use crate::collections::HashMap;
-use crate::id::{NodeId, OpId, Update};
+use crate::id::{NodeId, OpId, UpdateId};
 use crate::time::{Nanos, Time};
 use std::collections::BTreeSet;
 use std::collections::hash_map::Entry;
@@ -21,7 +21,7 @@ pub(super) struct UpdateTracker {
     holder_bits: Vec<u64>,
     words_per_update: usize,
     curves: CoverageCurves,
-    index_of_update: HashMap<Update, u32>,
+    index_of_update: HashMap<UpdateId, u32>,
     /// Indexed by `OpId`: the head of a linked list of the operation's updates, newest first.
     last_update_of_operation: Vec<Option<u32>>,
 }
@@ -29,7 +29,7 @@ pub(super) struct UpdateTracker {
 /// An update, and what is known about its spread.
 #[derive(Clone, Debug)]
 struct TrackedUpdate {
-    update: Update,
+    update: UpdateId,
     operation: OpId,
     accepted_at: Time,
     /// The next element of the operation's linked list of updates.
@@ -53,9 +53,9 @@ impl TrackedUpdate {
         self.required && (self.lost || is_lacking_somewhere())
     }
 
-    /// Whether all holders of this required update have crashed, which [`UpdateGuarantee::Surviving`] permits.
+    /// Whether all holders of this required update have crashed, which [`UpdateGuarantee::IfAnyCopySurvives`] permits.
     fn is_gone(&self, guarantee: UpdateGuarantee) -> bool {
-        guarantee == UpdateGuarantee::Surviving && self.required && self.successor.is_none() && self.holders == 0
+        guarantee == UpdateGuarantee::IfAnyCopySurvives && self.required && self.successor.is_none() && self.holders == 0
     }
 }
 
@@ -75,7 +75,7 @@ impl UpdateTracker {
     }
 
     /// Returns the index of an update, or `None` for the protocol's internal updates, which are not tracked.
-    pub(super) fn index_of(&self, update: Update) -> Option<u32> {
+    pub(super) fn index_of(&self, update: UpdateId) -> Option<u32> {
         self.index_of_update.get(&update).copied()
     }
 
@@ -87,7 +87,7 @@ impl UpdateTracker {
     ///
     /// # Errors
     /// Returns the earlier operation if the update already belongs to a different operation.
-    pub(super) fn accept(&mut self, now: Time, operation: OpId, update: Update) -> Result<u32, OpId> {
+    pub(super) fn accept(&mut self, now: Time, operation: OpId, update: UpdateId) -> Result<u32, OpId> {
         let index = self.updates.len() as u32;
         match self.index_of_update.entry(update) {
             Entry::Vacant(vacant) => vacant.insert(index),

@@ -57,7 +57,7 @@ impl Sink for EncodedBytes {
         self.0.extend(value);
     }
     /// Writes `length` bytes derived from the digest. Different contents give different bytes, which suffices for a checksum.
-    fn precomputed(&mut self, length: u64, digest: u64) {
+    fn add_size_and_digest(&mut self, length: u64, digest: u64) {
         self.0.extend(digest.to_le_bytes().iter().cycle().take(length as usize));
     }
 }

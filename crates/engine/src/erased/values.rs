@@ -102,8 +102,8 @@ impl Sink for DynSink<'_> {
         self.0.bytes(value);
     }
 
-    fn precomputed(&mut self, length: u64, digest: u64) {
-        self.0.precomputed(length, digest);
+    fn add_size_and_digest(&mut self, length: u64, digest: u64) {
+        self.0.add_size_and_digest(length, digest);
     }
 }
 

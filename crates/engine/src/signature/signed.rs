@@ -103,7 +103,7 @@ macro_rules! impl_wrapper_traits {
 
         impl<T> Wire for $wrapper<T> {
             fn encode(&self, sink: &mut impl Sink) {
-                sink.precomputed(self.0.wire_len, self.0.digest);
+                sink.add_size_and_digest(self.0.wire_len, self.0.digest);
             }
         }
 

@@ -54,6 +54,36 @@ pub struct StateSummary {
 }
 
 impl StateSummary {
+    /// An unused entry of [`StateSummary::values`].
+    pub const NO_VALUE: (&'static str, u64) = ("", 0);
+
+    /// A summary that is not highlighted.
+    ///
+    /// # Panics
+    /// If there are more than three values.
+    #[inline]
+    pub fn new(role: &'static str, named_values: impl IntoIterator<Item = (&'static str, u64)>) -> StateSummary {
+        let mut values = [Self::NO_VALUE; 3];
+        for (index, value) in named_values.into_iter().enumerate() {
+            assert!(index < values.len(), "a state summary holds at most three values; remove {:?}", value.0);
+            values[index] = value;
+        }
+        StateSummary { role, is_highlighted: false, values }
+    }
+
+    /// Like [`StateSummary::new`], for a protocol whose nodes have no roles.
+    #[inline]
+    pub fn without_role(named_values: impl IntoIterator<Item = (&'static str, u64)>) -> StateSummary {
+        Self::new("", named_values)
+    }
+
+    /// Sets whether diagrams highlight the role.
+    #[inline]
+    #[must_use]
+    pub fn highlighted_if(self, is_highlighted: bool) -> StateSummary {
+        StateSummary { is_highlighted, ..self }
+    }
+
     #[inline(always)]
     pub(crate) fn is_empty(&self) -> bool {
         self.role.is_empty() && self.values[0].0.is_empty()

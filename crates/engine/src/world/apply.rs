@@ -5,7 +5,7 @@ use super::triggers::NodeAction;
 use super::{FACTS_KEPT_MAX, World};
 use crate::actor::{Actor, Fact, Timer};
 use crate::context::Effect;
-use crate::id::{NodeId, OpId, Update};
+use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
 use crate::monitor::{Monitor, PropertyViolation, UNIQUE_UPDATES, Violation};
 use crate::outcome::RunError;
@@ -125,7 +125,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Records that `operation` created `update`. Reports a violation if the update already belongs to another operation.
-    fn accept_update(&mut self, id: NodeId, operation: OpId, update: Update) {
+    fn accept_update(&mut self, id: NodeId, operation: OpId, update: UpdateId) {
         if let Err(first_operation) = self.convergence.accept(self.now, id, operation, update) {
             let (new, old) = (operation.0, first_operation.0);
             let evidence = format!("{id} assigned update {update} to operation {new}, but it already belongs to operation {old}");

@@ -65,7 +65,7 @@ impl Actor for Counter {
     fn request(&mut self, ctx: &mut Context<'_, Counter>, operation: OpId, _: u64) {
         self.accepted += 1;
         ctx.fact(AcceptedCount(self.accepted));
-        ctx.report_accepted(operation, Update { origin: ctx.node(), number: self.accepted });
+        ctx.report_accepted(operation, UpdateId { origin: ctx.node(), number: self.accepted });
         ctx.reply(operation, ());
     }
 }

@@ -142,7 +142,7 @@ impl Actor for LogNode {
 
     fn recover(&mut self, ctx: &mut Context<'_, LogNode>, records: &[Entry]) {
         self.appended = records.len() as u64;
-        ctx.fact(Event::Recovered(records.iter().map(|record| record.number).collect(), ctx.damage()));
+        ctx.fact(Event::Recovered(records.iter().map(|record| record.number).collect(), ctx.disk_damage()));
         if ctx.options().sends_messages {
             ctx.set_timer_within(SingleTimer, MILLISECOND, 20 * MILLISECOND);
         }
@@ -162,7 +162,7 @@ impl Actor for LogNode {
     }
 
     fn synced(&mut self, ctx: &mut Context<'_, LogNode>, upto: u64) {
-        assert_eq!(ctx.damage(), None);
+        assert_eq!(ctx.disk_damage(), None);
         ctx.fact(Event::Synced(upto));
         while self.waiting.first().is_some_and(|(number, _)| *number <= upto) {
             let (_, operation) = self.waiting.remove(0);
@@ -172,7 +172,7 @@ impl Actor for LogNode {
     }
 
     fn disk_full(&mut self, ctx: &mut Context<'_, LogNode>, from: u64) {
-        assert_eq!(ctx.damage(), None);
+        assert_eq!(ctx.disk_damage(), None);
         ctx.fact(Event::Full(from));
         // The next record reuses this index.
         self.appended = from;

@@ -115,7 +115,7 @@ impl Actor for Messenger {
             Command::Broadcast => ctx.broadcast(payload(PayloadKind::OneWay)),
             Command::Multicast(to) => ctx.multicast(to, payload(PayloadKind::OneWay)),
             Command::ReadClocks => {
-                let readings = Event::ClocksRead { wall: ctx.wall_clock(), elapsed: ctx.elapsed_clock() };
+                let readings = Event::ClocksRead { wall: ctx.wall_clock(), elapsed: ctx.monotonic_clock() };
                 ctx.fact(readings);
             }
         }

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 /// The interval in which a client holds a lock, as observed by clients.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Hold {
+pub struct LockInterval {
     pub key: u32,
     pub holder: u32,
     pub token: u64,
@@ -24,16 +24,17 @@ pub struct Hold {
     pub release_requested_at: Option<(Time, u32)>,
 }
 
-/// Returns the [`Hold`] intervals that began before `end`. If a client gets the same grant repeatedly, the first one counts.
-pub fn lock_holds<A: ServesObject>(run: &RunView<'_, A>, report: &Report, end: Time) -> Vec<Hold> {
+/// Returns the [`LockInterval`] intervals that began before `end`. If a client gets the same grant repeatedly, the first one
+/// counts.
+pub fn lock_intervals_before<A: ServesObject>(run: &RunView<'_, A>, report: &Report, end: Time) -> Vec<LockInterval> {
     // Keyed by (lock key, token, holder).
-    let mut holds: BTreeMap<(u32, u64, u32), Hold> = BTreeMap::new();
+    let mut holds: BTreeMap<(u32, u64, u32), LockInterval> = BTreeMap::new();
     for (_, request, response, outcome) in operations(run, report) {
         if let (Request::Acquire { key, owner }, Some(Response::Granted(token))) = (request, response)
             && let Some(at) = outcome.completed().filter(|at| outcome.status == OperationStatus::Ok && *at < end)
         {
             let acquired_at = (at, outcome.client_event_numbers().1);
-            let hold = Hold { key: *key, holder: *owner, token: *token, acquired_at, release_requested_at: None };
+            let hold = LockInterval { key: *key, holder: *owner, token: *token, acquired_at, release_requested_at: None };
             let earliest_hold = holds.entry((*key, *token, *owner)).or_insert(hold);
             earliest_hold.acquired_at = earliest_hold.acquired_at.min(acquired_at);
         }
@@ -51,9 +52,9 @@ pub fn lock_holds<A: ServesObject>(run: &RunView<'_, A>, report: &Report, end: T
 }
 
 /// Checks that no two clients hold a lock at the same time.
-pub(super) fn check_exclusion(holds: &[Hold]) -> Verdict {
+pub(super) fn check_exclusion(holds: &[LockInterval]) -> Verdict {
     check_each_key(holds, |holds| {
-        let section = |hold: &Hold| {
+        let section = |hold: &LockInterval| {
             let leave = hold.release_requested_at.map(|(at, _)| at.0);
             Section { holder: hold.holder.into(), enter: hold.acquired_at.0.0, leave }
         };
@@ -62,7 +63,7 @@ pub(super) fn check_exclusion(holds: &[Hold]) -> Verdict {
 }
 
 /// Checks that the fencing tokens of each lock increase, and that each token belongs to one client.
-pub(super) fn check_fencing(holds: &[Hold]) -> Verdict {
+pub(super) fn check_fencing(holds: &[LockInterval]) -> Verdict {
     check_each_key(holds, |holds| {
         let mut accesses: Vec<((Time, u32), Access)> = Vec::new();
         for hold in holds {
@@ -77,8 +78,8 @@ pub(super) fn check_fencing(holds: &[Hold]) -> Verdict {
 }
 
 /// Applies `judge` to the holds of each lock separately, and returns the first violation.
-fn check_each_key(holds: &[Hold], judge: impl Fn(&[Hold]) -> Verdict) -> Verdict {
-    let mut by_key: BTreeMap<u32, Vec<Hold>> = BTreeMap::new();
+fn check_each_key(holds: &[LockInterval], judge: impl Fn(&[LockInterval]) -> Verdict) -> Verdict {
+    let mut by_key: BTreeMap<u32, Vec<LockInterval>> = BTreeMap::new();
     holds.iter().for_each(|hold| by_key.entry(hold.key).or_default().push(*hold));
     for (key, holds) in by_key {
         if let Verdict::Violation(text) = judge(&holds) {

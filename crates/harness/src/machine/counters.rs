@@ -2,7 +2,7 @@
 
 use super::{Changes, Request, Response};
 use quorate_derive::Wire;
-use quorate_engine::{Update, Wire};
+use quorate_engine::{UpdateId, Wire};
 use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
@@ -10,7 +10,7 @@ pub(super) struct Counters {
     by_key: BTreeMap<u32, i64>,
     /// The ids of all additions. Not encoded, because [`super::ResponseCache`] lists the same operations.
     #[wire(skip)]
-    pub(super) updates: Vec<Update>,
+    pub(super) updates: Vec<UpdateId>,
     /// The wrapping sum of the digests of all counters, maintained incrementally.
     #[wire(skip)]
     pub(super) digest: u64,
@@ -24,7 +24,7 @@ impl Counters {
         }
     }
 
-    pub(super) fn apply(&mut self, request: &Request, update: Update, changes: &mut Changes) -> Option<Response> {
+    pub(super) fn apply(&mut self, request: &Request, update: UpdateId, changes: &mut Changes) -> Option<Response> {
         let Request::Add(key, amount) = request else { return self.read(request) };
         let before = self.by_key.get(key).copied();
         // Sums wrap around, so that they do not depend on the order of the additions.

@@ -2,7 +2,7 @@
 
 use super::{Access, Changes, Request, Response};
 use quorate_derive::Wire;
-use quorate_engine::{Update, Wire};
+use quorate_engine::{UpdateId, Wire};
 use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
@@ -10,7 +10,7 @@ pub(super) struct Lists {
     by_key: BTreeMap<u32, List>,
     /// The ids of all updates that appended a value. Not encoded, because [`super::ResponseCache`] lists the same operations.
     #[wire(skip)]
-    pub(super) updates: Vec<Update>,
+    pub(super) updates: Vec<UpdateId>,
     /// The wrapping sum of the digests of all lists, maintained incrementally.
     #[wire(skip)]
     pub(super) digest: u64,
@@ -36,7 +36,7 @@ impl Lists {
         }
     }
 
-    pub(super) fn apply(&mut self, request: &Request, update: Update, changes: &mut Changes) -> Option<Response> {
+    pub(super) fn apply(&mut self, request: &Request, update: UpdateId, changes: &mut Changes) -> Option<Response> {
         let response = match request {
             Request::Read(_) => return self.read(request),
             Request::Write(key, value) => {

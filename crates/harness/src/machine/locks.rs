@@ -7,7 +7,7 @@
 
 use super::{Changes, Request, Response};
 use quorate_derive::Wire;
-use quorate_engine::{Update, Wire};
+use quorate_engine::{UpdateId, Wire};
 use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
@@ -26,11 +26,11 @@ struct Lock {
     /// The client that holds the lock, or `None` if it is free.
     owner: Option<u32>,
     /// The id of the latest grant or release.
-    update: Update,
+    update: UpdateId,
 }
 
 impl Locks {
-    pub(super) fn apply(&mut self, request: &Request, update: Update, changes: &mut Changes) -> Option<Response> {
+    pub(super) fn apply(&mut self, request: &Request, update: UpdateId, changes: &mut Changes) -> Option<Response> {
         match *request {
             Request::Acquire { key, owner } => {
                 let lock = self.by_key.get(&key);
@@ -57,12 +57,12 @@ impl Locks {
 
     /// For each lock in both states, yields (its latest update in `previous`, its latest update in `self`). The two are equal if
     /// the lock has not changed.
-    pub(super) fn replacements(&self, previous: &Locks) -> impl Iterator<Item = (Update, Update)> {
+    pub(super) fn replacements(&self, previous: &Locks) -> impl Iterator<Item = (UpdateId, UpdateId)> {
         let replacement = |(key, old): (&u32, &Lock)| self.by_key.get(key).map(|new| (old.update, new.update));
         previous.by_key.iter().filter_map(replacement)
     }
 
-    pub(super) fn updates(&self) -> impl Iterator<Item = Update> {
+    pub(super) fn updates(&self) -> impl Iterator<Item = UpdateId> {
         self.by_key.values().map(|lock| lock.update)
     }
 
@@ -75,7 +75,7 @@ impl Locks {
     }
 
     /// Stores a lock's new state and returns the superseded update, if any.
-    fn set(&mut self, key: u32, lock: Lock) -> Option<Update> {
+    fn set(&mut self, key: u32, lock: Lock) -> Option<UpdateId> {
         let old = self.by_key.insert(key, lock);
         self.digest = self.digest.wrapping_add(lock.digest(key));
         let old = old?;

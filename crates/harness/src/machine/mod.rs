@@ -1,6 +1,6 @@
 //! The replicated state machine: a map from keys to registers, lists, counters or locks ([`Object`]). Every change is a
 //! [`Command`], which is logged first and executed once, no matter how often the client retries. The simulator tracks each change
-//! by an [`Update`] id, to check that none is lost.
+//! by an [`UpdateId`], to check that none is lost.
 
 mod counters;
 mod lists;
@@ -17,7 +17,7 @@ use lists::Lists;
 use locks::Locks;
 pub use object::Object;
 use quorate_derive::Wire;
-use quorate_engine::{Actor, Context, NodeId, OpId, Update};
+use quorate_engine::{Actor, Context, NodeId, OpId, UpdateId};
 use registers::Registers;
 pub use request::{Access, Request, Response};
 use responses::ResponseCache;
@@ -52,14 +52,14 @@ enum State {
 struct Changes {
     has_changed: bool,
     /// The first update that the command superseded. It is stored inline, so that the common case needs no allocation.
-    superseded: Option<Update>,
+    superseded: Option<UpdateId>,
     /// Any other superseded updates. Only transactions have these.
-    more_superseded: Vec<Update>,
+    more_superseded: Vec<UpdateId>,
 }
 
 impl Changes {
     /// Records that the state changed, and that the change superseded the update `old`, if any.
-    fn record(&mut self, old: Option<Update>) {
+    fn record(&mut self, old: Option<UpdateId>) {
         self.has_changed = true;
         match self.superseded {
             None => self.superseded = old,
@@ -67,7 +67,7 @@ impl Changes {
         }
     }
 
-    fn superseded_updates(&self) -> impl Iterator<Item = Update> {
+    fn superseded_updates(&self) -> impl Iterator<Item = UpdateId> {
         self.superseded.iter().chain(&self.more_superseded).copied()
     }
 }
@@ -91,8 +91,13 @@ impl Machine {
     }
 
     /// The cached response to an operation, or `None` if it has not been applied.
-    pub fn answer(&self, operation: OpId) -> Option<&Response> {
+    pub fn cached_response(&self, operation: OpId) -> Option<&Response> {
         self.responses.get(operation)
+    }
+
+    /// Whether the operation's command has been applied.
+    pub fn has_applied(&self, operation: OpId) -> bool {
+        self.cached_response(operation).is_some()
     }
 
     /// Evaluates a read-only request.
@@ -130,7 +135,7 @@ impl Machine {
     /// supersedes it. Appends and additions must survive forever.
     pub fn apply<A: Actor>(&mut self, ctx: &mut Context<'_, A>, command: &Command, origin: NodeId) -> Response {
         let Command { operation, request } = command;
-        let update = Update { origin, number: operation.0 + 1 };
+        let update = UpdateId { origin, number: operation.0 + 1 };
         let (response, changes) = self.apply_request(request, update);
         if changes.has_changed {
             ctx.report_accepted(*operation, update);
@@ -142,7 +147,7 @@ impl Machine {
         response
     }
 
-    fn apply_request(&mut self, request: &Request, update: Update) -> (Response, Changes) {
+    fn apply_request(&mut self, request: &Request, update: UpdateId) -> (Response, Changes) {
         let mut changes = Changes::default();
         let response = match &mut self.state {
             State::Registers(registers) => registers.apply(request, update, &mut changes),
@@ -155,8 +160,8 @@ impl Machine {
 
     /// Tells the simulator which updates of `previous` this machine supersedes. Call this when the node replaces `previous` with
     /// this machine, for example on installing a snapshot.
-    pub fn report_replaced<A: Actor>(&self, ctx: &mut Context<'_, A>, previous: &Machine) {
-        let report_replacement = |(old, new): (Update, Update)| {
+    pub fn report_superseded_updates<A: Actor>(&self, ctx: &mut Context<'_, A>, previous: &Machine) {
+        let report_replacement = |(old, new): (UpdateId, UpdateId)| {
             if old != new {
                 ctx.report_superseded(old, new);
             }
@@ -172,12 +177,12 @@ impl Machine {
     }
 
     /// Tells the simulator that the node now has this machine's updates. Call this after receiving the machine from another node.
-    pub fn report_held<A: Actor>(&self, ctx: &mut Context<'_, A>) {
+    pub fn report_applied_updates<A: Actor>(&self, ctx: &mut Context<'_, A>) {
         self.for_each_update(|update| ctx.report_applied(update));
     }
 
     /// Calls `visit` with every update that has not been superseded.
-    fn for_each_update(&self, mut visit: impl FnMut(Update)) {
+    fn for_each_update(&self, mut visit: impl FnMut(UpdateId)) {
         match &self.state {
             State::Registers(registers) => registers.updates().for_each(visit),
             State::Locks(locks) => locks.updates().for_each(visit),

@@ -2,7 +2,7 @@
 
 use super::{Access, Changes, Request, Response};
 use quorate_derive::Wire;
-use quorate_engine::{Update, Wire};
+use quorate_engine::{UpdateId, Wire};
 use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
@@ -17,7 +17,7 @@ pub(super) struct Registers {
 struct Register {
     value: u64,
     /// The id of the write that set the value.
-    update: Update,
+    update: UpdateId,
 }
 
 impl Registers {
@@ -32,7 +32,7 @@ impl Registers {
         }
     }
 
-    pub(super) fn apply(&mut self, request: &Request, update: Update, changes: &mut Changes) -> Option<Response> {
+    pub(super) fn apply(&mut self, request: &Request, update: UpdateId, changes: &mut Changes) -> Option<Response> {
         Some(match request {
             Request::Read(key) => Response::Value(self.value(*key)),
             Request::Write(key, value) => {
@@ -61,12 +61,12 @@ impl Registers {
     }
 
     /// For each key in both states, yields (its latest update in `previous`, its latest update in `self`).
-    pub(super) fn replacements(&self, previous: &Registers) -> impl Iterator<Item = (Update, Update)> {
+    pub(super) fn replacements(&self, previous: &Registers) -> impl Iterator<Item = (UpdateId, UpdateId)> {
         let replacement = |(key, old): (&u32, &Register)| self.by_key.get(key).map(|new| (old.update, new.update));
         previous.by_key.iter().filter_map(replacement)
     }
 
-    pub(super) fn updates(&self) -> impl Iterator<Item = Update> {
+    pub(super) fn updates(&self) -> impl Iterator<Item = UpdateId> {
         self.by_key.values().map(|register| register.update)
     }
 
@@ -88,7 +88,7 @@ impl Registers {
     }
 
     /// Writes a value and returns the superseded update, if any.
-    fn set(&mut self, key: u32, value: u64, update: Update) -> Option<Update> {
+    fn set(&mut self, key: u32, value: u64, update: UpdateId) -> Option<UpdateId> {
         let register = Register { value, update };
         let old = self.by_key.insert(key, register);
         self.digest = self.digest.wrapping_add(register.digest(key));

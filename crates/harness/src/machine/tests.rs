@@ -6,8 +6,8 @@ use quorate_engine::random::StreamKey;
 
 const OBJECTS: [Object; 4] = [Object::Kv, Object::ListAppend, Object::Counter, Object::Lock];
 
-fn update(number: u32) -> Update {
-    Update { origin: NodeId(0), number }
+fn update(number: u32) -> UpdateId {
+    UpdateId { origin: NodeId(0), number }
 }
 
 /// Applies the requests in order, as updates 1, 2, … Each step is (request, expected response, whether the state changes, numbers
@@ -124,7 +124,7 @@ fn digests_match_the_state_and_updates_stay_until_they_are_replaced() {
     for object in OBJECTS {
         let random = StreamKey::new(object as u64, 0);
         let mut machine = Machine::new(object);
-        let mut surviving_updates: Vec<Update> = Vec::new();
+        let mut surviving_updates: Vec<UpdateId> = Vec::new();
         for number in 0..1_000 {
             let digest_before = machine.digest();
             let (_, changes) = machine.apply_request(&random_request(object, &random, number), update(number + 1));

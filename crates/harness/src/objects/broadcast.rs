@@ -41,7 +41,7 @@ impl Object for Broadcast {
         })
     }
 
-    fn call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
         let call = match *request {
             Request::Broadcast(message) => Call::Add(intern_value(message, names)),
             Request::Read => Call::Read,
@@ -49,7 +49,7 @@ impl Object for Broadcast {
         (Value::NULL, call)
     }
 
-    fn answer(response: &Response, names: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Response, names: &mut ValueTable) -> Option<Answer> {
         Some(match response {
             Response::Accepted => Answer::Done,
             Response::Delivered(messages) => {

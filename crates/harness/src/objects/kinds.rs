@@ -22,15 +22,15 @@ macro_rules! object {
                 machine::Object::$kind.request(number, operation)
             }
 
-            fn concerns(request: &Request) -> bool {
+            fn is_in_history(request: &Request) -> bool {
                 !matches!(request, Request::Change(_))
             }
 
-            fn call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
+            fn to_history_call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
                 (history_parts(machine::Object::$kind).0)(request, names)
             }
 
-            fn answer(response: &Response, names: &mut ValueTable) -> Option<Answer> {
+            fn to_history_answer(response: &Response, names: &mut ValueTable) -> Option<Answer> {
                 (history_parts(machine::Object::$kind).1)(response, names)
             }
         }

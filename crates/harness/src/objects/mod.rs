@@ -30,16 +30,16 @@ pub trait Object: 'static {
     /// If the object does not support the operation. The message lists the supported operations.
     fn request(number: u64, operation: &ClientOperation) -> Result<Self::Request, String>;
 
-    /// A filter: whether histories include the request.
-    fn concerns(_request: &Self::Request) -> bool {
+    /// Whether histories include the request.
+    fn is_in_history(_request: &Self::Request) -> bool {
         true
     }
 
     /// Translates a request into its key (null if the object has no keys) and its call. `names` interns keys and values.
-    fn call(request: &Self::Request, names: &mut ValueTable) -> (Value, Call);
+    fn to_history_call(request: &Self::Request, names: &mut ValueTable) -> (Value, Call);
 
     /// Translates a response into an answer, or into `None` if the operation had no effect.
-    fn answer(response: &Self::Response, names: &mut ValueTable) -> Option<Answer>;
+    fn to_history_answer(response: &Self::Response, names: &mut ValueTable) -> Option<Answer>;
 }
 
 /// The empty object, for protocols without clients.
@@ -54,15 +54,15 @@ impl Object for () {
         Err("the protocol has no clients; remove the operations".to_string())
     }
 
-    fn concerns(_: &()) -> bool {
+    fn is_in_history(_: &()) -> bool {
         false
     }
 
-    fn call(_: &(), _: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(_: &(), _: &mut ValueTable) -> (Value, Call) {
         (Value::NULL, Call::Read)
     }
 
-    fn answer(_: &(), _: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(_: &(), _: &mut ValueTable) -> Option<Answer> {
         None
     }
 }

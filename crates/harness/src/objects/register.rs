@@ -41,14 +41,14 @@ impl Object for Register {
         })
     }
 
-    fn call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
         match *request {
             Request::Write(key, value) => (history::intern_key(key, names), Call::Write(history::intern_value(value, names))),
             Request::Read(key) => (history::intern_key(key, names), Call::Read),
         }
     }
 
-    fn answer(response: &Response, names: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Response, names: &mut ValueTable) -> Option<Answer> {
         Some(match *response {
             Response::Done => Answer::Done,
             Response::Value(value) => Answer::Value(history::intern_optional_value(value, names)),

@@ -40,7 +40,7 @@ impl Object for Set {
         })
     }
 
-    fn call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
         let call = match *request {
             Request::Add(element) => Call::Add(intern_value(element.into(), names)),
             Request::Remove(element) => Call::Remove(intern_value(element.into(), names)),
@@ -49,7 +49,7 @@ impl Object for Set {
         (Value::NULL, call)
     }
 
-    fn answer(response: &Response, _: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Response, _: &mut ValueTable) -> Option<Answer> {
         Some(match *response {
             Response::Done => Answer::Done,
             Response::Contains(contains) => Answer::Flag(contains),

@@ -32,10 +32,10 @@ use quorate::prelude::*;
 use service::{BftReplica, Timer};
 use std::marker::PhantomData;
 
-pub const PBFT: Protocol = Protocol::erased::<BftProtocol<pbft::Replica, { Algorithm::Pbft as usize }>>();
-pub const HOTSTUFF: Protocol = Protocol::erased::<BftProtocol<hotstuff::Replica, { Algorithm::HotStuff as usize }>>();
+pub const PBFT: Protocol = Protocol::on_shared_engine::<BftProtocol<pbft::Replica, { Algorithm::Pbft as usize }>>();
+pub const HOTSTUFF: Protocol = Protocol::on_shared_engine::<BftProtocol<hotstuff::Replica, { Algorithm::HotStuff as usize }>>();
 pub const CHAINED_HOTSTUFF: Protocol =
-    Protocol::erased::<BftProtocol<hotstuff::Replica, { Algorithm::ChainedHotStuff as usize }>>();
+    Protocol::on_shared_engine::<BftProtocol<hotstuff::Replica, { Algorithm::ChainedHotStuff as usize }>>();
 
 /// The associated types that the PBFT and HotStuff actors share.
 pub trait BftActor: Actor<Options = Options, Timer = Timer, Fact = Fact, Request = Request, Response = Response> {}

@@ -14,24 +14,24 @@ pub const ACCOUNTABILITY: &str = "accountability";
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A replica became the leader of a view.
-    #[fact(leads = view)]
+    #[fact(becomes_leader, term_field = view)]
     Leads { view: u32 },
     /// A replica suspected its leader and asked for a later view.
     Suspects { view: u32 },
     /// A replica entered a view because a quorum had asked for that view.
     ViewChanged { view: u32 },
     /// A replica decided the batch of requests for a sequence number.
-    #[fact(unkept)]
+    #[fact(not_stored)]
     Decided { sequence: u32, digest: Digest, batch: Batch },
     /// A replica made a checkpoint stable and discarded the log up to that checkpoint (PBFT only).
     Checkpoint { sequence: u32 },
     /// A replica caught up by fetching a checkpoint from a peer (PBFT only).
     Transferred { sequence: u32 },
     /// A replica verified a vote.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Verified(Signed<Vote>),
     /// A replica restarted from a new or damaged disk and could read `readable_count` records.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     DiskDamaged { readable_count: usize },
 }
 

@@ -3,8 +3,10 @@
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, EquivocationProof, Fact, TERMINATION, VALIDITY, describe_proof};
 use super::options::{Algorithm, quorum};
 use super::service::BftReplica;
-use crate::consensus::liveness::{UNSERVED, unserved_metric};
-use crate::replication::judge::{self, EXCLUSION, FENCING, LINEARIZABLE, SESSIONS, STRICT, WRITTEN};
+use crate::consensus::liveness::{UNANSWERED_OPERATIONS, unanswered_metric};
+use crate::replication::judge::{
+    self, FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE,
+};
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::{FaultRecord, Outcome};
@@ -19,11 +21,11 @@ pub(super) const CHECKS: &[CheckInfo] = &[
         "once the network has settled, every honest replica executes each new request; judged only if a quorum is honest and up",
     ),
     LINEARIZABLE,
-    SESSIONS,
-    STRICT,
-    EXCLUSION,
-    FENCING,
-    WRITTEN,
+    SESSION_GUARANTEES,
+    STRICT_SERIALIZABLE,
+    MUTUAL_EXCLUSION,
+    FENCING_TOKENS,
+    READS_WERE_WRITTEN,
 ];
 
 const DECISIONS: &str = "byzantine.decisions";
@@ -47,15 +49,13 @@ pub(super) const METRICS: &[MetricInfo] = &[
     MetricInfo::count(SIGNATURES_MADE, "Signatures made by replicas"),
     MetricInfo::count(SIGNATURES_VERIFIED, "Signatures and certificates checked by replicas"),
     MetricInfo::count(SIGNATURES_REJECTED, "Signatures and certificates rejected as invalid"),
-    UNSERVED,
+    UNANSWERED_OPERATIONS,
 ];
 
 pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
     report.checks.push(Check { name: VALIDITY, verdict: check_validity(run) });
     report.checks.push(Check { name: TERMINATION, verdict: check_termination(run, &report.outcome) });
-    let history = judge::history(run.options.object, run, report);
-    let lock_holds = judge::lock_holds(run, report, Time::NEVER);
-    report.checks.extend(judge::order_and_written_checks(run.options.object, &history, &lock_holds));
+    report.checks.extend(judge::consistency_checks(run.options.object, run, report));
 
     let decision_count = run.monitor.decisions.values().filter(|decision| !decision.batch.is_empty()).count();
     let view_entered_by_honest_replica = |(_, node, fact): &(Time, NodeId, Fact)| match fact {
@@ -77,9 +77,9 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
         (SIGNATURES_MADE, signatures.made as f64),
         (SIGNATURES_VERIFIED, signatures.verified as f64),
         (SIGNATURES_REJECTED, signatures.rejected as f64),
-        unserved_metric(run, report),
+        unanswered_metric(run, report),
     ]);
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         let n = u64::from(run.options.node_count);
         // PBFT: n-1 pre-prepares, (n-1)^2 prepares and n(n-1) commits. HotStuff: eight steps of n-1 messages to or from the
         // leader, or two steps per block if chained.
@@ -105,7 +105,7 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
 fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
     for (sequence, decision) in &run.monitor.decisions {
         for (operation, request) in decision.batch.iter().map(|signed| &**signed) {
-            if run.exchanges.get(operation.index()).is_none_or(|(client_request, _)| client_request != request) {
+            if run.client_calls.get(operation.index()).is_none_or(|(client_request, _)| client_request != request) {
                 let (node, operation) = (decision.node, operation.0);
                 let decided = format!("{node} decided {request:?} for operation {operation} at sequence {sequence}");
                 return Verdict::Violation(format!("{decided}, but no client made that request"));
@@ -139,7 +139,7 @@ fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> 
     ));
     for (operation, operation_outcome) in (0..).map(OpId).zip(&outcome.operations) {
         let Some(invoked) = operation_outcome.invoked().filter(|time| checked_period.contains(time)) else { continue };
-        let has_executed = |replica: &A| replica.service().machine.answer(operation).is_some();
+        let has_executed = |replica: &A| replica.service().machine.has_applied(operation);
         // Skip a request that no honest replica has received, because the network may have lost all copies.
         if !run.live().any(|(_, replica)| has_executed(replica) || replica.service().pending_requests.contains_key(&operation)) {
             continue;

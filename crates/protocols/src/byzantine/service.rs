@@ -59,7 +59,7 @@ impl<M: Clone> RequestService<M> {
 
     /// Prepares to replay `records`. The caller must clear `is_recovering` afterwards.
     pub(super) fn start_recovery<A: BftActor>(&mut self, ctx: &mut Context<'_, A>, records: &[A::Record]) {
-        if ctx.disk_is_new() || ctx.damage().is_some() {
+        if ctx.disk_is_new() || ctx.disk_damage().is_some() {
             ctx.fact(Fact::DiskDamaged { readable_count: records.len() });
         }
         self.outbox = Outbox::recovered(records);
@@ -85,7 +85,7 @@ impl<M: Clone> RequestService<M> {
         operation: OpId,
         request: Request,
     ) {
-        match self.machine.answer(operation) {
+        match self.machine.cached_response(operation) {
             Some(response) => self.outbox.reply(ctx, operation, response.clone()),
             None => {
                 let signed = ctx.signed_request(operation, request);
@@ -106,7 +106,7 @@ impl<M: Clone> RequestService<M> {
 
     /// Queues verified requests, except those that have already been executed.
     pub(super) fn enqueue(&mut self, requests: &[SignedRequest]) {
-        for request in requests.iter().filter(|request| self.machine.answer(operation_id(request)).is_none()) {
+        for request in requests.iter().filter(|request| !self.machine.has_applied(operation_id(request))) {
             self.pending_requests.entry(operation_id(request)).or_insert_with(|| request.clone());
         }
     }
@@ -122,7 +122,7 @@ impl<M: Clone> RequestService<M> {
     pub(super) fn execute<A: BftActor<Message = M>>(&mut self, ctx: &mut Context<'_, A>, batch: &Batch) {
         for signed in batch.iter() {
             let (operation, request) = (**signed).clone();
-            if self.machine.answer(operation).is_none() {
+            if !self.machine.has_applied(operation) {
                 let response = self.machine.apply(ctx, &Command { operation, request }, UPDATE_ORIGIN);
                 self.pending_requests.remove(&operation);
                 self.reply(ctx, operation, response);
@@ -134,11 +134,11 @@ impl<M: Clone> RequestService<M> {
 
     /// Replaces the state machine with a newer one, and answers the pending requests that the newer one has executed.
     pub(super) fn install_snapshot<A: BftActor<Message = M>>(&mut self, ctx: &mut Context<'_, A>, machine: &Machine) {
-        machine.report_replaced(ctx, &self.machine);
-        machine.report_held(ctx);
+        machine.report_superseded_updates(ctx, &self.machine);
+        machine.report_applied_updates(ctx);
         self.machine = machine.clone();
         for (operation, request) in std::mem::take(&mut self.pending_requests) {
-            match machine.answer(operation) {
+            match machine.cached_response(operation) {
                 Some(response) => self.reply(ctx, operation, response.clone()),
                 None => _ = self.pending_requests.insert(operation, request),
             }

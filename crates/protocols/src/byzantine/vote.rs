@@ -37,7 +37,7 @@ impl Digest {
 
 impl Wire for Digest {
     fn encode(&self, sink: &mut impl Sink) {
-        sink.precomputed(DIGEST_BYTES, self.0);
+        sink.add_size_and_digest(DIGEST_BYTES, self.0);
     }
 }
 

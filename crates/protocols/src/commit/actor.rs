@@ -9,8 +9,8 @@ use quorate_engine::{Actor, Context, NodeId};
 /// Summarises a node for traces. `role` is empty unless the node is in doubt: it has voted yes and awaits the decision.
 /// `undecided_count` counts its undecided transactions as a participant, and `extra` is a protocol-specific (label, count).
 pub(super) fn summarize(role: &'static str, undecided_count: usize, extra: (&'static str, usize)) -> StateSummary {
-    let values = [("locked", undecided_count as u64), (extra.0, extra.1 as u64), ("", 0)];
-    StateSummary { role, is_highlighted: !role.is_empty(), values }
+    let values = [("locked", undecided_count as u64), (extra.0, extra.1 as u64)];
+    StateSummary::new(role, values).highlighted_if(!role.is_empty())
 }
 
 pub trait CommitActor:
@@ -41,7 +41,7 @@ pub trait CommitActor:
             return self.run_task(ctx, task);
         }
         tasks.push(journal, task);
-        journal.force_for(ctx, Self::uses_group_commit(ctx.options()));
+        journal.request_sync(ctx, Self::uses_group_commit(ctx.options()));
     }
 
     /// Called when the first `upto` records are durable. Runs the waiting tasks, and forces the log again if any task remains.
@@ -54,7 +54,7 @@ pub trait CommitActor:
         }
         let (journal, tasks) = self.journal_and_tasks();
         if !tasks.is_empty() {
-            journal.force(ctx);
+            journal.sync_if_idle(ctx);
         }
     }
 

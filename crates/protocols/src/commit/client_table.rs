@@ -12,7 +12,7 @@ pub struct ClientTable {
     open_operations: BTreeMap<OpId, OpenOperation>,
     /// Responses to committed operations, cached for repeated requests.
     cached_responses: BTreeMap<OpId, Committed>,
-    attempt_numbers: UniqueNumbers,
+    attempt_numbers: IdGenerator,
     retry_options: RetryOptions,
 }
 

@@ -71,8 +71,8 @@ impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
         match A::common(options).object {
             ObjectType::Kv => adapter,
             ObjectType::ListAppend => HistoryAdapter { model: Model::ListAppend, ..adapter },
-            // No history checker models accounts, so `concerns` filters out every operation. `money-conserved` checks the bank.
-            ObjectType::Bank => HistoryAdapter { concerns: |_| false, ..adapter },
+            // No history checker models accounts, so the history is empty. `money-conserved` checks the bank.
+            ObjectType::Bank => HistoryAdapter { is_in_history: |_| false, ..adapter },
         }
     }
 
@@ -96,7 +96,7 @@ impl objects::Object for Transactions {
         ObjectType::Kv.request(number, operation)
     }
 
-    fn call(transaction: &Transaction, names: &mut ValueTable) -> (history::Value, Call) {
+    fn to_history_call(transaction: &Transaction, names: &mut ValueTable) -> (history::Value, Call) {
         let to_history_access = |access: &Access| history::Access {
             key: intern_key(access.key, names),
             act: match access.action {
@@ -108,7 +108,7 @@ impl objects::Object for Transactions {
         (history::Value::NULL, Call::Transaction(transaction.0.iter().map(to_history_access).collect()))
     }
 
-    fn answer(response: &Committed, names: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Committed, names: &mut ValueTable) -> Option<Answer> {
         let read_result = |value: &Value| match value {
             Value::Register(content) => ReadResult::Value(intern_optional_value(*content, names)),
             Value::List(values) => ReadResult::List(values.iter().map(|value| intern_value(*value, names)).collect()),

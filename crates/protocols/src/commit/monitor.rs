@@ -31,13 +31,13 @@ pub enum Fact {
     #[fact("damaged")]
     HeuristicDamage(TxId),
     /// The node timed out and suspects that another node has failed. From then on, an abort does not violate AC4.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Suspected(TxId),
     /// The node restarted and lost every no vote that was not durable. A `Recovered` fact follows for each logged decision.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Restarted,
     /// The node recovered this decision from its log after a restart. It must match the decisions from before the restart.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Recovered { tx: TxId, commit: bool },
 }
 

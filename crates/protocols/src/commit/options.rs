@@ -8,7 +8,7 @@ use quorate_engine::random::Probability;
 
 /// Describes the stored data and its placement. Also holds properties of the run that are computed from the scenario.
 #[derive(Clone, Debug, Options)]
-#[options(complete = CommonOptions::complete_from_setup)]
+#[options(finalize = CommonOptions::resolve_from_setup)]
 pub struct CommonOptions {
     /// Number N of nodes that store keys (nodes 0 to N-1), or 0 for all nodes. Key k is stored on node k modulo N.
     #[option(name = "participants", default = 0, range = 0..=1_000_000)]
@@ -27,7 +27,7 @@ pub struct CommonOptions {
 }
 
 impl CommonOptions {
-    fn complete_from_setup(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
+    fn resolve_from_setup(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         let (participant_count, node_count) = (self.participant_count, job.setup.nodes);
         if participant_count > node_count {
             let message = format!(

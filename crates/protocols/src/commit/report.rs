@@ -3,9 +3,9 @@
 
 use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
 use crate::commit::{Access, CommitActor, CommitDeclaration, CommitProtocol, Fact, ObjectType, TxId};
-use crate::consensus::liveness::count_unserved;
+use crate::consensus::liveness::count_unanswered;
 use crate::history;
-use crate::replication::judge::{LINEARIZABLE, STRICT, run_history_check};
+use crate::replication::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, run_history_check};
 use quorate::prelude::*;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::seconds;
@@ -28,7 +28,7 @@ pub(super) const CHECKS: [CheckInfo; 8] = [
     MONEY_CONSERVED,
     RESPONSES_MATCH_DECISIONS,
     LINEARIZABLE,
-    STRICT,
+    STRICT_SERIALIZABLE,
 ];
 
 const DECIDED_TRANSACTIONS: &str = "commit.transactions";
@@ -112,7 +112,7 @@ impl Costs {
     fn from_facts<A: CommitActor>(run: &RunView<'_, A>) -> Costs {
         let mut costs = Costs::default();
         let mut locked_since: BTreeMap<(TxId, NodeId), Nanos> = BTreeMap::new();
-        for ((time, node, fact), depth) in run.facts.iter().zip(run.depths) {
+        for ((time, node, fact), depth) in run.facts.iter().zip(run.causal_depths) {
             let elapsed = |since: Nanos| time.0 - since;
             match *fact {
                 Fact::Began { tx, .. } => costs.transactions.entry(tx).or_default().began = Some((time.0, *depth)),
@@ -169,7 +169,11 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
     report.checks.push(Check { name: MONEY_CONSERVED.name, verdict: check_money_conserved(run, undecided_writer_count, &costs) });
     report.checks.push(Check { name: RESPONSES_MATCH_DECISIONS.name, verdict: check_responses(run, report) });
     report.checks.push(check_history(&LINEARIZABLE, ObjectType::Kv, "the workload has no registers; set object = \"kv\""));
-    report.checks.push(check_history(&STRICT, ObjectType::ListAppend, "the workload has no lists; set object = \"list-append\""));
+    report.checks.push(check_history(
+        &STRICT_SERIALIZABLE,
+        ObjectType::ListAppend,
+        "the workload has no lists; set object = \"list-append\"",
+    ));
 
     let ledger = &report.outcome.ledger;
     // `work` and `worked` are the request and the response of the work phase, which precedes the commit protocol.
@@ -193,7 +197,7 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
         (UNDECIDED_TRANSACTIONS, Some(undecided.len() as f64)),
         (LOCKED_KEYS, Some(locked_key_count as f64)),
         (WRONG_HEURISTICS, Some(costs.wrong_guess_count as f64)),
-        (UNSERVED_OPERATIONS, Some(count_unserved(run, report, |_, _| true))),
+        (UNSERVED_OPERATIONS, Some(count_unanswered(run, report, |_, _| true))),
         (ABORT_RATE, per_transaction((decided - committed) as u64)),
         (MESSAGES_PER_TRANSACTION, per_transaction(sent)),
         (FORCED_WRITES, per_transaction(ledger.forced_writes)),
@@ -206,7 +210,7 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
         (LOCK_TIME, mean_seconds(&costs.lock_durations)),
     ];
     let metrics: Vec<_> = optional_metrics.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         let by_kind = ledger.by_kind().filter(|(_, tally)| tally.sent > 0);
         let describe_undecided = |(node, (tx, _, stage)): &(u32, (TxId, &[Access], &str))| {
             json!({ "node": format!("n{node}"), "transaction": tx.to_string(), "stage": stage })

@@ -41,7 +41,7 @@ pub struct TimerQueue {
 impl TimerQueue {
     /// Schedules `timer` to fire after `delay`, replacing any earlier deadline for that timer.
     pub fn set<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: TimerId, delay: Nanos) {
-        let deadline = ctx.elapsed_clock().saturating_add(delay);
+        let deadline = ctx.monotonic_clock().saturating_add(delay);
         if let Some(previous_deadline) = self.deadlines.insert(timer, deadline) {
             self.by_deadline.remove(&(previous_deadline, timer));
         }
@@ -80,7 +80,7 @@ impl TimerQueue {
     /// Sets the engine timer to the earliest deadline, or cancels the engine timer if the queue is empty.
     fn rearm_engine_timer<A: Actor<Timer = Timer>>(&self, ctx: &mut Context<'_, A>) {
         let Some((deadline, _)) = self.by_deadline.first() else { return ctx.cancel_timer(Timer::Deadline) };
-        let now = ctx.elapsed_clock();
+        let now = ctx.monotonic_clock();
         ctx.set_timer(Timer::Deadline, deadline.saturating_sub(now));
     }
 }

@@ -9,7 +9,7 @@ pub struct TxId {
     pub operation: OpId,
     /// The node that started the transaction.
     pub origin: NodeId,
-    /// Unique per `origin`: the node's restart count in the upper 32 bits and a counter in the lower 32. See [`UniqueNumbers`].
+    /// Unique per `origin`: the node's restart count in the upper 32 bits and a counter in the lower 32. See [`IdGenerator`].
     pub attempt: u64,
 }
 

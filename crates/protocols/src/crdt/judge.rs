@@ -120,7 +120,7 @@ fn origin_id(origin: Origin) -> u64 {
 }
 
 fn collect_events(run: &RunView<'_, Replica>) -> Vec<Event> {
-    let request_of = |request_id: OpId| run.exchanges.get(request_id.index()).map(|(request, _)| &request.data_request);
+    let request_of = |request_id: OpId| run.client_calls.get(request_id.index()).map(|(request, _)| &request.data_request);
     let to_event = |(Envelope { dot, causal_past, operation }, request_id): (&Envelope, Option<OpId>)| {
         let kind = to_event_kind(operation, request_id.and_then(request_of));
         Event { origin: origin_id(dot.origin), number: dot.number, past: to_checker_vector(causal_past), kind }

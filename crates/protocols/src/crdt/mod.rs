@@ -17,7 +17,6 @@ mod declarations;
 pub mod hybrid;
 mod judge;
 mod law_tests;
-mod measures;
 mod metrics;
 pub mod mistakes;
 pub mod monitor;
@@ -26,6 +25,7 @@ pub mod payments;
 pub mod replica;
 mod report;
 pub mod riak;
+mod statistics;
 pub mod types;
 
 pub use declarations::*;

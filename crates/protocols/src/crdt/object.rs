@@ -61,7 +61,7 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
 
     const MODEL: Model = match sequential_model(T::KIND) {
         Some(model) => model,
-        // A placeholder that is never used: for a type without a model, `concerns` excludes every request from the history.
+        // A placeholder that is never used: for a type without a model, the history is empty.
         None => Model::Counter,
     };
     const GUARANTEES: &'static [&'static str] = &[];
@@ -71,12 +71,12 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
     }
 
     /// Whether to record the request in the history.
-    fn concerns(_: &Request) -> bool {
+    fn is_in_history(_: &Request) -> bool {
         sequential_model(T::KIND).is_some()
     }
 
     /// Returns the key of the object that the request accesses, and the call on that object.
-    fn call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
         let (Add { key, .. } | Remove { key, .. } | Read { key }) = request.data_request else {
             unreachable!("only types without a model have other requests, and those types record no history")
         };
@@ -94,7 +94,7 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
         (if has_keys { intern_key(key, value_table) } else { Value::NULL }, call)
     }
 
-    fn answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {
         Some(match response {
             Response::Value(CrdtValue::Number(sum)) => Answer::Number(*sum),
             Response::Value(CrdtValue::Register(written)) => Answer::Value(intern_optional_value(*written, value_table)),

@@ -3,11 +3,11 @@
 
 use super::data::{AnyCrdt, AnyOperation, CrdtKind};
 use super::judge::{self, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
-use super::measures::mean;
 use super::metrics;
 use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
 use super::replica::message::{Envelope, Fact};
+use super::statistics::mean;
 use super::types::laws::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results_converge};
 use super::types::sets::all_tags;
 use super::types::{self, Crdt, Dot, Request};
@@ -43,7 +43,7 @@ pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Re
     report.metrics.push((metrics::OPERATION_SETS_COMPARED, run.monitor.digest_by_operation_set.len() as f64));
     add_type_specific_results(run, report);
     let states_are_small = state_sizes.iter().all(|size| *size <= STATE_BYTES_SHOWN_MAX);
-    report.evidence = run.with_evidence(|| build_evidence(protocol, run, report, states_are_small));
+    report.evidence = run.details_if_requested(|| build_evidence(protocol, run, report, states_are_small));
 }
 
 /// Builds the JSON evidence. Values are shown for the first live replica.
@@ -100,7 +100,7 @@ fn lost_amount(run: &RunView<'_, Replica>, report: &Report) -> Option<f64> {
         Request::Remove { amount, .. } => -i128::from(amount),
         _ => 0,
     };
-    let operations = run.exchanges.iter().zip(&report.outcome.operations);
+    let operations = run.client_calls.iter().zip(&report.outcome.operations);
     let acknowledged = operations.filter(|(_, outcome)| outcome.status == OperationStatus::Ok);
     let requested_sum: i128 = acknowledged.map(|((request, _), _)| requested_amount(&request.data_request)).sum();
     Some((run.options.initial_sum() + requested_sum - i128::from(final_sum)) as f64)
@@ -153,7 +153,7 @@ struct RequestedOperation<'a> {
     /// When the client sent the request, in seconds.
     invoked_at: f64,
     envelope: &'a Envelope,
-    /// The index of the client's request in `RunView::exchanges` (requests and responses) and in the operation outcomes.
+    /// The index of the client's request in `RunView::client_calls` and in the operation outcomes.
     request_index: usize,
 }
 
@@ -193,7 +193,7 @@ fn test_commutativity(run: &RunView<'_, Replica>, report: &Report) -> Value {
     let mut first_operations = requested_operations(run, report);
     first_operations.truncate(PERMUTED_OPERATIONS_MAX);
     let to_request = |RequestedOperation { envelope, request_index, .. }: &RequestedOperation<'_>| {
-        (envelope.dot.origin.node.0, run.exchanges[*request_index].0.data_request.clone())
+        (envelope.dot.origin.node.0, run.client_calls[*request_index].0.data_request.clone())
     };
     let requests: Vec<ReplicaRequest> = first_operations.iter().map(to_request).collect();
     let single_replica_requests: Vec<ReplicaRequest> = requests.iter().map(|(_, request)| (0, request.clone())).collect();
@@ -265,7 +265,7 @@ fn test_merge_laws(run: &RunView<'_, Replica>, report: &Report) -> Value {
     let merged_forwards = samples.iter().fold(initial_state.clone(), |joined, state| joined.merged(config, state));
     let merged_backwards = samples.iter().rev().fold(initial_state, |joined, state| joined.merged(config, state));
     // Ignore the edits of a recorded editing session, which wait for other replicas only to reproduce the recording.
-    let mut operations = run.exchanges.iter().zip(&report.outcome.operations);
+    let mut operations = run.client_calls.iter().zip(&report.outcome.operations);
     let needed_coordination = operations.any(|((request, _), outcome)| request.seen_counts.is_none() && needed_others(outcome));
     json!({
         "deterministic": merged_forwards == merged_backwards && !is_refuted(report, &[STRONGLY_CONVERGES, CONVERGES.name]),

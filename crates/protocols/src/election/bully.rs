@@ -21,7 +21,7 @@ use quorate_engine::trace::StateSummary;
 type Ctx<'a> = Context<'a, BullyNode>;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::validate)]
+#[options(finalize = Options::validate)]
 pub struct Options {
     #[option(group)]
     timing: TimingOptions,
@@ -113,7 +113,7 @@ pub struct BullyNode {
     phase: Phase,
     /// Identifies this node's current election.
     round: u64,
-    round_numbers: UniqueNumbers,
+    round_numbers: IdGenerator,
     /// For a candidate, the nodes that have replied `Halted`. For a leader, the nodes that have sent `Confirm` since the quorum
     /// timer was last restarted.
     supporters: BTreeSet<NodeId>,
@@ -286,7 +286,7 @@ impl Actor for BullyNode {
     }
 
     fn summary(&self) -> StateSummary {
-        self.role.summary([("", 0); 2])
+        self.role.summary(&[])
     }
 }
 

@@ -33,15 +33,15 @@ impl Object for Leader {
     }
 
     /// Excludes every request from the history, so `call` and `answer` are only placeholders.
-    fn concerns(_: &Request) -> bool {
+    fn is_in_history(_: &Request) -> bool {
         false
     }
 
-    fn call(_: &Request, _: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(_: &Request, _: &mut ValueTable) -> (Value, Call) {
         (Value::NULL, Call::Read)
     }
 
-    fn answer(_: &Leader, _: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(_: &Leader, _: &mut ValueTable) -> Option<Answer> {
         None
     }
 }

@@ -22,7 +22,7 @@ type Ctx<'a> = Context<'a, LeaseNode>;
 const MILLION: u128 = 1_000_000;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::validate)]
+#[options(finalize = Options::validate)]
 pub struct Options {
     #[option(group)]
     timing: TimingOptions,
@@ -123,7 +123,7 @@ pub struct LeaseNode {
 
 impl LeaseNode {
     fn start_election(&mut self, ctx: &mut Ctx<'_>) {
-        let now = ctx.elapsed_clock();
+        let now = ctx.monotonic_clock();
         if !self.can_grant(ctx.node(), now) {
             self.role.become_waiting(ctx);
             return schedule_candidacy(ctx, self.outgoing_grant.expires_at - now);
@@ -144,7 +144,7 @@ impl LeaseNode {
     }
 
     fn renew(&mut self, ctx: &mut Ctx<'_>) {
-        let now = ctx.elapsed_clock();
+        let now = ctx.monotonic_clock();
         ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
         self.request_grants(ctx, now, Message::Renew { requested_at: now });
     }
@@ -155,7 +155,7 @@ impl LeaseNode {
 
     /// Grants `holder` a lease unless another holder's grant is still valid. Returns whether the lease was granted.
     fn try_grant(&mut self, ctx: &mut Ctx<'_>, holder: NodeId, requested_at: u64) -> bool {
-        let now = ctx.elapsed_clock();
+        let now = ctx.monotonic_clock();
         if !self.can_grant(holder, now) {
             return false;
         }
@@ -169,7 +169,7 @@ impl LeaseNode {
 
     /// Records a grant. With valid grants from a majority, this node becomes the leader or extends its lease.
     fn handle_grant(&mut self, ctx: &mut Ctx<'_>, grantor: NodeId, requested_at: u64) {
-        let (options, now) = (ctx.options(), ctx.elapsed_clock());
+        let (options, now) = (ctx.options(), ctx.monotonic_clock());
         let is_released = requested_at < self.candidate_since && options.mistake != Some(Mistake::CountsReleased);
         if !self.is_requesting_grants() || is_released {
             return;
@@ -211,7 +211,7 @@ impl LeaseNode {
 
     /// Ends this node's candidacy or leadership, and releases its grants so that other candidates need not wait for their expiry.
     fn release_grants(&mut self, ctx: &mut Ctx<'_>) {
-        let now = ctx.elapsed_clock();
+        let now = ctx.monotonic_clock();
         self.role.become_waiting(ctx);
         self.handle_release(ctx.node(), now);
         ctx.broadcast(Message::Release { requested_at: now });
@@ -252,7 +252,7 @@ impl Actor for LeaseNode {
         ctx.fact(Fact::Started);
         let lease_duration = ctx.options().timing.leader_timeout;
         if ctx.restarts() > 0 && ctx.options().mistake != Some(Mistake::GrantsAfterRestart) {
-            self.outgoing_grant.expires_at = ctx.elapsed_clock() + lease_duration;
+            self.outgoing_grant.expires_at = ctx.monotonic_clock() + lease_duration;
         }
         schedule_candidacy(ctx, lease_duration);
     }
@@ -284,14 +284,14 @@ impl Actor for LeaseNode {
 
     /// Refuses the request if the lease has expired. After a pause, a request may be handled before the lease timer fires.
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        if self.role.is_leader() && ctx.elapsed_clock() >= self.lease_expiry {
+        if self.role.is_leader() && ctx.monotonic_clock() >= self.lease_expiry {
             return ctx.refuse(operation);
         }
         self.role.handle_request(ctx, operation, request);
     }
 
     fn summary(&self) -> StateSummary {
-        self.role.summary([("", 0); 2])
+        self.role.summary(&[])
     }
 
     fn reads_clocks(_: &Options) -> bool {

@@ -27,9 +27,9 @@ pub mod timing;
 
 use quorate::prelude::*;
 
-pub const BULLY: Protocol = Protocol::erased::<bully::BullyNode>();
-pub const RING: Protocol = Protocol::erased::<ring::RingNode>();
-pub const LEASE: Protocol = Protocol::erased::<lease::LeaseNode>();
-pub const CONSENSUS: Protocol = Protocol::erased::<consensus::ConsensusNode>();
+pub const BULLY: Protocol = Protocol::on_shared_engine::<bully::BullyNode>();
+pub const RING: Protocol = Protocol::on_shared_engine::<ring::RingNode>();
+pub const LEASE: Protocol = Protocol::on_shared_engine::<lease::LeaseNode>();
+pub const CONSENSUS: Protocol = Protocol::on_shared_engine::<consensus::ConsensusNode>();
 
 const FAMILY: &str = "election";

@@ -9,15 +9,15 @@ use quorate_engine::trace::StateSummary;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node started or restarted, and knows no leader yet.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     Started,
     /// A node halted itself, without an injected fault.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     Stopped,
     /// A node started an election.
     Candidate,
     /// A node became leader.
-    #[fact(leads = term)]
+    #[fact(becomes_leader, term_field = term)]
     Elected { term: u64 },
     /// A leader stepped down.
     #[fact(steps_down)]
@@ -25,7 +25,7 @@ pub enum Fact {
     /// A node started to follow a leader.
     Follows { leader: NodeId, term: u64 },
     /// A follower no longer knows a leader.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     LostLeader,
 }
 
@@ -96,18 +96,15 @@ impl Role {
         }
     }
 
-    /// The state shown in diagrams, with up to two protocol-specific (name, value) pairs. An empty name marks an unused pair.
-    pub fn summary(self, protocol_values: [(&'static str, u64); 2]) -> StateSummary {
+    /// The state shown in diagrams, with up to two protocol-specific (name, value) pairs.
+    pub fn summary(self, protocol_values: &[(&'static str, u64)]) -> StateSummary {
         let role = match self {
             Role::Waiting => "waiting",
             Role::Candidate => "candidate",
             Role::Follower { .. } => "follower",
             Role::Leader => "leader",
         };
-        let leader = self.followed_leader().map_or(("", 0), |leader| ("leader", u64::from(leader.0)));
-        let mut values = [protocol_values[0], protocol_values[1], leader];
-        // Move the unused pairs to the end.
-        values.sort_by_key(|(name, _)| name.is_empty());
-        StateSummary { role, is_highlighted: self.is_leader(), values }
+        let leader = self.followed_leader().map(|leader| ("leader", u64::from(leader.0)));
+        StateSummary::new(role, protocol_values.iter().copied().chain(leader)).highlighted_if(self.is_leader())
     }
 }

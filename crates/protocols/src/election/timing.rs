@@ -5,7 +5,7 @@ use quorate::prelude::*;
 use quorate::registry::Job;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = TimingOptions::validate)]
+#[options(finalize = TimingOptions::validate)]
 pub struct TimingOptions {
     /// Interval between the leader's heartbeats.
     #[option(name = "heartbeat", default = "100ms")]

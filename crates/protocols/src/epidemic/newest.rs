@@ -1,7 +1,7 @@
 //! Last-writer-wins registers, in which the newest entry of a key wins. Rumor mongering and `state-sync` share the entry type,
 //! and a monitor that checks that nodes neither roll back nor forget entries.
 
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate::prelude::*;
 
 /// A value that a client wrote under a key.
@@ -12,11 +12,11 @@ pub struct Entry {
     /// The Lamport time (Lamport 1978): the highest Lamport time that the writing node had seen for any key, plus 1.
     pub lamport_time: u64,
     /// The writing node and its sequence number. Breaks ties between equal Lamport times.
-    pub write_id: Update,
+    pub write_id: UpdateId,
 }
 
 /// `(Lamport time, write id)`. Timestamps are unique. For each key, the entry with the greatest timestamp wins.
-pub type Timestamp = (u64, Update);
+pub type Timestamp = (u64, UpdateId);
 
 impl Entry {
     pub fn timestamp(&self) -> Timestamp {
@@ -26,7 +26,12 @@ impl Entry {
 
 /// Applies a durable entry, and reports it to the engine, which tracks convergence. `operation` is the client's write, or `None`
 /// if the entry came from another node.
-pub fn apply_entry<A: Actor>(ctx: &mut Context<'_, A>, entries: &mut Sorted<u32, Entry>, entry: Entry, operation: Option<OpId>) {
+pub fn apply_entry<A: Actor>(
+    ctx: &mut Context<'_, A>,
+    entries: &mut SortedMap<u32, Entry>,
+    entry: Entry,
+    operation: Option<OpId>,
+) {
     let old = entries.get(entry.key).copied();
     entries.insert(entry.key, entry);
     match operation {

@@ -1,20 +1,20 @@
 //! A baseline without coordination or replication: each replica logs and applies its own clients' requests and sends no messages.
 //! Replicas never converge, so a scenario that expects convergence fails.
 
-use crate::harness::{RunView, VERIFIED, unknown_variant};
+use crate::harness::{DIGESTS_MATCH_STATES, RunView, unknown_variant};
 use crate::options::OptionError;
 use crate::registers::{Register, Request, Response};
 use crate::registry::{Check, CheckInfo, Job, Protocol, Report};
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate_check::{Verdict, register};
 use quorate_derive::Wire;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NoMessage, NoTimer, NodeId, OpId, Time, Update, Wire};
+use quorate_engine::{Actor, Context, NoMessage, NoTimer, NodeId, OpId, Time, UpdateId, Wire};
 use quorate_harness::declaration::Declaration;
 use std::collections::VecDeque;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<LocalProtocol>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<LocalProtocol>();
 
 const NO_MESSAGES_CHECK: &str = "no-messages";
 const REGISTER_CHECK: &str = "register";
@@ -31,7 +31,7 @@ impl Declaration for LocalProtocol {
     // Each replica has its own independent registers, so the protocol guarantees no consistency model.
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = &[
-        VERIFIED,
+        DIGESTS_MATCH_STATES,
         CheckInfo::new(NO_MESSAGES_CHECK, "replicas send each other no messages"),
         CheckInfo::new(REGISTER_CHECK, "each replica ends with the last value that its own clients wrote"),
     ];
@@ -55,7 +55,7 @@ impl Declaration for LocalProtocol {
         let verdict = verdicts.find(|verdict| *verdict != Verdict::Ok).unwrap_or(Verdict::Ok);
         report.checks.push(Check { name: REGISTER_CHECK, verdict });
         let update_counts = run.replicas.iter().map(|replica| replica.as_ref().map_or(0, |replica| replica.applied_count));
-        report.evidence = run.with_evidence(|| {
+        report.evidence = run.details_if_requested(|| {
             serde_json::json!({
                 "coordination_required": message_count > 0,
                 "messages_between_replicas": message_count,
@@ -71,7 +71,7 @@ const NODES_SHOWN_MAX: usize = 100;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Replica {
     /// For each key: `(value, id of the write that set the value)`.
-    values: Sorted<u32, (u64, Update)>,
+    values: SortedMap<u32, (u64, UpdateId)>,
     /// The number of writes that are durable and applied.
     applied_count: u32,
     /// Logged writes that are not durable yet, in log order, each with the id of its client request.
@@ -87,9 +87,9 @@ pub struct Write {
 
 impl Replica {
     /// Applies a write. Returns the id of the overwritten write, if any, and the id of the new write.
-    fn apply(&mut self, ctx: &mut Context<'_, Replica>, write: &Write) -> (Option<Update>, Update) {
+    fn apply(&mut self, ctx: &mut Context<'_, Replica>, write: &Write) -> (Option<UpdateId>, UpdateId) {
         self.applied_count += 1;
-        let update = Update { origin: ctx.node(), number: self.applied_count };
+        let update = UpdateId { origin: ctx.node(), number: self.applied_count };
         let overwritten = self.values.get(write.key).map(|(_, update)| *update);
         self.values.insert(write.key, (write.value, update));
         (overwritten, update)
@@ -107,11 +107,11 @@ impl Actor for Replica {
     type Monitor = ();
 
     fn summary(&self) -> StateSummary {
-        StateSummary { role: "", is_highlighted: false, values: [("applied", u64::from(self.applied_count)), ("", 0), ("", 0)] }
+        StateSummary::without_role([("applied", u64::from(self.applied_count))])
     }
 
     fn new(_: NodeId, _: u32, (): &()) -> Replica {
-        Replica { values: Sorted::default(), applied_count: 0, unsynced_writes: VecDeque::new() }
+        Replica { values: SortedMap::default(), applied_count: 0, unsynced_writes: VecDeque::new() }
     }
 
     fn recover(&mut self, ctx: &mut Context<'_, Replica>, records: &[Write]) {
@@ -166,7 +166,7 @@ impl Actor for Replica {
 fn check_registers(run: &RunView<'_, Replica>, report: &Report, node: u32, replica: &Replica) -> Verdict {
     let mut acknowledged_writes: Vec<(register::Write, Time)> = Vec::new();
     let mut possible_writes: Vec<register::Write> = Vec::new();
-    for ((request, _), outcome) in run.exchanges.iter().zip(&report.outcome.operations) {
+    for ((request, _), outcome) in run.client_calls.iter().zip(&report.outcome.operations) {
         // Replicas do not deduplicate, so a retried write may have taken effect at any replica, and more than once.
         let is_retried = outcome.retries() > 0 && outcome.status != OperationStatus::Refused;
         let acknowledged = outcome.status == OperationStatus::Ok && !is_retried;

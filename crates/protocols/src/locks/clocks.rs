@@ -22,7 +22,7 @@ impl Clock {
     /// Returns the current reading in nanoseconds.
     pub(super) fn read(self, ctx: &mut Ctx<'_>) -> i64 {
         match self {
-            Clock::Elapsed => ctx.elapsed_clock().cast_signed(),
+            Clock::Elapsed => ctx.monotonic_clock().cast_signed(),
             Clock::Wall => ctx.wall_clock(),
         }
     }

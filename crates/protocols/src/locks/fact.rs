@@ -26,19 +26,19 @@ pub enum Fact {
     /// The resource rejected a read or a write.
     Rejected(Lease),
     /// A server became the leader or the primary, in this term or epoch.
-    #[fact(leads = 0)]
+    #[fact(becomes_leader, term_field = 0)]
     Elected(u64),
     /// A server stopped being the leader or the primary.
-    #[fact(unnamed, steps_down)]
+    #[fact(no_trigger, steps_down)]
     Deposed,
     /// A node restarted after a crash.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     Restarted { elapsed: u64 },
     /// The resource found this access at `index` in its log after a restart.
     // Needed because the resource may have crashed after logging the access but before reporting `Accepted`.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     Recovered { index: usize, access: Access },
     /// A server read its clock at the start or the end of a lease.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     ClockRead(Clock, i64),
 }

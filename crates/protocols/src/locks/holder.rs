@@ -26,7 +26,7 @@ pub(super) struct Holder {
     phase: Phase,
     /// The server to ask next: the presumed leader or primary. Redlock asks all servers.
     target_server: NodeId,
-    lease_numbers: UniqueNumbers,
+    lease_numbers: IdGenerator,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -74,7 +74,7 @@ impl Holder {
             pending_updates: VecDeque::new(),
             phase: Phase::Idle,
             target_server: NodeId(0),
-            lease_numbers: UniqueNumbers::default(),
+            lease_numbers: IdGenerator::default(),
         }
     }
 
@@ -94,11 +94,11 @@ impl Holder {
             self.phase = Phase::Idle;
             return ctx.cancel_timer(Timer::Holder);
         };
-        let (id, requested_at) = (LeaseId { holder: ctx.node(), number: self.lease_numbers.next(ctx) }, ctx.elapsed_clock());
+        let (id, requested_at) = (LeaseId { holder: ctx.node(), number: self.lease_numbers.next(ctx) }, ctx.monotonic_clock());
         // A hash stands in for Redlock's random value, because exhaustive exploration would branch on every random choice.
         let lease = Lease { key, id, token: (id, requested_at).wire_digest() };
         self.phase = Phase::Acquiring(Attempt { lease, requested_at, granted_by: Vec::new(), refused_by: BTreeSet::new() });
-        ctx.add_cause(operation);
+        ctx.attribute_to(operation);
         ctx.fact(Fact::Requested { key, elapsed: requested_at });
         self.send_to_servers(ctx, Message::Acquire { key, id });
         ctx.set_timer(Timer::Holder, ctx.options().reply_timeout);
@@ -120,7 +120,7 @@ impl Holder {
             return;
         }
         let lease = if is_redlock(options) { attempt.lease } else { granted };
-        let now = ctx.elapsed_clock();
+        let now = ctx.monotonic_clock();
         let valid_until = options.usable_lease_duration()
             + if options.has_mistake(Mistake::CountsLeaseFromGrant) { now } else { attempt.requested_at };
         if now >= valid_until {
@@ -155,7 +155,7 @@ impl Holder {
             return;
         }
         // Checking the lease again just before the write would not make the write safe: a pause can follow any check.
-        let elapsed = ctx.elapsed_clock();
+        let elapsed = ctx.monotonic_clock();
         if elapsed + ctx.options().work_duration >= *valid_until {
             return self.release_and_retry(ctx);
         }
@@ -192,7 +192,7 @@ impl Holder {
             }
             Phase::Holding { lease, valid_until, step } => (*lease, *valid_until, step),
         };
-        let (operation, has_expired) = (self.pending_updates[0].operation, ctx.elapsed_clock() >= valid_until);
+        let (operation, has_expired) = (self.pending_updates[0].operation, ctx.monotonic_clock() >= valid_until);
         match *step {
             SectionStep::Working(value) => {
                 *step = SectionStep::Writing(value);
@@ -217,7 +217,7 @@ impl Holder {
 
     fn release(&mut self, ctx: &mut Ctx<'_>) {
         if let Phase::Holding { lease, .. } = self.phase {
-            let elapsed = ctx.elapsed_clock();
+            let elapsed = ctx.monotonic_clock();
             ctx.fact(Fact::Released { elapsed });
             self.send_to_servers(ctx, Message::Release(lease));
         }
@@ -265,7 +265,7 @@ impl Holder {
             Phase::Acquiring(_) | Phase::BackingOff => ("waiting for the lock", None),
             Phase::Holding { lease, .. } => ("holding the lock", Some(("token", lease.token))),
         };
-        StateSummary { role, is_highlighted: token.is_some(), values: [token.unwrap_or_default(), ("", 0), ("", 0)] }
+        StateSummary::new(role, token).highlighted_if(token.is_some())
     }
 }
 

@@ -29,10 +29,10 @@ mod servers;
 
 use quorate::prelude::Protocol;
 
-pub const LEASE_LOCK: Protocol = without_elected_fact(Protocol::erased::<declarations::LeaseLock>());
-pub const REPLICATED_LOCK: Protocol = Protocol::erased::<declarations::ReplicatedLock>();
-pub const RAFT_LOCK: Protocol = Protocol::erased::<declarations::RaftLock>();
-pub const REDLOCK: Protocol = without_elected_fact(Protocol::erased::<declarations::Redlock>());
+pub const LEASE_LOCK: Protocol = without_elected_fact(Protocol::on_shared_engine::<declarations::LeaseLock>());
+pub const REPLICATED_LOCK: Protocol = Protocol::on_shared_engine::<declarations::ReplicatedLock>();
+pub const RAFT_LOCK: Protocol = Protocol::on_shared_engine::<declarations::RaftLock>();
+pub const REDLOCK: Protocol = without_elected_fact(Protocol::on_shared_engine::<declarations::Redlock>());
 
 /// Removes the fact `elected` from the declaration of a service that has no elections. Reports measure the time without a leader
 /// for any protocol that declares such a fact.

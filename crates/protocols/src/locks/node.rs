@@ -62,7 +62,7 @@ impl Actor for Node {
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         if ctx.restarts() > 0 {
-            let elapsed = ctx.elapsed_clock();
+            let elapsed = ctx.monotonic_clock();
             ctx.fact(Fact::Restarted { elapsed });
         }
         if matches!(self.role, Role::Single(_) | Role::Resource(_)) && detect_lost_disk(ctx, records, Record::LostDisk) {
@@ -133,7 +133,7 @@ impl Actor for Node {
             Role::Redlock(server) => server.summary(),
             Role::Resource(resource) => resource.summary(),
             Role::HolderOnly => self.holder.summary(),
-            Role::LostDisk => StateSummary { role: "lost its disk", ..StateSummary::default() },
+            Role::LostDisk => StateSummary::new("lost its disk", []),
         }
     }
 

@@ -11,7 +11,7 @@ use quorate_engine::time::format_duration;
 
 /// The options that all lock services share. Each service's declaration sets the fields marked `computed`.
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::validate)]
+#[options(finalize = Options::validate)]
 pub struct Options {
     /// How long a server keeps a lock for its holder, measured on the server's clock.
     #[option(name = "lease", default = "1s")]
@@ -72,7 +72,7 @@ pub enum RestartPolicy {
 }
 
 #[derive(Clone, Copy, Debug, Options)]
-#[options(complete = FailoverOptions::validate)]
+#[options(finalize = FailoverOptions::validate)]
 pub struct FailoverOptions {
     /// Interval between the primary's heartbeats. Each heartbeat contains all locks.
     #[option(name = "heartbeat", default = "50ms")]

@@ -56,7 +56,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let observations = Observations::collect(run, &faults);
     add_checks(run, &observations, &faults, report);
     add_metrics(run, &observations, report);
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         let mut acquisitions_by_holder: BTreeMap<NodeId, u64> = BTreeMap::new();
         observations.tenures().for_each(|tenure| *acquisitions_by_holder.entry(tenure.lease.id.holder).or_default() += 1);
         let acquisitions_by_holder: Map<String, Value> =

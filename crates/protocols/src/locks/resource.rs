@@ -159,14 +159,13 @@ impl Resource {
                 AfterSync::ReplyToClient(operation, value) => ctx.reply(operation, Response::Count(value)),
             }
         }
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 
     /// Shows the write count and the sum of all counters in diagrams. With increments of 1, a lower sum reveals lost updates.
     pub(super) fn summary(&self) -> StateSummary {
         let sum = self.counters.values().fold(0, |sum: i64, counter| sum.wrapping_add(counter.value));
-        let value = u64::try_from(sum).map_or(("", 0), |sum| ("value", sum));
-        let values = [("writes", self.applied_operations.len() as u64), value, ("", 0)];
-        StateSummary { role: "resource", is_highlighted: false, values }
+        let value = u64::try_from(sum).map_or(StateSummary::NO_VALUE, |sum| ("value", sum));
+        StateSummary::new("resource", [("writes", self.applied_operations.len() as u64), value])
     }
 }

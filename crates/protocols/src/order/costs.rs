@@ -55,7 +55,7 @@ struct Moment {
 impl MessageTimelines {
     pub(crate) fn collect<A: BroadcastActor>(run: &RunView<'_, A>) -> MessageTimelines {
         let mut by_message: BTreeMap<MessageId, MessageTimeline> = BTreeMap::new();
-        for (&(time, node, ref fact), &depth) in run.facts.iter().zip(run.depths) {
+        for (&(time, node, ref fact), &depth) in run.facts.iter().zip(run.causal_depths) {
             let Some(event) = A::to_broadcast_event(fact) else { continue };
             let (timeline, now) = (by_message.entry(event.id).or_default(), Moment { time, depth });
             if event.kind == EventKind::Broadcast {

@@ -54,8 +54,8 @@ impl<Action> Log<Action> {
 
     /// Starts a forced write if one is needed and none is in progress.
     pub(super) fn force_if_needed<A: Actor>(&mut self, ctx: &mut Context<'_, A>) {
-        if self.position_to_force > self.journal.durable() {
-            self.journal.force(ctx);
+        if self.position_to_force > self.journal.durable_count() {
+            self.journal.sync_if_idle(ctx);
         }
     }
 
@@ -65,6 +65,6 @@ impl<Action> Log<Action> {
     }
 
     pub(super) fn durable_count(&self) -> u64 {
-        self.journal.durable()
+        self.journal.durable_count()
     }
 }

@@ -28,4 +28,4 @@ pub mod sequencer;
 pub mod via_consensus;
 
 /// Identifies a message by the node that first sent it (`origin`) and by a 1-based counter at that node (`number`).
-pub type MessageId = quorate_engine::Update;
+pub type MessageId = quorate_engine::UpdateId;

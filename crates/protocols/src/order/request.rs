@@ -45,7 +45,7 @@ impl Object for ChannelBroadcast {
         })
     }
 
-    fn call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
         match *request {
             Request::Broadcast { channel, value } => {
                 (intern_key(channel, value_table), Call::Add(intern_value(value, value_table)))
@@ -54,7 +54,7 @@ impl Object for ChannelBroadcast {
         }
     }
 
-    fn answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {
         Some(match response {
             Response::Done => Answer::Done,
             Response::Values(values) => Answer::Values(values.iter().map(|value| intern_value(*value, value_table)).collect()),
@@ -63,5 +63,5 @@ impl Object for ChannelBroadcast {
 }
 
 pub(crate) fn count_broadcast_requests<A: Actor<Request = Request>>(run: &RunView<'_, A>) -> usize {
-    run.exchanges.iter().filter(|(request, _)| matches!(request, Request::Broadcast { .. })).count()
+    run.client_calls.iter().filter(|(request, _)| matches!(request, Request::Broadcast { .. })).count()
 }

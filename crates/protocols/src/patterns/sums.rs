@@ -42,14 +42,14 @@ impl<AddResult: 'static> Object for Sums<AddResult> {
         })
     }
 
-    fn call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
         match *request {
             Request::Add { key, amount } => (intern_key(key, value_table), Call::Increment(i64::from(amount))),
             Request::Read(key) => (intern_key(key, value_table), Call::Read),
         }
     }
 
-    fn answer(response: &Response<AddResult>, _: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Response<AddResult>, _: &mut ValueTable) -> Option<Answer> {
         Some(match response {
             Response::Added(_) => Answer::Done,
             Response::Sum(sum) => Answer::Number(sum.cast_signed()),

@@ -4,7 +4,7 @@ use crate::consensus::raft::server::Raft;
 use quorate_check::Verdict;
 use quorate_check::history::{History, Init, Operation, Outcome, TimeUnit, ValueTable};
 use quorate_engine::Time;
-use quorate_harness::judge::{Hold, check_written, history_adapter, order_checks};
+use quorate_harness::judge::{LockInterval, check_reads_were_written, history_adapter, total_order_checks};
 use quorate_harness::machine::{Access, Object, Request, Response};
 use quorate_harness::registry::Check;
 
@@ -29,9 +29,10 @@ fn build_history(object: Object, test_operations: &[TestOperation]) -> History {
 }
 
 /// Asserts that exactly the checks named in `expected` fail. `holds` lists the periods in which clients held locks.
-fn assert_failed_checks(object: Object, test_operations: &[TestOperation], holds: &[Hold], expected: &[&str]) {
+fn assert_failed_checks(object: Object, test_operations: &[TestOperation], holds: &[LockInterval], expected: &[&str]) {
     let history = build_history(object, test_operations);
-    let checks: Vec<Check> = order_checks(object, &history, holds).into_iter().chain([check_written(object, &history)]).collect();
+    let checks: Vec<Check> =
+        total_order_checks(object, &history, holds).into_iter().chain([check_reads_were_written(object, &history)]).collect();
     assert_eq!(checks.len(), 6, "five order checks, and the check that reads return only written values");
     for Check { name, verdict } in &checks {
         assert!(!matches!(verdict, Verdict::Unknown(_)), "{name}: {}", verdict.evidence());
@@ -81,9 +82,9 @@ fn a_counter_that_counts_twice_is_caught() {
 }
 
 /// A hold on the lock for key 1, from `start` until the holder requests the release at `end` (forever if `end` is `None`).
-fn hold(holder: u32, token: u64, start: u64, end: Option<u64>) -> Hold {
+fn hold(holder: u32, token: u64, start: u64, end: Option<u64>) -> LockInterval {
     let moment = |at: u64| (Time(at), at as u32); // (time, event number)
-    Hold { key: 1, holder, token, acquired_at: moment(start), release_requested_at: end.map(moment) }
+    LockInterval { key: 1, holder, token, acquired_at: moment(start), release_requested_at: end.map(moment) }
 }
 
 fn acquire(client: i64, token: u64, start: i64, end: i64) -> TestOperation {
@@ -118,6 +119,6 @@ fn tokens_that_decrease_or_repeat_are_caught() {
     assert_failed_checks(Object::Lock, &test_operations, &[hold(0, 2, 10, Some(20)), hold(1, 1, 50, None)], &["fencing-tokens"]);
     let test_operations = [acquire(0, 1, 0, 10), release(0, 1, 20, 30), acquire(1, 1, 40, 50)];
     assert_failed_checks(Object::Lock, &test_operations, &[hold(0, 1, 10, Some(20)), hold(1, 1, 50, None)], &["fencing-tokens"]);
-    let hold_on_other_key = Hold { key: 2, ..hold(1, 1, 50, None) };
+    let hold_on_other_key = LockInterval { key: 2, ..hold(1, 1, 50, None) };
     assert_failed_checks(Object::Lock, &test_operations, &[hold(0, 1, 10, Some(20)), hold_on_other_key], &[]);
 }

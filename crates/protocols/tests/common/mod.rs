@@ -1,7 +1,7 @@
 //! Shared fixtures for the tests that run every protocol of the registry. A [`World`] is a fault schedule with a workload. Both
 //! depend only on the seed, so a correct protocol and the deliberately broken variants of it face the same conditions.
 
-use crate::script::{crash_at, fault_at, job, operation_at, read_at, restart_at, single_node, with_disks};
+use crate::script::{Key, ToNode, crash_at, fault_at, job, operation_at, read_at, restart_at, single_node, with_disks};
 use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
@@ -24,8 +24,7 @@ pub(crate) enum World {
     Partition,
     /// Slow disks, and crashes of one, some or all nodes at random times, some of them during a partition.
     Crashes,
-    /// No faults.
-    Calm,
+    FaultFree,
 }
 
 pub(crate) const FAULTY_WORLDS: [World; 2] = [World::Partition, World::Crashes];
@@ -34,7 +33,7 @@ impl World {
     pub(crate) fn setup(self, seed: u64) -> Setup {
         let latency = Distribution::Uniform { low_ns: MILLISECOND, high_ns: 20 * MILLISECOND };
         let skew = Spread::Uniform(-300 * MILLISECOND as i64, 300 * MILLISECOND as i64);
-        let calm = Setup {
+        let fault_free = Setup {
             clients: 1,
             clocks: ClockGroup::of_all(NODE_COUNT, skew, Spread::Uniform(-50_000, 50_000)),
             round: 200 * MILLISECOND,
@@ -44,18 +43,18 @@ impl World {
         let five_percent = Probability::from_f64(0.05).expect("0.05 is a valid probability");
         let lossy = Network::mesh(Link { loss: five_percent, duplication: five_percent, ..Link::faultless(latency) });
         match self {
-            World::Calm => calm,
-            World::Partition => Setup { network: lossy, faults: partition_faults(), ..calm },
+            World::FaultFree => fault_free,
+            World::Partition => Setup { network: lossy, faults: partition_faults(), ..fault_free },
             World::Crashes => {
                 let sync_time = Distribution::Uniform { low_ns: 2 * MILLISECOND, high_ns: 15 * MILLISECOND };
-                with_disks(Setup { clients: CLIENT_COUNT, network: lossy, faults: random_crashes(seed), ..calm }, sync_time)
+                with_disks(Setup { clients: CLIENT_COUNT, network: lossy, faults: random_crashes(seed), ..fault_free }, sync_time)
             }
         }
     }
 
     pub(crate) fn workload(self, seed: u64) -> Vec<ScheduledOperation> {
         match self {
-            World::Partition | World::Calm => scripted_workload(),
+            World::Partition | World::FaultFree => scripted_workload(),
             World::Crashes => random_workload(seed),
         }
     }
@@ -86,7 +85,7 @@ fn partition_faults() -> Vec<ScheduledFault> {
     ]
 }
 
-/// The workload of [`World::Partition`] and [`World::Calm`]: sequential writes to different replicas, two concurrent writes,
+/// The workload of [`World::Partition`] and [`World::FaultFree`]: sequential writes to different replicas, two concurrent writes,
 /// writes on both sides of the partition, and reads.
 fn scripted_workload() -> Vec<ScheduledOperation> {
     let update = |at_ms, to, key, amount| operation_at(at_ms, to, ClientOperation::Update { key, amount });
@@ -102,10 +101,10 @@ fn scripted_workload() -> Vec<ScheduledOperation> {
         update(7_100, 4, 4, 9),
         update(8_000, 1, 1, 1),
         update(8_200, 3, 4, 3),
-        read_at(8_500, 0, 4),
-        read_at(8_500, 3, 4),
+        read_at(8_500, ToNode(0), Key(4)),
+        read_at(8_500, ToNode(3), Key(4)),
         update(13_000, 3, 5, 8),
-        read_at(14_000, 2, 1),
+        read_at(14_000, ToNode(2), Key(1)),
         update(14_000, 2, 5, 3),
     ]
 }
@@ -198,7 +197,7 @@ fn random_workload(seed: u64) -> Vec<ScheduledOperation> {
     }
     for (node, key) in (0..NODE_COUNT).flat_map(|node| (0..3).map(move |key| (node, key))) {
         let at_ms = (FAULTS_END + 5 * SECOND) / MILLISECOND + u64::from(node * 3 + key);
-        operations.push(ScheduledOperation { client: node, ..read_at(at_ms, node, key) });
+        operations.push(ScheduledOperation { client: node, ..read_at(at_ms, ToNode(node), Key(key)) });
     }
     operations
 }

@@ -137,7 +137,7 @@ impl Side {
         *done += 1;
         let dot = Origin { node: NodeId(origin), generation: 0 }.dot(*done);
         let operation =
-            self.state.prepare(config, request, &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut |_| 0 })?;
+            self.state.prepare(config, request, &mut PrepareContext { dot, wall_clock: 0, random_below: &mut |_| 0 })?;
         self.state.apply(config, dot, &operation);
         Ok(())
     }

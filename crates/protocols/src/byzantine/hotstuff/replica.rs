@@ -180,6 +180,6 @@ impl Actor for Replica {
         let HardState { view, locked_view, .. } = self.hard_state;
         let values =
             [("view", view.into()), ("locked", locked_view.into()), ("decided", self.block_tree.decided_height().into())];
-        StateSummary { role: if is_leader { "leader" } else { "replica" }, is_highlighted: is_leader, values }
+        StateSummary::new(if is_leader { "leader" } else { "replica" }, values).highlighted_if(is_leader)
     }
 }

@@ -217,6 +217,6 @@ impl Actor for Replica {
         };
         let values =
             [("view", self.view.into()), ("executed", self.last_executed.into()), ("stable", self.stable_sequence().into())];
-        StateSummary { role, is_highlighted: self.is_primary(), values }
+        StateSummary::new(role, values).highlighted_if(self.is_primary())
     }
 }

@@ -81,7 +81,7 @@ impl Node {
     pub(super) fn send_accepted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.acceptor_states.get(&tx) else { return };
         let options = ctx.options();
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         if !options.faster {
             return self.send_or_handle(ctx, options.first_leader(tx), Message::Accepted(tx, Reads::new()));
         }

@@ -91,7 +91,7 @@ impl Node {
         let Some(state) = self.leader_states.remove(&tx) else { return };
         self.timers.cancel(ctx, TimerId::BallotTimeout(tx));
         let commit = decision.is_commit();
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Decided { tx, commit });
         self.known_outcomes.insert(tx, commit);
         let is_recovery = !matches!(state.stage, Stage::Voting(_));

@@ -36,7 +36,7 @@ use options::Options;
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
-pub const PROTOCOL: Protocol = Protocol::erased::<CommitDeclaration<Node>>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<Node>>();
 
 impl CommitProtocol for Node {
     const NAME: &'static str = "paxos-commit";

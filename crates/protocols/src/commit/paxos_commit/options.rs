@@ -6,7 +6,7 @@ use crate::registry::Job;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::place_acceptors)]
+#[options(finalize = Options::place_acceptors)]
 pub struct Options {
     #[option(group)]
     pub common: CommonOptions,

@@ -51,7 +51,7 @@ impl Node {
         let Some(transaction) = self.client_table.transaction(operation) else { return };
         let mut accesses = transaction.by_participant(ctx.options().common.participant_count);
         let participants: Vec<NodeId> = accesses.keys().copied().collect();
-        ctx.add_cause(operation);
+        ctx.attribute_to(operation);
         let tx = self.client_table.begin(ctx, operation, &participants);
         let accesses = accesses.remove(&ctx.node()).unwrap_or_default();
         self.handle_prepare(ctx, tx, Work::new(accesses, participants));
@@ -77,7 +77,7 @@ impl Node {
 
     /// Called once a transaction holds its locks. Executes the reads and logs a yes vote, or votes no on an overdraft.
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Locked(tx));
         self.timers.cancel(ctx, TimerId::LockTimeout(tx));
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
@@ -97,7 +97,7 @@ impl Node {
         state.stage = Stage::Prepared;
         let (participants, values) = (state.work.participants.clone(), state.values_read.clone());
         let options = ctx.options();
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
         self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout);
         let leader = options.first_leader(tx);
@@ -126,7 +126,7 @@ impl Node {
 
     /// Called once the abort is durable. Sends the no vote to the leader.
     pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: false });
         ctx.fact(Fact::Applied { tx, commit: false });
         self.send_or_handle(ctx, ctx.options().first_leader(tx), Message::NoVote(tx, abort_reason));
@@ -158,7 +158,7 @@ impl Node {
             return;
         }
         if is_participating {
-            ctx.add_cause(tx.operation);
+            ctx.attribute_to(tx.operation);
             ctx.fact(Fact::Applied { tx, commit });
         }
         self.finish_locally(ctx, tx, commit);

@@ -46,7 +46,7 @@ impl Node {
         let Some(transaction) = self.client_table.transaction(operation) else { return };
         let accesses = transaction.by_participant(ctx.options().common.participant_count);
         let participants: Vec<NodeId> = accesses.keys().copied().collect();
-        ctx.add_cause(operation);
+        ctx.attribute_to(operation);
         let tx = self.client_table.begin(ctx, operation, &participants);
         let state = CoordinatorState { participants: participants.clone(), ..CoordinatorState::default() };
         self.coordinator_states.insert(tx, state);
@@ -150,7 +150,7 @@ impl Node {
 
     /// Announces a decision that this node has made as the coordinator or as the leader of a termination attempt.
     pub(super) fn announce_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         if self.decisions.insert(tx, commit).is_none() {
             ctx.fact(Fact::Decided { tx, commit });
         }

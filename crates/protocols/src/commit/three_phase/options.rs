@@ -6,7 +6,7 @@ use crate::registry::Job;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::check_commit_quorum)]
+#[options(finalize = Options::check_commit_quorum)]
 pub struct Options {
     #[option(group)]
     pub common: CommonOptions,

@@ -97,7 +97,7 @@ impl Node {
 
     /// Called once a transaction holds its locks. Executes the reads and logs a yes vote, or votes no on an overdraft.
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Locked(tx));
         self.timers.cancel(ctx, TimerId::LockTimeout(tx));
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
@@ -114,7 +114,7 @@ impl Node {
     pub(super) fn handle_yes_vote_durable(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else { return };
         state.stage = Stage::Ready;
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
         self.restart_decision_timer(ctx, tx);
         self.send_yes_vote(ctx, tx);
@@ -137,7 +137,7 @@ impl Node {
 
     /// Called once the abort is durable. Sends the no vote; a restart can no longer make this node vote yes.
     pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: false });
         ctx.fact(Fact::Applied { tx, commit: false });
         self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::No(abort_reason)));
@@ -177,7 +177,7 @@ impl Node {
         match state.stage {
             Stage::Precommitting => {
                 state.stage = Stage::Precommitted;
-                ctx.add_cause(tx.operation);
+                ctx.attribute_to(tx.operation);
                 ctx.fact(Fact::Precommitted(tx));
                 self.restart_decision_timer(ctx, tx);
             }
@@ -226,7 +226,7 @@ impl Node {
             }
             return;
         };
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Applied { tx, commit });
         self.resource.record_outcome(tx, &state.work.accesses, commit);
         self.journal.append(ctx, Record::Applied { tx, commit });

@@ -109,7 +109,7 @@ impl Node {
         let Some(transaction) = self.client_table.transaction(operation) else { return };
         let options = ctx.options();
         let accesses = transaction.by_participant(options.common.participant_count);
-        ctx.add_cause(operation);
+        ctx.attribute_to(operation);
         let tx = self.client_table.begin(ctx, operation, &voters(options, &accesses));
         self.coordinator_states.insert(tx, CoordinatorState::new(accesses.clone()));
         if !options.has_work_phase() {
@@ -244,7 +244,7 @@ impl Node {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         let Stage::Deciding(own_decision) = state.stage else { return };
         let (receivers, reads) = (state.decision_receivers(commit), std::mem::take(&mut state.reads));
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Decided { tx, commit });
         self.decisions.insert(tx, commit);
         let (is_central, originated_here) = (options.form == Form::Central, tx.origin == ctx.node());

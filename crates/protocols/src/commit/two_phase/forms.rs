@@ -26,7 +26,7 @@ impl Node {
         let Some(state) = self.participant_states.get(&tx) else { return };
         let mut reads = state.earlier_reads.clone();
         reads.insert(ctx.node(), state.values_read.clone());
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
         ctx.fact(Fact::Decided { tx, commit: true });
         self.decisions.insert(tx, true);

@@ -122,7 +122,7 @@ impl Node {
         ctx.fact(Fact::HeuristicDecision { tx, commit });
         self.heuristic_decisions.insert(tx, commit);
         self.journal.append(ctx, Record::HeuristicDecision { tx, commit });
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
         // Release the locks, but keep asking for the real decision in order to detect a wrong guess.
         self.release_locks(ctx, tx);
     }

@@ -4,11 +4,11 @@ use super::super::report::MONEY_CONSERVED;
 use crate::commit::{AGREEMENT, Access, CommonOptions, LockPolicy, RetryOptions, TxId};
 use crate::options::OptionError;
 use crate::registry::Job;
-use crate::replication::judge::STRICT;
+use crate::replication::judge::STRICT_SERIALIZABLE;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::check_combinations)]
+#[options(finalize = Options::resolve_and_validate)]
 pub struct Options {
     #[option(group)]
     pub common: CommonOptions,
@@ -107,12 +107,12 @@ pub enum Mistake {
     #[variant("prepared-amnesia", caught_by = MONEY_CONSERVED.name)]
     VoteBeforeSync,
     /// A participant releases its locks when it votes, so other transactions can access the keys before the decision.
-    #[variant(caught_by = STRICT.name)]
+    #[variant(caught_by = STRICT_SERIALIZABLE.name)]
     EarlyRelease,
 }
 
 impl Options {
-    fn check_combinations(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
+    fn resolve_and_validate(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
         let error = |field, message: &str| Err(OptionError { field, message: message.to_string() });
         let is_central = self.form == Form::Central;
         if self.read_only && (!is_central || self.concurrency == LockPolicy::Optimistic) {

@@ -132,7 +132,7 @@ impl Node {
     }
 
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Locked(tx));
         self.timers.cancel(ctx, TimerId::LockTimeout(tx));
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
@@ -175,7 +175,7 @@ impl Node {
         let options = ctx.options();
         let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else { return };
         state.stage = Stage::Prepared;
-        ctx.add_cause(tx.operation);
+        ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
         self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout);
         self.schedule_heuristic_decision(ctx, tx);
@@ -313,7 +313,7 @@ impl Node {
             if commit {
                 self.resource.store.apply(&state.accesses);
             }
-            ctx.add_cause(tx.operation);
+            ctx.attribute_to(tx.operation);
             if is_voter {
                 ctx.fact(Fact::Applied { tx, commit });
             }

@@ -31,8 +31,8 @@ pub(super) fn check(run: &RunView<'_, Raft>, report: &Report) -> Check {
         Verdict::NotJudged(format!("the run exceeded the limit of {FACTS_KEPT_MAX} recorded facts"))
     } else {
         let timeline = Timeline::new(run);
-        let false_confirmation = report.outcome.operations.iter().zip(run.exchanges).find_map(|(operation, exchange)| {
-            let (Request::Change(command), Some(Response::Done)) = exchange else { return None };
+        let false_confirmation = report.outcome.operations.iter().zip(run.client_calls).find_map(|(operation, client_call)| {
+            let (Request::Change(command), Some(Response::Done)) = client_call else { return None };
             let (invoked, completed) = (operation.invoked()?, operation.completed()?);
             (!timeline.was_in_effect_between(command, invoked, completed))
                 .then(|| format!("{command:?}, requested at {invoked}, is confirmed at {completed}, but had no effect"))

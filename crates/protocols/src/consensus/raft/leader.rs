@@ -6,7 +6,7 @@ use super::transfer::Transfer;
 use crate::consensus::reads::PendingReads;
 use crate::replication::disk_watch::DiskWatch;
 use crate::replication::machine::Request;
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, OpId};
 use serde_json::{Map, Value, json};
@@ -17,7 +17,7 @@ use std::collections::{BTreeSet, VecDeque};
 pub(super) struct Leader {
     pub(super) term: Term,
     /// The progress of every follower: other members, joining nodes, and removed members until their removal commits.
-    pub(super) followers: Sorted<NodeId, Progress>,
+    pub(super) followers: SortedMap<NodeId, Progress>,
     /// The leader's own log is durable up to this index. The commit index can be higher if a majority of followers writes faster.
     pub(super) durable_index: Index,
     /// Detects that the leader's own disk has stopped completing writes.

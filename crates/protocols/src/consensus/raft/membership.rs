@@ -229,9 +229,9 @@ impl Raft {
         match is_member {
             true if !self.is_member => {
                 ctx.report_digest(self.machine.digest());
-                self.machine.report_held(ctx);
+                self.machine.report_applied_updates(ctx);
             }
-            false if self.is_member => ctx.withdraw(),
+            false if self.is_member => ctx.exclude_from_convergence(),
             _ => {}
         }
         self.is_member = is_member;

@@ -199,7 +199,7 @@ impl Wire for Chunk {
         sink.u64(self.offset);
         self.is_last.encode(sink);
         sink.u64(self.round);
-        sink.precomputed(self.length, self.snapshot.digest() ^ self.offset);
+        sink.add_size_and_digest(self.length, self.snapshot.digest() ^ self.offset);
     }
 }
 

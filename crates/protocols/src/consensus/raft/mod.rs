@@ -36,11 +36,13 @@ pub mod server;
 mod snapshots;
 mod transfer;
 
-use crate::consensus::liveness::UNSERVED;
+use crate::consensus::liveness::UNANSWERED_OPERATIONS;
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
-use crate::replication::judge::{EXCLUSION, FENCING, LINEARIZABLE, SESSIONS, STRICT, WRITTEN, history_adapter};
+use crate::replication::judge::{
+    FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, history_adapter,
+};
 use crate::replication::machine::Request;
 use options::Options;
 use quorate_harness::declaration::Declaration;
@@ -100,15 +102,15 @@ impl Declaration for RaftDeclaration {
         admin_check::ADMIN_COMMANDS_EFFECTIVE,
         // Checks of the client history.
         LINEARIZABLE,
-        SESSIONS, // session guarantees
-        STRICT,   // strict serializability
-        EXCLUSION,
-        FENCING,
-        WRITTEN, // every value read was written
+        SESSION_GUARANTEES,
+        STRICT_SERIALIZABLE,
+        MUTUAL_EXCLUSION,
+        FENCING_TOKENS,
+        READS_WERE_WRITTEN,
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "elections won"),
-        UNSERVED,
+        UNANSWERED_OPERATIONS,
         MetricInfo::count(
             UNANSWERED_ADMIN_COMMANDS,
             "membership changes and leadership transfers requested after the last fault that were neither confirmed nor refused",

@@ -13,12 +13,11 @@ use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId, PropertyViolation};
 use std::collections::BTreeMap;
 
-/// Events that a server reports for checks, triggers and traces. Scenarios cannot refer to `unnamed` facts, and only the
-/// monitor sees `unkept` facts.
+/// Events that a server reports for checks, triggers and traces.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// The server starts with this term and snapshot. [`Fact::Stored`] follows for each log entry after the snapshot.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Started {
         /// Identifies the server's disk. A changed [`generation`](super::config::Server::generation) means a new server.
         generation: u64,
@@ -29,22 +28,22 @@ pub enum Fact {
     /// A server started an election in a new term.
     Candidate(Term),
     /// A server became the leader of a term.
-    #[fact(leads = 0)] // field 0 is the term
+    #[fact(becomes_leader, term_field = 0)]
     Elected(Term),
     /// A leader stepped down: it learned of a later term, lost contact with a majority, or found its disk hung.
     #[fact(steps_down)]
     Deposed(Term),
     /// A server voted in a term.
-    #[fact(unkept)]
+    #[fact(not_stored)]
     Voted { term: Term, candidate: NodeId },
     /// The server appended this entry to its log, or recovered the entry from disk. `digest` hashes the entry.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Stored { index: Index, term: Term, digest: u64, previous_term: Term },
     /// The server removed the entries from index `from` on, from its log. `term` is the server's current term.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Truncated { from: Index, term: Term },
     /// The server learned in `commit_term` that an entry is committed, and applied it. `digest` hashes the new state.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Applied { index: Index, term: Term, commit_term: Term, digest: u64 },
     /// A server compacted its log into a snapshot.
     Snapshot {
@@ -66,7 +65,7 @@ pub enum Fact {
     #[fact("born")]
     NewGeneration,
     /// The server uses this configuration from now on.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Configured(Configuration),
     /// A leader committed a new cluster configuration.
     Reconfigured(Index),

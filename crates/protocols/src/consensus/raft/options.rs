@@ -14,7 +14,7 @@ use quorate_engine::NodeId;
 use quorate_engine::time::Nanos;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::complete)]
+#[options(finalize = Options::resolve_and_validate)]
 pub struct Options {
     /// Shortest election timeout. Each timeout is drawn uniformly between election-min and election-max.
     #[option(default = "150ms")]
@@ -173,7 +173,7 @@ impl Options {
     }
 
     /// Computes the initial configuration, and rejects options that contradict each other.
-    fn complete(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
+    fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         let option_error = |field, message| Err(OptionError { field, message });
         let (nodes, learners) = (u64::from(job.setup.nodes), self.learner_count);
         let voters = if self.voter_count == 0 { nodes.saturating_sub(learners) } else { self.voter_count };

@@ -11,7 +11,7 @@ use quorate_engine::{OpId, SharedContent};
 impl Raft {
     /// Handles a client's request as the leader. A retry of an applied operation gets the cached response.
     pub(super) fn handle_client_request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
-        if let Some(answer) = self.machine.answer(operation) {
+        if let Some(answer) = self.machine.cached_response(operation) {
             return ctx.reply(operation, answer.clone());
         }
         if let Request::Change(change) = request {
@@ -77,7 +77,7 @@ impl Raft {
     /// Begins a new heartbeat round. An acknowledgement of this round proves that the follower had not yet left this leader.
     pub(super) fn begin_round(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.elapsed_clock());
+        let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.monotonic_clock());
         leader.reads.begin_round(now);
     }
 
@@ -94,7 +94,7 @@ impl Raft {
     /// Whether the leader holds a lease. By acknowledging a round, a server promises not to vote for another candidate for the
     /// minimum election timeout. The lease counts from the start of the latest round that a quorum has acknowledged.
     fn has_lease(&mut self, ctx: Ctx<'_, '_>) -> bool {
-        let (confirmed_round, now, duration) = (self.confirmed_round(), ctx.elapsed_clock(), ctx.options().lease_duration());
+        let (confirmed_round, now, duration) = (self.confirmed_round(), ctx.monotonic_clock(), ctx.options().lease_duration());
         let Role::Leader(leader) = &mut self.role else { return false };
         !leader.is_lease_void && leader.reads.has_lease(confirmed_round, now, duration)
     }
@@ -105,7 +105,7 @@ impl Raft {
         if let Role::Leader(leader) = &mut self.role
             && ctx.options().read_mode == ReadMode::Lease
         {
-            leader.reads.restart_lease(confirmed_round, ctx.elapsed_clock());
+            leader.reads.restart_lease(confirmed_round, ctx.monotonic_clock());
         }
     }
 

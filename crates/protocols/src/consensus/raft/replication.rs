@@ -242,7 +242,7 @@ impl Raft {
         while let Role::Leader(leader) = &mut self.role
             && let Some((operation, request)) = leader.queued_commands.pop_front()
         {
-            ctx.add_cause(operation); // attributes the following messages to this operation
+            ctx.attribute_to(operation);
             self.append_entry(ctx, Payload::Command(Command { operation, request }));
         }
         self.replicate_to_all(ctx);
@@ -338,7 +338,7 @@ impl Raft {
 
     /// Applies a command unless it duplicates an earlier entry (thesis §6.3), and answers its client.
     fn apply_command(&mut self, ctx: Ctx<'_, '_>, command: &Command) {
-        if self.machine.answer(command.operation).is_none() {
+        if !self.machine.has_applied(command.operation) {
             // The log applies each operation once, whichever leader appended it, so every update can have the origin node 0.
             self.machine.apply(ctx, command, NodeId(0));
         }
@@ -350,7 +350,7 @@ impl Raft {
 
     /// Answers the client that waits for a command, if the state machine has a cached response.
     pub(super) fn answer_if_applied(&mut self, ctx: Ctx<'_, '_>, operation: OpId) {
-        if let Some(answer) = self.machine.answer(operation)
+        if let Some(answer) = self.machine.cached_response(operation)
             && self.unanswered_operations.remove(&operation).is_some()
         {
             ctx.reply(operation, answer.clone());

@@ -28,10 +28,7 @@ struct Election {
 
 pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let object = run.options.object;
-    let history = judge::history(object, run, report);
-    let lock_holds = judge::lock_holds(run, report, Time::NEVER); // the intervals in which clients held locks
-    // Consistency checks such as linearizability, and a check that every value read was written.
-    report.checks.extend(judge::order_and_written_checks(object, &history, &lock_holds));
+    report.checks.extend(judge::consistency_checks(object, run, report));
     report.checks.push(admin_check::check(run, report));
     let to_election = |&(time, leader, ref fact): &(Time, NodeId, Fact)| match *fact {
         Fact::Elected(term) => Some(Election { time, leader, term }),
@@ -62,12 +59,12 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let is_unrefused_admin_command =
         |request: &Request, operation: &OperationOutcome| matches!(request, Request::Change(_)) && !operation.ended_by_refusal();
     report.metrics.extend([
-        liveness::unserved_metric(run, report),
-        (UNANSWERED_ADMIN_COMMANDS, liveness::count_unserved(run, report, is_unrefused_admin_command)),
+        liveness::unanswered_metric(run, report),
+        (UNANSWERED_ADMIN_COMMANDS, liveness::count_unanswered(run, report, is_unrefused_admin_command)),
         (ABSENT_VOTERS, count_absent_voters(run) as f64),
     ]);
     report.metrics.extend(first_election_metrics(run, &elections));
-    report.evidence = run.with_evidence(|| evidence(run, report, &elections, committed_count));
+    report.evidence = run.details_if_requested(|| evidence(run, report, &elections, committed_count));
 }
 
 fn campaign_term(fact: &Fact) -> Option<u64> {

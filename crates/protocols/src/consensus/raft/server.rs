@@ -101,7 +101,7 @@ impl Actor for Raft {
             Role::Leader(_) => "leader",
         };
         let values = [("term", self.term), ("committed", self.commit_index), ("log", self.log.last_index())];
-        StateSummary { role, is_highlighted: self.leading_term().is_some(), values }
+        StateSummary::new(role, values).highlighted_if(self.leading_term().is_some())
     }
 
     fn new(node: NodeId, _: u32, options: &Options) -> Raft {
@@ -135,7 +135,7 @@ impl Actor for Raft {
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
         // A damaged last record may be a torn write. Damage before a readable record means that durable data was lost.
-        let is_corrupt = ctx.damage().is_some_and(|damage| damage.readable_after > 0);
+        let is_corrupt = ctx.disk_damage().is_some_and(|damage| damage.readable_after > 0);
         if is_corrupt || (ctx.disk_is_new() && !ctx.options().has_mistake(Mistake::RejoinAfterDiskLoss)) {
             return self.start_as_new_server(ctx);
         }
@@ -168,7 +168,7 @@ impl Actor for Raft {
         self.adopt_configuration(ctx);
         if self.is_member {
             // Tell the simulator's convergence check which updates this replica has.
-            self.machine.report_held(ctx);
+            self.machine.report_applied_updates(ctx);
             ctx.report_digest(self.machine.digest());
         }
         // A leader's lease may depend on a response that this server sent before the crash. Refuse votes until any such lease has
@@ -214,7 +214,7 @@ impl Actor for Raft {
         while let Some(action) = self.after_sync.pop_durable(&self.journal) {
             self.run_after_sync(ctx, action);
         }
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 
     fn request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
@@ -247,7 +247,7 @@ impl Raft {
     /// Starts as a new server that belongs to no configuration. Called when the disk was replaced or is corrupt, since earlier
     /// votes and entries are then lost. The monotonic clock supplies a new, higher generation (the id of the disk).
     fn start_as_new_server(&mut self, ctx: Ctx<'_, '_>) {
-        self.me.generation = ctx.elapsed_clock().max(1);
+        self.me.generation = ctx.monotonic_clock().max(1);
         self.journal.append(ctx, Record::NewGeneration(self.me.generation));
         ctx.fact(Fact::NewGeneration);
         ctx.fact(Fact::Started { generation: self.me.generation, term: 0, last_included: 0 });
@@ -261,7 +261,7 @@ impl Raft {
             return self.run_after_sync(ctx, action);
         }
         self.after_sync.push(&self.journal, action);
-        self.journal.force_for(ctx, ctx.options().group_commit);
+        self.journal.request_sync(ctx, ctx.options().group_commit);
     }
 
     fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
@@ -374,7 +374,7 @@ impl Raft {
 
     /// The number of journal records, including those recovered at the last start.
     pub fn records(&self) -> u64 {
-        self.journal.appended()
+        self.journal.appended_count()
     }
 
     /// The state of the server, for the report.

@@ -100,10 +100,10 @@ impl Raft {
         (self.commit_index, self.last_applied) = (last, last);
         ctx.fact(Fact::Installed { last: self.log.base(), digest: self.machine.digest(), keeps_suffix });
         // The `report_*` calls tell the simulator's convergence check which updates this replica now has.
-        self.machine.report_replaced(ctx, &old_machine);
+        self.machine.report_superseded_updates(ctx, &old_machine);
         self.adopt_configuration(ctx);
         if self.is_member {
-            self.machine.report_held(ctx);
+            self.machine.report_applied_updates(ctx);
             ctx.report_digest(self.machine.digest());
         }
         for operation in self.unanswered_operations.clone().into_keys() {

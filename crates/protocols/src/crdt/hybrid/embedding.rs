@@ -11,7 +11,7 @@ use crate::replication::machine;
 use quorate_engine::Embeds;
 
 impl Embeds<Raft> for HybridReplica {
-    const FORWARDS_RESULTS: bool = false;
+    const FORWARDS_REPLIES_AND_REPORTS: bool = false;
 
     fn inner_options(options: &Options) -> &raft::options::Options {
         &options.raft.0

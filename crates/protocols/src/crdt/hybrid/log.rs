@@ -42,7 +42,7 @@ impl SharedLog {
 
     /// Handles a completed sync: the first `durable_count` records of the shared log are durable.
     pub(super) fn handle_synced(&mut self, durable_count: u64) {
-        let mut durable_counter_count = self.counter_journal.durable();
+        let mut durable_counter_count = self.counter_journal.durable_count();
         let newly_durable_count = durable_count.saturating_sub(durable_counter_count + self.durable_raft_count) as usize;
         for writer in self.pending_writers.drain(..newly_durable_count.min(self.pending_writers.len())) {
             match writer {

@@ -37,7 +37,7 @@ use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<HybridCounter>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<HybridCounter>();
 
 const FINAL_VALUE_CHECK: &str = "hybrid-value";
 const LOST_INCREMENTS_METRIC: &str = "hybrid.lost";
@@ -102,14 +102,14 @@ impl Object for HybridCounter {
         }
     }
 
-    fn call(request: &Request, _: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(request: &Request, _: &mut ValueTable) -> (Value, Call) {
         match *request {
             Request::Increment(amount) => (Value::NULL, Call::Increment(i64::from(amount))),
             Request::Read => (Value::NULL, Call::Read),
         }
     }
 
-    fn answer(response: &Response, _: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Response, _: &mut ValueTable) -> Option<Answer> {
         Some(match *response {
             Response::Done => Answer::Done,
             Response::Value(value) => Answer::Number(value.cast_signed()),

@@ -12,7 +12,7 @@ use quorate_engine::{Monitor, NodeId, PropertyViolation};
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A replica added an increment to its local total.
-    #[fact("counted", unkept)]
+    #[fact("counted", not_stored)]
     Incremented(Origin, u32),
     /// A replica proposed its local total to Raft.
     #[fact("proposes")]
@@ -26,16 +26,16 @@ pub enum Fact {
         tally: u64,
     },
     /// A replica learned of newly committed totals.
-    #[fact(unkept)]
+    #[fact(not_stored)]
     Learned(Tallies),
     /// A replica restarted and recovered its local total from disk.
     #[fact("started")]
     Restarted(Origin, u64),
     /// A replica was elected as the Raft leader.
-    #[fact(leads = 0)]
+    #[fact(becomes_leader, term_field = 0)]
     Elected(u64),
     /// A replica stepped down as the Raft leader.
-    #[fact(unnamed, steps_down)]
+    #[fact(no_trigger, steps_down)]
     Deposed,
 }
 

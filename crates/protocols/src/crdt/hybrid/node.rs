@@ -103,7 +103,7 @@ impl HybridReplica {
             if ctx.options().mistake == Some(Mistake::ResetLoses) {
                 self.tally = committed_tally;
                 self.log.append_counter_record(ctx, Record::Reset(self.tally));
-                self.log.counter_journal.force(ctx);
+                self.log.counter_journal.sync_if_idle(ctx);
             }
             ctx.fact(Fact::ProposalCommitted { origin: self.origin, proposed, tally: self.tally });
         }
@@ -230,7 +230,7 @@ impl HybridReplica {
             self.log.append_counter_record(ctx, Record::Increment(operation, amount));
         }
         self.awaiting_sync.push(&self.log.counter_journal, (operation, is_new.then_some(amount)));
-        self.log.counter_journal.force(ctx);
+        self.log.counter_journal.sync_if_idle(ctx);
         self.apply_durable_increments(ctx);
     }
 
@@ -359,12 +359,12 @@ impl Actor for HybridReplica {
         self.apply_durable_increments(ctx);
         let durable_raft_count = self.log.durable_raft_count;
         self.run_raft(ctx, |raft, ctx| raft.synced(ctx, durable_raft_count));
-        self.log.counter_journal.force(ctx);
+        self.log.counter_journal.sync_if_idle(ctx);
     }
 
     /// The fast path replies before other replicas have the increment, so the increment is lost if the replica's disk is lost.
     fn update_guarantee(_: &Options) -> UpdateGuarantee {
-        UpdateGuarantee::Surviving
+        UpdateGuarantee::IfAnyCopySurvives
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -8,7 +8,7 @@ use super::options::ReadMode;
 use super::tally::Tallies;
 use super::{FAST_PATH_METRIC, FINAL_VALUE_CHECK, HybridCounter};
 use super::{LOST_INCREMENTS_METRIC, SLOW_LATENCY_METRIC, SLOW_PATH_METRIC, SPEEDUP_METRIC};
-use crate::crdt::measures::{mean, percentile};
+use crate::crdt::statistics::{mean, percentile};
 use crate::harness::{CONVERGES, RunView, is_refuted, needed_others};
 use crate::history::{self, HistoryAdapter};
 use crate::registry::{Check, Report};
@@ -62,7 +62,7 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
     let run_seconds = seconds(report.outcome.ended.0).max(f64::MIN_POSITIVE);
     let to_milliseconds = |nanos: f64| nanos / MILLISECOND as f64;
     let operation_count = fast_latencies.len() + commits.len();
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         json!({
             "coordination_strategy": "hybrid_local_fast_global_slow",
             "fast_path": {
@@ -116,7 +116,7 @@ fn describe_commit(commit: &Commit) -> Value {
 
 /// The increments that may have taken effect, each marked as acknowledged or not.
 fn collect_increments(run: &RunView<'_, HybridReplica>, report: &Report) -> Vec<counter::Addition> {
-    let operations = run.exchanges.iter().zip(&report.outcome.operations);
+    let operations = run.client_calls.iter().zip(&report.outcome.operations);
     let to_increment = |((request, _), outcome): (&(Request, _), &OperationOutcome)| {
         let Request::Increment(amount) = *request else { return None };
         let acknowledged = match outcome.status {
@@ -154,7 +154,7 @@ fn check_final_value(run: &RunView<'_, HybridReplica>, increments: &[counter::Ad
 
 /// The outcomes of the successful fast-path operations.
 fn fast_path_outcomes<'a>(run: &'a RunView<'_, HybridReplica>, report: &'a Report) -> impl Iterator<Item = &'a OperationOutcome> {
-    let operations = run.exchanges.iter().zip(&report.outcome.operations);
+    let operations = run.client_calls.iter().zip(&report.outcome.operations);
     let is_fast = move |request: &Request| *request != Request::Read || run.options.read_mode == ReadMode::Fast;
     let answered = operations.filter(move |((request, _), outcome)| is_fast(request) && outcome.status == OperationStatus::Ok);
     answered.map(|(_, outcome)| outcome)

@@ -2,13 +2,13 @@
 //! generation number that changes when the node loses its disk.
 
 use crate::crdt::types::dot::Origin;
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate_engine::{NodeId, Sink, Wire};
 
 /// The greatest known tally of each origin.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Tallies {
-    by_origin: Sorted<Origin, u64>,
+    by_origin: SortedMap<Origin, u64>,
 }
 
 impl Tallies {

@@ -23,7 +23,7 @@ use options::Options;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<Payments>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Payments>();
 
 const LEDGER_MATCHES_PAYMENTS_CHECK: &str = "paid-is-charged";
 const DOUBLE_CHARGED_METRIC: &str = "payments.double_charged";

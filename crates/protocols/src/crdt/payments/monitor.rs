@@ -15,7 +15,7 @@ pub enum Fact {
     #[fact("turned-away")]
     Duplicate(OpId),
     /// The ledger node loaded the ledger from disk and started to serve requests.
-    #[fact("opened", leads)]
+    #[fact("opened", becomes_leader)]
     Recovered(Vec<Charge>),
 }
 

@@ -7,7 +7,7 @@ use crate::patterns::sums::{Request, Response};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, Update, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, UpdateId, Wire};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 type Ctx<'a> = Context<'a, PaymentNode>;
@@ -80,7 +80,7 @@ impl DeduplicationTable {
 impl PaymentNode {
     /// Logs a charge unless the payment is a duplicate. The response is sent once the log is durable.
     fn handle_payment(&mut self, ctx: &mut Ctx<'_>, payment_id: OpId, account: u32, amount: u32, requester: Requester) {
-        let now = ctx.elapsed_clock();
+        let now = ctx.monotonic_clock();
         let is_duplicate = ctx.options().effective_id_lifetime().is_some_and(|lifetime| {
             self.recent_payments.expire(now, lifetime);
             self.recent_payments.ids.contains(&payment_id)
@@ -94,7 +94,7 @@ impl PaymentNode {
             }
         }
         self.awaiting_sync.push(&self.journal, LoggedPayment { payment_id, requester, new_charge });
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
         self.apply_durable_charges(ctx);
     }
 
@@ -116,7 +116,7 @@ impl PaymentNode {
         self.ledger.push(charge);
         self.digest = extend_digest(self.digest, &charge);
         // Tell the simulator which update this request produced, so that it can track convergence.
-        ctx.report_accepted(charge.payment_id, Update { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
+        ctx.report_accepted(charge.payment_id, UpdateId { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
     }
 
     fn handle_request(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, request: Request, requester: Requester) {
@@ -154,11 +154,10 @@ impl Actor for PaymentNode {
     type Monitor = ChargeMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary {
-            role: if self.is_ledger_node { "keeps the ledger" } else { "gateway" },
-            is_highlighted: false,
-            values: [("charges", self.ledger.len() as u64), ("unanswered", self.pending_requests.len() as u64), ("", 0)],
-        }
+        StateSummary::new(
+            if self.is_ledger_node { "keeps the ledger" } else { "gateway" },
+            [("charges", self.ledger.len() as u64), ("unanswered", self.pending_requests.len() as u64)],
+        )
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> PaymentNode {
@@ -232,7 +231,7 @@ impl Actor for PaymentNode {
     fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
         self.journal.synced(durable_count);
         self.apply_durable_charges(ctx);
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -40,7 +40,7 @@ pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
         let charges = charges_by_id.get(&OpId(index)).map_or(&[][..], Vec::as_slice);
         Some(Payment { payment_id: OpId(index), account, amount, outcome, charges })
     };
-    let operations = run.exchanges.iter().zip(&report.outcome.operations);
+    let operations = run.client_calls.iter().zip(&report.outcome.operations);
     let payments: Vec<Payment<'_>> = operations.zip(0..).filter_map(to_payment).collect();
     let verdict = check_payments(&payments, &charges_by_id);
     let count_extra_charges = |payment: &Payment<'_>| payment.charges.len().saturating_sub(1) as u64;
@@ -56,7 +56,7 @@ pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
     let count_payments = |condition: &dyn Fn(&Payment<'_>) -> bool| payments.iter().filter(|payment| condition(payment)).count();
     let sent_count = count_payments(&|payment| payment.outcome.status != OperationStatus::Unsent);
     let complaints = payments.iter().filter_map(describe_complaint).take(COMPLAINTS_SHOWN_MAX);
-    report.evidence = run.with_evidence(|| json!({
+    report.evidence = run.details_if_requested(|| json!({
         "pattern": (!is_refuted(report, &[CHARGED_ONCE])).then_some("idempotent_design"),
         "operation": match run.options.mistake {
             Some(Mistake::WithoutIds) => "Process payment",

@@ -11,7 +11,7 @@ use super::super::types::Crdt;
 use super::message::{Message, Sessions, SharedData, VersionedData};
 use super::node::{Ctx, Replica};
 use super::options::Options;
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate_engine::{NodeId, SharedContent};
 use std::collections::VecDeque;
 
@@ -28,9 +28,9 @@ pub(super) struct DeltaBuffer {
     /// The paper's `D`: recent deltas, oldest first, each with its source.
     entries: VecDeque<(NodeSession, SharedData)>,
     /// The paper's `A`. For each neighbour: `(its session, highest of our sequence numbers that it has acknowledged)`.
-    acknowledged: Sorted<NodeId, (u32, u64)>,
+    acknowledged: SortedMap<NodeId, (u32, u64)>,
     /// For each neighbour: `(its session, highest of its sequence numbers that we have received without a gap)`.
-    received: Sorted<NodeId, (u32, u64)>,
+    received: SortedMap<NodeId, (u32, u64)>,
     /// Neighbours whose full state has not arrived since this replica restarted. They may not resend on their own the deltas that
     /// this replica acknowledged and then lost in the crash.
     awaiting_full_state: Vec<NodeId>,

@@ -144,7 +144,7 @@ pub enum Response {
     Value(types::Value),
 }
 
-/// `unkept` facts reach the monitor but are not stored for the report. Fault triggers cannot refer to `unnamed` facts.
+/// An event that a replica reports for checks, triggers and traces.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A replica applied a local operation after it became durable.
@@ -152,13 +152,13 @@ pub enum Fact {
     TookEffect(Rc<Envelope>, Option<OpId>),
     /// A restarted replica replayed one of its own operations from the log. If the replica crashed before it reported
     /// [`Fact::TookEffect`], this is the first report of the operation.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Replayed(Rc<Envelope>, Option<OpId>),
     /// A replica's state changed. The hash and the count identify the set of operations that the state includes.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     StateChanged { version_vector_hash: u64, operation_count: u64, digest: u64 },
     /// A replica answered a read.
-    #[fact(unkept)]
+    #[fact(not_stored)]
     Read {
         key: u32,
         value: types::Value,
@@ -172,13 +172,13 @@ pub enum Fact {
         changes: Vec<(Origin, i64, i64)>,
     },
     /// A replica refused a request.
-    #[fact(unkept)]
+    #[fact(not_stored)]
     Refused(&'static str),
     /// A replica prepared a text edit, which is not durable yet. The list of changes is `None` if the text is too long to check.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     EditPrepared(Dot, Option<Rc<Vec<Change>>>),
     /// The text that a replica displays after a change or a restart.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     TextShown {
         /// The operations that the text includes.
         version_vector: Rc<VersionVector>,

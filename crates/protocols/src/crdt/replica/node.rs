@@ -174,14 +174,13 @@ impl Actor for Replica {
     type Monitor = CrdtMonitor;
 
     fn summary(&self) -> StateSummary {
-        let (name, value) = match &self.state {
+        let value = match &self.state {
             AnyCrdt::Counter(counter) if counter.sum() < 0 => ("below zero", counter.sum().unsigned_abs()),
             AnyCrdt::Counter(counter) => ("value", counter.sum().unsigned_abs()),
             AnyCrdt::GrowSet(set) => ("elements", set.len() as u64),
-            _ => ("", 0),
+            _ => StateSummary::NO_VALUE,
         };
-        let values = [(name, value), ("operations", self.version_vector.operation_count()), ("", 0)];
-        StateSummary { role: "", is_highlighted: false, values }
+        StateSummary::without_role([value, ("operations", self.version_vector.operation_count())])
     }
 
     fn new(node: NodeId, _: u32, options: &Options) -> Replica {
@@ -207,7 +206,7 @@ impl Actor for Replica {
         self.record_count = records.len() as u64;
         let replayed_records = replayable_records(records);
         replayed_records.iter().for_each(|record| self.replay_record(ctx, record));
-        let is_log_complete = !replayed_records.is_empty() && ctx.damage().is_none() && !ctx.disk_is_new();
+        let is_log_complete = !replayed_records.is_empty() && ctx.disk_damage().is_none() && !ctx.disk_is_new();
         if !is_log_complete {
             // The replica may have forgotten which sequence numbers it has used, so it starts a new generation. In a recorded
             // session, the replica stays in generation 0, because recorded edits have fixed ids.
@@ -310,7 +309,7 @@ impl Actor for Replica {
 
     /// Replication is asynchronous, so an acknowledged operation can be lost together with its replica's disk.
     fn update_guarantee(_: &Options) -> UpdateGuarantee {
-        UpdateGuarantee::Surviving
+        UpdateGuarantee::IfAnyCopySurvives
     }
 
     fn replica_digest(&self) -> Option<u64> {

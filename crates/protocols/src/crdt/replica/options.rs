@@ -10,7 +10,7 @@ use quorate_derive::{Choice, Options};
 use std::rc::Rc;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::check_combination)]
+#[options(finalize = Options::check_combination)]
 pub struct Options {
     /// What replicas send each other: states, deltas or operations.
     #[option(default = Replication::State)]

@@ -115,7 +115,7 @@ impl Recording {
                     visit(author, ReplayStep::Received(self.edits[edit_index].dot), text);
                 }
             }
-            let mut context = PrepareContext { dot: edit.dot, wall_clock: 0, draw_below: &mut |_| 0 };
+            let mut context = PrepareContext { dot: edit.dot, wall_clock: 0, random_below: &mut |_| 0 };
             let change = text.prepare(config, &edit.request(), &mut context);
             if let Ok(change) = &change {
                 visit(author, ReplayStep::BeforeEdit(edit), text);

@@ -57,7 +57,7 @@ impl Replica {
         }
         let (dot, config) = (self.origin.dot(sequence_number), &ctx.options().config);
         let wall_clock = if config.clock == Clock::Lamport { 0 } else { ctx.wall_clock() };
-        let mut context = PrepareContext { dot, wall_clock, draw_below: &mut |bound| ctx.choose(bound) };
+        let mut context = PrepareContext { dot, wall_clock, random_below: &mut |bound| ctx.choose(bound) };
         let prepared = self.state.prepare(config, request, &mut context)?;
         let envelope = Rc::new(Envelope { dot, causal_past: self.version_vector.clone(), operation: prepared });
         self.report_edit(ctx, &envelope, request);

@@ -44,7 +44,7 @@ use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<RiakCounters>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<RiakCounters>();
 
 const FINAL_VALUE_CHECK: &str = "bucket-value";
 const DURABILITY_CHECK: &str = "survivors-kept";
@@ -110,14 +110,14 @@ impl Object for RiakCounters {
         }
     }
 
-    fn call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
         match *request {
             Request::Add { key, amount } => (history::intern_key(key, value_table), Call::Increment(amount)),
             Request::Read(key) => (history::intern_key(key, value_table), Call::Read),
         }
     }
 
-    fn answer(response: &Response, _: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Response, _: &mut ValueTable) -> Option<Answer> {
         Some(match *response {
             Response::Done => Answer::Done,
             Response::Value(value) => Answer::Number(value),

@@ -109,7 +109,7 @@ impl RiakNode {
 
     fn apply_once_durable(&mut self, ctx: &mut Ctx<'_>, change: LoggedChange) {
         self.awaiting_sync.push(&self.journal, change);
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
         self.apply_durable_changes(ctx);
     }
 
@@ -255,9 +255,8 @@ impl Actor for RiakNode {
     type Monitor = CounterMonitor;
 
     fn summary(&self) -> StateSummary {
-        let values =
-            [("increments", self.logged_request_ids.len() as u64), ("unfinished", self.pending_puts.len() as u64), ("", 0)];
-        StateSummary { role: "", is_highlighted: false, values }
+        let values = [("increments", self.logged_request_ids.len() as u64), ("unfinished", self.pending_puts.len() as u64)];
+        StateSummary::without_role(values)
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> RiakNode {
@@ -298,7 +297,7 @@ impl Actor for RiakNode {
             if ctx.options().mistake != Some(Mistake::ActorIdReuse) {
                 self.actor_id.generation = ctx.restarts() as u8;
                 self.journal.append(ctx, Record::Generation(self.actor_id.generation));
-                self.journal.force(ctx);
+                self.journal.sync_if_idle(ctx);
             }
         }
         ctx.set_timer_within(Tick, 0, ctx.options().anti_entropy_interval);
@@ -368,6 +367,6 @@ impl Actor for RiakNode {
     fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
         self.journal.synced(durable_count);
         self.apply_durable_changes(ctx);
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 }

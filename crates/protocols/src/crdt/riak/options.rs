@@ -9,7 +9,7 @@ use quorate_engine::time::Nanos;
 use quorate_engine::{NodeId, OpId};
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::resolve_and_validate)]
+#[options(finalize = Options::resolve_and_validate)]
 pub struct Options {
     /// Number of partitions in the hash ring. Partitions are assigned to nodes round-robin.
     #[option(default = 64, range = 1..=1_024)]

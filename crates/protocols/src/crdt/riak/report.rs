@@ -7,7 +7,7 @@ use super::monitor::{Event, Fact, gross_total};
 use super::node::RiakNode;
 use super::{DURABILITY_CHECK, FINAL_VALUE_CHECK};
 use super::{LOST_WITH_DISKS_METRIC, READ_REPAIRS_METRIC, REPLICATION_DELAY_METRIC, STALE_READS_METRIC};
-use crate::crdt::measures::{mean, percentile};
+use crate::crdt::statistics::{mean, percentile};
 use crate::crdt::types::dot::Origin;
 use crate::harness::{RunView, is_refuted};
 use crate::registry::{Check, Report};
@@ -47,7 +47,7 @@ pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
     report.metrics.extend(lost.map(|lost| (LOST_WITH_DISKS_METRIC, lost as f64)));
     report.metrics.extend(stale_read_fraction(run, report, &increments_by_key).map(|fraction| (STALE_READS_METRIC, fraction)));
     report.metrics.extend(mean(delays.iter().copied().map(seconds)).map(|mean| (REPLICATION_DELAY_METRIC, mean)));
-    report.evidence = run.with_evidence(|| build_evidence(run, report, &increments_by_key, &delays));
+    report.evidence = run.details_if_requested(|| build_evidence(run, report, &increments_by_key, &delays));
 }
 
 /// Collects, by key, all increments that may have taken effect. An increment may legitimately be lost if at least a write quorum
@@ -71,7 +71,7 @@ fn collect_increments(run: &RunView<'_, RiakNode>, report: &Report) -> Increment
         nodes_without_disk.contains(&applying_node) && nodes_without_disk.len() >= run.options.write_quorum as usize
     };
     let mut increments_by_key: IncrementsByKey = BTreeMap::new();
-    for (index, ((request, _), outcome)) in (0..).zip(run.exchanges.iter().zip(&report.outcome.operations)) {
+    for (index, ((request, _), outcome)) in (0..).zip(run.client_calls.iter().zip(&report.outcome.operations)) {
         let (Request::Add { key, amount }, Some(invoked_at)) = (*request, outcome.invoked()) else { continue };
         if outcome.status == OperationStatus::Refused {
             continue;
@@ -225,8 +225,8 @@ struct AnsweredRead<'a> {
 }
 
 fn answered_reads<'a>(run: &'a RunView<'_, RiakNode>, report: &'a Report) -> impl Iterator<Item = AnsweredRead<'a>> {
-    run.exchanges.iter().zip(&report.outcome.operations).filter_map(|(exchange, outcome)| {
-        let (Request::Read(key), Some(Response::Value(value))) = *exchange else { return None };
+    run.client_calls.iter().zip(&report.outcome.operations).filter_map(|(client_call, outcome)| {
+        let (Request::Read(key), Some(Response::Value(value))) = *client_call else { return None };
         (outcome.status == OperationStatus::Ok).then_some(AnsweredRead { key, value, outcome })
     })
 }

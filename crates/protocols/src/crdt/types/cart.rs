@@ -56,8 +56,8 @@ impl MapSemantics for CartSemantics {
 mod tests {
     use super::super::laws::tests::{ADD_REMOVE, assert_mistake_breaks};
     use super::super::laws::{execute_in_all_orders, results_converge};
-    use super::super::tests::Step::{Exchange, OnReplica};
-    use super::super::tests::{add, config_with, remove, replicas_after};
+    use super::super::test_support::Step::{Exchange, OnReplica};
+    use super::super::test_support::{add, config_with, remove, replicas_after};
     use super::*;
 
     const BOOK: u32 = 1;

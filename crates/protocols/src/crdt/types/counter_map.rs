@@ -36,8 +36,8 @@ impl CausalSemantics for CounterMapSemantics {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::Step::{Exchange, OnReplica};
-    use super::super::tests::{add, replicas_after};
+    use super::super::test_support::Step::{Exchange, OnReplica};
+    use super::super::test_support::{add, replicas_after};
     use super::*;
 
     /// The example of Baquero, Almeida and Lerche 2016, §2: an entry with value 5 is removed while another replica adds 1.

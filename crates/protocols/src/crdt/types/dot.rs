@@ -1,8 +1,8 @@
 //! Operation ids (*dots*) and sets of dots (version vectors and causal contexts), as in Almeida, Shoker and Baquero 2018, §7.1.
 
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate_derive::Wire;
-use quorate_engine::{NodeId, Sink, Update, Wire};
+use quorate_engine::{NodeId, Sink, UpdateId, Wire};
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -43,13 +43,13 @@ impl Dot {
     pub const MAX: Dot = Dot { origin: Origin { node: NodeId(u32::MAX), generation: u8::MAX }, number: u32::MAX };
 
     /// Converts the dot to the id under which the simulator tracks which replicas have received an update.
-    pub fn to_update_id(self) -> Update {
-        Update { origin: self.origin.node, number: (u32::from(self.origin.generation) << 24) | self.number }
+    pub fn to_update_id(self) -> UpdateId {
+        UpdateId { origin: self.origin.node, number: (u32::from(self.origin.generation) << 24) | self.number }
     }
 
     /// Packs the dot into a unique integer: the node in the upper half, generation and sequence number in the lower half.
     pub fn to_u64(self) -> u64 {
-        let Update { origin, number } = self.to_update_id();
+        let UpdateId { origin, number } = self.to_update_id();
         u64::from(origin.0) << 32 | u64::from(number)
     }
 }
@@ -58,7 +58,7 @@ impl Dot {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct VersionVector {
     /// The number of operations of each origin in the set. Invariant: no count is 0.
-    counts: Sorted<Origin, u32>,
+    counts: SortedMap<Origin, u32>,
 }
 
 impl VersionVector {

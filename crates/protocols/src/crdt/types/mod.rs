@@ -35,7 +35,7 @@ pub mod registers;
 mod request;
 pub mod sets;
 #[cfg(test)]
-mod tests;
+mod test_support;
 pub mod text;
 mod tree;
 
@@ -130,5 +130,5 @@ pub struct PrepareContext<'a> {
     /// The source replica's wall clock in ns, which may be skewed.
     pub wall_clock: i64,
     /// Given `bound`, draws a uniformly random number in `0..bound`.
-    pub draw_below: &'a mut dyn FnMut(u64) -> u64,
+    pub random_below: &'a mut dyn FnMut(u64) -> u64,
 }

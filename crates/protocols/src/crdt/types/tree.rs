@@ -103,7 +103,7 @@ impl Tree {
     fn draw_parent(&self, node: u32, context: &mut PrepareContext<'_>) -> u32 {
         let possible_parents = self.parents.iter().map(|(other, _)| other).filter(|other| !self.is_in_subtree(*other, node));
         let possible_parents: Vec<u32> = std::iter::once(ROOT).chain(possible_parents).collect();
-        possible_parents[(context.draw_below)(possible_parents.len() as u64) as usize]
+        possible_parents[(context.random_below)(possible_parents.len() as u64) as usize]
     }
 }
 
@@ -168,8 +168,8 @@ mod tests {
     use super::super::Clock;
     use super::super::laws::RequestKind;
     use super::super::laws::tests::{assert_crdt_laws, assert_mistake_breaks};
-    use super::super::tests::Step::{self, Exchange, OnReplica};
-    use super::super::tests::{TestReplica, config_with, replicas_after};
+    use super::super::test_support::Step::{self, Exchange, OnReplica};
+    use super::super::test_support::{TestReplica, config_with, replicas_after};
     use super::*;
 
     fn move_below(node: u32, parent: u32) -> Request {

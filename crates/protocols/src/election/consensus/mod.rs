@@ -312,7 +312,7 @@ impl Actor for ConsensusNode {
     }
 
     fn summary(&self) -> StateSummary {
-        self.role.summary([("epoch", self.decided_epoch()), ("", 0)])
+        self.role.summary(&[("epoch", self.decided_epoch())])
     }
 }
 

@@ -81,7 +81,7 @@ pub struct RingNode {
     last_announced: Candidacy,
     /// The last message to the successor, until the successor acknowledges it. A new message replaces an unacknowledged one.
     pending_message: Option<PendingMessage>,
-    hop_ids: UniqueNumbers,
+    hop_ids: IdGenerator,
 }
 
 impl RingNode {
@@ -208,7 +208,7 @@ impl Actor for RingNode {
     }
 
     fn summary(&self) -> StateSummary {
-        self.role.summary([("epoch", self.highest_candidacy.epoch.into()), ("highest id", self.highest_candidacy.id.into())])
+        self.role.summary(&[("epoch", self.highest_candidacy.epoch.into()), ("highest id", self.highest_candidacy.id.into())])
     }
 }
 

@@ -8,7 +8,7 @@ use quorate::registry::Job;
 use quorate_engine::random::{StreamKey, mix};
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::assign_ids)]
+#[options(finalize = Options::assign_ids)]
 pub struct Options {
     #[option(group)]
     pub timing: TimingOptions,

@@ -6,7 +6,7 @@ use quorate::prelude::*;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub(super) struct Entry {
     /// The id of the node that the client contacted, and a sequence number that this node assigned.
-    pub(super) id: Update,
+    pub(super) id: UpdateId,
     pub(super) operation: OpId,
     pub(super) payload: u64,
 }
@@ -25,7 +25,7 @@ pub(super) enum Message {
     #[kind("ack")]
     #[kind("ack-again", retry, is_retry: true)]
     Ack {
-        id: Update,
+        id: UpdateId,
         #[wire(skip)]
         is_retry: bool,
     },

@@ -15,7 +15,7 @@ use node::Node;
 use quorate::objects::broadcast::Broadcast;
 use quorate::prelude::*;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<Flooding>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Flooding>();
 
 struct Flooding;
 

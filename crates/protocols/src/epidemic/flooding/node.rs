@@ -9,15 +9,15 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Node {
     /// The durable entries, by id.
-    delivered: BTreeMap<Update, Entry>,
+    delivered: BTreeMap<UpdateId, Entry>,
     /// The sum of the delivered entries' hashes. Nodes that have delivered the same entries in any order have the same sum.
     digest: u64,
     /// The ids of all entries in the log, durable or not.
-    logged_ids: BTreeSet<Update>,
+    logged_ids: BTreeSet<UpdateId>,
     /// Number of entries that clients have submitted to this node.
     own_entry_count: u32,
     /// The entries that each neighbour has yet to acknowledge.
-    unacknowledged: BTreeMap<(NodeId, Update), Retransmission>,
+    unacknowledged: BTreeMap<(NodeId, UpdateId), Retransmission>,
     journal: Journal,
     /// Received entries that wait for the log to become durable.
     awaiting_sync: SyncQueue<(Entry, Sender)>,
@@ -42,7 +42,7 @@ impl Node {
     fn receive(&mut self, ctx: &mut Ctx<'_>, entry: Entry, sender: Sender) {
         if self.logged_ids.insert(entry.id) {
             self.journal.append(ctx, entry);
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
         }
         self.awaiting_sync.push(&self.journal, (entry, sender));
         self.deliver_durable_entries(ctx);
@@ -77,7 +77,7 @@ impl Node {
         }
     }
 
-    fn schedule_retransmission(&mut self, ctx: &mut Ctx<'_>, neighbour: NodeId, id: Update, retransmission: Retransmission) {
+    fn schedule_retransmission(&mut self, ctx: &mut Ctx<'_>, neighbour: NodeId, id: UpdateId, retransmission: Retransmission) {
         if self.unacknowledged.is_empty() && ctx.options().mistake != Some(Mistake::NoResend) {
             ctx.set_timer(Resend, ctx.options().resend_interval);
         }
@@ -120,7 +120,7 @@ impl Actor for Node {
         match request {
             Request::Broadcast(payload) => {
                 self.own_entry_count += 1;
-                let id = Update { origin: ctx.node(), number: self.own_entry_count };
+                let id = UpdateId { origin: ctx.node(), number: self.own_entry_count };
                 self.receive(ctx, Entry { id, operation, payload }, Sender::Client);
             }
             Request::Read => {
@@ -153,7 +153,7 @@ impl Actor for Node {
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.journal.synced(upto);
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
         self.deliver_durable_entries(ctx);
     }
 

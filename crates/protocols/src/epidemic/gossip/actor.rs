@@ -1,5 +1,5 @@
 //! The gossip actor. In every round, a replica contacts `fanout` random peers and exchanges its full state (a key-value store)
-//! with them. The exchange tolerates lost, delayed and reordered messages. An [`Update`] is the unique id of a write.
+//! with them. The exchange tolerates lost, delayed and reordered messages.
 
 use super::message::{Message, Tick};
 use super::monitor::{Fact, OverwriteMonitor};
@@ -7,9 +7,9 @@ use super::options::{Mode, Partners, Reply, Rounds, Start};
 use super::store::{Store, Write};
 use super::{ClockKind, Mistake, Options};
 use crate::registers::{Request, Response};
-use crate::sorted::Merged;
+use crate::sorted_map::Merged;
 use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, Update, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, UpdateId, Wire};
 use std::collections::VecDeque;
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
@@ -121,8 +121,8 @@ impl Actor for Replica {
     type Monitor = OverwriteMonitor;
 
     fn summary(&self) -> StateSummary {
-        let values = [("entries", self.store().entries().count() as u64), ("updates", u64::from(self.write_count)), ("", 0)];
-        StateSummary { role: "", is_highlighted: false, values }
+        let values = [("entries", self.store().entries().count() as u64), ("updates", u64::from(self.write_count))];
+        StateSummary::without_role(values)
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Replica {
@@ -134,7 +134,7 @@ impl Actor for Replica {
         let mut store = Store::EMPTY;
         for write in records {
             self.write_count += 1;
-            let update = Update { origin: ctx.node(), number: self.write_count };
+            let update = UpdateId { origin: ctx.node(), number: self.write_count };
             // A logged write takes effect even if the replica crashed before acknowledging the write.
             ctx.report_accepted(write.operation, update);
             store = store.replay(ctx, write, update);
@@ -188,7 +188,7 @@ impl Actor for Replica {
         let Some(pending) = self.pending_write.take() else { return };
         let PendingWrite { write, mut queued } = *pending;
         self.write_count += 1;
-        let update = Update { origin: ctx.node(), number: self.write_count };
+        let update = UpdateId { origin: ctx.node(), number: self.write_count };
         ctx.report_accepted(write.operation, update);
         let new_state = self.store().apply_durable(ctx, &write, update);
         self.replace_state(ctx, SharedContent::new(new_state));

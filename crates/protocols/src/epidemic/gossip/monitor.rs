@@ -1,5 +1,5 @@
 //! Detects lost updates in gossip: once write B has overwritten write A, no replica may replace B with A. The check `converges`
-//! catches replicas that merely lack a write. An [`Update`] is the id of a write: its origin node and a sequence number.
+//! catches replicas that merely lack a write.
 
 use super::Options;
 use super::actor::Replica;
@@ -8,9 +8,9 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A local write took effect. `overwritten` is the write that the key held on this replica before.
-    Wrote { update: Update, overwritten: Option<Update> },
+    Wrote { update: UpdateId, overwritten: Option<UpdateId> },
     /// A replica resolved a conflict between two writes to one key, and discarded the losing write.
-    Replaced { old: Update, new: Update },
+    Replaced { old: UpdateId, new: UpdateId },
 }
 
 /// The property that no write is lost to an older write that it has overwritten, directly or transitively.
@@ -20,27 +20,27 @@ pub const NO_LOST_UPDATE: &str = "no-lost-update";
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct OverwriteMonitor {
     /// Maps each write to the write that it overwrote. There are no cycles, because a write is reported after its predecessor.
-    predecessors: BTreeMap<Update, Update>,
+    predecessors: BTreeMap<UpdateId, UpdateId>,
     /// The sequence number of each node's latest write. The number decreases when a node loses its disk and reuses ids.
     last_write_numbers: BTreeMap<NodeId, u32>,
 }
 
 impl OverwriteMonitor {
     /// Whether `descendant` has overwritten `ancestor`, directly or transitively.
-    fn has_overwritten(&self, descendant: Update, ancestor: Update) -> bool {
+    fn has_overwritten(&self, descendant: UpdateId, ancestor: UpdateId) -> bool {
         std::iter::successors(self.predecessors.get(&descendant), |update| self.predecessors.get(update))
             .any(|update| *update == ancestor)
     }
 
     /// Records a write and the write that it overwrites, if any.
-    fn record_write(&mut self, update: Update, overwritten: Option<Update>) {
+    fn record_write(&mut self, update: UpdateId, overwritten: Option<UpdateId>) {
         let was_id_seen = self.last_write_numbers.get(&update.origin).is_some_and(|latest| *latest >= update.number);
         if was_id_seen && self.predecessors.get(&update) == overwritten.as_ref() {
             return; // A duplicate, replayed from the log after a restart.
         }
         self.last_write_numbers.insert(update.origin, update.number);
         // A node that lost its disk restarts its sequence numbers at 1, so forget the earlier writes whose ids it will reuse.
-        let will_be_reused = |write: &Update| write.origin == update.origin && write.number >= update.number;
+        let will_be_reused = |write: &UpdateId| write.origin == update.origin && write.number >= update.number;
         if was_id_seen {
             self.predecessors.retain(|update, overwritten| !will_be_reused(update) && !will_be_reused(overwritten));
         }
@@ -70,8 +70,8 @@ impl Monitor<Replica> for OverwriteMonitor {
 mod tests {
     use super::*;
 
-    fn write(origin: u32, number: u32) -> Update {
-        Update { origin: NodeId(origin), number }
+    fn write(origin: u32, number: u32) -> UpdateId {
+        UpdateId { origin: NodeId(origin), number }
     }
 
     #[test]

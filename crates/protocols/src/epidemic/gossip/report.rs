@@ -19,8 +19,9 @@ pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
     let verdict = check_registers(run, report);
     report.checks.push(Check { name: REGISTER_CHECK, verdict });
     let rounds = &run.options.rounds;
-    report.evidence =
-        run.with_evidence(|| describe_spreading(rounds.mode, rounds.fanout, run.job.setup.nodes, &report.outcome.convergence));
+    report.evidence = run.details_if_requested(|| {
+        describe_spreading(rounds.mode, rounds.fanout, run.job.setup.nodes, &report.outcome.convergence)
+    });
     report.metrics.extend(rounds_metric(&report.outcome.convergence));
 }
 
@@ -94,9 +95,9 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
         return Verdict::Unknown(format!("the run reached the limit of {} recorded facts", run.facts.len()));
     }
     let outcome = &report.outcome;
-    let operation_indices: BTreeMap<Update, usize> =
+    let operation_indices: BTreeMap<UpdateId, usize> =
         outcome.convergence.updates.iter().map(|update| (update.update, update.operation.index())).collect();
-    let written_value = |update: &Update| match run.exchanges[*operation_indices.get(update)?].0 {
+    let written_value = |update: &UpdateId| match run.client_calls[*operation_indices.get(update)?].0 {
         Request::Write(_, value) => Some(value),
         Request::Read(_) => None,
     };
@@ -107,7 +108,7 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
     // Maps each operation's index to the value that its write overwrote.
     let overwritten_values: BTreeMap<usize, u64> = run.facts.iter().filter_map(|(_, _, fact)| overwritten_value(fact)).collect();
     let mut writes = Vec::new();
-    for (index, ((request, _), operation)) in run.exchanges.iter().zip(&outcome.operations).enumerate() {
+    for (index, ((request, _), operation)) in run.client_calls.iter().zip(&outcome.operations).enumerate() {
         if let (Request::Write(key, value), OperationStatus::Ok | OperationStatus::Unknown) = (*request, operation.status) {
             let acknowledged = operation.status == OperationStatus::Ok;
             writes.push(register::Write { key, value, previous: overwritten_values.get(&index).copied(), acknowledged });

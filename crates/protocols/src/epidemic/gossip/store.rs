@@ -1,16 +1,16 @@
-//! A last-writer-wins key-value store. The entry with the higher timestamp wins, and the write's id (an [`Update`]) breaks ties.
-//! The store also reports its changes to the engine, which tracks convergence, and to the monitor, which detects lost updates.
+//! A last-writer-wins key-value store. The entry with the higher timestamp wins, and the write's id breaks ties. The store also
+//! reports its changes to the engine, which tracks convergence, and to the monitor, which detects lost updates.
 
 use super::actor::Ctx;
 use super::monitor::Fact;
 use super::{ClockKind, Mistake, Options};
-use crate::sorted::{Merged, Sorted};
+use crate::sorted_map::{Merged, SortedMap};
 use quorate::prelude::*;
 
 /// The winning entry of each key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Store {
-    entries: Sorted<u32, Entry>,
+    entries: SortedMap<u32, Entry>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
@@ -19,7 +19,7 @@ pub struct Entry {
     /// A Lamport counter or a time in ns, depending on [`Options::clock`].
     pub timestamp: i64,
     /// The id of the write. It breaks ties between equal timestamps.
-    pub update: Update,
+    pub update: UpdateId,
 }
 
 impl Entry {
@@ -39,11 +39,11 @@ pub struct Write {
     value: u64,
     timestamp: i64,
     /// Id of the write that the key held when this write was prepared; `None` if the key was absent.
-    overwritten: Option<Update>,
+    overwritten: Option<UpdateId>,
 }
 
 impl Store {
-    pub const EMPTY: Store = Store { entries: Sorted::EMPTY };
+    pub const EMPTY: Store = Store { entries: SortedMap::EMPTY };
 
     /// The entries, ascending by key.
     pub fn entries(&self) -> impl Iterator<Item = (u32, &Entry)> {
@@ -67,7 +67,7 @@ impl Store {
 
     /// Returns the store after a local write. The write always replaces the entry that the key held when the write was prepared.
     /// An entry that arrived while the write was being synced is concurrent, so the later of the two wins.
-    fn apply(&self, options: &Options, write: &Write, update: Update) -> Store {
+    fn apply(&self, options: &Options, write: &Write, update: UpdateId) -> Store {
         let entry = Entry { value: write.value, timestamp: write.timestamp, update };
         match self.get(write.key) {
             Some(current) if Some(current.update) != write.overwritten && !entry.is_later_than(current, options) => self.clone(),
@@ -76,7 +76,7 @@ impl Store {
     }
 
     /// Applies a write that has become durable, and reports its effect to the engine and the monitor.
-    pub(super) fn apply_durable(&self, ctx: &mut Ctx<'_>, write: &Write, update: Update) -> Store {
+    pub(super) fn apply_durable(&self, ctx: &mut Ctx<'_>, write: &Write, update: UpdateId) -> Store {
         let new_store = self.apply(ctx.options(), write, update);
         ctx.fact(Fact::Wrote { update, overwritten: write.overwritten });
         let previous = self.get(write.key).map(|entry| entry.update);
@@ -93,7 +93,7 @@ impl Store {
     }
 
     /// Replays a logged write during recovery. Reports the write again, because a crash may have prevented the first report.
-    pub(super) fn replay(&self, ctx: &mut Ctx<'_>, write: &Write, update: Update) -> Store {
+    pub(super) fn replay(&self, ctx: &mut Ctx<'_>, write: &Write, update: UpdateId) -> Store {
         ctx.fact(Fact::Wrote { update, overwritten: write.overwritten });
         if let Some(overwritten) = write.overwritten {
             ctx.report_superseded(overwritten, update);
@@ -145,7 +145,7 @@ impl Store {
     }
 }
 
-fn report_replacement(ctx: &mut Ctx<'_>, old: Update, new: Update) {
+fn report_replacement(ctx: &mut Ctx<'_>, old: UpdateId, new: UpdateId) {
     ctx.report_superseded(old, new);
     ctx.fact(Fact::Replaced { old, new });
 }

@@ -1,5 +1,5 @@
-//! The messages and log records of rumor mongering. A *rumor* is a written entry, and an [`Update`] is its id. A message carries
-//! at most one rumor, so that message counts are comparable with the traffic figures of Demers et al. 1987.
+//! The messages and log records of rumor mongering. A *rumor* is one write to a key. A message carries at most one rumor, so that
+//! message counts are comparable with the traffic figures of Demers et al. 1987.
 
 use crate::epidemic::newest::Entry;
 use quorate::prelude::*;
@@ -15,13 +15,13 @@ pub enum Message {
     Rumor(Entry, Counter),
     /// Requests the rumors that the receiver is spreading. The list holds the rumors that the sender has just pushed, so that the
     /// receiver does not send them back.
-    Pull(Vec<Update>),
+    Pull(Vec<UpdateId>),
     /// Answers [`Message::Pull`] with one rumor and the sender's counter for that rumor.
     PullReply(Entry, Counter),
     /// The reply to a rumor. `was_necessary` is true if the replying node did not know the rumor.
     Feedback {
         key: u32,
-        rumor_id: Update,
+        rumor_id: UpdateId,
         was_necessary: bool,
         /// The replying node's counter, for minimization. [`Counter::MAX`] if the mode is not push-pull, if the rumor was new, or
         /// if the replying node has stopped spreading the rumor.

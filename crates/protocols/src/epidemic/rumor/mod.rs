@@ -31,7 +31,7 @@ pub mod options;
 mod report;
 
 use super::newest::{NEWEST_WINS, NO_FORGETTING};
-use crate::harness::VERIFIED;
+use crate::harness::DIGESTS_MATCH_STATES;
 use crate::registers::Register;
 use node::Node;
 use quorate::prelude::*;
@@ -58,7 +58,7 @@ impl Declaration for RumorMongering {
     // Some nodes may never hear a write, so none of the standard consistency checks for registers applies.
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = &[
-        VERIFIED,
+        DIGESTS_MATCH_STATES,
         CheckInfo::new(NEWEST_WINS, "a rumor is never replaced by an older rumor for the same key"),
         CheckInfo::new(NO_FORGETTING, "a node keeps each rumor until a newer one replaces it, even across restarts"),
         CheckInfo::new(NO_FABRICATION, "every rumor that a node holds was written by a client under that key"),

@@ -12,7 +12,7 @@ pub enum Fact {
     Heard(Entry),
     /// A node stopped spreading a rumor.
     #[fact("removed")]
-    StoppedSpreading(Update),
+    StoppedSpreading(UpdateId),
     /// A node restarted and recovered the rumors in its log.
     Restarted {
         /// The newest rumor of each key, sorted by key.

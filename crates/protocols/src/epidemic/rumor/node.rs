@@ -7,9 +7,9 @@ use super::monitor::Fact;
 use super::options::{Mistake, Mode, NecessityTest, Options, Removal, Start};
 use crate::epidemic::newest::{self, Entry, NewestEntryMonitor};
 use crate::registers::{Request, Response};
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, Update, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, UpdateId, Wire};
 use std::collections::{BTreeMap, VecDeque};
 
 type Ctx<'a> = Context<'a, Node>;
@@ -17,7 +17,7 @@ type Ctx<'a> = Context<'a, Node>;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Node {
     /// The newest durable rumor of each key.
-    known: Sorted<u32, Entry>,
+    known: SortedMap<u32, Entry>,
     /// The hot rumors, that is, those that the node is still spreading, by key.
     hot_rumors: BTreeMap<u32, HotRumor>,
     /// Logged rumors that are not yet durable. Invariant: each is newer than every earlier rumor of its key, queued or durable.
@@ -142,13 +142,13 @@ impl Node {
     }
 
     /// The statistics of a rumor, or `None` if the node is not spreading it.
-    fn hot_rumor(&mut self, key: u32, rumor_id: Update) -> Option<&mut HotRumor> {
+    fn hot_rumor(&mut self, key: u32, rumor_id: UpdateId) -> Option<&mut HotRumor> {
         self.known.get(key).filter(|rumor| rumor.write_id == rumor_id)?;
         self.hot_rumors.get_mut(&key)
     }
 
     /// Answers a pull request with the rumors that the node spreads, except those that the requester has just `pushed`.
-    fn handle_pull(&mut self, ctx: &mut Ctx<'_>, from: NodeId, pushed: &[Update]) {
+    fn handle_pull(&mut self, ctx: &mut Ctx<'_>, from: NodeId, pushed: &[UpdateId]) {
         let options = ctx.options();
         for (key, stats) in &mut self.hot_rumors {
             let rumor = *self.known.get(*key).expect("every hot rumor is known");
@@ -214,7 +214,7 @@ impl Node {
         match options.start {
             Start::Aligned => {
                 // Cycles begin at multiples of the interval.
-                let time_into_cycle = ctx.elapsed_clock() % options.interval;
+                let time_into_cycle = ctx.monotonic_clock() % options.interval;
                 ctx.set_timer(Cycle, options.interval - time_into_cycle);
             }
             Start::Staggered if next_cycle == NextCycle::AfterFullInterval => ctx.set_timer(Cycle, options.interval),
@@ -240,8 +240,7 @@ impl Actor for Node {
             (false, false) => "infective",
             (false, true) => "removed",
         };
-        let values = [("rumors", self.known.len() as u64), ("spreads", self.hot_rumors.len() as u64), ("", 0)];
-        StateSummary { role, is_highlighted: false, values }
+        StateSummary::new(role, [("rumors", self.known.len() as u64), ("spreads", self.hot_rumors.len() as u64)])
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
@@ -288,7 +287,7 @@ impl Actor for Node {
             Request::Read(key) => ctx.reply(operation, Response::Value(self.get(key).map(|rumor| rumor.value))),
             Request::Write(key, value) => {
                 self.own_write_count += 1;
-                let write_id = Update { origin: ctx.node(), number: self.own_write_count };
+                let write_id = UpdateId { origin: ctx.node(), number: self.own_write_count };
                 let rumor = Entry { key, value, lamport_time: self.highest_lamport_time().saturating_add(1), write_id };
                 self.log_and_sync_rumor(ctx, LoggedRumor { operation: Some(operation), rumor });
             }

@@ -33,7 +33,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     }
     let spreads = collect_spreads(run);
     // A rumor that a newer rumor has replaced stops spreading early, so exclude it from the averages.
-    let replaced: BTreeSet<Update> =
+    let replaced: BTreeSet<UpdateId> =
         report.outcome.convergence.updates.iter().filter(|update| update.superseded).map(|update| update.update).collect();
     let not_replaced: Vec<&RumorSpread> =
         spreads.iter().filter(|(update, _)| !replaced.contains(update)).map(|(_, spread)| spread).collect();
@@ -51,7 +51,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         ]);
     }
     report.metrics.extend(traffic.map(|traffic| (TRAFFIC, traffic)));
-    report.evidence = run.with_evidence(|| build_evidence(run.options, &spreads, &replaced, node_count, traffic));
+    report.evidence = run.details_if_requested(|| build_evidence(run.options, &spreads, &replaced, node_count, traffic));
 }
 
 impl RumorSpread {
@@ -84,9 +84,9 @@ impl RumorSpread {
 }
 
 /// Reconstructs the spread of each rumor from the facts.
-fn collect_spreads(run: &RunView<'_, Node>) -> BTreeMap<Update, RumorSpread> {
+fn collect_spreads(run: &RunView<'_, Node>) -> BTreeMap<UpdateId, RumorSpread> {
     let interval = run.options.interval;
-    let mut spreads: BTreeMap<Update, RumorSpread> = BTreeMap::new();
+    let mut spreads: BTreeMap<UpdateId, RumorSpread> = BTreeMap::new();
     let mut record = |time: Time, node: NodeId, rumor: &Entry| {
         let new_spread = || RumorSpread { written_at: time, heard_by: BTreeSet::new(), heard_count_by_cycle: Vec::new() };
         let spread = spreads.entry(rumor.write_id).or_insert_with(new_spread);
@@ -113,15 +113,15 @@ fn traffic(report: &Report, node_count: f64) -> Option<f64> {
 
 fn build_evidence(
     options: &Options,
-    spreads: &BTreeMap<Update, RumorSpread>,
-    replaced: &BTreeSet<Update>,
+    spreads: &BTreeMap<UpdateId, RumorSpread>,
+    replaced: &BTreeSet<UpdateId>,
     node_count: f64,
     traffic: Option<f64>,
 ) -> Value {
-    let mut by_write_time: Vec<(&Update, &RumorSpread)> = spreads.iter().collect();
+    let mut by_write_time: Vec<(&UpdateId, &RumorSpread)> = spreads.iter().collect();
     by_write_time.sort_by_key(|(update, spread)| (spread.written_at, **update));
     let first_shown = by_write_time.len().saturating_sub(RUMORS_SHOWN_MAX);
-    let describe_rumor = |(update, spread): &(&Update, &RumorSpread)| {
+    let describe_rumor = |(update, spread): &(&UpdateId, &RumorSpread)| {
         json!({
             "rumor": update.to_string(),
             "heard_by": spread.heard_by.len(),
@@ -155,7 +155,7 @@ fn predicted_residue(traffic: f64) -> f64 {
 /// Checks that every rumor that a node holds or has heard was written by a client.
 fn check_no_fabrication(run: &RunView<'_, Node>, report: &Report) -> Verdict {
     let mut writes = Vec::new();
-    for ((request, _), operation) in run.exchanges.iter().zip(&report.outcome.operations) {
+    for ((request, _), operation) in run.client_calls.iter().zip(&report.outcome.operations) {
         if let (Request::Write(key, value), OperationStatus::Ok | OperationStatus::Unknown) = (*request, operation.status) {
             writes.push(register::Write { key, value, previous: None, acknowledged: false });
         }

@@ -172,7 +172,7 @@ impl RaftServer {
     fn answer_applied_grants(&mut self, ctx: &mut Ctx<'_>) {
         let Some(leader_state) = &mut self.leader_state else { return };
         while let Some(entry) = leader_state.proposed_grants.first_entry()
-            && let Some(response) = self.raft.machine().answer(*entry.key())
+            && let Some(response) = self.raft.machine().cached_response(*entry.key())
         {
             let lease = entry.remove();
             if *response == Response::Swapped {
@@ -203,7 +203,7 @@ impl LeaderState {
 }
 
 impl Embeds<Raft> for Node {
-    const FORWARDS_RESULTS: bool = false;
+    const FORWARDS_REPLIES_AND_REPORTS: bool = false;
 
     fn inner_options(options: &Options) -> &raft_options::Options {
         let Service::Raft(raft) = &options.service else { unreachable!("only raft-lock embeds Raft") };

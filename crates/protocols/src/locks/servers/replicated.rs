@@ -108,6 +108,6 @@ impl ReplicatedServer {
     pub(in crate::locks) fn summary(&self) -> StateSummary {
         let StateSummary { role, values: [locks, ..], .. } =
             self.table.summary(if self.is_primary { "primary" } else { "backup" });
-        StateSummary { role, is_highlighted: self.is_primary, values: [("epoch", self.version.epoch), locks, ("", 0)] }
+        StateSummary::new(role, [("epoch", self.version.epoch), locks]).highlighted_if(self.is_primary)
     }
 }

@@ -70,6 +70,6 @@ impl LockTable {
 
     pub(super) fn summary(&self, role: &'static str) -> StateSummary {
         let held_count = self.locks().filter(|(_, lock)| lock.owner.is_some()).count();
-        StateSummary { role, is_highlighted: false, values: [("locks", held_count as u64), ("", 0), ("", 0)] }
+        StateSummary::new(role, [("locks", held_count as u64)])
     }
 }

@@ -15,7 +15,7 @@ pub enum Fact {
     /// A process delivered a message.
     Delivered { id: MessageId, channel: u32 },
     /// A restarted process found this delivery in its log.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     RecoveredDelivery { id: MessageId, channel: u32 },
     /// A process received a message that it cannot deliver yet.
     #[fact("held")]

@@ -18,7 +18,7 @@ pub struct Envelope {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// The first transmission of a message, by its origin.
     Data(Envelope),
@@ -68,7 +68,7 @@ pub enum Timer {
 
 impl Message {
     /// Returns a copy with a wrong payload or timestamp, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         let increment = 1 + choice % 1024;
         match &mut corrupted {

@@ -31,7 +31,7 @@ pub mod node;
 pub mod options;
 mod report;
 
-use crate::harness::VERIFIED;
+use crate::harness::DIGESTS_MATCH_STATES;
 use crate::options::{Field, OptionError, Options as _};
 use crate::order::checks::{AGREEMENT_CHECK, CHECKS, NO_CREATION_CHECK, NO_DUPLICATION_CHECK};
 use crate::order::request::ChannelBroadcast;
@@ -41,12 +41,12 @@ use options::{Guarantee, Mistake, Options};
 use quorate::prelude::*;
 use report::{METRICS, VALIDITY_CHECK};
 
-pub const BEST_EFFORT: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::BestEffort as usize }>>();
-pub const RELIABLE: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Reliable as usize }>>();
-pub const UNIFORM: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Uniform as usize }>>();
-pub const FIFO: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Fifo as usize }>>();
-pub const CAUSAL: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Causal as usize }>>();
-pub const LAMPORT: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Total as usize }>>();
+pub const BEST_EFFORT: Protocol = Protocol::on_shared_engine::<BroadcastProtocol<{ Guarantee::BestEffort as usize }>>();
+pub const RELIABLE: Protocol = Protocol::on_shared_engine::<BroadcastProtocol<{ Guarantee::Reliable as usize }>>();
+pub const UNIFORM: Protocol = Protocol::on_shared_engine::<BroadcastProtocol<{ Guarantee::Uniform as usize }>>();
+pub const FIFO: Protocol = Protocol::on_shared_engine::<BroadcastProtocol<{ Guarantee::Fifo as usize }>>();
+pub const CAUSAL: Protocol = Protocol::on_shared_engine::<BroadcastProtocol<{ Guarantee::Causal as usize }>>();
+pub const LAMPORT: Protocol = Protocol::on_shared_engine::<BroadcastProtocol<{ Guarantee::Total as usize }>>();
 
 /// The parts of a [`Declaration`] that differ between the broadcast protocols.
 #[derive(Clone, Copy)]
@@ -140,7 +140,7 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     const SOURCE: &'static str = Self::INFO.source;
     const CONVERGES: bool = !matches!(Self::INFO.guarantee, Guarantee::BestEffort);
     const CHECKS: &'static [CheckInfo] = match Self::INFO.guarantee {
-        Guarantee::BestEffort => &[VERIFIED, NO_CREATION_CHECK, NO_DUPLICATION_CHECK, VALIDITY_CHECK],
+        Guarantee::BestEffort => &[DIGESTS_MATCH_STATES, NO_CREATION_CHECK, NO_DUPLICATION_CHECK, VALIDITY_CHECK],
         Guarantee::Reliable | Guarantee::Uniform => &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, AGREEMENT_CHECK],
         Guarantee::Fifo | Guarantee::Causal | Guarantee::Total => &CHECKS,
     };

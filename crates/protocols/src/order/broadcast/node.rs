@@ -166,8 +166,7 @@ impl Actor for Process {
     fn summary(&self) -> StateSummary {
         let delivered_count = self.delivered.len() as u64;
         let held_back_count = (self.logged_messages.len() as u64).saturating_sub(delivered_count);
-        let values = [("delivered", delivered_count), ("held back", held_back_count), ("", 0)];
-        StateSummary { role: "", is_highlighted: false, values }
+        StateSummary::without_role([("delivered", delivered_count), ("held back", held_back_count)])
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Process {
@@ -177,7 +176,7 @@ impl Actor for Process {
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::LostDisk);
         if self.has_lost_disk {
-            return ctx.withdraw();
+            return ctx.exclude_from_convergence();
         }
         self.log = Log::recovered(records.len());
         self.replay_log(ctx, records);
@@ -251,7 +250,7 @@ impl Actor for Process {
             // Agreement is uniform: if any process has delivered a message, all correct ones do.
             Guarantee::Uniform | Guarantee::Total => UpdateGuarantee::All,
             // A message may be lost if only crashed processes have delivered it.
-            Guarantee::Reliable | Guarantee::Fifo | Guarantee::Causal => UpdateGuarantee::Surviving,
+            Guarantee::Reliable | Guarantee::Fifo | Guarantee::Causal => UpdateGuarantee::IfAnyCopySurvives,
             // Best effort promises no agreement, so convergence is measured but not checked. With `All`, the convergence metrics
             // count every lost message.
             Guarantee::BestEffort => UpdateGuarantee::All,

@@ -45,7 +45,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     timelines.add_metrics(run, &[], report);
     let held_back_count = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::HeldBack(_))).count();
     report.metrics.push((HELD_BACK.name, held_back_count as f64));
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         json!({
             "promised": describe_guarantee(options), // the guarantee, in words
             "links": options.links.name(),

@@ -33,7 +33,7 @@ pub enum AllocationRequest {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt, own_wire)]
+#[message(forge = Message::forged, own_wire)]
 pub enum Message {
     /// Requests an id or a block of ids from the allocator.
     #[kind("ask", request: AllocationRequest::Id(_), is_retry: false)]
@@ -56,7 +56,7 @@ pub enum Timer {
 
 impl Message {
     /// Returns a copy with a wrong id, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let Message::Allocated(request, id) = *self else { return None };
         Some(Message::Allocated(request, id.saturating_add(1 + choice % 1024)))
     }

@@ -40,7 +40,7 @@ use monitor::ISSUED_ONCE;
 use node::Node;
 use quorate::prelude::*;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<UniqueIds>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<UniqueIds>();
 
 const IDS_RECEIVED: MetricInfo = MetricInfo::count("ids.given", "number of ids that clients received");
 const MESSAGES_PER_ID: MetricInfo =
@@ -91,15 +91,15 @@ impl Object for UniqueIds {
     }
 
     /// Only `Generate` requests are recorded in the history.
-    fn concerns(request: &Request) -> bool {
+    fn is_in_history(request: &Request) -> bool {
         *request == Request::Generate
     }
 
-    fn call(_: &Request, _: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(_: &Request, _: &mut ValueTable) -> (Value, Call) {
         (Value::NULL, Call::Generate)
     }
 
-    fn answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {
         match *response {
             Response::Id(id) => Some(Answer::Value(history::intern_value(id, value_table))),
             Response::IssuedCount(_) => None,

@@ -7,8 +7,8 @@ use quorate::prelude::*;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node issued an id.
-    // `unkept`: the run does not store this fact. The report reads the ids from the monitor instead.
-    #[fact("gave", unkept)]
+    // The report reads the ids from the monitor.
+    #[fact("gave", not_stored)]
     Issued(u64),
     /// The allocator reserved this many more ids on disk.
     #[fact("set-aside")]

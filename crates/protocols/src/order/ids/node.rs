@@ -144,12 +144,12 @@ impl Node {
                 Ok(id) => id,
                 Err(WaitReason::Disk) => return,
                 Err(WaitReason::Clock(until_ms)) => {
-                    self.clock_behind_since.get_or_insert_with(|| ctx.elapsed_clock());
+                    self.clock_behind_since.get_or_insert_with(|| ctx.monotonic_clock());
                     return ctx.set_timer(Timer::ClockCatchUp, snowflake::nanos_until(wall_ns, until_ms));
                 }
             };
             if let Some(since) = self.clock_behind_since.take() {
-                let waited_ns = ctx.elapsed_clock().saturating_sub(since);
+                let waited_ns = ctx.monotonic_clock().saturating_sub(since);
                 ctx.fact(Fact::Waited(waited_ns));
             }
             ctx.fact(Fact::Issued(id));
@@ -172,7 +172,7 @@ impl Actor for Node {
 
     fn summary(&self) -> StateSummary {
         let role = if self.allocator.is_some() { "allocator" } else { "" };
-        StateSummary { role, is_highlighted: false, values: [("given", self.issued_count), ("", 0), ("", 0)] }
+        StateSummary::new(role, [("given", self.issued_count)])
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {

@@ -7,7 +7,7 @@ use crate::registry::Job;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::validate_node_count)]
+#[options(finalize = Options::validate_node_count)]
 pub struct Options {
     /// How ids are generated.
     #[option(default = Scheme::CounterService)]

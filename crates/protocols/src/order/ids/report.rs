@@ -48,7 +48,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     ]));
     let nodes_without_disk: Vec<u32> =
         run.facts.iter().filter(|(_, _, fact)| *fact == Fact::LostDisk).map(|(_, node, _)| node.0).collect();
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         json!({
             "scheme": scheme.name(),
             "ids_told": received_count, // received by clients
@@ -88,14 +88,14 @@ fn sum_facts(run: &RunView<'_, Node>, amount: fn(&Fact) -> Option<u64>) -> u64 {
 
 /// The ids that clients received, in the order in which they were requested.
 fn received_ids(run: &RunView<'_, Node>, report: &Report) -> Vec<ReceivedId> {
-    let exchanges_with_outcome = report.outcome.operations.iter().zip(run.exchanges);
+    let calls_with_outcome = report.outcome.operations.iter().zip(run.client_calls);
     let to_received_id = |(operation, (_, answer)): (&quorate_engine::outcome::OperationOutcome, &(_, Option<Response>))| {
         let (OperationStatus::Ok, Some(Response::Id(id))) = (operation.status, answer) else { return None };
         let (request_number, response_number) = operation.client_event_numbers();
         let requested_at = (operation.invoked()?, request_number);
         Some(ReceivedId { requested_at, received_at: (operation.completed()?, response_number), id: *id })
     };
-    let mut ids: Vec<ReceivedId> = exchanges_with_outcome.filter_map(to_received_id).collect();
+    let mut ids: Vec<ReceivedId> = calls_with_outcome.filter_map(to_received_id).collect();
     ids.sort_by_key(|received| received.requested_at);
     ids
 }

@@ -28,7 +28,7 @@ pub enum Mistake {
 
 /// Messages between nodes. Each one carries the sender's logical clock.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
@@ -134,7 +134,7 @@ impl MutexAlgorithm for Lamport {
 
 impl Message {
     /// Returns a copy with a logical clock that is too high, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let mut corrupted = *self;
         let (Message::Request(ref mut clock) | Message::Reply(ref mut clock) | Message::Release(ref mut clock)) = corrupted;
         *clock = clock.saturating_add(1 + choice % 1024);

@@ -34,7 +34,7 @@ pub enum Mistake {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
@@ -231,7 +231,7 @@ impl MutexAlgorithm for Maekawa {
 
 impl Message {
     /// Returns a request or an inquiry with a logical time that is too high, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let advance = |clock: u64| clock.saturating_add(1 + choice % 1024);
         match *self {
             Message::Request(clock) => Some(Message::Request(advance(clock))),

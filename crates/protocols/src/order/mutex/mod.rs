@@ -39,10 +39,10 @@ use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-pub const LAMPORT: Protocol = Protocol::erased::<Node<lamport::Lamport>>();
-pub const RICART_AGRAWALA: Protocol = Protocol::erased::<Node<ricart_agrawala::RicartAgrawala>>();
-pub const SUZUKI_KASAMI: Protocol = Protocol::erased::<Node<suzuki_kasami::SuzukiKasami>>();
-pub const MAEKAWA: Protocol = Protocol::erased::<Node<maekawa::Maekawa>>();
+pub const LAMPORT: Protocol = Protocol::on_shared_engine::<Node<lamport::Lamport>>();
+pub const RICART_AGRAWALA: Protocol = Protocol::on_shared_engine::<Node<ricart_agrawala::RicartAgrawala>>();
+pub const SUZUKI_KASAMI: Protocol = Protocol::on_shared_engine::<Node<suzuki_kasami::SuzukiKasami>>();
+pub const MAEKAWA: Protocol = Protocol::on_shared_engine::<Node<maekawa::Maekawa>>();
 
 /// A mutual exclusion algorithm, which decides when a node may enter and which messages the node sends. [`Node`] handles clients,
 /// links and timers.
@@ -175,15 +175,15 @@ impl Object for CriticalSection {
     }
 
     /// Only `Enter` requests are recorded in the history.
-    fn concerns(request: &Request) -> bool {
+    fn is_in_history(request: &Request) -> bool {
         *request == Request::Enter
     }
 
-    fn call(_: &Request, value_table: &mut ValueTable) -> (Value, Call) {
+    fn to_history_call(_: &Request, value_table: &mut ValueTable) -> (Value, Call) {
         (history::intern_key(0, value_table), Call::Increment(1))
     }
 
-    fn answer(_: &Response, _: &mut ValueTable) -> Option<Answer> {
+    fn to_history_answer(_: &Response, _: &mut ValueTable) -> Option<Answer> {
         Some(Answer::Done)
     }
 }

@@ -57,9 +57,9 @@ pub struct Node<A: MutexAlgorithm> {
 impl<A: MutexAlgorithm> Node<A> {
     fn link_options(options: &Options<A::Mistake>) -> LinkOptions<Timer> {
         LinkOptions {
-            acknowledged: options.links == options::Links::Lossy,
-            ordered: A::has_fifo_links(options),
-            resend: options.resend_interval,
+            uses_acks: options.links == options::Links::Lossy,
+            is_fifo: A::has_fifo_links(options),
+            resend_interval: options.resend_interval,
             timer: Timer::Resend,
         }
     }
@@ -121,8 +121,8 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
             NodeState::InCriticalSection => "in the critical section",
             NodeState::Withdrawn => "withdrawn",
         };
-        let values = [("requests", self.pending_operations.len() as u64), ("", 0), ("", 0)];
-        StateSummary { role, is_highlighted: self.state == NodeState::InCriticalSection, values }
+        let values = [("requests", self.pending_operations.len() as u64)];
+        StateSummary::new(role, values).highlighted_if(self.state == NodeState::InCriticalSection)
     }
 
     fn new(node: NodeId, node_count: u32, _: &Options<A::Mistake>) -> Node<A> {

@@ -91,7 +91,7 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     let means =
         [(MESSAGES_PER_ENTRY.name, messages_per_entry), (MEAN_WAIT.name, mean_wait), (MEAN_SYNC_DELAY.name, mean_sync_delay)];
     report.metrics.extend(defined_metrics(means));
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         let inter_node_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.role != MessagePurpose::Client);
         json!({
             "nodes": run.job.setup.nodes,

@@ -29,7 +29,7 @@ pub enum Mistake {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
@@ -121,7 +121,7 @@ impl MutexAlgorithm for RicartAgrawala {
 
 impl Message {
     /// Returns a request with a sequence number that is too high, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let Message::Request(sequence_number) = self else { return None };
         Some(Message::Request(sequence_number.saturating_add(1 + choice % 1024)))
     }

@@ -37,7 +37,7 @@ pub struct Token {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
@@ -141,7 +141,7 @@ impl MutexAlgorithm for SuzukiKasami {
 
 impl Message {
     /// Returns a copy with request numbers that are too high, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let advance = |number: &mut u64| *number = number.saturating_add(1 + choice % 1024);
         let mut corrupted = self.clone();
         match corrupted {

@@ -15,7 +15,7 @@ pub enum Fact {
     /// A node delivered a message.
     Delivered { id: MessageId, to: NodeId },
     /// A restarted node found this delivery in its log.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     RecoveredDelivery { id: MessageId, to: NodeId },
     /// A node recognised a duplicate and dropped it.
     #[fact("turned-away")]

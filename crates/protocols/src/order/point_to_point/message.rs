@@ -14,7 +14,7 @@ pub struct Envelope {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// The first transmission of a message.
     #[kind("letter")]
@@ -44,7 +44,7 @@ pub struct Resend;
 
 impl Message {
     /// Returns a copy with a wrong payload, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let mut corrupted = *self;
         let (Message::Data(envelope) | Message::Retransmission(envelope)) = &mut corrupted else { return None };
         envelope.value = envelope.value.wrapping_add(1 + choice % 1024);

@@ -30,7 +30,7 @@ use node::Node;
 use options::Options;
 use quorate::prelude::*;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<Node>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
 
 impl Declaration for Node {
     type Actor = Node;
@@ -46,7 +46,7 @@ impl Declaration for Node {
 
     /// Filters out every request: a read returns only the contacted node's deliveries, so a client history cannot be checked.
     fn history(_: &Options) -> HistoryAdapter<Node> {
-        HistoryAdapter { concerns: |_| false, ..HistoryAdapter::of::<ChannelBroadcast>() }
+        HistoryAdapter { is_in_history: |_| false, ..HistoryAdapter::of::<ChannelBroadcast>() }
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

@@ -130,7 +130,7 @@ impl Node {
             self.delivered_values.push(envelope.value);
             return ctx.fact(Fact::Delivered { id: envelope.id, to: ctx.node() });
         }
-        let now = ctx.elapsed_clock();
+        let now = ctx.monotonic_clock();
         let dedup_window = self.dedup_windows.entry(from).or_default();
         let is_duplicate = options.dedup_ttl().is_some_and(|dedup_ttl| {
             dedup_window.expire(now, dedup_ttl);
@@ -203,8 +203,7 @@ impl Actor for Node {
     type Monitor = DeliveryMonitor;
 
     fn summary(&self) -> StateSummary {
-        let values = [("delivered", self.delivered_values.len() as u64), ("", 0), ("", 0)];
-        StateSummary { role: "", is_highlighted: false, values }
+        StateSummary::without_role([("delivered", self.delivered_values.len() as u64)])
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {

@@ -97,7 +97,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let describe = |(id, MessageTimeline { to, delivery_count, .. }): (&MessageId, &MessageTimeline)| json!({ "message": id.to_string(), "to": to.to_string(), "deliveries": delivery_count });
         selected.map(describe).collect::<Vec<Value>>()
     };
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         json!({
             "guarantee": match run.options.guarantee {
                 Guarantee::FireAndForget => "fire and forget",
@@ -124,7 +124,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
 
 fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<MessageId, MessageTimeline> {
     let mut timelines: BTreeMap<MessageId, MessageTimeline> = BTreeMap::new();
-    for ((_, _, fact), depth) in run.facts.iter().zip(run.depths) {
+    for ((_, _, fact), depth) in run.facts.iter().zip(run.causal_depths) {
         match *fact {
             Fact::Sent { id, to } => {
                 timelines.entry(id).or_insert(MessageTimeline { to, sent_depth: *depth, delivery_count: 0, acked_depth: None });

@@ -96,7 +96,7 @@ impl Process {
 
     /// Reports a durable delivery, and replies to the client if this process broadcast the message.
     pub(super) fn report_delivery(&mut self, ctx: &mut Ctx<'_>, number: u64, envelope: Envelope) {
-        ctx.add_cause(envelope.operation);
+        ctx.attribute_to(envelope.operation);
         self.record_delivery(ctx, envelope);
         ctx.fact(Fact::Delivered { number, id: envelope.id });
         ctx.report_digest(self.digest);

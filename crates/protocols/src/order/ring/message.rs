@@ -74,7 +74,7 @@ pub struct SequencedMessage {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// Moving sequencer only: a message that has no sequence number yet.
     #[kind("posted")]
@@ -153,7 +153,7 @@ impl Message {
     pub(super) const BROADCAST_KIND_COUNT: usize = 3;
 
     /// Returns a copy with a wrong payload or sequence number, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         let increment = 1 + choice % 1024;
         match &mut corrupted {

@@ -51,8 +51,8 @@ use node::Process;
 use options::{Options, SequencingMode};
 use quorate::prelude::*;
 
-pub const TOKEN_RING: Protocol = Protocol::erased::<TokenRing>();
-pub const MOVING_SEQUENCER: Protocol = Protocol::erased::<MovingSequencer>();
+pub const TOKEN_RING: Protocol = Protocol::on_shared_engine::<TokenRing>();
+pub const MOVING_SEQUENCER: Protocol = Protocol::on_shared_engine::<MovingSequencer>();
 
 const TOKEN_WAIT: MetricInfo = MetricInfo::seconds(
     "ring.wait",

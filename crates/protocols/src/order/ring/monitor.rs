@@ -18,17 +18,17 @@ pub enum Fact {
     /// A process delivered a message.
     Delivered { number: u64, id: MessageId },
     /// A restarted process found this delivery in its log.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     RecoveredDelivery { number: u64, id: MessageId },
     /// A process received the token.
-    // `leads = 0`: the holder counts as the leader, with field 0 as its term. `unkept`: too frequent to store for the report.
-    #[fact("took-token", leads = 0, unkept)]
+    // The token holder counts as the leader, and the epoch as its term.
+    #[fact("took-token", becomes_leader, term_field = 0, not_stored)]
     TokenReceived(Epoch),
     /// The next process did not acknowledge the token, so the token may be lost.
-    #[fact(unnamed, steps_down, unkept)]
+    #[fact(monitor_only, steps_down)]
     TokenUnacknowledged,
     /// The token reached the first member of the ring for the `rotation_count`th time. Only some rotations are reported.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     Rotated { epoch: Epoch, rotation_count: u64 },
     /// A process created a new token to replace a lost one.
     Regenerated {

@@ -174,8 +174,7 @@ impl Actor for Process {
 
     fn summary(&self) -> StateSummary {
         let role = if self.held_token.is_some() { "holds the token" } else { "" };
-        let values = [("delivered", self.delivered.len() as u64), ("", 0), ("", 0)];
-        StateSummary { role, is_highlighted: self.held_token.is_some(), values }
+        StateSummary::new(role, [("delivered", self.delivered.len() as u64)]).highlighted_if(self.held_token.is_some())
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Process {
@@ -185,7 +184,7 @@ impl Actor for Process {
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.has_lost_disk = is_disk_lost(ctx);
         if self.has_lost_disk {
-            return ctx.withdraw();
+            return ctx.exclude_from_convergence();
         }
         self.log = Log::recovered(records.len());
         let token_record = self.replay_log(ctx, records);

@@ -66,7 +66,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     ]));
     let delivered_count = |(_, process): (u32, &Process)| process.delivered.len();
     let last_position = run.live().map(|(_, process)| process.last_seen_position).max();
-    report.evidence = run.with_evidence(|| json!({
+    report.evidence = run.details_if_requested(|| json!({
         "order": match run.options.sequencing {
             SequencingMode::PrivilegeBased => "privilege-based: the token holder sequences its own messages",
             SequencingMode::MovingSequencer => "moving sequencer: the token holder sequences all messages that it has received",

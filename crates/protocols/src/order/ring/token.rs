@@ -252,7 +252,7 @@ impl Process {
         for number in std::mem::take(&mut held.unsynced_numbers) {
             let Some(entry) = self.total_order.entry(number, position.epoch) else { continue };
             let Envelope { id, operation, .. } = entry.envelope;
-            ctx.add_cause(operation);
+            ctx.attribute_to(operation);
             ctx.fact(Fact::Sequenced { epoch: position.epoch, number, id });
             ctx.broadcast(match ctx.options().sequencing {
                 SequencingMode::PrivilegeBased => Message::Sequenced(self.to_sequenced_message(entry)),

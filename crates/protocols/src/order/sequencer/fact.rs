@@ -12,7 +12,7 @@ use quorate::prelude::*;
 pub enum Fact {
     /// A process became the sequencer of a channel.
     // `leads`: the simulator has only one leader, so it picks the sequencer with the latest epoch across all channels.
-    #[fact("sequences", leads = epoch)]
+    #[fact("sequences", becomes_leader, term_field = epoch)]
     BecameSequencer { channel: u32, epoch: Epoch },
     /// A process promised to reject messages from a channel's earlier sequencers.
     #[fact("seals")]
@@ -20,10 +20,10 @@ pub enum Fact {
     /// A process delivered a message.
     Delivered { number: u64, envelope: Envelope },
     /// A process is about to send one of its own messages for the first time.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     Broadcast(Envelope),
     /// A restarted process found this delivery in its log.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     RecoveredDelivery { number: u64, envelope: Envelope },
 }
 

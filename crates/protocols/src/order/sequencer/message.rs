@@ -28,7 +28,7 @@ pub struct Progress {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// Asks the sequencer to sequence and broadcast a message.
     #[kind("submit")]
@@ -104,7 +104,7 @@ pub enum Message {
 
 impl Message {
     /// Returns a copy with a wrong payload, sequence number or acknowledgement, for a Byzantine node to send.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         match &mut corrupted {
             Message::Submit { envelope, .. } | Message::Body { envelope, .. } => envelope.value ^= 1 + choice % 1024,

@@ -48,8 +48,8 @@ use placement::Placement;
 use quorate::prelude::*;
 use std::rc::Rc;
 
-pub const FIXED: Protocol = Protocol::erased::<FixedSequencer>();
-pub const PER_CHANNEL: Protocol = Protocol::erased::<SequencerPerChannel>();
+pub const FIXED: Protocol = Protocol::on_shared_engine::<FixedSequencer>();
+pub const PER_CHANNEL: Protocol = Protocol::on_shared_engine::<SequencerPerChannel>();
 
 /// One sequencer for all messages.
 struct FixedSequencer;

@@ -139,7 +139,7 @@ impl Process {
         while let Some(action) = self.log.pop_ready_action() {
             match action {
                 AfterSync::Submit(envelope, operation) => {
-                    ctx.add_cause(operation);
+                    ctx.attribute_to(operation);
                     if ctx.options().placement.all_nodes_deliver() {
                         ctx.report_accepted(operation, envelope.id);
                     }
@@ -254,7 +254,7 @@ impl Actor for Process {
         let epoch = self.channels.iter().map(|channel| u64::from(channel.epoch.round)).max().unwrap_or(0);
         let delivered = self.channels.iter().map(|channel| channel.durable_delivery_count as u64).sum();
         let role = if is_sequencer { "sequencer" } else { "" };
-        StateSummary { role, is_highlighted: is_sequencer, values: [("epoch", epoch), ("delivered", delivered), ("", 0)] }
+        StateSummary::new(role, [("epoch", epoch), ("delivered", delivered)]).highlighted_if(is_sequencer)
     }
 
     fn new(_: NodeId, node_count: u32, options: &Options) -> Process {
@@ -270,7 +270,7 @@ impl Actor for Process {
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         if ctx.disk_is_new() {
             self.has_lost_disk = true;
-            return ctx.withdraw();
+            return ctx.exclude_from_convergence();
         }
         self.restore(ctx, records);
         ctx.set_timer_within(Timer::Heartbeat, 0, ctx.options().heartbeat_interval);

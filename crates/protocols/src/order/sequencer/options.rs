@@ -8,7 +8,7 @@ use quorate::prelude::*;
 use std::rc::Rc;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::place_single_channel)]
+#[options(finalize = Options::place_single_channel)]
 pub struct Options {
     /// How a message and its sequence number travel between the nodes.
     #[option(name = "form", default = MessagePattern::UnicastBroadcast)]

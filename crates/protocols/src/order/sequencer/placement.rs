@@ -23,7 +23,7 @@ pub struct Placement {
 
 /// The options that determine a [`Placement`].
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Options)]
-#[options(complete = PlacementOptions::fit_to_node_count)]
+#[options(finalize = PlacementOptions::fit_to_node_count)]
 pub struct PlacementOptions {
     /// Number of channels. Workload keys map to channels modulo this number.
     #[option(name = "channels", default = 16, range = 1..=4_096)]

@@ -93,7 +93,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         (DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER.name, longest_wait_without_takeover.map_or(0.0, seconds)),
     ]);
     let describe_takeover = |Takeover { channel, at, epoch }: &Takeover| json!({ "channel": channel, "at_sec": seconds(at.0), "sequencer": epoch.node.0, "epoch": epoch.round });
-    report.evidence = run.with_evidence(|| json!({
+    report.evidence = run.details_if_requested(|| json!({
         "channels": placement.channel_count(),
         "sequencers": placement.sequencers().count(),
         "most_channels_for_one": placement.options.capacity(placement.sequencers().count() as u32), // a sequencer's capacity

@@ -15,7 +15,7 @@ use quorate_engine::Embeds;
 
 impl Embeds<Raft> for Process {
     /// Raft's replies to requests are dropped, so `wrap_response` is never called.
-    const FORWARDS_RESULTS: bool = false;
+    const FORWARDS_REPLIES_AND_REPORTS: bool = false;
 
     fn inner_options(options: &Options) -> &RaftOptions {
         &options.raft.0

@@ -13,14 +13,13 @@ pub enum Fact {
     /// A process delivered a message.
     Delivered { id: MessageId, channel: u32, number: u64 },
     /// A restarted process found this delivery in its log.
-    #[fact(unnamed)]
+    #[fact(no_trigger)]
     RecoveredDelivery { id: MessageId, channel: u32, number: u64 },
     /// A process became the Raft leader, whose log determines the delivery order.
-    // `leads = 0`: the process is now the leader, and field 0 holds the term.
-    #[fact(leads = 0)]
+    #[fact(becomes_leader, term_field = 0)]
     Elected(u64),
     /// A process is no longer the leader.
-    #[fact(unnamed, steps_down)]
+    #[fact(no_trigger, steps_down)]
     Deposed,
 }
 

@@ -42,7 +42,7 @@ impl Envelope {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     #[kind(embedded)]
     Raft(raft::Message),
@@ -72,7 +72,7 @@ pub enum Timer {
 
 impl Message {
     /// Returns a corrupted copy for a Byzantine node to send. A proposal is corrupted by changing its channel.
-    fn corrupt(&self, choice: u64) -> Option<Message> {
+    fn forged(&self, choice: u64) -> Option<Message> {
         let with_wrong_channel =
             |envelope: &Envelope| Envelope { channel: envelope.channel.wrapping_add(1 + (choice % 8) as u32), ..*envelope };
         match self {

@@ -28,7 +28,7 @@ use node::Process;
 use quorate::prelude::*;
 use serde_json::json;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<Process>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Process>();
 
 /// Message kinds used for leader election, which are excluded from the cost of a broadcast.
 const ELECTION_KINDS: [&str; 5] = ["request-vote", "pre-vote", "vote", "timeout-now", "removed"];
@@ -53,7 +53,7 @@ impl Declaration for Process {
         let timelines = MessageTimelines::collect(run);
         timelines.add_metrics(run, &ELECTION_KINDS, report);
         let node_count = run.job.setup.nodes;
-        report.evidence = run.with_evidence(|| {
+        report.evidence = run.details_if_requested(|| {
             json!({
                 "promised": "all processes deliver the same messages in the same order, as long as a majority is up",
                 "asked_by_clients": request::count_broadcast_requests(run),

@@ -219,7 +219,7 @@ impl Actor for Process {
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::LostDisk);
         if self.has_lost_disk {
-            return ctx.withdraw();
+            return ctx.exclude_from_convergence();
         }
         let mut raft_records = Vec::new();
         for record in records {

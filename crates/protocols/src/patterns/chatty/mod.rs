@@ -21,7 +21,7 @@ use node::Node;
 use options::Options;
 use quorate::prelude::*;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<ChattyWorker>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<ChattyWorker>();
 
 const MESSAGES_PER_JOB: &str = "work.messages";
 const MESSAGES_PER_ITEM: &str = "work.messages_per_item";
@@ -58,9 +58,9 @@ impl Declaration for ChattyWorker {
     ];
     const SCENARIOS: &'static [&'static str] = &["patterns/chatty.toml", "patterns/chatty-swarm.toml"];
 
-    /// Records only additions in the history (`concerns` is the filter), because a read may see part of an unfinished job.
+    /// Records only additions in the history, because a read may see part of an unfinished job.
     fn history(_: &Options) -> HistoryAdapter<Node> {
-        HistoryAdapter { concerns: |request| matches!(request, Request::Add { .. }), ..HistoryAdapter::of::<Sums<()>>() }
+        HistoryAdapter { is_in_history: |request| matches!(request, Request::Add { .. }), ..HistoryAdapter::of::<Sums<()>>() }
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

@@ -8,12 +8,12 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// The worker processed an item and has it on disk.
-    // `unkept`: the fact is not stored for the report, which takes the counts from the monitor instead.
-    #[fact(unkept)]
+    // The report reads the counts from the monitor.
+    #[fact(not_stored)]
     Processed(ItemId),
     /// The worker has started or restarted, and has read its log.
     // Lists the items in the log. `leads` lets scenarios target the worker as "leader".
-    #[fact("opened", leads)]
+    #[fact("opened", becomes_leader)]
     WorkerStarted(Vec<ItemId>),
     /// A coordinator learned that a job is finished.
     Finished { job: OpId, item_count: u32 },

@@ -34,7 +34,7 @@ impl Actor for Node {
     type Monitor = ExactlyOnceMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary { role: if self.is_worker { "worker" } else { "coordinator" }, ..StateSummary::default() }
+        StateSummary::new(if self.is_worker { "worker" } else { "coordinator" }, [])
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> Node {

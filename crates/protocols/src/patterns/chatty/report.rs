@@ -13,7 +13,7 @@ use serde_json::json;
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let outcome = &report.outcome;
     let items_per_job = f64::from(run.options.items_per_job);
-    let operations = run.exchanges.iter().zip(&outcome.operations);
+    let operations = run.client_calls.iter().zip(&outcome.operations);
     let jobs =
         operations.filter(|((request, _), job)| matches!(request, Request::Add { .. }) && job.status != OperationStatus::Unsent);
     let job_count = jobs.clone().count() as u64;
@@ -30,7 +30,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         (FORCED_WRITES_PER_JOB, ratio(ledger.forced_writes, job_count)),
         (MEAN_JOB_TIME, mean(job_durations.iter().copied())),
     ]);
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         json!({
             "mode": run.options.mode.name(),
             "items_of_a_job": run.options.items_per_job,

@@ -113,20 +113,20 @@ impl Worker {
         } else {
             self.deferred_replies.push(&self.journal, (to, reply));
         }
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
         self.apply_durable_items(ctx);
     }
 
     pub(super) fn handle_synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.journal.synced(upto);
         self.apply_durable_items(ctx);
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 
     /// Applies the items that have become durable, and sends the replies that were waiting for them.
     fn apply_durable_items(&mut self, ctx: &mut Ctx<'_>) {
         let durable_count_before = self.durable_items.len();
-        while (self.durable_items.len() as u64) < self.journal.durable()
+        while (self.durable_items.len() as u64) < self.journal.durable_count()
             && let Some(item) = self.unsynced_items.pop_front()
         {
             self.apply_item(ctx, item);
@@ -150,7 +150,7 @@ impl Worker {
         *durable_count += 1;
         // The convergence check treats a whole job as one update, so report the job once all its items are durable.
         if *durable_count == ctx.options().items_per_job {
-            ctx.report_accepted(job, Update { origin: WORKER, number: job.0 + 1 });
+            ctx.report_accepted(job, UpdateId { origin: WORKER, number: job.0 + 1 });
         }
     }
 }

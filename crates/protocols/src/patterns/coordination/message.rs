@@ -13,7 +13,7 @@ pub struct CounterUpdate {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// An update, which the receiver must acknowledge. In a tree, the receiver first forwards the update to its other neighbours,
     /// and waits for their acknowledgements. Reports count this message as `tell`, and its retransmissions as `tell-again`.
@@ -40,7 +40,7 @@ pub enum Message {
 
 impl Message {
     /// Returns a copy for a Byzantine node to send, with the update's amount raised by a random number in `1..=1024`.
-    fn corrupt(&self, random: u64) -> Option<Message> {
+    fn forged(&self, random: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         let (Message::Update { update, .. } | Message::Rumor(update, _)) = &mut corrupted else { return None };
         update.amount = update.amount.wrapping_add(1 + (random % 1024) as u32);

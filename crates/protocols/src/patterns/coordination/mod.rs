@@ -30,7 +30,7 @@ use node::Node;
 use options::Options;
 use quorate::prelude::*;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<CoordinationPattern>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CoordinationPattern>();
 
 const MESSAGES_PER_UPDATE: &str = "pattern.messages";
 const RETRIES_PER_UPDATE: &str = "pattern.retries";

@@ -12,7 +12,7 @@ pub enum Fact {
     #[fact("has")]
     Stored(OpId),
     /// A node learned that the given nodes have an update. This fact is frequent, so it is not stored for the report.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     LearnedHolders(OpId, NodeBitSet),
     /// A node learned that all nodes have an update.
     #[fact("knows-all")]

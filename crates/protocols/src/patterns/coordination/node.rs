@@ -46,7 +46,7 @@ impl Node {
             let is_from_client = source == Source::Client;
             self.journal.append(ctx, Record::Update { update, is_from_client });
             self.unsynced_updates.push(&self.journal, update.operation);
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
             let mut state = UpdateState { is_from_client, ..UpdateState::new(update) };
             if ctx.options().mistake == Some(Mistake::SendsBeforeSync) {
                 state.holders.insert(ctx.node());
@@ -64,7 +64,7 @@ impl Node {
         *self.sums.entry(key).or_default() += u64::from(amount);
         self.digest = self.digest.wrapping_add(state.update.wire_digest());
         // All nodes must report the same id for an update, so derive the id from the operation and a fixed origin.
-        ctx.report_accepted(operation, Update { origin: NodeId(0), number: operation.0 + 1 });
+        ctx.report_accepted(operation, UpdateId { origin: NodeId(0), number: operation.0 + 1 });
         ctx.fact(Fact::Stored(operation));
     }
 
@@ -145,8 +145,8 @@ impl Actor for Node {
     type Monitor = AckMonitor;
 
     fn summary(&self) -> StateSummary {
-        let values = [("updates", self.updates.len() as u64), ("unfinished", self.unfinished_updates.len() as u64), ("", 0)];
-        StateSummary { role: "", is_highlighted: false, values }
+        let values = [("updates", self.updates.len() as u64), ("unfinished", self.unfinished_updates.len() as u64)];
+        StateSummary::without_role(values)
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
@@ -230,7 +230,7 @@ impl Actor for Node {
             self.send_due_messages(ctx, operation);
         }
         if !self.unsynced_updates.is_empty() {
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
         }
     }
 

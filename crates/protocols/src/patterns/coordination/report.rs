@@ -63,7 +63,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         (COVERAGE, mean_of(&|timeline| (live_count > 0).then(|| coverage(timeline)))),
         (UNCONFIRMED_NODES, mean_of(&|timeline| Some(f64::from(node_count - timeline.reported_holder_count?)))),
     ]);
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         json!({
             "pattern": run.options.pattern.name(),
             "nodes": node_count,
@@ -106,9 +106,9 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
     }
     let updates_by_node: BTreeMap<u32, BTreeSet<OpId>> =
         run.live().map(|(node_id, node)| (node_id, node.durable_updates().map(|update| update.operation).collect())).collect();
-    let exchanges = run.exchanges.iter().zip(&report.outcome.operations).zip(0..);
-    type Exchange = (Request, Option<Response<u32>>);
-    let to_timeline = |(((request, response), outcome), operation_index): ((&Exchange, &OperationOutcome), u32)| {
+    let client_calls = run.client_calls.iter().zip(&report.outcome.operations).zip(0..);
+    type ClientCall = (Request, Option<Response<u32>>);
+    let to_timeline = |(((request, response), outcome), operation_index): ((&ClientCall, &OperationOutcome), u32)| {
         let Request::Add { .. } = request else { return None };
         let operation = OpId(operation_index);
         let nodes_without_update: Vec<u32> =
@@ -126,7 +126,7 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
             reported_holder_count: if let Some(Response::Added(count)) = response { Some(*count) } else { None },
         })
     };
-    exchanges.filter_map(to_timeline).collect()
+    client_calls.filter_map(to_timeline).collect()
 }
 
 /// The number of messages per update when none is lost. `None` for gossip, whose count is random.

@@ -2,15 +2,15 @@
 //! (a digest of their registers). If two versions differ, the nodes run anti-entropy with `Compare` and `Repair`.
 
 use crate::epidemic::newest::{Entry, Timestamp};
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate::prelude::*;
 use quorate_engine::SharedContent;
 
 /// All registers of a node, by key.
-pub type State = Sorted<u32, Entry>;
+pub type State = SortedMap<u32, Entry>;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::corrupt)]
+#[message(forge = Message::forged)]
 pub enum Message {
     /// The sender's full state, sent after a change.
     State(SharedContent<State>),
@@ -37,7 +37,7 @@ pub enum Message {
 
 impl Message {
     /// Returns a copy for a Byzantine node to send, with a value or a digest raised by a random number in `1..=1024`.
-    fn corrupt(&self, random: u64) -> Option<Message> {
+    fn forged(&self, random: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         match &mut corrupted {
             Message::Delta(entry) => entry.value = entry.value.wrapping_add(1 + random % 1024),

@@ -28,7 +28,7 @@ use node::Node;
 use options::{AnnounceTo, Options};
 use quorate::prelude::*;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<StateSync>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<StateSync>();
 
 const TRANSFERS_PER_UPDATE: &str = "sync.transfers";
 const TRANSFER_BYTES_PER_UPDATE: &str = "sync.transfer_bytes";

@@ -182,7 +182,7 @@ impl Actor for Node {
     type Monitor = NewestEntryMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary { role: "", is_highlighted: false, values: [("registers", self.registers.len() as u64), ("", 0), ("", 0)] }
+        StateSummary::without_role([("registers", self.registers.len() as u64)])
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
@@ -239,7 +239,7 @@ impl Actor for Node {
             Request::Read(key) => ctx.reply(operation, Response::Value(self.registers.get(key).map(|entry| entry.value))),
             Request::Write(key, value) => {
                 self.own_write_count += 1;
-                let write_id = Update { origin: ctx.node(), number: self.own_write_count };
+                let write_id = UpdateId { origin: ctx.node(), number: self.own_write_count };
                 let entry = Entry { key, value, lamport_time: self.highest_lamport_time().saturating_add(1), write_id };
                 let record = Record { entry, operation: Some(operation) };
                 self.append_entry(ctx, PendingEntry { record, from: None, should_forward: true });

@@ -25,7 +25,8 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     // A transfer is a full state or a delta that a node pushes after an update.
     let transfers = || ledger.by_kind().filter(|(kind, _)| matches!(kind.name, "state" | "delta")).map(|(_, counts)| counts);
     let announcement_count = ledger.by_kind().find(|(kind, _)| kind.name == "version").map_or(0, |(_, counts)| counts.sent);
-    let sent = run.exchanges.iter().zip(&outcome.operations).filter(|(_, operation)| operation.status != OperationStatus::Unsent);
+    let sent =
+        run.client_calls.iter().zip(&outcome.operations).filter(|(_, operation)| operation.status != OperationStatus::Unsent);
     let update_count = sent.filter(|((request, _), _)| matches!(request, Request::Write(..))).count() as u64;
     let run_seconds = seconds(outcome.ended.0);
     let staleness_by_update = measure_staleness(run, report);
@@ -36,9 +37,10 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         (VERSIONS_PER_SEC, (run_seconds > 0.0).then(|| announcement_count as f64 / run_seconds)),
         (MEAN_STALENESS, mean(staleness_by_update.iter().map(|(_, time)| *time))),
     ]);
-    let describe_delay = |(update, delay): &(Update, f64)| json!({ "update": update.to_string(), "all_had_it_after_sec": delay });
+    let describe_delay =
+        |(update, delay): &(UpdateId, f64)| json!({ "update": update.to_string(), "all_had_it_after_sec": delay });
     let peer_count = u64::from(run.job.setup.nodes) - 1;
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         json!({
             "pattern": match (run.options.on_update, run.options.announce_to) {
                 (OnUpdate::FullState, _) => "accidental N²",
@@ -72,8 +74,8 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
 
 /// For each update, the seconds from the request until every node that is up at the end had stored the update. Omits updates
 /// that were overwritten before reaching all nodes.
-fn measure_staleness(run: &RunView<'_, Node>, report: &Report) -> Vec<(Update, f64)> {
-    let mut received_at: BTreeMap<Update, BTreeMap<NodeId, Time>> = BTreeMap::new();
+fn measure_staleness(run: &RunView<'_, Node>, report: &Report) -> Vec<(UpdateId, f64)> {
+    let mut received_at: BTreeMap<UpdateId, BTreeMap<NodeId, Time>> = BTreeMap::new();
     for (time, node, fact) in run.facts {
         let entries = match fact {
             Fact::Stored(entry) => std::slice::from_ref(entry),
@@ -84,9 +86,9 @@ fn measure_staleness(run: &RunView<'_, Node>, report: &Report) -> Vec<(Update, f
         }
     }
     let live_nodes: BTreeSet<NodeId> = run.live().map(|(node, _)| NodeId(node)).collect();
-    let operation_by_update: BTreeMap<Update, OpId> =
+    let operation_by_update: BTreeMap<UpdateId, OpId> =
         report.outcome.convergence.updates.iter().map(|coverage| (coverage.update, coverage.operation)).collect();
-    let staleness = |(update, received_at_by_node): (Update, BTreeMap<NodeId, Time>)| {
+    let staleness = |(update, received_at_by_node): (UpdateId, BTreeMap<NodeId, Time>)| {
         let requested_at = report.outcome.operations.get(operation_by_update.get(&update)?.index())?.invoked()?;
         let receive_times: Option<Vec<Time>> = live_nodes.iter().map(|node| received_at_by_node.get(node).copied()).collect();
         Some((update, seconds(receive_times?.into_iter().max()?.0.saturating_sub(requested_at.0))))

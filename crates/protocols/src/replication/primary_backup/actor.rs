@@ -32,8 +32,7 @@ impl Actor for PrimaryBackupNode {
         match self {
             PrimaryBackupNode::Replica(replica) => replica.summary(),
             PrimaryBackupNode::ViewServer(server) => {
-                let values = [("view", u64::from(server.view().number)), ("", 0), ("", 0)];
-                StateSummary { role: "view server", is_highlighted: false, values }
+                StateSummary::new("view server", [("view", u64::from(server.view().number))])
             }
         }
     }

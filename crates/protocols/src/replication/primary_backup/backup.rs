@@ -48,7 +48,7 @@ impl Replica {
             self.append_joined_record(ctx, view);
         }
         self.commit(ctx, committed_count.min(matching_len));
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
         // Acknowledge now, unless new entries are still being written. In that case `synced` sends the acknowledgement.
         if self.log.len() <= length_before || self.durable_entry_count(ctx) >= matching_len {
             self.acknowledge(ctx);

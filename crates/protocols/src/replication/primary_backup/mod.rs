@@ -53,7 +53,10 @@ pub mod replica;
 mod report;
 pub mod view_server;
 
-use super::judge::{EXCLUSION, FENCING, LINEARIZABLE, NOTHING_LOST, SESSIONS, STRICT, WRITTEN, history_adapter};
+use super::judge::{
+    FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, NOTHING_LOST, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE,
+    history_adapter,
+};
 use super::machine::Request;
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
@@ -64,7 +67,7 @@ use options::Options;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<PrimaryBackupNode>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<PrimaryBackupNode>();
 
 const LOST_WRITES_METRIC: &str = "replication.lost_writes";
 const FAILOVERS_METRIC: &str = "replication.takeovers";
@@ -91,11 +94,11 @@ impl Declaration for PrimaryBackupNode {
             "each view begins with all writes that were acknowledged in earlier views; synchronous mode only",
         ),
         LINEARIZABLE,
-        SESSIONS,
-        STRICT,
-        EXCLUSION,
-        FENCING,
-        WRITTEN,
+        SESSION_GUARANTEES,
+        STRICT_SERIALIZABLE,
+        MUTUAL_EXCLUSION,
+        FENCING_TOKENS,
+        READS_WERE_WRITTEN,
         NOTHING_LOST,
     ];
     const METRICS: &'static [MetricInfo] = &[

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node became the primary of a view and serves clients.
-    #[fact(leads = view)]
+    #[fact(becomes_leader, term_field = view)]
     Primary {
         view: u32,
         /// Number of entries in the primary's log when the view began.
@@ -32,7 +32,7 @@ pub enum Fact {
     /// The view server found that it has lost view records, and permanently stopped changing views.
     ViewsLost,
     /// The primary of a view has acknowledged the first `entry_count` entries to clients.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Acknowledged { view: u32, entry_count: u32 },
 }
 

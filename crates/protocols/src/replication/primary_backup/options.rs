@@ -9,7 +9,7 @@ use quorate_engine::NodeId;
 use quorate_engine::time::Nanos;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::resolve_and_validate)]
+#[options(finalize = Options::resolve_and_validate)]
 pub struct Options {
     /// When a write is acknowledged to its client.
     #[option(default = Mode::Synchronous)]

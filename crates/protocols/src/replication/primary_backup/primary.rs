@@ -168,7 +168,7 @@ impl Replica {
 
     /// Handles a client's request as the active primary.
     pub(super) fn handle_request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
-        if let Some(answer) = self.machine().answer(operation) {
+        if let Some(answer) = self.machine().cached_response(operation) {
             return ctx.reply(operation, answer.clone());
         }
         if !request.may_change_state() {
@@ -178,7 +178,7 @@ impl Replica {
         if !self.log.has_unapplied(operation) {
             let (view, primary) = (self.latest_view, self.id);
             self.append_entry(ctx, Entry { view, primary, command: Command { operation, request } });
-            if self.journal.force(ctx) {
+            if self.journal.sync_if_idle(ctx) {
                 self.send_new_entries(ctx);
             }
             self.commit_and_answer(ctx);

@@ -37,7 +37,7 @@ impl Replica {
         }
         self.synced_entry_count = self.log.len();
         self.latest_view = self.latest_view.max(self.log.position().view);
-        if let Some(damage) = ctx.damage() {
+        if let Some(damage) = ctx.disk_damage() {
             ctx.fact(Fact::Damaged);
             // If no readable record follows the damage, the crash may have torn the last write. Otherwise durable data is lost.
             let (log_status, record) = match damage.readable_after {
@@ -46,7 +46,7 @@ impl Replica {
             };
             self.log_status = log_status;
             self.damage_record_number = self.journal.append(ctx, record);
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
         }
         ctx.report_digest(self.machine().digest());
         ctx.set_timer(Timer::Heartbeat, options.heartbeat_interval);

@@ -84,7 +84,7 @@ impl Replica {
         };
         let values =
             [("view", self.latest_view.into()), ("committed", self.committed_count.into()), ("log", self.log.len().into())];
-        StateSummary { role, is_highlighted: matches!(self.role, Role::Primary(_)), values }
+        StateSummary::new(role, values).highlighted_if(matches!(self.role, Role::Primary(_)))
     }
 
     pub(super) fn new(id: NodeId, object: Object) -> Replica {
@@ -164,7 +164,7 @@ impl Replica {
         self.applied_count = 0;
         self.log.mark_all_unapplied();
         self.apply_committed(ctx);
-        self.machine.report_replaced(ctx, &old_machine);
+        self.machine.report_superseded_updates(ctx, &old_machine);
         ctx.report_digest(self.machine.digest());
     }
 
@@ -222,7 +222,7 @@ impl Replica {
                 _ => ctx.fact(Fact::CaughtUp(view)),
             }
         }
-        let has_started_sync = self.journal.force(ctx);
+        let has_started_sync = self.journal.sync_if_idle(ctx);
         match self.role {
             Role::Primary(_) => self.handle_durable_entries(ctx, has_started_sync),
             Role::Backup(_) => self.acknowledge(ctx),
@@ -237,7 +237,7 @@ impl Replica {
         if view.primary == self.id {
             self.role = Role::Primary(PrimaryState::new(&view, self.log.len()));
             self.append_joined_record(ctx, view.number);
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
         } else if view.backups.contains(&self.id) {
             ctx.fact(Fact::Backup(view.number));
             self.role = Role::Backup(BackupState::default());
@@ -274,7 +274,9 @@ impl Replica {
     /// the replica from the view.
     pub(super) fn send_report(&self, ctx: Ctx<'_, '_>) {
         let Some(server) = ctx.options().view_server else { return };
-        if self.journal.durable() < self.damage_record_number || self.disk_watch.is_hung(ctx.options().missed_heartbeats_max()) {
+        if self.journal.durable_count() < self.damage_record_number
+            || self.disk_watch.is_hung(ctx.options().missed_heartbeats_max())
+        {
             return;
         }
         let view = self.view.as_ref().map_or(0, |view| view.number);

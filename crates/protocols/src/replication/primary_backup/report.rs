@@ -38,15 +38,15 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
     let first_failover = failovers().map(|pair| pair[1].activated_at).min().filter(|_| run.options.mode == Mode::Asynchronous);
     let history = judge::history(object, run, report);
     let checked_history = first_failover.map_or_else(|| history.clone(), |end| judge::truncate_history(&history, end));
-    let lock_holds = judge::lock_holds(run, report, first_failover.unwrap_or(Time::NEVER));
-    for mut check in judge::order_checks(object, &checked_history, &lock_holds) {
+    let lock_intervals = judge::lock_intervals_before(run, report, first_failover.unwrap_or(Time::NEVER));
+    for mut check in judge::total_order_checks(object, &checked_history, &lock_intervals) {
         if let (Verdict::Ok, Some(end)) = (&check.verdict, first_failover) {
             let reason = format!("asynchronous mode guarantees this only until the first failover, at {end}; it held until then");
             check.verdict = Verdict::NotJudged(reason);
         }
         report.checks.push(check);
     }
-    report.checks.push(judge::check_written(object, &history));
+    report.checks.push(judge::check_reads_were_written(object, &history));
     let writes = judge::possible_writes(run, report);
     let surviving_operations =
         surviving_log(run).map(|log| log.entries().iter().map(|entry| entry.command.operation).collect::<Vec<OpId>>());
@@ -63,7 +63,7 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
     });
     report.metrics.push((FAILOVERS_METRIC, failovers().count() as f64));
     report.metrics.extend(lost_count.map(|count| (LOST_WRITES_METRIC, count as f64)));
-    report.evidence = run.with_evidence(|| evidence(run, report, &active_views, lost_count));
+    report.evidence = run.details_if_requested(|| evidence(run, report, &active_views, lost_count));
 }
 
 /// The authoritative log at the end of the run: the log of the latest view's active primary. If that node is down, the log of a
@@ -95,7 +95,7 @@ fn evidence(run: &RunView<'_, PrimaryBackupNode>, report: &Report, views: &[Acti
     let backup_count = replica_count - 1;
     let ledger = &report.outcome.ledger;
     let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, tally)| tally.sent);
-    let answered = run.exchanges.iter().filter(|(_, response)| response.is_some());
+    let answered = run.client_calls.iter().filter(|(_, response)| response.is_some());
     let (writes, reads): (Vec<_>, Vec<_>) = answered.partition(|(request, _)| request.may_change_state());
     let confirms_reads = is_synchronous && options.view_server.is_some();
     let describe_view = |ActiveView { activated_at, view, primary, entry_count }: &ActiveView| {

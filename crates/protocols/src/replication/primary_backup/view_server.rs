@@ -74,7 +74,7 @@ impl ViewServer {
         // It is unknown which replicas received the last view before the crash, so assume that all did.
         let last_view = self.view.number;
         self.replicas.iter_mut().for_each(|replica| replica.latest_view = last_view);
-        if let Some(damage) = ctx.damage() {
+        if let Some(damage) = ctx.disk_damage() {
             ctx.fact(Fact::Damaged);
             // An unreadable last record is only a torn write. If readable records follow the damage, a durable record is lost.
             if damage.readable_after > 0 {
@@ -90,7 +90,7 @@ impl ViewServer {
             self.has_lost_views = true;
             ctx.fact(Fact::ViewsLost);
             self.journal.append(ctx, Record::ViewsLost);
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
         }
     }
 
@@ -105,7 +105,7 @@ impl ViewServer {
         if let Some((_, primary)) = self.pending_activation.take_if(|(record, _)| *record <= upto) {
             ctx.send(primary, Message::Activated(self.view.number));
         }
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 
     pub(super) fn timer(&mut self, ctx: Ctx<'_, '_>) {
@@ -153,7 +153,7 @@ impl ViewServer {
             self.active_view = self.view.clone();
             let record = self.journal.append(ctx, Record::Active(view));
             self.pending_activation = Some((record, from));
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
         } else if self.pending_activation.is_none() {
             ctx.send(from, Message::Activated(view));
         }
@@ -179,7 +179,7 @@ impl ViewServer {
         self.replicas[primary.index()].latest_view = 0;
         let record = self.journal.append(ctx, Record::View(next.clone()));
         self.pending_view = Some((record, next));
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 
     fn all_replicas(&self) -> impl Iterator<Item = NodeId> + use<> {

@@ -58,12 +58,12 @@ pub enum Record {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// The node has replayed its log and is serving clients.
-    #[fact(leads)]
+    #[fact(becomes_leader)]
     Serving { write_count: u32 },
     /// The node found a corrupt record in its log during recovery, and refuses all requests.
     Damaged,
     /// The node has acknowledged this many writes to clients in total.
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Acknowledged { write_count: u32 },
 }
 
@@ -105,8 +105,8 @@ impl RegisterNode {
     /// Applies the commands whose records are durable, and replies to their clients.
     fn apply_durable_commands(&mut self, ctx: &mut Ctx<'_>) {
         let last_answerable_record = match ctx.options().mistake {
-            Some(Mistake::AnswerBeforeSync) => self.journal.appended(),
-            _ => self.journal.durable(),
+            Some(Mistake::AnswerBeforeSync) => self.journal.appended_count(),
+            _ => self.journal.durable_count(),
         };
         let applied_before = self.applied_operations.len();
         while self.unsynced_commands.front().is_some_and(|(record, _)| *record <= last_answerable_record)
@@ -133,8 +133,7 @@ impl Actor for RegisterNode {
     type Monitor = DurabilityMonitor;
 
     fn summary(&self) -> StateSummary {
-        let values = [("applied", self.applied_operations.len() as u64), ("", 0), ("", 0)];
-        StateSummary { role: "", is_highlighted: false, values }
+        StateSummary::without_role([("applied", self.applied_operations.len() as u64)])
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> RegisterNode {
@@ -155,11 +154,11 @@ impl Actor for RegisterNode {
         self.journal = Journal::recovered(records.len());
         // An unreadable last record is assumed to be a torn write, which was never acknowledged. If readable records follow the
         // unreadable one, a durable record is corrupt.
-        let has_new_damage = ctx.damage().is_some_and(|damage| damage.readable_after > 0);
+        let has_new_damage = ctx.disk_damage().is_some_and(|damage| damage.readable_after > 0);
         self.is_damaged = has_new_damage || records.contains(&Record::Damaged);
         if has_new_damage {
             self.journal.append(ctx, Record::Damaged);
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
         }
         if self.is_damaged {
             return ctx.fact(Fact::Damaged);
@@ -186,7 +185,7 @@ impl Actor for RegisterNode {
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.journal.synced(upto);
         self.apply_durable_commands(ctx);
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
@@ -194,7 +193,7 @@ impl Actor for RegisterNode {
             ctx.redirect(operation, STORAGE_NODE);
         } else if self.is_damaged {
             ctx.refuse(operation);
-        } else if let Some(answer) = self.state_machine.answer(operation) {
+        } else if let Some(answer) = self.state_machine.cached_response(operation) {
             ctx.reply(operation, answer.clone());
         } else if !request.may_change_state() {
             ctx.reply(operation, self.state_machine.read(&request));
@@ -202,7 +201,7 @@ impl Actor for RegisterNode {
             let command = Command { operation, request };
             let record = self.journal.append(ctx, Record::Command(command.clone()));
             self.unsynced_commands.push_back((record, command));
-            self.journal.force_for(ctx, ctx.options().group_commit);
+            self.journal.request_sync(ctx, ctx.options().group_commit);
             self.apply_durable_commands(ctx);
         }
     }

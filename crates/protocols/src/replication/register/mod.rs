@@ -21,14 +21,14 @@
 pub mod actor;
 mod report;
 
-use super::judge::{LINEARIZABLE, NOTHING_LOST, WRITTEN};
+use super::judge::{LINEARIZABLE, NOTHING_LOST, READS_WERE_WRITTEN};
 use crate::harness::RunView;
 use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
 use actor::{RECOVERS_ACKED_WRITES, RegisterNode};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<RegisterNode>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<RegisterNode>();
 
 const RECORDS_PER_FSYNC_METRIC: &str = "replication.per_force";
 
@@ -47,7 +47,7 @@ impl Declaration for RegisterNode {
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(RECOVERS_ACKED_WRITES, "a restarted node has every write that it ever acknowledged"),
         LINEARIZABLE,
-        WRITTEN,
+        READS_WERE_WRITTEN,
         NOTHING_LOST,
     ];
     const METRICS: &'static [MetricInfo] =

@@ -18,14 +18,14 @@ pub(super) fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
         None => Err("n0 is down at the end, so its log cannot be read"),
     };
     report.checks.push(judge::check_linearizable(&history));
-    report.checks.push(judge::check_written(Object::Kv, &history));
+    report.checks.push(judge::check_reads_were_written(Object::Kv, &history));
     report.checks.push(judge::check_nothing_lost(&writes, applied_operations.map_err(str::to_string)));
     let ledger = &report.outcome.ledger;
     let logged_count = applied_operations.map_or(0, <[_]>::len);
     if ledger.forced_writes > 0 && applied_operations.is_ok() {
         report.metrics.push((RECORDS_PER_FSYNC_METRIC, logged_count as f64 / ledger.forced_writes as f64));
     }
-    report.evidence = run.with_evidence(|| {
+    report.evidence = run.details_if_requested(|| {
         json!({
             "copies": 1,
             "acknowledged_writes": writes.iter().filter(|write| write.acknowledged.is_some()).count(),

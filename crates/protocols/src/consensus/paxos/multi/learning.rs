@@ -78,8 +78,7 @@ impl MultiPaxos {
 
     /// Applies a command, unless an earlier slot held the same command, and replies to the client.
     fn apply_command(&mut self, ctx: Ctx<'_, '_>, command: &Command) {
-        // `machine.answer` returns the cached response of an operation that was already applied.
-        if self.machine.answer(command.operation).is_none() {
+        if !self.machine.has_applied(command.operation) {
             // The log applies each operation once, whichever leader proposed it, so every update can have the origin node 0.
             self.machine.apply(ctx, command, NodeId(0));
         }
@@ -87,7 +86,7 @@ impl MultiPaxos {
             leader.pending_operations.remove(&command.operation);
         }
         if self.unanswered_operations.remove(&command.operation)
-            && let Some(answer) = self.machine.answer(command.operation)
+            && let Some(answer) = self.machine.cached_response(command.operation)
         {
             ctx.reply(command.operation, answer.clone());
         }
@@ -188,11 +187,11 @@ impl MultiPaxos {
         self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
         self.replace_log_prefix(snapshot);
         // Tell the simulator's convergence check which updates this replica now has.
-        self.machine.report_replaced(ctx, &old_machine);
-        self.machine.report_held(ctx);
+        self.machine.report_superseded_updates(ctx, &old_machine);
+        self.machine.report_applied_updates(ctx);
         ctx.report_digest(self.machine.digest());
         for operation in self.unanswered_operations.clone() {
-            if let Some(answer) = self.machine.answer(operation) {
+            if let Some(answer) = self.machine.cached_response(operation) {
                 self.unanswered_operations.remove(&operation);
                 ctx.reply(operation, answer.clone());
             }

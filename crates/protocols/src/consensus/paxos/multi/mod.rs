@@ -24,12 +24,14 @@ mod proposing;
 mod report;
 pub mod server;
 
-use crate::consensus::liveness::UNSERVED;
+use crate::consensus::liveness::UNANSWERED_OPERATIONS;
 use crate::consensus::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
-use crate::replication::judge::{EXCLUSION, FENCING, LINEARIZABLE, SESSIONS, STRICT, WRITTEN, history_adapter};
+use crate::replication::judge::{
+    FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, history_adapter,
+};
 use crate::replication::machine::Request;
 use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
 use options::Options;
@@ -66,17 +68,17 @@ impl Declaration for MultiPaxos {
         CheckInfo::new(BALLOT_MONOTONE, "each election of a server uses a higher ballot, even after a restart"),
         // Checks of the client history.
         LINEARIZABLE,
-        SESSIONS, // session guarantees
-        STRICT,   // strict serializability
-        EXCLUSION,
-        FENCING,
-        WRITTEN, // every value read was written
+        SESSION_GUARANTEES,
+        STRICT_SERIALIZABLE,
+        MUTUAL_EXCLUSION,
+        FENCING_TOKENS,
+        READS_WERE_WRITTEN,
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "Elections won"),
         MetricInfo::count(CHOSEN_SLOTS, "Slots whose chosen value is known to a live server"),
         MetricInfo::count(RETAINED_LOG_LENGTH, "Length of the longest log at the end of the run, excluding compacted slots"),
-        UNSERVED,
+        UNANSWERED_OPERATIONS,
     ];
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/steady.toml",

@@ -14,21 +14,20 @@ use std::collections::BTreeMap;
 /// The `scope` of every [`Step`]: a Multi-Paxos promise covers all slots.
 pub(super) const WHOLE_LOG: u64 = 0;
 
-/// An event that a server reports. `digest` is the hash of the state machine after `slot`. Only the monitor sees the facts that
-/// are marked `unnamed, unkept`.
+/// An event that a server reports. `digest` is the hash of the state machine after `slot`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Step(Step),
     /// A server started an election: it requested promises for a new ballot.
     Candidate(Ballot),
     /// A server became leader: a majority promised its ballot.
-    #[fact(leads = 0)] // field 0 is the term
+    #[fact(becomes_leader, term_field = 0)]
     Elected(Ballot),
     /// A leader stepped down: it learned of a higher ballot, lost contact with a majority, or found its disk hung.
     #[fact(steps_down)]
     Deposed(Ballot),
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Applied { slot: Slot, digest: u64 },
     /// A server compacted its log into a snapshot.
     Snapshot { slot: Slot, digest: u64 },

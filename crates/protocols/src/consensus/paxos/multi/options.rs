@@ -8,7 +8,7 @@ use quorate_derive::{Choice, Options};
 use quorate_engine::time::Nanos;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::complete)]
+#[options(finalize = Options::resolve_and_validate)]
 pub struct Options {
     /// Shortest election timeout. Each timeout is drawn uniformly between election-min and election-max.
     #[option(default = "150ms")]
@@ -65,7 +65,7 @@ pub enum ReadMode {
 
 impl Options {
     /// Fills in the derived settings, and rejects options that contradict each other.
-    fn complete(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
+    fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.nodes = job.setup.nodes;
         self.check_quorum |= self.read_mode == ReadMode::Lease;
         check_min_max::<Options>(job, "election-min", "election-max")?;

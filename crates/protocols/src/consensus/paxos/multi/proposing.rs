@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 impl MultiPaxos {
     /// Handles a client's request as the leader. A retry of an applied operation gets the cached response.
     pub(super) fn handle_client_request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
-        if let Some(answer) = self.machine.answer(operation) {
+        if let Some(answer) = self.machine.cached_response(operation) {
             return ctx.reply(operation, answer.clone());
         }
         let Role::Leader(leader) = &mut self.role else { return };
@@ -46,7 +46,7 @@ impl MultiPaxos {
             let batch_size = leader.queued_commands.len().min(options.batch_max);
             let mut values = Vec::with_capacity(batch_size);
             for (operation, request) in leader.queued_commands.drain(..batch_size) {
-                ctx.add_cause(operation); // attributes the following messages to this operation
+                ctx.attribute_to(operation);
                 values.push(Value::Command(Command { operation, request }));
             }
             self.propose(ctx, values);
@@ -116,7 +116,7 @@ impl MultiPaxos {
     }
 
     fn send_heartbeat_round(&mut self, ctx: Ctx<'_, '_>) {
-        let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.elapsed_clock());
+        let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.monotonic_clock());
         let Role::Leader(leader) = &mut self.role else { return };
         let round = leader.reads.begin_round(now);
         ctx.broadcast(Message::Heartbeat { ballot: leader.ballot, round, leader_commit: self.commit_index });
@@ -143,7 +143,7 @@ impl MultiPaxos {
 
     /// Answers reads in order, stopping at the first read that neither a heartbeat round nor the lease confirms.
     fn answer_ready_reads(&mut self, ctx: Ctx<'_, '_>) {
-        let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.elapsed_clock());
+        let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.monotonic_clock());
         let Role::Leader(leader) = &mut self.role else { return };
         let confirmed_round = leader.confirmed_round();
         let lease_ns = || lease_duration_ns(ctx.options().election_min, ctx.options().drift_ppm);

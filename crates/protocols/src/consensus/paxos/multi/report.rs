@@ -7,7 +7,6 @@ use crate::consensus::liveness;
 use crate::harness::RunView;
 use crate::registry::Report;
 use crate::replication::judge;
-use quorate_engine::Time;
 use serde_json::{Map, Value, json};
 
 /// Maximum number of ballots that the JSON summary lists.
@@ -15,17 +14,14 @@ const BALLOTS_LISTED_MAX: usize = 100;
 
 pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
     let object = run.options.object;
-    let history = judge::history(object, run, report);
-    let lock_holds = judge::lock_holds(run, report, Time::NEVER); // the intervals in which clients held locks
-    // Consistency checks such as linearizability, and a check that every value read was written.
-    report.checks.extend(judge::order_and_written_checks(object, &history, &lock_holds));
+    report.checks.extend(judge::consistency_checks(object, run, report));
     let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
     let election_count = count_facts(|fact| matches!(fact, Fact::Elected(_)));
     let chosen_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
     let longest_log_length = run.live().map(|(_, server)| server.commit_index - server.snapshot_last_slot()).max().unwrap_or(0);
     report.metrics.extend([(ELECTIONS, election_count as f64), (CHOSEN_SLOTS, chosen_count as f64)]);
-    report.metrics.extend([(RETAINED_LOG_LENGTH, longest_log_length as f64), liveness::unserved_metric(run, report)]);
-    report.evidence = run.with_evidence(|| {
+    report.metrics.extend([(RETAINED_LOG_LENGTH, longest_log_length as f64), liveness::unanswered_metric(run, report)]);
+    report.evidence = run.details_if_requested(|| {
         let follower_count = run.job.setup.nodes - 1;
         let ledger = &report.outcome.ledger;
         let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, tally)| tally.sent);

@@ -97,8 +97,8 @@ impl Actor for MultiPaxos {
             Role::Candidate(candidate) => ("candidate", candidate.ballot.round),
             Role::Leader(leader) => ("leader", leader.ballot.round),
         };
-        let values = [("round", round), ("chosen", self.commit_index), ("", 0)];
-        StateSummary { role, is_highlighted: matches!(self.role, Role::Leader(_)), values }
+        let values = [("round", round), ("chosen", self.commit_index)];
+        StateSummary::new(role, values).highlighted_if(matches!(self.role, Role::Leader(_)))
     }
 
     fn new(node: NodeId, _: u32, options: &Options) -> MultiPaxos {
@@ -125,7 +125,7 @@ impl Actor for MultiPaxos {
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {
             ctx.fact(Fact::DiskLost);
-            return ctx.withdraw(); // excludes this server from the convergence check
+            return ctx.exclude_from_convergence();
         }
         let mut commit_index = 0;
         for record in records {
@@ -142,7 +142,7 @@ impl Actor for MultiPaxos {
         self.highest_round = self.highest_round.max(self.acceptor.promised_ballot().round);
         if let Some(snapshot) = &self.snapshot {
             (self.commit_index, self.machine) = (snapshot.last, snapshot.machine.clone());
-            self.machine.report_held(ctx); // tells the convergence check which updates this replica has
+            self.machine.report_applied_updates(ctx);
         }
         self.apply_while(ctx, |slot, _| slot <= commit_index);
         ctx.report_digest(self.machine.digest());
@@ -189,7 +189,7 @@ impl Actor for MultiPaxos {
             self.run_after_sync(ctx, action);
         }
         if !self.after_sync.is_empty() {
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
         }
     }
 
@@ -281,7 +281,7 @@ impl MultiPaxos {
             return self.run_after_sync(ctx, action);
         }
         self.after_sync.push(&self.journal, action);
-        self.journal.force_for(ctx, ctx.options().group_commit);
+        self.journal.request_sync(ctx, ctx.options().group_commit);
     }
 
     fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {

@@ -31,7 +31,7 @@ impl Paxos {
 
     /// Replies to a client. The value for the request's key must already be chosen.
     pub(super) fn answer_client(&self, ctx: Ctx<'_, '_>, operation: OpId, request: &Request) {
-        let answer = match (self.machine.answer(operation), request) {
+        let answer = match (self.machine.cached_response(operation), request) {
             (Some(answer), _) => answer.clone(), // the cached response: this operation's value was chosen
             // Another operation's value was chosen, so this compare-and-set fails. `Held` carries the chosen value.
             (None, Request::Cas { key, .. }) => match self.machine.read(&Request::Read(*key)) {
@@ -54,7 +54,7 @@ impl Paxos {
     pub(super) fn catch_up(&mut self, ctx: Ctx<'_, '_>) {
         self.schedule_catch_up(ctx);
         // Only durable values are shared with other learners, so sync the log.
-        self.journal.force(ctx);
+        self.journal.sync_if_idle(ctx);
         let other_nodes = ctx.others();
         if !other_nodes.is_empty() {
             let index = ctx.choose(u64::from(other_nodes.len())) as u32;
@@ -72,7 +72,8 @@ impl Paxos {
     /// Sends a page of this node's list of learned values, starting at position `first`. Only durable values are included, so
     /// that a crash never shortens the list.
     pub(super) fn handle_catch_up_request(&self, ctx: Ctx<'_, '_>, to: NodeId, first: u64) {
-        let durable_count = self.learned_keys.partition_point(|(record_number, _)| *record_number <= self.journal.durable());
+        let durable_count =
+            self.learned_keys.partition_point(|(record_number, _)| *record_number <= self.journal.durable_count());
         let start = durable_count.min(first as usize);
         let keys = self.learned_keys[start..durable_count.min(start + VALUES_PER_MESSAGE_MAX)].iter().map(|(_, key)| *key);
         let chosen = keys.filter_map(|key| self.chosen_values.get(&key).map(|command| (key, command.clone()))).collect();

@@ -20,17 +20,17 @@ mod proposer;
 mod report;
 
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
-use crate::consensus::liveness::UNSERVED;
+use crate::consensus::liveness::UNANSWERED_OPERATIONS;
 use crate::harness::{RunView, unsupported_message};
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
-use crate::replication::judge::{LINEARIZABLE, WRITTEN};
+use crate::replication::judge::{LINEARIZABLE, READS_WERE_WRITTEN};
 use crate::replication::machine::Request;
 use node::Paxos;
 use options::Options;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
-pub const PROTOCOL: Protocol = Protocol::erased::<Paxos>();
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Paxos>();
 
 const BALLOTS_STARTED: &str = "paxos.rounds";
 const BALLOTS_PREEMPTED: &str = "paxos.preempted";
@@ -53,13 +53,13 @@ impl Declaration for Paxos {
         CheckInfo::new(PROMISE_MONOTONE, "an acceptor's promise never decreases, not even after a restart"),
         CheckInfo::new(ONE_VALUE_PER_BALLOT, "at most one value is proposed per key and ballot"),
         LINEARIZABLE,
-        WRITTEN, // every value read was written
+        READS_WERE_WRITTEN,
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(BALLOTS_STARTED, "Ballots that proposers started"),
         MetricInfo::count(BALLOTS_PREEMPTED, "Ballots that were abandoned because of a higher ballot"),
         MetricInfo::count(KEYS_DECIDED, "Keys whose chosen value is known to a live node"),
-        UNSERVED,
+        UNANSWERED_OPERATIONS,
     ];
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/dueling.toml",

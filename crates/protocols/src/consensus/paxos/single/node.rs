@@ -57,10 +57,10 @@ pub(super) enum AfterSync {
     Accepted(NodeId, u32, Ballot, u64),
 }
 
-/// An event that a node reports for checks, triggers and traces. Only the monitor sees facts marked `unnamed, unkept`.
+/// An event that a node reports for checks, triggers and traces.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    #[fact(unnamed, unkept)]
+    #[fact(monitor_only)]
     Step(Step),
     /// A proposer started a ballot.
     #[fact("began")]
@@ -97,8 +97,8 @@ impl Actor for Paxos {
 
     fn summary(&self) -> StateSummary {
         let is_proposing = !self.proposers.is_empty();
-        let values = [("chosen", self.chosen_values.len() as u64), ("", 0), ("", 0)];
-        StateSummary { role: if is_proposing { "proposer" } else { "" }, is_highlighted: is_proposing, values }
+        let values = [("chosen", self.chosen_values.len() as u64)];
+        StateSummary::new(if is_proposing { "proposer" } else { "" }, values).highlighted_if(is_proposing)
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> Paxos {
@@ -124,7 +124,7 @@ impl Actor for Paxos {
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {
             ctx.fact(Fact::DiskLost);
-            return ctx.withdraw(); // excludes this node from the convergence check
+            return ctx.exclude_from_convergence();
         }
         let mistake = ctx.options().mistake;
         for (record, record_number) in records.iter().zip(1..) {
@@ -174,7 +174,7 @@ impl Actor for Paxos {
             self.run_after_sync(ctx, action);
         }
         if !self.after_sync.is_empty() {
-            self.journal.force(ctx);
+            self.journal.sync_if_idle(ctx);
         }
     }
 
@@ -261,7 +261,7 @@ impl Paxos {
             return self.run_after_sync(ctx, action);
         }
         self.after_sync.push(&self.journal, action);
-        self.journal.force_for(ctx, ctx.options().group_commit);
+        self.journal.request_sync(ctx, ctx.options().group_commit);
     }
 
     fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {

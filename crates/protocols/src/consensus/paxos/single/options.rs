@@ -7,7 +7,7 @@ use quorate_derive::Options;
 use quorate_engine::time::Nanos;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::complete)]
+#[options(finalize = Options::resolve_and_validate)]
 pub struct Options {
     /// Shortest time that a proposer waits for a majority before it retries. Each wait is drawn uniformly between retry-min and
     /// retry-max.
@@ -40,7 +40,7 @@ pub struct Options {
 
 impl Options {
     /// Fills in `nodes`, and checks that no minimum exceeds its maximum.
-    fn complete(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
+    fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.nodes = job.setup.nodes;
         check_min_max::<Options>(job, "retry-min", "retry-max")?;
         check_min_max::<Options>(job, "backoff-min", "backoff-max")

@@ -12,14 +12,14 @@ use serde_json::{Value, json};
 pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
     let history = judge::history(Object::Kv, run, report);
     report.checks.push(judge::check_linearizable(&history));
-    report.checks.push(judge::check_written(Object::Kv, &history)); // every value read was written
+    report.checks.push(judge::check_reads_were_written(Object::Kv, &history));
     let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
     let ballot_count = count_facts(|fact| matches!(fact, Fact::BallotStarted(_)));
     let preempted_count = count_facts(|fact| matches!(fact, Fact::Preempted(_)));
     let decided_count = run.live().map(|(_, node)| node.chosen_values.len()).max().unwrap_or(0);
     report.metrics.extend([(BALLOTS_STARTED, ballot_count as f64), (BALLOTS_PREEMPTED, preempted_count as f64)]);
-    report.metrics.extend([(KEYS_DECIDED, decided_count as f64), liveness::unserved_metric(run, report)]);
-    report.evidence = run.with_evidence(|| {
+    report.metrics.extend([(KEYS_DECIDED, decided_count as f64), liveness::unanswered_metric(run, report)]);
+    report.evidence = run.details_if_requested(|| {
         let peer_count = run.job.setup.nodes - 1;
         let ledger = &report.outcome.ledger;
         let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, tally)| tally.sent);

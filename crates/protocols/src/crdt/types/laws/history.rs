@@ -53,7 +53,7 @@ impl<'a, T: Crdt> History<'a, T> {
             let request = choose_request(spec.kinds, choose);
             let dot = Origin::initial(NodeId(replica as u32)).dot(*issued_count + 1);
             let wall_clock = if spec.has_skewed_clocks { choose(5) as i64 } else { i64::from(dot.number) };
-            let mut context = PrepareContext { dot, wall_clock, draw_below: choose };
+            let mut context = PrepareContext { dot, wall_clock, random_below: choose };
             let Ok(operation) = state.prepare(config, &request, &mut context) else { continue };
             let state_before = state.clone();
             history.operations.push(AppliedOperation { dot, request, operation, causal_past: *applied_mask, state_before });

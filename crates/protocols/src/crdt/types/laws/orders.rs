@@ -27,7 +27,7 @@ pub fn execute_in_all_orders<T: Crdt>(initial: &T, config: &CrdtConfig, requests
             let (replica, request) = &requests[*request_index];
             let (state, operation_count) = replicas.entry(*replica).or_insert_with(|| (initial.clone(), 0));
             let dot = Origin::initial(NodeId(*replica)).dot(*operation_count + 1);
-            let mut context = PrepareContext { dot, wall_clock: i64::from(dot.number), draw_below: &mut |_| 0 };
+            let mut context = PrepareContext { dot, wall_clock: i64::from(dot.number), random_below: &mut |_| 0 };
             if let Ok(operation) = state.prepare(config, request, &mut context) {
                 state.apply(config, dot, &operation);
                 *operation_count += 1;

@@ -5,7 +5,7 @@
 
 use super::super::{Crdt, CrdtConfig, Dot, Origin, PrepareContext, PrepareResult, Request, Value};
 use super::{minimal_delta_entries, saturate_to_i64};
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate_derive::Wire;
 use quorate_engine::NodeId;
 use std::collections::BTreeMap;
@@ -15,9 +15,9 @@ use std::collections::BTreeMap;
 pub struct BoundedCounter {
     /// The paper's matrix `R`: the total rights transferred, keyed by `(from, to)`. The entry `(o, o)` counts the rights that `o`
     /// created by increments. Only `from` increases an entry.
-    transferred: Sorted<(Origin, Origin), u64>,
+    transferred: SortedMap<(Origin, Origin), u64>,
     /// The paper's vector `U`: the rights that each origin has consumed. Only the origin itself increases its entry.
-    consumed: Sorted<Origin, u64>,
+    consumed: SortedMap<Origin, u64>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -69,7 +69,7 @@ impl BoundedCounter {
             return Err("no other replica has less than half as many rights");
         }
         let poorest: Vec<Origin> = recipients.into_iter().filter(|origin| rights_of(origin) == fewest_rights).collect();
-        Ok(Operation::Transfer(poorest[(context.draw_below)(poorest.len() as u64) as usize], half_of_own_rights))
+        Ok(Operation::Transfer(poorest[(context.random_below)(poorest.len() as u64) as usize], half_of_own_rights))
     }
 }
 

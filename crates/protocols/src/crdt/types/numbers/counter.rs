@@ -4,12 +4,12 @@
 
 use super::super::{Crdt, CrdtConfig, Dot, Mistake, Origin, PrepareContext, PrepareResult, Request, Value};
 use super::{minimal_delta_entries, prepare_subtraction, saturate_to_i64};
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate_derive::Wire;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct PnCounter {
-    tallies: Sorted<Origin, Tally>,
+    tallies: SortedMap<Origin, Tally>,
 }
 
 /// The running totals of one origin's increments and decrements. Only that origin increases them. Both saturate at `u64::MAX`.
@@ -85,7 +85,7 @@ impl Crdt for PnCounter {
     }
 
     fn delta(&self, _: &CrdtConfig, dot: Dot, amount: &i64) -> PnCounter {
-        PnCounter { tallies: Sorted::default().with(dot.origin, self.tally(dot.origin).after_adding(*amount)) }
+        PnCounter { tallies: SortedMap::default().with(dot.origin, self.tally(dot.origin).after_adding(*amount)) }
     }
 
     fn merge(&mut self, config: &CrdtConfig, other: &PnCounter) {

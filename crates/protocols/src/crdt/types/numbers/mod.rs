@@ -3,15 +3,15 @@
 mod bounded;
 mod counter;
 mod event_log;
-mod read_add_write;
+mod read_modify_write;
 mod resettable;
 
 use super::{CrdtConfig, PrepareResult};
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 pub use bounded::{BoundedCounter, Operation as BoundedOperation};
 pub use counter::{PnCounter, Tally};
 pub use event_log::{EventLog, EventLogSemantics};
-pub use read_add_write::{Operation as ReadModifyWriteOperation, ReadModifyWrite};
+pub use read_modify_write::{Operation as ReadModifyWriteOperation, ReadModifyWrite};
 pub use resettable::{Operation as ResettableOperation, ResettableCounter};
 
 pub(super) fn saturate_to_i64(sum: i128) -> i64 {
@@ -28,10 +28,10 @@ fn prepare_subtraction(config: &CrdtConfig, amount: i64, local_sum: impl FnOnce(
 
 /// Returns the entries of `ours` that `known` lacks, or that would change the corresponding entry in `known`.
 fn minimal_delta_entries<K: Ord + Copy, V: PartialEq + Clone>(
-    known: &Sorted<K, V>,
-    ours: &Sorted<K, V>,
+    known: &SortedMap<K, V>,
+    ours: &SortedMap<K, V>,
     join: impl Fn(&V, &V) -> V,
-) -> Sorted<K, V> {
+) -> SortedMap<K, V> {
     let missing =
         ours.iter().filter(|(key, value)| known.get(*key).is_none_or(|known_value| join(known_value, value) != *known_value));
     missing.map(|(key, value)| (key, value.clone())).collect()
@@ -42,8 +42,8 @@ mod tests {
     use super::super::dot::Origin;
     use super::super::laws::RequestKind;
     use super::super::laws::tests::{ADD_REMOVE, assert_crdt_laws, assert_mistake_breaks};
-    use super::super::tests::Step::{self, Exchange, OnReplica};
-    use super::super::tests::{TestReplica, add, config_with, exchange_states, remove, replicas_after, two_replicas};
+    use super::super::test_support::Step::{self, Exchange, OnReplica};
+    use super::super::test_support::{TestReplica, add, config_with, exchange_states, remove, replicas_after, two_replicas};
     use super::super::{Clock, Crdt, Mistake, Request, Value};
     use super::*;
     use quorate_engine::NodeId;

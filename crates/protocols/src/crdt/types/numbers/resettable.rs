@@ -7,15 +7,15 @@
 
 use super::super::{Crdt, CrdtConfig, Dot, Mistake, Origin, PrepareContext, PrepareResult, Request, Value};
 use super::{Tally, minimal_delta_entries, prepare_subtraction, saturate_to_i64};
-use crate::sorted::Sorted;
+use crate::sorted_map::SortedMap;
 use quorate_derive::Wire;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct ResettableCounter {
     /// All additions and subtractions of each origin.
-    tallies: Sorted<Origin, Tally>,
+    tallies: SortedMap<Origin, Tally>,
     /// Each origin's tally as observed by the latest reset. Invariant: never exceeds the tally at the origin itself.
-    tallies_at_reset: Sorted<Origin, Tally>,
+    tallies_at_reset: SortedMap<Origin, Tally>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -29,7 +29,7 @@ pub enum Operation {
 impl ResettableCounter {
     /// The counter's value: the sum of all tallies, minus the part that resets have undone.
     fn sum(&self) -> i64 {
-        let sum_of = |tallies: &Sorted<Origin, Tally>| tallies.iter().map(|(_, tally)| tally.value()).sum::<i128>();
+        let sum_of = |tallies: &SortedMap<Origin, Tally>| tallies.iter().map(|(_, tally)| tally.value()).sum::<i128>();
         saturate_to_i64(sum_of(&self.tallies) - sum_of(&self.tallies_at_reset))
     }
 }

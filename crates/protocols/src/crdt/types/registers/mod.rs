@@ -11,8 +11,8 @@ pub use multi_value::{MvRegisters, MvSemantics};
 mod tests {
     use super::super::laws::RequestKind;
     use super::super::laws::tests::{assert_crdt_laws, assert_mistake_breaks};
-    use super::super::tests::Step::{Exchange, OnReplica};
-    use super::super::tests::{TestReplica, config_with, replicas_after, two_replicas, write};
+    use super::super::test_support::Step::{Exchange, OnReplica};
+    use super::super::test_support::{TestReplica, config_with, replicas_after, two_replicas, write};
     use super::super::{Clock, CrdtConfig, Mistake, Request, Value, Winner};
     use super::*;
 

@@ -21,8 +21,8 @@ pub use two_phase::{GrowSet, GrowSetSemantics, Operation as TwoPhaseOperation, T
 mod tests {
     use super::super::laws::tests::{ADD_REMOVE, assert_crdt_laws, assert_mistake_breaks};
     use super::super::laws::{execute_in_all_orders, results_converge};
-    use super::super::tests::Step::{Exchange, OnReplica};
-    use super::super::tests::{TestReplica, add, config_with, remove, replicas_after, two_replicas};
+    use super::super::test_support::Step::{Exchange, OnReplica};
+    use super::super::test_support::{TestReplica, add, config_with, remove, replicas_after, two_replicas};
     use super::super::{Crdt, CrdtConfig, Mistake, Value};
     use super::*;
     use quorate_engine::Wire;

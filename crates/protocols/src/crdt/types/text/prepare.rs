@@ -47,7 +47,7 @@ fn resolve_edit_range(length: u32, edit: &TextEdit, context: &mut PrepareContext
         Some(position) => Ok((position, edit.deleted)),
         None => {
             let deleted = edit.deleted.min(length);
-            Ok(((context.draw_below)(u64::from(length - deleted) + 1) as u32, deleted))
+            Ok(((context.random_below)(u64::from(length - deleted) + 1) as u32, deleted))
         }
     }
 }

@@ -89,7 +89,7 @@ impl EditingSession {
     fn edit(&mut self, replica: usize, edits: Vec<TextEdit>) {
         let dot = Origin::initial(NodeId(replica as u32)).dot(self.applied_counts[replica][replica] + 1);
         let text = &mut self.replicas[replica];
-        let mut context = PrepareContext { dot, wall_clock: 0, draw_below: &mut |_| 0 };
+        let mut context = PrepareContext { dot, wall_clock: 0, random_below: &mut |_| 0 };
         let change = text.prepare(&self.config, &Request::Edit(edits), &mut context).expect("the edits lie within the text");
         let counts_before = self.applied_counts[replica].clone();
         text.apply(&self.config, dot, &change);
@@ -239,7 +239,7 @@ fn edits_outside_the_text_are_refused() {
             random_bounds.push(bound);
             bound - 1
         };
-        let mut context = PrepareContext { dot, wall_clock: 0, draw_below: &mut choose };
+        let mut context = PrepareContext { dot, wall_clock: 0, random_below: &mut choose };
         session.replicas[0].prepare(&session.config, &request, &mut context)
     };
     assert_eq!(prepare(Some(4), 0), Err("the position is beyond the end of the text"));

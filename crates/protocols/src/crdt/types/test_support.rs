@@ -28,7 +28,7 @@ impl<T: Crdt + Default> TestReplica<T> {
     }
 
     pub(super) fn try_execute(&mut self, request: Request) -> PrepareResult<T::Operation> {
-        let mut context = PrepareContext { dot: self.next_dot, wall_clock: self.wall_clock, draw_below: &mut |_| 0 };
+        let mut context = PrepareContext { dot: self.next_dot, wall_clock: self.wall_clock, random_below: &mut |_| 0 };
         let operation = self.state.prepare(&self.config, &request, &mut context)?;
         self.state.apply(&self.config, self.next_dot, &operation);
         self.next_dot.number += 1;

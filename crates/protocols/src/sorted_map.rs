@@ -5,19 +5,19 @@ use quorate_engine::{Sink, Wire};
 use std::cmp::Ordering;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Sorted<K, V> {
+pub struct SortedMap<K, V> {
     /// Invariant: the keys are strictly ascending.
     entries: Vec<(K, V)>,
 }
 
-impl<K, V> Default for Sorted<K, V> {
-    fn default() -> Sorted<K, V> {
-        Sorted::EMPTY
+impl<K, V> Default for SortedMap<K, V> {
+    fn default() -> SortedMap<K, V> {
+        SortedMap::EMPTY
     }
 }
 
-impl<K, V> Sorted<K, V> {
-    pub const EMPTY: Sorted<K, V> = Sorted { entries: Vec::new() };
+impl<K, V> SortedMap<K, V> {
+    pub const EMPTY: SortedMap<K, V> = SortedMap { entries: Vec::new() };
 }
 
 /// The result of merging our state with theirs. If one input already equals the result, no copy is made.
@@ -31,7 +31,7 @@ pub enum Merged<S> {
     New(S),
 }
 
-impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
+impl<K: Ord + Copy, V: PartialEq + Clone> SortedMap<K, V> {
     pub fn get(&self, key: K) -> Option<&V> {
         self.index_of(key).ok().map(|index| &self.entries[index].1)
     }
@@ -69,7 +69,7 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
 
     /// Returns a copy of the map in which `key` maps to `value`.
     #[must_use]
-    pub fn with(&self, key: K, value: V) -> Sorted<K, V> {
+    pub fn with(&self, key: K, value: V) -> SortedMap<K, V> {
         let mut map = self.clone();
         map.insert(key, value);
         map
@@ -88,7 +88,7 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
     }
 
     /// A full outer join: yields `(key, our value, their value)` for every key of either map, in ascending order.
-    pub fn join<'a>(&'a self, theirs: &'a Sorted<K, V>) -> impl Iterator<Item = (K, Option<&'a V>, Option<&'a V>)> {
+    pub fn join<'a>(&'a self, theirs: &'a SortedMap<K, V>) -> impl Iterator<Item = (K, Option<&'a V>, Option<&'a V>)> {
         let (mut ours, mut theirs) = (&self.entries[..], &theirs.entries[..]);
         std::iter::from_fn(move || {
             let ordering = match (ours.first(), theirs.first()) {
@@ -104,7 +104,7 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
     }
 
     /// The union of two maps, using `combine` for keys that are in both. Allocates only if the result differs from both inputs.
-    pub fn merge(&self, theirs: &Sorted<K, V>, combine: impl Fn(&V, &V) -> V) -> Merged<Sorted<K, V>> {
+    pub fn merge(&self, theirs: &SortedMap<K, V>, combine: impl Fn(&V, &V) -> V) -> Merged<SortedMap<K, V>> {
         let (mut result_equals_ours, mut result_equals_theirs) = (true, true);
         // First find out, without allocating, whether the result equals one of the inputs.
         for (_, our_value, their_value) in self.join(theirs) {
@@ -131,11 +131,11 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
             (key, Some(our_value), Some(their_value)) => (key, combine(our_value, their_value)),
             (key, ours, theirs) => (key, ours.or(theirs).expect("a joined key is in at least one map").clone()),
         });
-        Merged::New(Sorted { entries: entries.collect() })
+        Merged::New(SortedMap { entries: entries.collect() })
     }
 
-    /// Replaces this map with the result of [`Sorted::merge`]. Returns whether the map changed.
-    pub fn merge_in_place(&mut self, theirs: &Sorted<K, V>, combine: impl Fn(&V, &V) -> V) -> bool {
+    /// Replaces this map with the result of [`SortedMap::merge`]. Returns whether the map changed.
+    pub fn merge_in_place(&mut self, theirs: &SortedMap<K, V>, combine: impl Fn(&V, &V) -> V) -> bool {
         match self.merge(theirs, combine) {
             Merged::Ours => return false,
             Merged::Theirs => *self = theirs.clone(),
@@ -145,16 +145,16 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
     }
 }
 
-impl<K: Ord, V> FromIterator<(K, V)> for Sorted<K, V> {
+impl<K: Ord, V> FromIterator<(K, V)> for SortedMap<K, V> {
     /// Panics unless the keys are strictly ascending.
-    fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Sorted<K, V> {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> SortedMap<K, V> {
         let entries: Vec<(K, V)> = entries.into_iter().collect();
         assert!(entries.windows(2).all(|pair| pair[0].0 < pair[1].0), "keys must be strictly ascending");
-        Sorted { entries }
+        SortedMap { entries }
     }
 }
 
-impl<K: Wire, V: Wire> Wire for Sorted<K, V> {
+impl<K: Wire, V: Wire> Wire for SortedMap<K, V> {
     fn encode(&self, sink: &mut impl Sink) {
         sink.u32(self.entries.len() as u32);
         self.entries.iter().for_each(|entry| entry.encode(sink));
@@ -167,7 +167,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     /// Enumerates all 64 maps with keys and values in `0..=2`. Base-4 digit `key` of `code` is the value plus 1, or 0 if absent.
-    fn all_small_maps() -> impl Iterator<Item = Sorted<u32, u32>> {
+    fn all_small_maps() -> impl Iterator<Item = SortedMap<u32, u32>> {
         (0..64u32).map(|code| {
             let digits = (0..3).map(move |key| (key, code >> (2 * key) & 3));
             digits.filter(|(_, digit)| *digit > 0).map(|(key, digit)| (key, digit - 1)).collect()
@@ -182,7 +182,7 @@ mod tests {
                 for (key, value) in theirs.iter() {
                     expected.entry(key).and_modify(|our_value| *our_value = (*our_value).max(*value)).or_insert(*value);
                 }
-                let expected: Sorted<u32, u32> = expected.into_iter().collect();
+                let expected: SortedMap<u32, u32> = expected.into_iter().collect();
                 let merged = ours.merge(&theirs, |our_value, their_value| *our_value.max(their_value));
                 match merged {
                     Merged::Ours => assert_eq!(ours, expected),
@@ -198,14 +198,14 @@ mod tests {
 
     #[test]
     fn with_inserts_or_replaces_one_value() {
-        let map = Sorted::default().with(5, "five").with(1, "one").with(5, "cinq");
+        let map = SortedMap::default().with(5, "five").with(1, "one").with(5, "cinq");
         assert_eq!(map.iter().collect::<Vec<_>>(), [(1, &"one"), (5, &"cinq")]);
         assert_eq!((map.get(5), map.get(2), map.len()), (Some(&"cinq"), None, 2));
     }
 
     #[test]
     fn insert_and_remove_keep_the_keys_in_order() {
-        let mut map: Sorted<u32, u32> = [(1, 10), (5, 50)].into_iter().collect();
+        let mut map: SortedMap<u32, u32> = [(1, 10), (5, 50)].into_iter().collect();
         map.insert(3, 30);
         map.insert(5, 51);
         *map.get_mut(1).expect("the map contains the key 1") += 1;
