@@ -54,6 +54,7 @@ pub use monitor::{Monitor, PropertyViolation, Violation};
 pub use signature::{Certificate, Forger, SignatureCosts, Signed};
 pub use time::{Nanos, Time};
 pub use timers::TimerSlot;
+pub use trace::StateSummary;
 pub use wire::{SharedContent, Sink, Wire};
 
 #[doc(hidden)]

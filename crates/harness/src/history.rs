@@ -33,7 +33,7 @@ impl<A: Actor> HistoryAdapter<A> {
 
 /// The requests and responses of a run, by operation number. This trait hides their types, so that the functions that read them
 /// are compiled once instead of once per protocol.
-trait Exchanges {
+trait ClientCalls {
     fn is_in_history(&self, index: usize) -> bool;
     fn call(&self, index: usize, names: &mut ValueTable) -> (Value, Call);
     fn has_response(&self, index: usize) -> bool;
@@ -44,55 +44,55 @@ trait Exchanges {
 
 struct Adapted<'a, A: Actor> {
     adapter: &'a HistoryAdapter<A>,
-    exchanges: &'a [(A::Request, Option<A::Response>)],
+    client_calls: &'a [(A::Request, Option<A::Response>)],
 }
 
-impl<A: Actor> Exchanges for Adapted<'_, A> {
+impl<A: Actor> ClientCalls for Adapted<'_, A> {
     fn is_in_history(&self, index: usize) -> bool {
-        (self.adapter.is_in_history)(&self.exchanges[index].0)
+        (self.adapter.is_in_history)(&self.client_calls[index].0)
     }
 
     fn call(&self, index: usize, names: &mut ValueTable) -> (Value, Call) {
-        (self.adapter.call)(&self.exchanges[index].0, names)
+        (self.adapter.call)(&self.client_calls[index].0, names)
     }
 
     fn has_response(&self, index: usize) -> bool {
-        self.exchanges[index].1.is_some()
+        self.client_calls[index].1.is_some()
     }
 
     fn answer(&self, index: usize, names: &mut ValueTable) -> Option<Answer> {
-        (self.adapter.answer)(self.exchanges[index].1.as_ref()?, names)
+        (self.adapter.answer)(self.client_calls[index].1.as_ref()?, names)
     }
 
     fn request(&self, index: usize) -> &dyn Debug {
-        &self.exchanges[index].0
+        &self.client_calls[index].0
     }
 }
 
 /// Builds the history of a run, using operation numbers as ids. A process in a history is sequential, so a client with concurrent
 /// operations is split into several processes, numbered `client + k * client_count`.
 pub fn history<A: Actor>(adapter: &HistoryAdapter<A>, run: &RunView<'_, A>, outcomes: &[OperationOutcome]) -> History {
-    build_history(adapter.model, &Adapted { adapter, exchanges: run.client_calls }, outcomes)
+    build_history(adapter.model, &Adapted { adapter, client_calls: run.client_calls }, outcomes)
 }
 
-fn build_history(model: Model, exchanges: &dyn Exchanges, outcomes: &[OperationOutcome]) -> History {
+fn build_history(model: Model, client_calls: &dyn ClientCalls, outcomes: &[OperationOutcome]) -> History {
     let mut names = ValueTable::default();
     let mut processes = Processes::new(outcomes);
     let times = call_times(outcomes);
     let mut sent_indices: Vec<usize> = (0..outcomes.len()).filter(|index| outcomes[*index].invoked().is_some()).collect();
-    sent_indices.retain(|index| exchanges.is_in_history(*index));
+    sent_indices.retain(|index| client_calls.is_in_history(*index));
     sent_indices.sort_by_key(|index| (times[*index].0, *index));
     let build_operation = |index: usize| {
         let (outcome, (invoke, end)) = (&outcomes[index], times[index]);
         let (client_outcome, response) = match outcome.status {
-            OperationStatus::Ok if exchanges.has_response(index) => {
-                (exchanges.answer(index, &mut names).map_or(Outcome::Fail, Outcome::Ok), Some(end))
+            OperationStatus::Ok if client_calls.has_response(index) => {
+                (client_calls.answer(index, &mut names).map_or(Outcome::Fail, Outcome::Ok), Some(end))
             }
             OperationStatus::Refused => (Outcome::Fail, Some(end)),
             _ => (Outcome::Unknown, None),
         };
         let process = processes.assign(outcome.client, invoke, response);
-        let (key, call) = exchanges.call(index, &mut names);
+        let (key, call) = client_calls.call(index, &mut names);
         Operation { id: index as i64, process, key, call, outcome: client_outcome, invoke, response }
     };
     let operations = sent_indices.into_iter().map(build_operation).collect();
@@ -102,14 +102,14 @@ fn build_history(model: Model, exchanges: &dyn Exchanges, outcomes: &[OperationO
 /// Formats each operation for traces as a generic call, such as `write 5`, rather than as the protocol's own request type.
 pub fn describe_operations<A: Actor>(
     adapter: &HistoryAdapter<A>,
-    exchanges: &[(A::Request, Option<A::Response>)],
+    client_calls: &[(A::Request, Option<A::Response>)],
 ) -> Vec<OperationTexts> {
-    describe_exchanges(&Adapted { adapter, exchanges }, exchanges.len())
+    describe_client_calls(&Adapted { adapter, client_calls }, client_calls.len())
 }
 
-fn describe_exchanges(exchanges: &dyn Exchanges, count: usize) -> Vec<OperationTexts> {
+fn describe_client_calls(client_calls: &dyn ClientCalls, count: usize) -> Vec<OperationTexts> {
     let mut names = ValueTable::default();
-    let translate = |index| exchanges.is_in_history(index).then(|| exchanges.call(index, &mut names));
+    let translate = |index| client_calls.is_in_history(index).then(|| client_calls.call(index, &mut names));
     let calls: Vec<Option<(Value, Call)>> = (0..count).map(translate).collect();
     // Mention keys only if the run uses more than one.
     let mut keys = calls.iter().flatten().map(|(key, _)| *key);
@@ -118,11 +118,11 @@ fn describe_exchanges(exchanges: &dyn Exchanges, count: usize) -> Vec<OperationT
     let mut texts = Vec::with_capacity(count);
     for (index, call) in calls.into_iter().enumerate() {
         let Some((key, call)) = call else {
-            texts.push((format!("{:?}", exchanges.request(index)), None));
+            texts.push((format!("{:?}", client_calls.request(index)), None));
             continue;
         };
         let key = if has_one_key || key == Value::NULL { String::new() } else { format!(" at {}", names.describe(key)) };
-        let answer = exchanges.answer(index, &mut names).map(|answer| describe_answer(&answer, &names));
+        let answer = client_calls.answer(index, &mut names).map(|answer| describe_answer(&answer, &names));
         texts.push((format!("{}{key}", describe_call(&call, &names)), answer));
     }
     texts

@@ -191,8 +191,8 @@ fn operations<'a, A: ServesObject>(
     run: &'a RunView<'_, A>,
     report: &'a Report,
 ) -> impl Iterator<Item = (u32, &'a Request, Option<&'a Response>, &'a OperationOutcome)> {
-    let exchanges = (0..).zip(run.client_calls).zip(&report.outcome.operations);
-    exchanges.map(|((number, (request, response)), operation)| (number, request, response.as_ref(), operation))
+    let client_calls = (0..).zip(run.client_calls).zip(&report.outcome.operations);
+    client_calls.map(|((number, (request, response)), operation)| (number, request, response.as_ref(), operation))
 }
 
 /// Translates a request into its key and call in a history.

@@ -14,6 +14,6 @@ pub use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 pub use quorate_derive::{Choice, Fact, Message, Options, Timer, Variant, Wire};
 pub use quorate_engine::{
     Actor, Certificate, ClientStep, Context, Embeds, Fact, Forger, Message, MessageKind, MessagePurpose, Monitor, Nanos,
-    NoMessage, NoTimer, NodeId, OpId, PropertyViolation, SignatureCosts, Signed, Sink, Time, Timer, UpdateId, Wire,
+    NoMessage, NoTimer, NodeId, OpId, PropertyViolation, SignatureCosts, Signed, Sink, StateSummary, Time, Timer, UpdateId, Wire,
 };
 pub use std::collections::{BTreeMap, BTreeSet};

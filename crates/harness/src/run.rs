@@ -84,7 +84,7 @@ pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 /// Simulates a job and records the selected events.
 pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
     let (options, workload) = prepare::<D>(job)?;
-    let describe_operations = |exchanges: &[_]| history::describe_operations(&D::history(&options), exchanges);
+    let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
     let (run, trace) =
         simulate::trace::<D::Actor>(job.setup, &options, workload, selection, describe_operations).map_err(JobError::Run)?;
     Ok((report::<D>(job, &options, run), trace))
@@ -100,7 +100,7 @@ pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 /// Like [`trace`], but on the type-erased engine that all protocols share.
 pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
     let (options, workload) = prepare::<D>(job)?;
-    let describe_operations = |exchanges: &[_]| history::describe_operations(&D::history(&options), exchanges);
+    let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
     let (run, trace) =
         erased::trace::<D::Actor>(job.setup, &options, workload, selection, &describe_operations).map_err(JobError::Run)?;
     Ok((report::<D>(job, &options, run), trace))
@@ -108,19 +108,19 @@ pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) ->
 
 /// Applies all checks to a finished run.
 fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Actor>) -> Report {
-    let Run { outcome, replicas, answers: exchanges, facts, depths, monitor } = run;
+    let Run { outcome, replicas, answers: client_calls, facts, depths, monitor } = run;
     let byzantine_nodes = outcome.faulty.clone();
     let view = RunView {
         byzantine_nodes: &byzantine_nodes,
         job,
         options,
         replicas: &replicas,
-        client_calls: &exchanges,
+        client_calls: &client_calls,
         facts: &facts,
         causal_depths: &depths,
         monitor: &monitor,
     };
-    let request_of = |index: usize| exchanges.get(index).map(|(request, _)| request as &dyn Debug);
+    let request_of = |index: usize| client_calls.get(index).map(|(request, _)| request as &dyn Debug);
     let final_states = D::converges(options).then(|| FinalStates {
         replicas: final_digests(&view),
         guarantee: D::Actor::update_guarantee(options),

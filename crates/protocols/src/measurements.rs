@@ -1,7 +1,7 @@
 //! Helpers that compute the metrics and the JSON details of reports. A [`Ledger`] counts the messages of a run by kind.
 
-use quorate_engine::MessagePurpose;
 use quorate_engine::ledger::Ledger;
+use quorate_engine::{MessagePurpose, Nanos};
 use serde_json::{Map, Value, json};
 
 pub(crate) fn count_sent(ledger: &Ledger, purpose: MessagePurpose) -> u64 {
@@ -16,6 +16,14 @@ pub(crate) fn ratio(amount: u64, count: u64) -> Option<f64> {
 pub(crate) fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
     let (sum, count) = values.fold((0.0, 0u32), |(sum, count), value| (sum + value, count + 1));
     (count > 0).then(|| sum / f64::from(count))
+}
+
+/// The nearest-rank percentile, or `None` if there are no durations. `percent` must be in `1..=100`.
+pub(super) fn percentile(durations: &[Nanos], percent: usize) -> Option<Nanos> {
+    let mut sorted = durations.to_vec();
+    sorted.sort_unstable();
+    let index = (sorted.len() * percent).div_ceil(100).checked_sub(1)?;
+    sorted.get(index).copied()
 }
 
 /// Drops the metrics whose value is `None`, such as a [`mean`] or a [`ratio`] without samples.

@@ -1,4 +1,4 @@
-//! Tests that the checks of PBFT and HotStuff do not fail a correct protocol, and report "not-judged" for an inconclusive run.
+//! The checks of byzantine protocols must pass a correct PBFT, and must return "not-judged" for an inconclusive run.
 
 use crate::script::{FaultFree, Key, ToNode, fault_at, run_protocol, single_node, verdict, with_disks, write_at};
 use quorate_engine::NodeSet;
@@ -34,12 +34,8 @@ fn a_replica_that_lost_its_disk_is_not_accused() {
             (1_020, Fault::Crash(primary(), UnsyncedTail::Lost)),
             (1_030, Fault::Restart(NodeSet::range(0, 4))),
         ];
-        let report = run_protocol(
-            "pbft",
-            &[],
-            &build_setup(4, 2, &faults),
-            &[write_at(1_000, ToNode(0), Key(0)), write_at(1_040, ToNode(0), Key(0))],
-        );
+        let workload = [1_000, 1_040].map(|at_ms| write_at(at_ms, ToNode(0), Key(0)));
+        let report = run_protocol("pbft", &[], &build_setup(4, 2, &faults), &workload);
         assert!(report.metrics.contains(&("byzantine.equivocators", 1.0)), "{disk_fault:?}: the primary must contradict itself");
         assert!(verdict(&report, "accountability").starts_with("ok"), "{disk_fault:?}");
     }
@@ -49,14 +45,14 @@ fn a_replica_that_lost_its_disk_is_not_accused() {
 fn termination_is_judged_only_if_a_request_arrived() {
     assert_eq!(termination_verdict(&build_setup(4, 7, &[])), "ok");
     let loss = Probability::from_f64(1.0).expect("1.0 is a valid probability");
-    // Lose every message. The loss applies to client links only if `client_latency` is set.
+    // Lose every message. Set `client_latency`, because client links are otherwise lossless.
     let network = Network { client_latency: Some(LATENCY.into()), ..Network::mesh(Link { loss, ..Link::faultless(LATENCY) }) };
     assert_eq!(termination_verdict(&Setup { network, ..build_setup(4, 7, &[]) }), "not-judged");
 }
 
 #[test]
 fn termination_allows_time_for_faulty_leaders() {
-    // The first five primaries are down. Their view timeouts add 7.5 s to the grace period, so a 7 s run is too short.
+    // The first five primaries are down. The check waits 7.5 s longer for their view timeouts, so a 7 s run is too short.
     let crashes = [(0, Fault::Crash(NodeSet::range(0, 5), UnsyncedTail::Lost))];
     assert_eq!(termination_verdict(&build_setup(16, 7, &crashes)), "not-judged");
     assert_eq!(termination_verdict(&build_setup(16, 14, &crashes)), "ok");

@@ -1,9 +1,7 @@
 //! Regression tests for writes that are in flight when a Raft or Multi-Paxos leader is replaced. The client never retries and
 //! no other client writes, so the servers must decide the write's outcome without further requests.
 
-use crate::script::{
-    Key, LinkFault, Overrides, ToNode, assert_no_violation, crash_at, run_protocol, setup_with_faults, write_at,
-};
+use crate::script::*;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::MILLISECOND;

@@ -17,18 +17,9 @@ fn run_with_damaged_disk(protocol: &str, seed: u64, disk_fault: &Fault, extra_re
     }
     faults.extend([restart_at(2_900, 1), restart_at(3_000, 2)]);
     // The writes to key 1 come after the disk fault, so that the damaged record is not the last in the log.
-    let workload = [
-        write_at(1_000, ToNode(0), Key(0)),
-        write_at(1_600, ToNode(0), Key(1)),
-        write_at(1_700, ToNode(0), Key(1)),
-        write_at(5_000, ToNode(2), Key(0)),
-    ];
-    run_protocol(
-        protocol,
-        &[],
-        &Setup { faults, ..FaultFree { seed, node_count: 3, duration_sec: 10, latency_ms: 1 }.setup() },
-        &workload,
-    )
+    let writes = [(1_000, ToNode(0), Key(0)), (1_600, ToNode(0), Key(1)), (1_700, ToNode(0), Key(1)), (5_000, ToNode(2), Key(0))];
+    let setup = Setup { faults, ..FaultFree { seed, node_count: 3, duration_sec: 10, latency_ms: 1 }.setup() };
+    run_protocol(protocol, &[], &setup, &writes.map(|(at_ms, to, key)| write_at(at_ms, to, key)))
 }
 
 #[test]

@@ -42,12 +42,8 @@ fn gossip_reports_its_convergence() {
 
 #[test]
 fn a_negative_pn_counter_reports_its_state_and_merge_history() {
-    let workload = [
-        update_at(1_000, ToNode(0), 5),
-        update_at(2_000, ToNode(1), -12),
-        update_at(3_000, ToNode(0), 3),
-        read_at(15_000, ToNode(2), Key(1)),
-    ];
+    let mut workload = vec![update_at(1_000, ToNode(0), 5), update_at(2_000, ToNode(1), -12), update_at(3_000, ToNode(0), 3)];
+    workload.push(read_at(15_000, ToNode(2), Key(1)));
     let report = run_protocol("pn-counter", &[], &fault_free_setup(4), &workload);
     assert_passed(&report, "pn-counter");
     let evidence = &report.evidence;
@@ -66,13 +62,9 @@ fn a_negative_pn_counter_reports_its_state_and_merge_history() {
 
 #[test]
 fn a_grow_only_counter_refuses_subtractions() {
-    let error = run_variant(
-        "g-counter",
-        "right",
-        &fault_free_setup(3),
-        &[update_at(1_000, ToNode(0), 5), update_at(2_000, ToNode(1), -1)],
-    )
-    .expect_err("a negative amount must be rejected");
+    let workload = [update_at(1_000, ToNode(0), 5), update_at(2_000, ToNode(1), -1)];
+    let error =
+        run_variant("g-counter", "right", &fault_free_setup(3), &workload).expect_err("a negative amount must be rejected");
     let JobError::Workload(index, reason) = error else { panic!("{error:?}") };
     assert_eq!(index, 1);
     assert!(reason.contains("-1") && reason.contains("pn-counter"), "{reason}");
@@ -105,12 +97,7 @@ fn acknowledged_updates_survive_the_crash_of_their_only_replica() {
     let partition = Fault::Partition(0, Partition::Groups(vec![single_node(0), NodeSet::range(1, 3)]));
     let faults = vec![fault_at(1_000, partition), crash_at(3_000, 0), restart_at(4_000, 0), fault_at(5_000, Fault::Heal(0))];
     let setup = Setup { faults, ..fault_free_setup(3) };
-    let workload = [
-        update_at(2_000, ToNode(0), 5),
-        update_at(2_000, ToNode(0), 6),
-        update_at(3_500, ToNode(0), 7),
-        update_at(4_500, ToNode(0), 8),
-    ];
+    let workload = [(2_000, 5), (2_000, 6), (3_500, 7), (4_500, 8)].map(|(at_ms, amount)| update_at(at_ms, ToNode(0), amount));
     for protocol in ["gossip", "g-counter", "pn-counter"] {
         let report = run_protocol(protocol, &[], &setup, &workload);
         assert_passed(&report, protocol);

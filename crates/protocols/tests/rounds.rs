@@ -21,12 +21,8 @@ pub(crate) fn spread_update(
     until: StopCondition,
     options: &Overrides,
 ) -> Report {
-    run_protocol(
-        protocol,
-        options,
-        &Setup { until, ..FaultFree { seed, node_count, duration_sec, latency_ms: 1 }.setup() },
-        &[write_at(500, ToNode(0), Key(0))],
-    )
+    let setup = Setup { until, ..FaultFree { seed, node_count, duration_sec, latency_ms: 1 }.setup() };
+    run_protocol(protocol, options, &setup, &[write_at(500, ToNode(0), Key(0))])
 }
 
 /// Runs gossip with one peer per round, until all nodes have the update. All nodes start their rounds at the same time.

@@ -123,10 +123,8 @@ pub(crate) fn with_disks(setup: Setup, sync_time: Distribution) -> Setup {
 /// A 20 s run with one client, in which every message takes 2 ms and every sync 1 ms.
 pub(crate) fn setup_with_faults(node_count: u32, mut faults: Vec<ScheduledFault>) -> Setup {
     faults.sort_by_key(|fault| fault.at);
-    with_disks(
-        Setup { faults, ..FaultFree { seed: 1, node_count, duration_sec: 20, latency_ms: 2 }.setup() },
-        Distribution::Constant { ns: MILLISECOND },
-    )
+    let fault_free = FaultFree { seed: 1, node_count, duration_sec: 20, latency_ms: 2 }.setup();
+    with_disks(Setup { faults, ..fault_free }, Distribution::Constant { ns: MILLISECOND })
 }
 
 /// Asserts that every check has the verdict "ok". Unlike [`assert_no_violation`], rejects "not-judged" and "unknown".

@@ -35,7 +35,7 @@ fn transaction_at(at_ms: u64, ToNode(to): ToNode, keys: &[u32]) -> ScheduledOper
 
 /// A participant forwards a transaction, and the coordinator receives the request twice. The duplicate arrives after all
 /// participants have acknowledged the commit and the coordinator has forgotten the transaction. The participants' replies are
-/// dropped from then on, so a coordinator that restarted the transaction would abort it.
+/// dropped from then on, so a coordinator that began the transaction again would abort it.
 #[test]
 fn a_finished_transaction_does_not_start_again() {
     let mut faults = LinkFault { id: 1, from: 0, to: 3, during_ms: 900..1_100 }.duplicate_messages(2 * SECOND).to_vec();

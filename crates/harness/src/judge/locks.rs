@@ -24,8 +24,7 @@ pub struct LockInterval {
     pub release_requested_at: Option<(Time, u32)>,
 }
 
-/// Returns the [`LockInterval`] intervals that began before `end`. If a client gets the same grant repeatedly, the first one
-/// counts.
+/// Returns the intervals that began before `end`. If a client gets the same grant repeatedly, the first one counts.
 pub fn lock_intervals_before<A: ServesObject>(run: &RunView<'_, A>, report: &Report, end: Time) -> Vec<LockInterval> {
     // Keyed by (lock key, token, holder).
     let mut holds: BTreeMap<(u32, u64, u32), LockInterval> = BTreeMap::new();

@@ -22,6 +22,10 @@ use registers::Registers;
 pub use request::{Access, Request, Response};
 use responses::ResponseCache;
 
+/// The `origin` for [`Machine::apply`] in protocols that do not record which node first logged a command. Origins are part of the
+/// machine's state, so all replicas must use the same one.
+pub const UPDATE_ORIGIN: NodeId = NodeId(0);
+
 /// A log entry: a request that may change the state.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Command {

@@ -1,5 +1,5 @@
-//! The client of PBFT and HotStuff. It sends its request to all replicas, and accepts a response once f+1 replies match: at
-//! most f replicas are byzantine, so one of those replies is honest.
+//! The client of PBFT and HotStuff. It sends its request to all replicas, and accepts a response once f+1 replies (a weak quorum)
+//! match: at most f replicas are byzantine, so one of those replies is honest.
 
 use super::BftActor;
 use super::options::{Mistake, Options};

@@ -4,9 +4,7 @@ use super::monitor::{ACCOUNTABILITY, AGREEMENT, EquivocationProof, Fact, TERMINA
 use super::options::{Algorithm, quorum};
 use super::service::BftReplica;
 use crate::consensus::liveness::{UNANSWERED_OPERATIONS, unanswered_metric};
-use crate::replication::judge::{
-    self, FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE,
-};
+use crate::replication::judge;
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::{FaultRecord, Outcome};
@@ -20,12 +18,12 @@ pub(super) const CHECKS: &[CheckInfo] = &[
         TERMINATION,
         "once the network has settled, every honest replica executes each new request; judged only if a quorum is honest and up",
     ),
-    LINEARIZABLE,
-    SESSION_GUARANTEES,
-    STRICT_SERIALIZABLE,
-    MUTUAL_EXCLUSION,
-    FENCING_TOKENS,
-    READS_WERE_WRITTEN,
+    judge::LINEARIZABLE,
+    judge::SESSION_GUARANTEES,
+    judge::STRICT_SERIALIZABLE,
+    judge::MUTUAL_EXCLUSION,
+    judge::FENCING_TOKENS,
+    judge::READS_WERE_WRITTEN,
 ];
 
 const DECISIONS: &str = "byzantine.decisions";
@@ -88,7 +86,6 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
             Algorithm::HotStuff => json!({ "messages_per_decision": 8 * (n - 1) }),
             Algorithm::ChainedHotStuff => json!({ "messages_per_block": 2 * (n - 1) }),
         };
-        // "closed_form" holds the message count that theory predicts, for comparison with "measured".
         let describe_equivocator =
             |(node, proof): (&NodeId, &EquivocationProof)| (node.to_string(), json!(describe_proof(proof)));
         json!({
@@ -118,7 +115,7 @@ fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
 /// Checks that every live honest replica has executed each request that was made after the network settled. Ignores requests
 /// made within the grace period before the end of the run.
 fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> Verdict {
-    let Some(stabilised_at) = stabilisation_time(&outcome.strikes) else {
+    let Some(settled_at) = settling_time(&outcome.strikes) else {
         let reason = "a partition, a degraded link, a pause, or a slow host or disk lasts until the end";
         return Verdict::NotJudged(reason.to_string());
     };
@@ -132,7 +129,7 @@ fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> 
     let grace_ns = (0..faulty_count)
         .map(|failed_view_count| run.options.view_timeout_after(failed_view_count))
         .fold(run.options.termination_grace, Nanos::saturating_add);
-    let checked_period = stabilised_at..=Time(run.job.setup.duration.saturating_sub(grace_ns));
+    let checked_period = settled_at..=Time(run.job.setup.duration.saturating_sub(grace_ns));
     let mut verdict = Verdict::NotJudged(format!(
         "no request reached an honest replica after the last fault and at least {} before the end (`grace`, plus the view timeouts of faulty leaders)",
         Time(grace_ns)
@@ -146,7 +143,7 @@ fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> 
         }
         if let Some((node, _)) = run.live().find(|(_, replica)| !has_executed(replica)) {
             return Verdict::Violation(format!(
-                "n{node} never executed operation {}, which was requested at {invoked}; the network had settled at {stabilised_at}",
+                "n{node} never executed operation {}, which was requested at {invoked}; the network had settled at {settled_at}",
                 operation.0
             ));
         }
@@ -160,7 +157,7 @@ const NORMAL_SPEED_PERMILLE: u32 = 1_000;
 
 /// Returns when the network settled (the global stabilisation time, GST): the time of the last non-byzantine fault or repair.
 /// Returns `None` if a partition, a degraded link, a pause or a slowdown never ends.
-fn stabilisation_time(faults: &[FaultRecord]) -> Option<Time> {
+fn settling_time(faults: &[FaultRecord]) -> Option<Time> {
     let is_byzantine_toggle = |record: &FaultRecord| matches!(record.planned.fault, Fault::Byzantine(..) | Fault::Honest(_));
     let last_applied_at = |record: &FaultRecord| record.instants.iter().map(|(time, _)| *time).chain(record.first).max();
     let benign_faults = faults.iter().filter(|record| !is_byzantine_toggle(record));

@@ -4,7 +4,7 @@
 use super::BftActor;
 use super::monitor::{AgreementMonitor, Fact};
 use super::vote::{Batch, SignedRequest, operation_id, verify_request};
-use crate::replication::machine::{Command, Machine, Object, Request, Response};
+use crate::replication::machine::{Command, Machine, Object, Request, Response, UPDATE_ORIGIN};
 use quorate::prelude::*;
 
 /// The interface through which the checks inspect a replica.
@@ -23,10 +23,6 @@ pub enum Timer {
     Status,
 }
 
-/// The state machine records which node each update came from. Checkpoint digests include these origins, so all replicas must
-/// record the same node.
-const UPDATE_ORIGIN: NodeId = NodeId(0);
-
 /// The request queue and the state machine of one replica. `M` is the protocol's message type.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct RequestService<M> {
@@ -40,7 +36,7 @@ pub struct RequestService<M> {
     oldest_at_last_status: Option<OpId>,
     /// Whether a batch was executed since the status timer last fired.
     has_executed_since_status: bool,
-    /// The recipient of the next status that is sent to a single peer, as an index among the other replicas (round robin).
+    /// Round-robin index into `ctx.others()`: the peer that gets the next unicast status message.
     next_status_peer: u32,
 }
 
@@ -73,7 +69,7 @@ impl<M: Clone> RequestService<M> {
         ctx.others().iter().for_each(|to| self.outbox.send(ctx, to, message.clone()));
     }
 
-    /// Like [`RequestService::broadcast`], but also sends to this replica, so that its own vote counts only once it is durable.
+    /// Like [`RequestService::broadcast`], but includes this replica, which therefore counts only its durable votes.
     pub(super) fn broadcast_including_self<A: BftActor<Message = M>>(&mut self, ctx: &mut Context<'_, A>, message: &M) {
         (0..ctx.nodes()).for_each(|to| self.outbox.send(ctx, NodeId(to), message.clone()));
     }
@@ -94,7 +90,7 @@ impl<M: Clone> RequestService<M> {
         }
     }
 
-    /// Queues `requests` if all have valid client signatures. Returns whether that is the case.
+    /// Queues `requests`. Returns `false`, and queues nothing, if any client signature is invalid.
     pub(super) fn verify_and_enqueue<A: BftActor>(&mut self, ctx: &mut Context<'_, A>, requests: &[SignedRequest]) -> bool {
         let is_pending = |request: &SignedRequest| self.pending_requests.get(&operation_id(request)) == Some(request);
         let is_valid = requests.iter().all(|request| is_pending(request) || verify_request(ctx, request));
@@ -152,8 +148,9 @@ impl<M: Clone> RequestService<M> {
         }
     }
 
-    /// If the oldest request has waited a whole interval, broadcasts `status` and the oldest requests, which peers may have
-    /// missed. Otherwise, if nothing was executed in the interval, sends `status` to one peer, in case this replica is behind.
+    /// Asks peers for help if this replica may be stuck:
+    /// - If a request has waited a whole interval, broadcasts `status` and the oldest requests, which peers may have missed.
+    /// - Otherwise, if nothing was executed in the interval, sends `status` to one peer, in case this replica is behind.
     pub(super) fn handle_status_timer<A: BftActor<Message = M>>(
         &mut self,
         ctx: &mut Context<'_, A>,

@@ -3,8 +3,7 @@
 
 use crate::commit::{Access, CommitMonitor, Committed, CommonOptions, Fact, Store, Timer, Transaction, TxId};
 use crate::replication::journal::{Journal, SyncQueue};
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId};
+use quorate_engine::{Actor, Context, NodeId, StateSummary};
 
 /// Summarises a node for traces. `role` is empty unless the node is in doubt: it has voted yes and awaits the decision.
 /// `undecided_count` counts its undecided transactions as a participant, and `extra` is a protocol-specific (label, count).

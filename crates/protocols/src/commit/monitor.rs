@@ -32,7 +32,7 @@ pub enum Fact {
     HeuristicDamage(TxId),
     /// The node timed out and suspects that another node has failed. From then on, an abort does not violate AC4.
     #[fact(monitor_only)]
-    Suspected(TxId),
+    TimedOut(TxId),
     /// The node restarted and lost every no vote that was not durable. A `Recovered` fact follows for each logged decision.
     #[fact(monitor_only)]
     Restarted,
@@ -201,7 +201,7 @@ impl<A: CommitActor> Monitor<A> for CommitMonitor {
             Fact::Began { tx, ref participants } => {
                 self.open_transactions.entry(tx).or_default().participants = participants.clone()
             }
-            Fact::Suspected(tx) => _ = self.open_transactions.entry(tx).and_modify(|open| open.was_node_suspected = true),
+            Fact::TimedOut(tx) => _ = self.open_transactions.entry(tx).and_modify(|open| open.was_node_suspected = true),
             Fact::Restarted => self.handle_restart(node),
             Fact::Voted { tx, yes } => return self.check_vote(node, tx, yes),
             Fact::Recovered { tx, commit } => {

@@ -5,6 +5,7 @@ use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
 use crate::commit::{Access, CommitActor, CommitDeclaration, CommitProtocol, Fact, ObjectType, TxId};
 use crate::consensus::liveness::count_unanswered;
 use crate::history;
+use crate::measurements::mean;
 use crate::replication::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, run_history_check};
 use quorate::prelude::*;
 use quorate_engine::outcome::OperationStatus;
@@ -135,16 +136,11 @@ impl Costs {
                 }
                 Fact::HeuristicDecision { tx, .. } => costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed)),
                 Fact::HeuristicDamage(_) => costs.wrong_guess_count += 1,
-                Fact::Voted { .. } | Fact::Precommitted(_) | Fact::Suspected(_) | Fact::Restarted | Fact::Recovered { .. } => {}
+                Fact::Voted { .. } | Fact::Precommitted(_) | Fact::TimedOut(_) | Fact::Restarted | Fact::Recovered { .. } => {}
             }
         }
         costs
     }
-}
-
-fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
-    let (sum, count) = values.fold((0.0, 0u32), |(sum, count), value| (sum + value, count + 1));
-    (count > 0).then(|| sum / f64::from(count))
 }
 
 /// Adds the checks, metrics and evidence that all commit protocols share.
@@ -169,11 +165,8 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
     report.checks.push(Check { name: MONEY_CONSERVED.name, verdict: check_money_conserved(run, undecided_writer_count, &costs) });
     report.checks.push(Check { name: RESPONSES_MATCH_DECISIONS.name, verdict: check_responses(run, report) });
     report.checks.push(check_history(&LINEARIZABLE, ObjectType::Kv, "the workload has no registers; set object = \"kv\""));
-    report.checks.push(check_history(
-        &STRICT_SERIALIZABLE,
-        ObjectType::ListAppend,
-        "the workload has no lists; set object = \"list-append\"",
-    ));
+    let no_lists = "the workload has no lists; set object = \"list-append\"";
+    report.checks.push(check_history(&STRICT_SERIALIZABLE, ObjectType::ListAppend, no_lists));
 
     let ledger = &report.outcome.ledger;
     // `work` and `worked` are the request and the response of the work phase, which precedes the commit protocol.

@@ -13,8 +13,7 @@ pub(crate) const UNANSWERED_OPERATIONS: MetricInfo =
 /// The name of the metric for the longest unavailability, which exposes planted mistakes (deliberate bugs) that delay responses.
 pub(crate) const LONGEST_GAP: &str = "availability.longest_gap";
 
-/// Returns the name and value of the metric [`UNANSWERED_OPERATIONS`]. Ignores admin commands (`Request::Change`). A refusal
-/// counts as a response.
+/// The name and value of [`UNANSWERED_OPERATIONS`]. Ignores admin commands (`Request::Change`). A refusal counts as a response.
 pub(crate) fn unanswered_metric<A: ServesObject>(view: &RunView<'_, A>, report: &Report) -> (&'static str, f64) {
     (UNANSWERED_OPERATIONS.name, count_unanswered(view, report, |request, _| !matches!(request, Request::Change(_))))
 }

@@ -2,7 +2,7 @@
 //! variants that the checks must catch). All these protocols run the same actor, [`Replica`].
 
 use super::data::CrdtKind;
-use super::judge::{NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
+use super::judge::{DURABILITY_CHECK, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, SPECIFICATION_CHECK};
 use super::mistakes::Mistake;
 use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
@@ -237,7 +237,7 @@ impl CrdtDeclaration for Cart {
     const SUMMARY: &'static str = "a shopping cart with a counter per item";
     const SCENARIOS: &'static [&'static str] = &["crdt/book-cart.toml", "crdt/cart-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::Cart;
-    const MISTAKES: &'static [Mistake] = &[Mistake::SharedCartId, Mistake::DropEarlyRemoval, Mistake::ClampNegative];
+    const MISTAKES: &'static [Mistake] = &[Mistake::SharedReplicaId, Mistake::DropEarlyRemoval, Mistake::ClampNegative];
 }
 
 impl CrdtDeclaration for Text {
@@ -282,7 +282,7 @@ const COMMON_OPTIONS: &[Field] = Options::FIELDS.split_at(Options::FIELDS.len() 
 const COMMON_CHECKS: &[CheckInfo] = &[
     CheckInfo::new(STRONGLY_CONVERGES, "at every step, replicas that have applied the same operations are in the same state"),
     SPECIFICATION_CHECK,
-    NOTHING_LOST_CHECK,
+    DURABILITY_CHECK,
 ];
 
 /// The protocol that replicates the data type `T`.

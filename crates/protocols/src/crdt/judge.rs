@@ -24,7 +24,7 @@ use quorate_engine::outcome::OperationStatus;
 pub(super) const SPECIFICATION_CHECK: CheckInfo =
     CheckInfo::new("specified", "every read returns what the type's specification requires for the operations visible to it");
 
-pub(super) const NOTHING_LOST_CHECK: CheckInfo = CheckInfo::new(
+pub(super) const DURABILITY_CHECK: CheckInfo = CheckInfo::new(
     "nothing-lost",
     "at the end every live replica has every acknowledged operation, unless its only copy was on a lost disk",
 );
@@ -159,7 +159,7 @@ pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     if config.winner == Winner::First {
         return Verdict::NotJudged("first-writer-wins keeps the first write, even if a causally later one exists".to_string());
     }
-    // The variant "right" has no planted mistake. The mistake `lww-skew` also uses wall clocks, but must fail this check.
+    // Wall clocks may lose updates, so skip the check. Exception: a planted mistake (any variant but "right") must be caught.
     if config.clock == Clock::Wall && run.job.variant == "right" {
         return Verdict::NotJudged("wall-clock timestamps do not respect causality".to_string());
     }
@@ -183,7 +183,8 @@ pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     Verdict::Ok
 }
 
-/// Counts the writes that last-writer-wins discarded in favour of a concurrent write: all but one of each key's latest writes.
+/// Counts the writes that last-writer-wins discarded in favour of a concurrent write. For each key, these are the causally latest
+/// writes other than the winner.
 pub(super) fn count_discarded_writes(run: &RunView<'_, Replica>) -> u64 {
     let events = collect_events(run);
     let visible: Vec<&Event> = events.iter().collect();
@@ -219,7 +220,8 @@ pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) ->
         }
     };
     let any_replica_has = |dot: Dot| live_replicas.iter().any(|(_, replica)| replica.version_vector.contains(dot));
-    // A node starts a new generation after a disk loss, but a bug could also start one. So require a matching injected fault.
+    // A new generation does not prove a disk loss, because a bug could start one too. Excuse the missing operation only if an
+    // injected fault destroyed that node's disk.
     let is_lost_with_disk = |dot: &Dot| {
         let Origin { node, generation } = dot.origin;
         live_replicas.iter().any(|(live_node, replica)| *live_node == node.0 && replica.origin.generation != generation)
@@ -238,7 +240,7 @@ pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) ->
     (verdict, lost_with_disks.len() as u64)
 }
 
-/// Describes an operation for the report, such as `add 3 to 1`.
+/// Describes an operation for the report, such as `remove 3`.
 pub(super) fn describe_operation(operation: &AnyOperation) -> String {
     use AnyOperation::{Bounded, Cart, Counter, Log, Map, Resettable};
     match to_event_kind(operation, None) {

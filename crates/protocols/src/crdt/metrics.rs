@@ -10,9 +10,9 @@ pub(super) const OPERATION_SETS_COMPARED: &str = "crdt.sets_compared";
 pub(super) const LOST_AMOUNT: &str = "crdt.missing";
 pub(super) const MINIMUM_SUM: &str = "crdt.least_sum";
 pub(super) const DISCARDED_WRITES: &str = "crdt.unseen_losers";
-// In collaborative editing, a *run* is a passage of consecutively typed characters.
-pub(super) const CONCURRENT_RUNS: &str = "text.concurrent_runs";
-pub(super) const INTERLEAVED_RUNS: &str = "text.interleaved";
+// A *passage* is a run of consecutively typed characters.
+pub(super) const CONCURRENT_PASSAGES: &str = "text.concurrent_runs";
+pub(super) const INTERLEAVED_PASSAGES: &str = "text.interleaved";
 
 pub(super) const COMMON: &[MetricInfo] = &[
     MetricInfo::count(ROUNDS_METRIC, "rounds from the last update until it reached every live replica"),
@@ -39,9 +39,9 @@ pub(super) const FOR_LWW_REGISTERS: &[MetricInfo] = &[MetricInfo::count(
 )];
 
 pub(super) const FOR_TEXT: &[MetricInfo] = &[
-    MetricInfo::count(CONCURRENT_RUNS, "pairs of passages that two users typed concurrently at the same position"),
+    MetricInfo::count(CONCURRENT_PASSAGES, "pairs of passages that two users typed concurrently at the same position"),
     MetricInfo::count(
-        INTERLEAVED_RUNS,
+        INTERLEAVED_PASSAGES,
         "pairs of passages that two users typed concurrently at the same position and that ended up interleaved",
     ),
 ];

@@ -2,7 +2,7 @@
 //! replication protocol; each of the others is specific to one data type. `caught_by` names the check that must fail.
 
 use super::data::CrdtKind;
-use super::judge::{NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
+use super::judge::{DURABILITY_CHECK, NO_LOST_UPDATE_CHECK, SPECIFICATION_CHECK};
 use super::monitor::STRONGLY_CONVERGES;
 use super::types::{Clock, CrdtConfig, SetForm};
 use quorate_derive::Variant;
@@ -16,7 +16,7 @@ pub enum Mistake {
     #[variant("counter-dup-op", caught_by = STRONGLY_CONVERGES)]
     ApplyTwice,
     /// A replica that lost its disk keeps its old id and numbers its operations from 1 again.
-    #[variant(caught_by = NOTHING_LOST_CHECK.name)]
+    #[variant(caught_by = DURABILITY_CHECK.name)]
     ActorIdReuse,
 
     /// A merge adds counts instead of taking the maximum, so increments are counted more than once.
@@ -43,7 +43,7 @@ pub enum Mistake {
     EarlyTombstoneRemoval,
     /// All replicas use the same id, so a merge keeps only the larger of two concurrent counts.
     #[variant("cart-id", caught_by = SPECIFICATION_CHECK.name)]
-    SharedCartId,
+    SharedReplicaId,
     /// A replica drops a removal that arrives before the matching addition.
     #[variant("remove-first", caught_by = STRONGLY_CONVERGES)]
     DropEarlyRemoval,
@@ -69,7 +69,7 @@ impl CrdtConfig {
         }
     }
 
-    /// Returns [`CrdtKind::TombstoneSet`] for an add-wins set if the mistake or the options need tombstones, or else `kind`.
+    /// Returns `kind`, except that an add-wins set becomes a [`CrdtKind::TombstoneSet`] if tombstones are needed.
     pub(super) fn select_representation(&self, kind: CrdtKind) -> CrdtKind {
         let mistake_needs_tombstones = matches!(self.mistake, Some(Mistake::MissingTombstone | Mistake::EarlyTombstoneRemoval));
         let uses_tombstones = mistake_needs_tombstones || self.set_form == SetForm::Tombstones;

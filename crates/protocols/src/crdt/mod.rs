@@ -25,7 +25,6 @@ pub mod payments;
 pub mod replica;
 mod report;
 pub mod riak;
-mod statistics;
 pub mod types;
 
 pub use declarations::*;

@@ -2,17 +2,17 @@
 //! section includes a test that merging the run's states is commutative and idempotent.
 
 use super::data::{AnyCrdt, AnyOperation, CrdtKind};
-use super::judge::{self, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
+use super::judge::{self, DURABILITY_CHECK, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, SPECIFICATION_CHECK};
 use super::metrics;
 use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
 use super::replica::message::{Envelope, Fact};
-use super::statistics::mean;
 use super::types::laws::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results_converge};
 use super::types::sets::all_tags;
 use super::types::{self, Crdt, Dot, Request};
 use crate::epidemic::gossip::report::{describe_spreading, rounds_metric};
 use crate::harness::{CONVERGES, RunView, is_refuted, needed_others};
+use crate::measurements::mean;
 use crate::registry::{Check, CheckInfo, Report};
 use quorate_check::list::Interleaving;
 use quorate_engine::Wire;
@@ -33,7 +33,7 @@ const STATE_BYTES_SHOWN_MAX: u64 = 10_000;
 pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Report) {
     report.checks.push(Check { name: SPECIFICATION_CHECK.name, verdict: judge::check_specification(run) });
     let (verdict, lost_with_disks_count) = judge::check_nothing_lost(run, report);
-    report.checks.push(Check { name: NOTHING_LOST_CHECK.name, verdict });
+    report.checks.push(Check { name: DURABILITY_CHECK.name, verdict });
     report.metrics.extend(rounds_metric(&report.outcome.convergence));
     let state_sizes: Vec<u64> = run.live().map(|(_, replica)| replica.state.wire_len()).collect();
     let mean_size = mean(state_sizes.iter().map(|size| *size as f64));
@@ -79,8 +79,8 @@ fn add_type_specific_results(run: &RunView<'_, Replica>, report: &mut Report) {
         }
         CrdtKind::Text => {
             if let Some(Interleaving { pairs, interleaved }) = judge::count_interleaving(run) {
-                report.metrics.push((metrics::CONCURRENT_RUNS, pairs as f64));
-                report.metrics.push((metrics::INTERLEAVED_RUNS, interleaved as f64));
+                report.metrics.push((metrics::CONCURRENT_PASSAGES, pairs as f64));
+                report.metrics.push((metrics::INTERLEAVED_PASSAGES, interleaved as f64));
             }
         }
         _ => {}

@@ -16,7 +16,6 @@ use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_engine::time::format_duration;
-use quorate_engine::trace::StateSummary;
 
 type Ctx<'a> = Context<'a, BullyNode>;
 
@@ -25,7 +24,7 @@ type Ctx<'a> = Context<'a, BullyNode>;
 pub struct Options {
     #[option(group)]
     timing: TimingOptions,
-    /// Added to a node's leader timeout once for each higher node, so that the highest nodes detect a failure first.
+    /// Each node extends its leader timeout by this much per higher node, so that the highest nodes detect a failure first.
     #[option(default = "0s", range = "0s"..="1h")]
     stagger: Nanos,
     /// If true, a leader needs the support of a majority. The original algorithm has no such requirement.
@@ -148,7 +147,7 @@ impl BullyNode {
     /// Takes the lead, unless a required majority is missing. Runs once every lower node has halted or is presumed down.
     fn finish_halting(&mut self, ctx: &mut Ctx<'_>) {
         let may_lead = !ctx.options().requires_quorum || self.has_majority(ctx);
-        if may_lead { self.start_leading(ctx) } else { self.defer_to_higher_node(ctx) }
+        if may_lead { self.start_leading(ctx) } else { self.wait_for_winner(ctx) }
     }
 
     fn start_leading(&mut self, ctx: &mut Ctx<'_>) {
@@ -174,8 +173,8 @@ impl BullyNode {
         self.supporters.len() + 1 >= majority(ctx.nodes()) as usize
     }
 
-    /// Waits for a higher node to win. The timeout allows for the winner's probing and halting, one answer timeout each.
-    fn defer_to_higher_node(&mut self, ctx: &mut Ctx<'_>) {
+    /// Waits for another node to win. The timeout allows for the winner's probing and halting, one answer timeout each.
+    fn wait_for_winner(&mut self, ctx: &mut Ctx<'_>) {
         self.phase = Phase::Deferring;
         self.role.become_waiting(ctx);
         if ctx.options().mistake == Some(Mistake::WaitsForever) {
@@ -195,7 +194,7 @@ impl BullyNode {
         if ctx.options().requires_quorum && self.follows_higher_than(candidate) {
             return;
         }
-        self.defer_to_higher_node(ctx);
+        self.wait_for_winner(ctx);
         ctx.send(candidate, Message::Halted { round });
     }
 
@@ -248,7 +247,7 @@ impl Actor for BullyNode {
                     self.start_election(ctx);
                 }
             }
-            Message::Answer { round } if self.phase == Phase::Probing && round == self.round => self.defer_to_higher_node(ctx),
+            Message::Answer { round } if self.phase == Phase::Probing && round == self.round => self.wait_for_winner(ctx),
             Message::Halt { round } => self.handle_halt(ctx, from, round),
             Message::Halted { round } if self.phase == Phase::Halting && round == self.round => {
                 self.supporters.insert(from);

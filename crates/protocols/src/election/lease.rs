@@ -15,7 +15,6 @@ use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_engine::time::format_duration;
-use quorate_engine::trace::StateSummary;
 
 type Ctx<'a> = Context<'a, LeaseNode>;
 

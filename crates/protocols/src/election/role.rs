@@ -2,7 +2,6 @@
 
 use super::clients::{Leader, Request};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 /// Role changes that a node reports. If several nodes claim to lead, a fault that targets `"leader"` hits the node with the
 /// highest `term`. Each protocol chooses what to report as its term.

@@ -18,6 +18,8 @@ pub struct Entry {
 /// `(Lamport time, write id)`. Timestamps are unique. For each key, the entry with the greatest timestamp wins.
 pub type Timestamp = (u64, UpdateId);
 
+pub type EntriesByKey = SortedMap<u32, Entry>;
+
 impl Entry {
     pub fn timestamp(&self) -> Timestamp {
         (self.lamport_time, self.write_id)
@@ -26,12 +28,7 @@ impl Entry {
 
 /// Applies a durable entry, and reports it to the engine, which tracks convergence. `operation` is the client's write, or `None`
 /// if the entry came from another node.
-pub fn apply_entry<A: Actor>(
-    ctx: &mut Context<'_, A>,
-    entries: &mut SortedMap<u32, Entry>,
-    entry: Entry,
-    operation: Option<OpId>,
-) {
+pub fn apply_entry<A: Actor>(ctx: &mut Context<'_, A>, entries: &mut EntriesByKey, entry: Entry, operation: Option<OpId>) {
     let old = entries.get(entry.key).copied();
     entries.insert(entry.key, entry);
     match operation {

@@ -9,8 +9,7 @@ use crate::sorted_map::SortedMap;
 use quorate_check::{Verdict, register};
 use quorate_derive::Wire;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NoMessage, NoTimer, NodeId, OpId, Time, UpdateId, Wire};
+use quorate_engine::{Actor, Context, NoMessage, NoTimer, NodeId, OpId, StateSummary, Time, UpdateId, Wire};
 use quorate_harness::declaration::Declaration;
 use std::collections::VecDeque;
 

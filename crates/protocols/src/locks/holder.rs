@@ -8,7 +8,6 @@ use super::node::{Ctx, resource_node};
 use super::options::{Mistake, Options, Service};
 use quorate::machine::Response;
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 use std::collections::VecDeque;
 
 /// A client's update, which adds `amount` to the counter under `key`.

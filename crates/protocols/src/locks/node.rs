@@ -10,7 +10,6 @@ use super::servers::{RaftServer, RedlockServer, ReplicatedServer, SingleServer};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
 

@@ -10,18 +10,16 @@ use quorate_engine::time::seconds;
 use serde_json::{Map, Value, json};
 
 const LEASE_OVERLAPS: MetricInfo = MetricInfo::count("lock.overlaps", "leases that began while another holder's lease was valid");
-const INTERLEAVINGS: MetricInfo = MetricInfo::count(
-    "lock.interleavings",
-    "accepted writes whose key was accessed under another lease between the holder's read and its write",
-);
+const INTERLEAVINGS: MetricInfo =
+    MetricInfo::count("lock.interleavings", "read-modify-write updates during which the key was accessed under another lease");
 const LOST_UPDATES: MetricInfo = MetricInfo::count("lock.lost_updates", "accepted writes that are missing from the final values");
-const REJECTED_ACCESSES: MetricInfo = MetricInfo::count("lock.rejected", "reads and writes that the resource's guard rejected");
+const REJECTED_ACCESSES: MetricInfo =
+    MetricInfo::count("lock.rejected", "accesses that the resource rejected, e.g. for a stale token");
 const ACCEPTED_WRITES: MetricInfo = MetricInfo::count("lock.writes", "writes that the resource accepted, at most one per update");
 const ACQUISITIONS: MetricInfo = MetricInfo::count("lock.acquisitions", "successful attempts to acquire a lock");
 const TOKEN_REGRESSIONS: MetricInfo =
     MetricInfo::count("lock.token_regressions", "leases whose token was not higher than that of an earlier lease");
-const UNFINISHED_UPDATES: MetricInfo =
-    MetricInfo::count("lock.waiting", "updates still pending at live holders when the run ends");
+const UNFINISHED_UPDATES: MetricInfo = MetricInfo::count("lock.waiting", "updates still pending at live nodes when the run ends");
 const MEAN_ACQUIRE_TIME: MetricInfo =
     MetricInfo::seconds("lock.acquire_time", "mean time from request to acquisition, over successful attempts");
 const MESSAGES_PER_ACQUISITION: MetricInfo = MetricInfo::count(

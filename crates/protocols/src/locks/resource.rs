@@ -1,5 +1,6 @@
-//! The resource that the locks protect: one counter per key, which lock holders read and write in separate messages. The resource
-//! does not track lease expiry. A [`Guard`] decides which accesses to accept. Replies wait until the accesses are durable.
+//! The resource that the locks protect: one counter per key. A lock holder reads a counter with one message and writes it with
+//! another. The resource does not track lease expiry. A [`Guard`] decides which accesses to accept. Replies wait until the
+//! accesses are durable.
 
 use super::fact::Fact;
 use super::message::{Access, Lease, LeaseId, Message, Record};
@@ -8,7 +9,6 @@ use super::options::{Guard, Mistake, Options};
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::Response;
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Resource {
@@ -162,7 +162,7 @@ impl Resource {
         self.journal.sync_if_idle(ctx);
     }
 
-    /// Shows the write count and the sum of all counters in diagrams. With increments of 1, a lower sum reveals lost updates.
+    /// Shows the write count and the sum of all counters. If each write adds 1, a sum below the count reveals lost updates.
     pub(super) fn summary(&self) -> StateSummary {
         let sum = self.counters.values().fold(0, |sum: i64, counter| sum.wrapping_add(counter.value));
         let value = u64::try_from(sum).map_or(StateSummary::NO_VALUE, |sum| ("value", sum));

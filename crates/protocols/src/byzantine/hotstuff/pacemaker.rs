@@ -16,7 +16,7 @@ impl Replica {
     }
 
     /// The first view of the next leader.
-    pub(super) fn next_leader_view(&self) -> u32 {
+    pub(super) fn first_view_of_next_leader(&self) -> u32 {
         self.hard_state.view.next_multiple_of(self.views_per_leader) + 1
     }
 

@@ -9,12 +9,13 @@ use crate::byzantine::shared_actor_methods;
 use crate::byzantine::vote::{Phase, Vote, VoteTable};
 use crate::replication::machine::{Request, Response};
 use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed};
-use quorate_engine::trace::StateSummary;
+use quorate_engine::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
 
-/// A block is decided once it and its next two descendants are certified in consecutive views, and a fourth block announces the
-/// decision. With four consecutive views, a leader can decide a block even if the previous and next leaders are faulty.
+/// How many consecutive views each leader keeps in chained HotStuff. A block is decided once it and its next two descendants are
+/// certified in consecutive views, and a fourth block announces the decision. With four consecutive views, a leader can decide a
+/// block even if the previous and next leaders are faulty.
 const CHAINED_VIEWS_PER_LEADER: u32 = 4;
 /// The (view, phase) that precedes every vote, because views count from 1.
 const NEVER_VOTED: (u32, Phase) = (0, Phase::Commit);
@@ -29,9 +30,9 @@ pub struct Replica {
     pub(super) service: RequestService<Message>,
     pub(super) hard_state: HardState,
     pub(super) block_tree: BlockTree,
-    /// The QC that proves the latest decision to other replicas.
+    /// The QC for the latest decision, sent to other replicas as proof.
     pub(super) decision_qc: Qc,
-    /// The view of the last QC that caused a non-empty block to be decided.
+    /// The view of the last QC that decided a non-empty block. A chained leader proposes one more block to announce that QC.
     pub(super) last_deciding_view: Option<u32>,
     /// Valid proposals that wait for their view to start or for their parent block to arrive. Keyed by view.
     pub(super) buffered_proposals: BTreeMap<u32, Proposal>,
@@ -74,7 +75,7 @@ impl Replica {
         }
     }
 
-    /// Votes, proposes and updates the view timer where the current state allows. Runs after each message and client request.
+    /// Takes every enabled step: votes, proposes, and updates the view timer. Runs after each message and client request.
     fn make_progress(&mut self, ctx: &mut Ctx<'_>) {
         self.vote_on_proposals(ctx);
         self.vote_on_qc(ctx);
@@ -168,7 +169,7 @@ impl Actor for Replica {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::View => self.request_view_change(ctx, self.next_leader_view()),
+            Timer::View => self.request_view_change(ctx, self.first_view_of_next_leader()),
             Timer::Status => self.service.handle_status_timer(ctx, Message::Status(self.status()), Message::Requests),
         }
     }

@@ -9,6 +9,7 @@ use quorate_engine::SharedContent;
 #[message(forge_signed = super::forgery::forge)]
 pub enum Message {
     PrePrepare(PrePrepare),
+    // Reports count a vote under the name of its phase. `0: vote` binds the first field.
     #[kind("prepare")]
     #[kind("commit", 0: vote, if vote.phase == Phase::Commit)]
     #[kind("checkpoint", 0: vote, if vote.phase == Phase::Checkpoint)]

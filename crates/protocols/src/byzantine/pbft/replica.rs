@@ -9,8 +9,7 @@ use crate::byzantine::shared_actor_methods;
 use crate::byzantine::vote::{Digest, VoteTable};
 use crate::replication::machine::{Machine, Request, Response};
 use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed};
-use quorate_engine::SharedContent;
-use quorate_engine::trace::StateSummary;
+use quorate_engine::{SharedContent, StateSummary};
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
 

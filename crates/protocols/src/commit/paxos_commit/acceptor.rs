@@ -36,7 +36,7 @@ impl AcceptorState {
     }
 
     fn accepted_votes(&self) -> Proposals {
-        self.acceptor.accepted_in(.., None).collect()
+        self.acceptor.accepted_in_range(.., None).collect()
     }
 
     /// Whether this acceptor has accepted `Prepared` from every participant in ballot 0.

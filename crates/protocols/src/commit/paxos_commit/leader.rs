@@ -116,14 +116,14 @@ impl Node {
         if let Entry::Vacant(vacant) = self.leader_states.entry(tx) {
             let stage = Stage::AwaitingPromises { ballot: Ballot::default(), promises: BTreeMap::new() };
             vacant.insert(LeaderState::new(participants, stage));
-            ctx.fact(Fact::Suspected(tx));
+            ctx.fact(Fact::TimedOut(tx));
             self.start_ballot(ctx, tx);
         }
     }
 
     /// Starts a higher ballot, because votes or responses from acceptors did not arrive in time.
     pub(super) fn handle_ballot_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        ctx.fact(Fact::Suspected(tx));
+        ctx.fact(Fact::TimedOut(tx));
         match ctx.options().mistake == Some(Mistake::LeaderAbortsAlone) {
             true => self.decide(ctx, tx, Decision::RETRYABLE_ABORT),
             false => self.start_ballot(ctx, tx),
@@ -136,7 +136,7 @@ impl Node {
         let options = ctx.options();
         let promised = self.acceptor_states.get(&tx).map_or(Ballot::default(), AcceptorState::promised_ballot);
         let Some(state) = self.leader_states.get_mut(&tx) else { return };
-        let ballot = Ballot::above(state.highest_round.max(promised.round), ctx.node(), None);
+        let ballot = Ballot::after_round(state.highest_round.max(promised.round), ctx.node(), None);
         state.highest_round = ballot.round;
         state.stage = Stage::AwaitingPromises { ballot, promises: BTreeMap::new() };
         let delay = options.retry.backoff_delay(options.commit_timeout, state.ballots_started);

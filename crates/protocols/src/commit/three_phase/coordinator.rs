@@ -1,5 +1,5 @@
-//! The coordinator of three-phase commit collects votes, asks the participants to precommit, and decides. If participants time
-//! out waiting for the coordinator, the coordinator steps down, and a participant leads a *termination attempt* to decide.
+//! The coordinator of three-phase commit collects votes, asks the participants to precommit, and decides. A participant that
+//! times out leads a *termination attempt* to reach a decision, and the coordinator then steps down.
 
 use super::message::{COORDINATOR_EPOCH, Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
@@ -90,7 +90,7 @@ impl Node {
     pub(super) fn handle_coordinator_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get(&tx) else { return };
         let participants = state.participants.clone();
-        ctx.fact(Fact::Suspected(tx));
+        ctx.fact(Fact::TimedOut(tx));
         match state.stage {
             Stage::Voting => return self.decide(ctx, tx, Decision::RETRYABLE_ABORT),
             Stage::Deciding(_) => return,
@@ -103,7 +103,7 @@ impl Node {
                 };
             }
             Stage::Precommitting => {
-                // Resend the precommit. Retransmissions use `Predecide` with `commit: true`, and count as recovery traffic.
+                // Resend as `Predecide`, the termination protocol's precommit, so that reports count it as recovery traffic.
                 let precommitted = state.precommitted.clone();
                 for node in participants.into_iter().filter(|node| !precommitted.contains(node)) {
                     self.send_or_handle(ctx, node, Message::Predecide { tx, epoch: COORDINATOR_EPOCH, commit: true });

@@ -15,13 +15,13 @@ pub enum Vote {
 /// Uniquely identifies an attempt of the termination protocol. A higher epoch preempts a lower one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Epoch {
-    /// With `termination = "skeen"`: whether the leader has stayed up since it voted. Nodes that have stayed up follow only such
-    /// a leader, and recovered nodes follow only a recovered leader. With any other termination rule, this is always `true`.
+    /// True if the leader has not crashed since it voted. Under Skeen's rule, nodes that never crashed and nodes that recovered
+    /// each follow only a leader of their own kind. Under other rules, true for every termination attempt.
     pub leader_stayed_up: bool,
     /// One more than the highest attempt number that the leader had seen.
     pub number: u32,
-    /// The leader's id and restart count make the epoch unique.
     pub leader: NodeId,
+    /// The leader's restart count. Together with `leader`, it makes the epoch unique.
     pub restart_count: u32,
 }
 
@@ -73,10 +73,10 @@ pub enum Message {
     /// rejects lower epochs from then on.
     #[kind("ask", recovery)]
     StateRequest(TxId, Epoch, Vec<NodeId>),
-    /// The response to the `StateRequest` of `epoch`. The leader gives up if the sender's `highest` epoch exceeds `epoch`.
+    /// The response to the `StateRequest` of `epoch`. The leader gives up if the sender has joined a later attempt (`highest`).
     #[kind(recovery)]
     State { tx: TxId, epoch: Epoch, highest: Epoch, report: StateReport },
-    /// Asks a participant to move to the state precommitted (if `commit`) or preaborted. Also retransmits a `Precommit`.
+    /// Asks a participant to precommit (if `commit`) or to preabort. The coordinator also uses this to resend `Precommit`.
     #[kind("move", recovery)]
     Predecide { tx: TxId, epoch: Epoch, commit: bool },
     /// The response to `Predecide`: the sender has durably moved to the requested state.

@@ -12,7 +12,6 @@ use crate::commit::{
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 

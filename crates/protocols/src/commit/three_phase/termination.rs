@@ -157,7 +157,7 @@ impl Node {
         let attempt = TerminationAttempt { epoch, participants: participants.clone(), reports: BTreeMap::new(), phase };
         let members = attempt.members(tx);
         self.termination_attempts.insert(tx, attempt);
-        ctx.fact(Fact::Suspected(tx));
+        ctx.fact(Fact::TimedOut(tx));
         self.timers.set(ctx, TimerId::AttemptTimeout(tx), ctx.options().commit_timeout);
         for node in members {
             self.send_or_handle(ctx, node, Message::StateRequest(tx, epoch, participants.clone()));

@@ -5,7 +5,7 @@
 
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Form, Mistake, Options, Presumption};
+use super::options::{Mistake, Options, Presumption, Topology};
 use crate::commit::{
     AbortReason, Access, CommitActor, Decision, Fact, LockPolicy, Reads, TimerId, Transaction, TxId, Value, Work,
 };
@@ -60,7 +60,7 @@ fn voters(options: &Options, accesses: &BTreeMap<NodeId, Vec<Access>>) -> Vec<No
 
 /// Builds the request for one participant. The request lists all voters if the participant may have to contact them.
 fn work_for(options: &Options, accesses: &BTreeMap<NodeId, Vec<Access>>, node: NodeId) -> Work {
-    let lists_participants = options.cooperative || options.form != Form::Central;
+    let lists_participants = options.cooperative || options.topology != Topology::Centralised;
     let participants = if lists_participants { voters(options, accesses) } else { Vec::new() };
     Work::new(accesses.get(&node).cloned().unwrap_or_default(), participants)
 }
@@ -151,17 +151,17 @@ impl Node {
         let (accesses, awaited_participants) = (state.accesses.clone(), state.awaited_participants.clone());
         let options = ctx.options();
         self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), options.prepare_timeout);
-        match options.form {
+        match options.topology {
             // The only participant is the transaction's origin, which has already voted with `Begin`.
-            Form::Central if awaited_participants.is_empty() => self.decide(ctx, tx, Decision::Commit),
+            Topology::Centralised if awaited_participants.is_empty() => self.decide(ctx, tx, Decision::Commit),
             // The head of the chain receives the accesses of all participants.
-            Form::Linear => {
+            Topology::Linear => {
                 let participants: Vec<NodeId> = accesses.keys().copied().collect();
                 let head = participants[0];
                 let work = Work::new(accesses.into_values().flatten().collect(), participants);
                 self.send_or_handle(ctx, head, Message::Prepare(tx, Box::new(work), Reads::new()));
             }
-            Form::Central | Form::Decentralised => {
+            Topology::Centralised | Topology::Decentralised => {
                 for node in awaited_participants {
                     let mut work = work_for(options, &accesses, node);
                     if options.concurrency == LockPolicy::Optimistic {
@@ -175,7 +175,7 @@ impl Node {
     }
 
     pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, vote: Vote) {
-        if ctx.options().form == Form::Decentralised {
+        if ctx.options().topology == Topology::Decentralised {
             self.handle_peer_vote(ctx, from, tx, &vote);
         }
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
@@ -211,7 +211,7 @@ impl Node {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         state.stage = Stage::Deciding(decision);
         let (options, commit, originated_here) = (ctx.options(), decision.is_commit(), tx.origin == ctx.node());
-        if options.form == Form::Decentralised {
+        if options.topology == Topology::Decentralised {
             return self.announce_decision(ctx, tx, commit);
         }
         let receivers = state.decision_receivers(commit);
@@ -238,7 +238,7 @@ impl Node {
     /// Sends the decision to the participants and answers the client. Any forced write of the decision has already completed.
     pub(super) fn announce_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         let options = ctx.options();
-        if options.form == Form::Linear {
+        if options.topology == Topology::Linear {
             return self.handle_linear_commit_durable(ctx, tx);
         }
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
@@ -247,7 +247,7 @@ impl Node {
         ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Decided { tx, commit });
         self.decisions.insert(tx, commit);
-        let (is_central, originated_here) = (options.form == Form::Central, tx.origin == ctx.node());
+        let (is_central, originated_here) = (options.topology == Topology::Centralised, tx.origin == ctx.node());
         if is_central && options.requires_ack(commit) && !receivers.is_empty() {
             state.stage = Stage::Announced { retransmission_count: 0, unacknowledged: receivers.iter().copied().collect() };
             self.timers.set(ctx, TimerId::ResendDecision(tx), options.commit_timeout);
@@ -277,8 +277,8 @@ impl Node {
     /// the coordinator asks the participants for the decision.
     pub(super) fn handle_vote_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get(&tx) else { return };
-        ctx.fact(Fact::Suspected(tx));
-        if ctx.options().form == Form::Central {
+        ctx.fact(Fact::TimedOut(tx));
+        if ctx.options().topology == Topology::Centralised {
             // Timers with the same deadline fire as a batch, so an earlier timer may just have caused a decision. Keep that one.
             if !matches!(state.stage, Stage::Deciding(_) | Stage::Announced { .. }) {
                 self.decide(ctx, tx, Decision::RETRYABLE_ABORT);

@@ -4,7 +4,7 @@
 
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::Form;
+use super::options::Topology;
 use super::participant::Stage;
 use crate::commit::{CommitActor, Decision, Fact, Reads, TimerId, TxId};
 use quorate_engine::NodeId;
@@ -41,7 +41,7 @@ impl Node {
         let state = self.participant_states.get(&tx);
         let next_hop = state.map(|state| predecessor(ctx.node(), &state.work.participants).unwrap_or(coordinator));
         self.apply_decision(ctx, tx, decision.is_commit());
-        if options.form == Form::Linear
+        if options.topology == Topology::Linear
             && let Some(next_hop) = next_hop.filter(|next_hop| *next_hop != ctx.node())
         {
             return self.send_or_handle(ctx, next_hop, Message::Decision { tx, decision, is_recovery: false, reads });

@@ -1,10 +1,11 @@
 //! In two-phase commit, a participant is *in doubt* from its yes vote until it learns the decision. This module asks for the
 //! decision, answers such inquiries (cooperative termination), makes heuristic decisions, and resumes after a restart. A
-//! transaction's *origin* is the node that the client contacted; the *presumption* is the outcome assumed without a log record.
+//! transaction's *origin* is the node that the client contacted; the *presumption* is the outcome that a coordinator assumes if
+//! it has no record of a transaction (presumed abort or presumed commit).
 
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Form, Heuristic, Mistake, Presumption};
+use super::options::{Heuristic, Mistake, Presumption, Topology};
 use super::participant::Stage;
 use crate::commit::{AbortReason, CommitActor, Fact, TimerId, TxId};
 use quorate_engine::NodeId;
@@ -21,16 +22,16 @@ impl Node {
             Stage::WaitingForLocks | Stage::Working => return self.vote_no(ctx, tx, AbortReason::Conflict),
             Stage::Preparing | Stage::Prepared => {}
         }
-        match options.form {
-            Form::Central => {}
-            Form::Decentralised => self.commit_if_unanimous(ctx, tx),
-            // In the linear form, the last participant decides. It only gets here if a crash kept its yes vote and lost its
-            // commit record, so log the commit again.
-            Form::Linear if state.work.participants.last() == Some(&me) => {
+        match options.topology {
+            Topology::Centralised => {}
+            Topology::Decentralised => self.commit_if_unanimous(ctx, tx),
+            // In the linear form, the last participant decides. It is in doubt only if its yes vote survived a crash and its
+            // commit record did not. Log the commit again.
+            Topology::Linear if state.work.participants.last() == Some(&me) => {
                 state.stage = Stage::Preparing;
                 return self.log_linear_commit(ctx, tx);
             }
-            Form::Linear => {}
+            Topology::Linear => {}
         }
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         state.inquiry_count += 1;
@@ -41,8 +42,8 @@ impl Node {
             ctx.send(*node, Message::Inquire(tx));
         }
         let coordinator = options.coordinator(tx);
-        // Ask the coordinator only in the central form, where it decides, and only if the loop above has not asked it.
-        if options.form == Form::Central && (coordinator == me || !participants.contains(&coordinator)) {
+        // Also ask a central coordinator, unless the loop above has asked it as a participant. That loop skips this node.
+        if options.topology == Topology::Centralised && (coordinator == me || !participants.contains(&coordinator)) {
             self.send_or_handle(ctx, coordinator, Message::Inquire(tx));
         }
     }
@@ -50,11 +51,11 @@ impl Node {
     /// Handles `Inquire`: sends the decision if this node knows it. A node that has not voted yet aborts the transaction.
     pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
         let options = ctx.options();
-        let is_coordinator = options.form == Form::Central && options.coordinator(tx) == ctx.node();
+        let is_coordinator = options.topology == Topology::Centralised && options.coordinator(tx) == ctx.node();
         let coordinates_own_transaction = is_coordinator && tx.origin == ctx.node();
-        // Under presumed abort, a participant may lose its no vote in a crash and then vote yes. So force the abort to disk
-        // before the inquirer acts on it. That is unnecessary if this node is both origin and coordinator, because such a node
-        // never runs the transaction again after a crash.
+        // Sync the abort before replying. Presumed abort does not sync a no vote, so after a crash this node could vote yes
+        // although the inquirer has aborted. A node that is both origin and coordinator never reruns the transaction, so it need
+        // not wait.
         if self.unsynced_aborts.contains(&tx) && !coordinates_own_transaction {
             return self.log_abort_and_reply(ctx, from, tx);
         }
@@ -62,7 +63,7 @@ impl Node {
             return self.send_decision(ctx, from, tx, *commit);
         }
         // A central coordinator that is still working on the transaction will announce the decision itself.
-        if options.form == Form::Central && self.coordinator_states.contains_key(&tx) {
+        if options.topology == Topology::Centralised && self.coordinator_states.contains_key(&tx) {
             return;
         }
         let state = self.participant_states.get(&tx);
@@ -73,7 +74,7 @@ impl Node {
                 self.log_abort_and_reply(ctx, from, tx);
             }
             // The sender may have missed this node's vote, so resend the vote.
-            Some(stage) if options.form == Form::Decentralised && from != ctx.node() => {
+            Some(stage) if options.topology == Topology::Decentralised && from != ctx.node() => {
                 if let Some(state) = state.filter(|_| stage == Stage::Prepared) {
                     ctx.send(from, Message::Vote(tx, Vote::Yes(state.values_read.clone())));
                 }

@@ -34,7 +34,7 @@ mod participant;
 
 use super::{CommitDeclaration, CommitProtocol};
 use node::Node;
-use options::{Form, Options, Presumption};
+use options::{Options, Presumption, Topology};
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
@@ -80,19 +80,19 @@ impl CommitProtocol for Node {
     fn closed_form(options: &Options) -> Value {
         let n = u64::from(options.common.participant_count);
         let has_separate_coordinators = options.common.node_count > options.common.participant_count;
-        match (options.form, options.presumption) {
-            (Form::Linear, _) => json!({ "messages": 2 * n, "delays": 2 * n }),
-            (Form::Decentralised, _) => json!({ "messages": n * n + n, "delays": 2 }),
-            (Form::Central, Presumption::Remember) if has_separate_coordinators => {
+        match (options.topology, options.presumption) {
+            (Topology::Linear, _) => json!({ "messages": 2 * n, "delays": 2 * n }),
+            (Topology::Decentralised, _) => json!({ "messages": n * n + n, "delays": 2 }),
+            (Topology::Centralised, Presumption::Remember) if has_separate_coordinators => {
                 json!({ "messages": (3 * n).saturating_sub(1), "delays": 4, "forced_writes": n + 1, "asked": "a participant" })
             }
-            (Form::Central, Presumption::Remember) => {
+            (Topology::Centralised, Presumption::Remember) => {
                 json!({ "messages": (3 * n).saturating_sub(3), "delays": 3, "forced_writes": n + 1 })
             }
-            (Form::Central, Presumption::Commit) => {
+            (Topology::Centralised, Presumption::Commit) => {
                 json!({ "messages": 3 * n, "forced_writes": n + 2, "asked": "a coordinator" })
             }
-            (Form::Central, _) => json!({ "messages": 4 * n, "forced_writes": 2 * n + 1, "asked": "a coordinator" }),
+            (Topology::Centralised, _) => json!({ "messages": 4 * n, "forced_writes": 2 * n + 1, "asked": "a coordinator" }),
         }
     }
 }

@@ -3,7 +3,7 @@
 use super::coordinator::CoordinatorState;
 use super::finished::FinishedTransactions;
 use super::message::{Message, Record};
-use super::options::{Form, Options, Presumption};
+use super::options::{Options, Presumption, Topology};
 use super::participant::{ParticipantState, Stage};
 use crate::commit::{
     AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Reads,
@@ -11,7 +11,6 @@ use crate::commit::{
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 
@@ -28,7 +27,7 @@ pub enum Task {
     AnnounceDecision { tx: TxId, commit: bool },
     /// Tell the coordinator that the decision is on disk.
     AcknowledgeDecision(TxId),
-    /// Tell `to` that the transaction is aborted, because this node will never vote yes.
+    /// Answer an inquiry with an abort, because this node will never vote yes.
     SendAbort { to: NodeId, tx: TxId },
 }
 
@@ -43,7 +42,7 @@ pub struct Node {
     pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
     /// As a participant: transactions whose no vote is held back until it is durable.
     pub(super) unsent_no_votes: BTreeSet<TxId>,
-    /// Transactions whose abort may not be durable yet. This node forces the log before it answers an inquiry about them.
+    /// Aborts that may not be durable yet. The node syncs the log before it reveals one of these aborts to an inquirer.
     pub(super) unsynced_aborts: BTreeSet<TxId>,
     /// As a participant: outcomes (`true` for commit) that this node has guessed instead of waiting for the decision.
     pub(super) heuristic_decisions: BTreeMap<TxId, bool>,
@@ -87,6 +86,7 @@ impl Actor for Node {
         records.iter().for_each(|record| self.replay_record(ctx, record, &mut receivers_by_tx));
         ctx.fact(Fact::Restarted);
         self.resource.report_recovered(ctx);
+        // Tell the monitor which yes votes survived the crash.
         self.participant_states.keys().for_each(|&tx| ctx.fact(Fact::Voted { tx, yes: true }));
         self.resume_as_coordinator(ctx, receivers_by_tx);
         self.resume_in_doubt(ctx);
@@ -115,7 +115,7 @@ impl Actor for Node {
                 TimerId::LockTimeout(tx) if self.resource.store.stop_waiting(tx) => self.vote_no(ctx, tx, AbortReason::Conflict),
                 TimerId::DecideHeuristically(tx) => self.decide_heuristically(ctx, tx),
                 TimerId::Retry(operation) => self.start_transaction(ctx, operation),
-                _ => {} // Ignore a lock timeout if the transaction no longer waits. No other timer is ever set.
+                _ => {} // Ignore a lock timeout if the transaction no longer waits. Two-phase commit sets no other timers.
             }
         }
     }
@@ -136,7 +136,8 @@ impl Actor for Node {
         }
         // A participant may start the transaction itself, except under presumed commit: there, a coordinator that has not yet
         // heard of the transaction would answer an inquiry with a commit.
-        let may_start = options.form == Form::Central && options.presumption != Presumption::Commit && !options.has_work_phase();
+        let may_start =
+            options.topology == Topology::Centralised && options.presumption != Presumption::Commit && !options.has_work_phase();
         match transaction.by_participant(options.common.participant_count).contains_key(&ctx.node()) && may_start {
             true => self.start_as_participant(ctx, operation, transaction),
             false => ctx.redirect(operation, coordinator),
@@ -209,7 +210,7 @@ impl Node {
                 let state = self.participant_states.remove(tx).filter(|_| !self.heuristic_decisions.contains_key(tx));
                 self.resource.record_outcome(*tx, &state.unwrap_or_default().accesses, *commit);
             }
-            // Keep the participant state, so that the node still asks for the real decision and never passes on its guess.
+            // Keep the participant state, so that the node still asks for the decision and never reports its guess as one.
             Record::HeuristicDecision { tx, commit } => {
                 self.heuristic_decisions.insert(*tx, *commit);
                 if let Some(state) = self.participant_states.get(tx).filter(|_| *commit) {

@@ -16,8 +16,8 @@ pub struct Options {
     #[option(default = Presumption::Abort)]
     pub presumption: Presumption,
     /// How votes and decisions travel between the nodes.
-    #[option(default = Form::Central)]
-    pub form: Form,
+    #[option(name = "form", default = Topology::Centralised)]
+    pub topology: Topology,
     /// What happens when a transaction needs a key that another transaction has locked.
     #[option(default = LockPolicy::WaitDie)]
     pub concurrency: LockPolicy,
@@ -71,12 +71,13 @@ pub enum Presumption {
     Remember,
 }
 
-/// The communication topology. The linear form is due to Gray ("Notes on data base operating systems", 1978, §5.8.3.3), and the
-/// decentralised form to Skeen ("Nonblocking commit protocols", 1981, §3).
+/// The linear form is due to Gray ("Notes on data base operating systems", 1978, §5.8.3.3), and the decentralised form to Skeen
+/// ("Nonblocking commit protocols", 1981, §3).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
-pub enum Form {
+pub enum Topology {
     /// The coordinator collects all votes and sends the decision to each participant.
-    Central,
+    #[choice("central")]
+    Centralised,
     /// The participants form a chain; each asks the next to vote, the last decides, and the decision travels back.
     Linear,
     /// The coordinator asks each participant to vote, and each participant sends its vote to all others.
@@ -114,7 +115,7 @@ pub enum Mistake {
 impl Options {
     fn resolve_and_validate(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
         let error = |field, message: &str| Err(OptionError { field, message: message.to_string() });
-        let is_central = self.form == Form::Central;
+        let is_central = self.topology == Topology::Centralised;
         if self.read_only && (!is_central || self.concurrency == LockPolicy::Optimistic) {
             let message = "requires locking and the central form; set concurrency = \"wait-die\" and form = \"central\"";
             return error("read-only", message);

@@ -4,7 +4,7 @@
 use super::forms::predecessor;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Form, Mistake, Presumption};
+use super::options::{Mistake, Presumption, Topology};
 use crate::commit::{
     AbortReason, Access, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Reads, TimerId, TxId, Value, Work, participant_of,
 };
@@ -79,7 +79,7 @@ impl Node {
         let options = ctx.options();
         if let Some(commit) = self.resource.outcomes.get(&tx) {
             // The node has voted no, or knows the decision already.
-            match (*commit, options.form) {
+            match (*commit, options.topology) {
                 // The no vote is already queued, and will be sent once it is durable.
                 (false, _) if self.unsent_no_votes.contains(&tx) => {}
                 // Make the abort durable first, because the coordinator takes a no vote as an acknowledgement and may forget the
@@ -89,7 +89,7 @@ impl Node {
                     self.when_durable(ctx, vote);
                 }
                 (false, _) => self.send_no_vote(ctx, tx, &work.participants, AbortReason::Conflict),
-                (true, Form::Central) => self.send_decision(ctx, options.coordinator(tx), tx, true),
+                (true, Topology::Centralised) => self.send_decision(ctx, options.coordinator(tx), tx, true),
                 (true, _) => {}
             }
             return;
@@ -159,7 +159,7 @@ impl Node {
             return self.send_or_handle(ctx, options.coordinator(tx), Message::Vote(tx, Vote::ReadOnly(values)));
         }
         let work = Box::new(Work { accesses: state.accesses.clone(), ..state.work.clone() });
-        let is_last_in_chain = options.form == Form::Linear && work.participants.last() == Some(&ctx.node());
+        let is_last_in_chain = options.topology == Topology::Linear && work.participants.last() == Some(&ctx.node());
         self.journal.append(ctx, Record::Prepared(tx, work));
         if is_last_in_chain {
             return self.log_linear_commit(ctx, tx);
@@ -190,8 +190,8 @@ impl Node {
         let (options, me) = (ctx.options(), ctx.node());
         let Some(state) = self.participant_states.get(&tx) else { return };
         let values = state.values_read.clone();
-        match options.form {
-            Form::Central => {
+        match options.topology {
+            Topology::Centralised => {
                 let coordinator = options.coordinator(tx);
                 let starts_transaction = tx.origin == me && coordinator != me;
                 let message = match self.client_table.transaction(tx.operation).filter(|_| starts_transaction) {
@@ -200,14 +200,14 @@ impl Node {
                 };
                 self.send_or_handle(ctx, coordinator, message);
             }
-            Form::Linear => {
+            Topology::Linear => {
                 let (mut work, mut reads) = (state.work.clone(), state.earlier_reads.clone());
                 let Some(next) = work.participants.iter().copied().find(|node| *node > me) else { return };
                 work.accesses.retain(|access| participant_of(access.key, options.common.participant_count) > me);
                 reads.insert(me, values);
                 self.send_or_handle(ctx, next, Message::Prepare(tx, Box::new(work), reads));
             }
-            Form::Decentralised => {
+            Topology::Decentralised => {
                 let participants = state.work.participants.clone();
                 let separate_coordinator = Some(options.coordinator(tx)).filter(|node| !participants.contains(node));
                 for node in participants.into_iter().chain(separate_coordinator) {
@@ -230,7 +230,7 @@ impl Node {
         }
         self.drop_transaction(ctx, tx);
         // Force the no vote to disk first, except in the central form when aborts are not acknowledged.
-        if must_vote && (options.requires_ack(false) || options.form != Form::Central) {
+        if must_vote && (options.requires_ack(false) || options.topology != Topology::Centralised) {
             self.journal.append(ctx, Record::Applied { tx, commit: false });
             self.unsent_no_votes.insert(tx);
             return self.when_durable(ctx, Task::VoteNo { tx, participants, abort_reason });
@@ -242,16 +242,16 @@ impl Node {
     pub(super) fn send_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, participants: &[NodeId], abort_reason: AbortReason) {
         let (options, me) = (ctx.options(), ctx.node());
         let coordinator = options.coordinator(tx);
-        match options.form {
+        match options.topology {
             // This node started the transaction and has not sent `Begin`, so only the client needs to know.
-            Form::Central if tx.origin == me && coordinator != me => self.client_table.refuse_aborted(ctx, tx),
-            Form::Central => self.send_or_handle(ctx, coordinator, Message::Vote(tx, Vote::No(abort_reason))),
-            Form::Linear => {
+            Topology::Centralised if tx.origin == me && coordinator != me => self.client_table.reply_aborted(ctx, tx),
+            Topology::Centralised => self.send_or_handle(ctx, coordinator, Message::Vote(tx, Vote::No(abort_reason))),
+            Topology::Linear => {
                 let decision = Decision::abort(abort_reason);
                 let previous = predecessor(me, participants).unwrap_or(coordinator);
                 self.send_or_handle(ctx, previous, Message::Decision { tx, decision, is_recovery: false, reads: Reads::new() });
             }
-            Form::Decentralised => {
+            Topology::Decentralised => {
                 let others = participants.iter().copied().filter(|node| *node != me && *node != coordinator);
                 for node in others.chain([coordinator]) {
                     self.send_or_handle(ctx, node, Message::Vote(tx, Vote::No(abort_reason)));
@@ -278,7 +278,7 @@ impl Node {
 
     pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, decision: Decision, reads: Reads) {
         let options = ctx.options();
-        if options.form != Form::Central {
+        if options.topology != Topology::Centralised {
             return self.handle_peer_decision(ctx, tx, decision, reads);
         }
         let (commit, coordinator) = (decision.is_commit(), options.coordinator(tx));
@@ -289,7 +289,7 @@ impl Node {
         if tx.origin == ctx.node() && coordinator == from && from != ctx.node() {
             match commit {
                 true => self.client_table.reply(ctx, tx.operation, &reads),
-                false => self.client_table.refuse_aborted(ctx, tx),
+                false => self.client_table.reply_aborted(ctx, tx),
             }
         }
         if options.requires_ack(commit) && from == coordinator {

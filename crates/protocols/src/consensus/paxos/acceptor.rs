@@ -7,6 +7,9 @@ use super::options::{Mistake, STATE_TTL_NS};
 use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
+/// The acceptance time of a proposal that is replayed from the log, which does not store times.
+pub(super) const NO_TIMESTAMP: i64 = 0;
+
 /// Acceptor state. `I` identifies an instance, and `V` is the value type.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Acceptor<I: Ord, V> {
@@ -71,7 +74,7 @@ impl<I: Ord + Copy, V: Clone> Acceptor<I, V> {
 
     /// Returns the accepted proposals in the range `instances`. With [`Mistake::StateTtl`], pass the wall-clock time as `now` to
     /// omit expired proposals; otherwise pass `None`.
-    pub fn accepted_in(&self, instances: impl RangeBounds<I>, now: Option<i64>) -> impl Iterator<Item = (I, Proposal<V>)> {
+    pub fn accepted_in_range(&self, instances: impl RangeBounds<I>, now: Option<i64>) -> impl Iterator<Item = (I, Proposal<V>)> {
         let is_unexpired =
             move |accepted: &Accepted<V>| now.is_none_or(|now| now.saturating_sub(accepted.accepted_at) < STATE_TTL_NS);
         let unexpired = self.accepted_proposals.range(instances).filter(move |(_, accepted)| is_unexpired(accepted));
@@ -117,7 +120,7 @@ mod tests {
         let mut acceptor = Acceptor::<u32, char>::default();
         acceptor.accept(1, Proposal { ballot: ballot(1), value: 'a' }, 0, None);
         acceptor.accept(2, Proposal { ballot: ballot(1), value: 'b' }, STATE_TTL_NS, None);
-        let reported = |now| acceptor.accepted_in(.., now).map(|(instance, _)| instance).collect::<Vec<u32>>();
+        let reported = |now| acceptor.accepted_in_range(.., now).map(|(instance, _)| instance).collect::<Vec<u32>>();
         assert_eq!([reported(None), reported(Some(0)), reported(Some(STATE_TTL_NS))], [vec![1, 2], vec![1, 2], vec![2]]);
     }
 }

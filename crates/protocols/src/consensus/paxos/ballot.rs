@@ -14,8 +14,8 @@ pub struct Ballot {
 }
 
 impl Ballot {
-    /// Returns the ballot of `proposer` in round `round + 1`. The deliberate bug `BallotReuse` sets the proposer id to 0.
-    pub(crate) fn above(round: u64, proposer: NodeId, mistake: Option<Mistake>) -> Ballot {
+    /// Returns the ballot of `proposer` in round `round + 1`. The planted mistake `BallotReuse` sets the proposer id to 0.
+    pub(crate) fn after_round(round: u64, proposer: NodeId, mistake: Option<Mistake>) -> Ballot {
         let proposer = if mistake == Some(Mistake::BallotReuse) { 0 } else { proposer.0 };
         Ballot { round: round + 1, proposer }
     }

@@ -12,7 +12,7 @@ pub type Digest = Option<u64>;
 
 /// A protocol step that a server reports to the monitor.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub enum Step {
+pub enum ProtocolStep {
     /// A client submits a value, identified by its hash.
     Requested(u64),
     /// An acceptor sends a durable promise. `scope` identifies the instances that the promise covers: one key, or the whole log.
@@ -55,19 +55,19 @@ struct Instance {
 
 impl ConsensusMonitor {
     /// Checks and records one step of `node`.
-    pub(super) fn check_step(&mut self, acceptor_count: u32, node: NodeId, step: &Step) -> CheckResult {
+    pub(super) fn check_step(&mut self, acceptor_count: u32, node: NodeId, step: &ProtocolStep) -> CheckResult {
         match *step {
-            Step::Requested(value) => {
+            ProtocolStep::Requested(value) => {
                 self.requested_values.insert(value);
                 Ok(())
             }
-            Step::Promised { scope, ballot } => self.check_promised(node, scope, ballot),
-            Step::Proposed { instance, ballot, value } => self.check_proposed(node, instance, ballot, value),
-            Step::Accepted { scope, instance, ballot, value } => {
+            ProtocolStep::Promised { scope, ballot } => self.check_promised(node, scope, ballot),
+            ProtocolStep::Proposed { instance, ballot, value } => self.check_proposed(node, instance, ballot, value),
+            ProtocolStep::Accepted { scope, instance, ballot, value } => {
                 let promise_result = self.check_promised(node, scope, ballot);
                 self.check_accepted(acceptor_count, node, instance, ballot, value).and(promise_result)
             }
-            Step::Learned { instance, value } => {
+            ProtocolStep::Learned { instance, value } => {
                 let chosen = self.instances.entry(instance).or_default().chosen;
                 ensure(AGREEMENT, chosen == Some(value), || match chosen {
                     Some(_) => format!("{node} learns a value in instance {instance} that differs from the chosen value"),
@@ -119,23 +119,23 @@ mod tests {
     const HIGH: Ballot = Ballot { round: 1, proposer: 1 };
 
     /// Returns the properties that these (node, step) pairs violate in a cluster of three. Clients have requested values 1 and 2.
-    fn violations(steps: &[(u32, Step)]) -> Vec<&'static str> {
+    fn violations(steps: &[(u32, ProtocolStep)]) -> Vec<&'static str> {
         let mut monitor = ConsensusMonitor::default();
         monitor.requested_values.extend([1, 2]);
         let violations = steps.iter().filter_map(|(node, step)| monitor.check_step(3, NodeId(*node), step).err());
         violations.map(|violation| violation.property).collect()
     }
 
-    fn proposed(ballot: Ballot, value: u64) -> (u32, Step) {
-        (0, Step::Proposed { instance: 5, ballot, value: Some(value) })
+    fn proposed(ballot: Ballot, value: u64) -> (u32, ProtocolStep) {
+        (0, ProtocolStep::Proposed { instance: 5, ballot, value: Some(value) })
     }
 
-    fn accepted(node: u32, ballot: Ballot, value: u64) -> (u32, Step) {
-        (node, Step::Accepted { scope: 0, instance: 5, ballot, value: Some(value) })
+    fn accepted(node: u32, ballot: Ballot, value: u64) -> (u32, ProtocolStep) {
+        (node, ProtocolStep::Accepted { scope: 0, instance: 5, ballot, value: Some(value) })
     }
 
-    fn learned(value: u64) -> (u32, Step) {
-        (2, Step::Learned { instance: 5, value: Some(value) })
+    fn learned(value: u64) -> (u32, ProtocolStep) {
+        (2, ProtocolStep::Learned { instance: 5, value: Some(value) })
     }
 
     #[test]
@@ -149,7 +149,7 @@ mod tests {
         assert_eq!(violations(&[proposed(LOW, 3)]), [VALIDITY]);
         assert_eq!(violations(&[accepted(0, LOW, 1), accepted(1, LOW, 1)]), [VALIDITY]);
         assert_eq!(violations(&[proposed(LOW, 1), proposed(LOW, 2)]), [ONE_VALUE_PER_BALLOT]);
-        let promised = |ballot| (0, Step::Promised { scope: 0, ballot });
+        let promised = |ballot| (0, ProtocolStep::Promised { scope: 0, ballot });
         assert_eq!(violations(&[promised(HIGH), promised(HIGH), promised(LOW)]), [PROMISE_MONOTONE]);
         assert_eq!(violations(&[promised(HIGH), accepted(0, LOW, 1)]), [PROMISE_MONOTONE]);
     }

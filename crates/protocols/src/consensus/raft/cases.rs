@@ -142,7 +142,7 @@ fn run_case(case: &Value) -> CaseResult<()> {
         "election" => single::run_election_case(&case)?,
         "vote" => single::run_vote_case(&case)?,
         "append" => single::run_append_case(&case)?,
-        "sync" => single::run_sync_case(&case)?,
+        "sync" => single::run_log_repair_case(&case)?,
         "commit" => single::run_commit_case(&case)?,
         "trace" => traces::run_trace_case(&case)?,
         kind => return Err(format!("unknown kind {kind:?}")),

@@ -8,7 +8,7 @@ use quorate_derive::{Message, Timer, Wire};
 use quorate_engine::{NodeId, SharedContent, Sink, Wire};
 use std::collections::BTreeSet;
 
-/// A message between servers. `#[kind]` sets the name and the category under which reports count the message.
+/// A message between servers. Reports count a message under the first `#[kind]` whose field pattern matches.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// A candidate asks for a vote.
@@ -56,7 +56,7 @@ pub enum Message {
         configuration_index: Index,
         /// The sender's commit index.
         commit: Index,
-        /// The voters of the sender's configuration. The receiver asks them too, in case they know a newer configuration.
+        /// The voters of the sender's configuration. The candidate also requests their votes, in case they know a newer one.
         voters: BTreeSet<NodeId>,
     },
 }

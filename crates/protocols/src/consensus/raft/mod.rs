@@ -40,9 +40,7 @@ use crate::consensus::liveness::UNANSWERED_OPERATIONS;
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
-use crate::replication::judge::{
-    FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, history_adapter,
-};
+use crate::replication::judge::{self, history_adapter};
 use crate::replication::machine::Request;
 use options::Options;
 use quorate_harness::declaration::Declaration;
@@ -101,12 +99,12 @@ impl Declaration for RaftDeclaration {
         monitor::MAJORITIES_OVERLAP,
         admin_check::ADMIN_COMMANDS_EFFECTIVE,
         // Checks of the client history.
-        LINEARIZABLE,
-        SESSION_GUARANTEES,
-        STRICT_SERIALIZABLE,
-        MUTUAL_EXCLUSION,
-        FENCING_TOKENS,
-        READS_WERE_WRITTEN,
+        judge::LINEARIZABLE,
+        judge::SESSION_GUARANTEES,
+        judge::STRICT_SERIALIZABLE,
+        judge::MUTUAL_EXCLUSION,
+        judge::FENCING_TOKENS,
+        judge::READS_WERE_WRITTEN,
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "elections won"),

@@ -9,8 +9,7 @@ use super::monitor::Fact;
 use super::options::{Mistake, Options, ReadMode};
 use crate::replication::journal::{Journal, SyncQueue};
 use crate::replication::machine::{Command, Machine, Request, Response};
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent};
+use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Raft>;

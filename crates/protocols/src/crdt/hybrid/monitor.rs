@@ -39,7 +39,7 @@ pub enum Fact {
     Deposed,
 }
 
-/// The property that a replica's tally never falls below the sum of the increments that it has acknowledged.
+/// The property that a replica's tally never falls below the sum of the increments that it has reported.
 pub const INCREMENTS_KEPT: &str = "increments-kept";
 /// The property that a committed tally never exceeds the sum of its origin's increments.
 pub const COUNTED_ONCE: &str = "counted-once";

@@ -12,8 +12,7 @@ use crate::crdt::types::dot::Origin;
 use crate::replication::journal::SyncQueue;
 use crate::replication::machine;
 use quorate_engine::convergence::UpdateGuarantee;
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type Ctx<'a> = Context<'a, HybridReplica>;

@@ -12,7 +12,8 @@ use quorate_check::list::{Interleaving, ListMonitor};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks that a single total order of all characters explains every text that a replica displayed. For a recorded session, also
-/// checks that replicas end with the recorded text. Texts that are too long for the list checker get only the second check.
+/// checks that replicas end with the recorded text. Texts that are too long for the list checker are only compared with the
+/// recorded text.
 pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
     let Some((recording, recorded_text)) = run.options.recording.as_deref().zip(run.job.text) else {
         return build_checker(run).map_or_else(Verdict::Unknown, |checker| checker.judge());
@@ -80,7 +81,7 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
     if live_texts(run).any(|(_, _, text)| text.length() > CHECKED_TEXT_LENGTH_MAX) {
         return Err(too_long_reason());
     }
-    let mut checker = match run.options.recording.as_deref().filter(|recording| recording.is_prepared_in_advance()) {
+    let mut checker = match run.options.recording.as_deref().filter(|recording| recording.has_precomputed_operations()) {
         Some(recording) => checker_for_recording(recording, &run.options.config).ok_or_else(too_long_reason)?,
         None => ListMonitor::default(),
     };
@@ -100,7 +101,7 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
                 checker.record_edit(node.0, dot.to_u64(), changes.as_ref().ok_or_else(too_long_reason)?)
             }
             TextEvent::Started(node, version_vector) => {
-                // A restarted replica has only the operations on its disk: reset it in the checker, then redeliver them.
+                // After a start, a replica has only the operations on its disk. Clear its deliveries, then record those again.
                 checker.record_restart(node.0, []);
                 record_deliveries(&mut checker, node.0, &VersionVector::default());
                 record_deliveries(&mut checker, node.0, version_vector);
@@ -126,8 +127,8 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
 
 /// Builds a list checker from the edits and texts that the authors of a recorded session saw. `None` if a text is too long.
 ///
-/// In the simulation, a replica may receive edits earlier than its author did in the recording. This function therefore resets
-/// every replica in the checker after the replay, so that the caller can record the simulated edits as plain deliveries.
+/// Each replica plays one author, but may receive edits earlier than that author did. So the checker takes the edits from the
+/// recording and then resets every replica. The caller records the simulated run as deliveries only.
 fn checker_for_recording(recording: &Recording, config: &CrdtConfig) -> Option<ListMonitor> {
     let (mut checker, mut text_count, mut is_checkable) = (ListMonitor::default(), 0, true);
     recording.replay_offline(config, &mut |author, step, text| {

@@ -51,8 +51,8 @@ impl Declaration for Payments {
         ),
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(DOUBLE_CHARGED_METRIC, "charges beyond the first of each payment"),
-        MetricInfo::count(OVERCHARGED_METRIC, "total amount of the charges beyond the first of each payment"),
+        MetricInfo::count(DOUBLE_CHARGED_METRIC, "duplicate charges"),
+        MetricInfo::count(OVERCHARGED_METRIC, "total amount of the duplicate charges"),
         MetricInfo::count(DUPLICATES_IGNORED_METRIC, "duplicate deliveries that the ledger recognised by id and did not charge"),
     ];
     const SCENARIOS: &'static [&'static str] =

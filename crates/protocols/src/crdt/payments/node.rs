@@ -6,8 +6,7 @@ use super::options::Options;
 use crate::patterns::sums::{Request, Response};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate_engine::time::Nanos;
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, UpdateId, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, UpdateId, Wire};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 type Ctx<'a> = Context<'a, PaymentNode>;
@@ -115,7 +114,7 @@ impl PaymentNode {
     fn append_to_ledger(&mut self, ctx: &mut Ctx<'_>, charge: Charge) {
         self.ledger.push(charge);
         self.digest = extend_digest(self.digest, &charge);
-        // Tell the simulator which update this request produced, so that it can track convergence.
+        // Register the charge with the convergence check.
         ctx.report_accepted(charge.payment_id, UpdateId { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
     }
 
@@ -154,10 +153,8 @@ impl Actor for PaymentNode {
     type Monitor = ChargeMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary::new(
-            if self.is_ledger_node { "keeps the ledger" } else { "gateway" },
-            [("charges", self.ledger.len() as u64), ("unanswered", self.pending_requests.len() as u64)],
-        )
+        let role = if self.is_ledger_node { "keeps the ledger" } else { "gateway" };
+        StateSummary::new(role, [("charges", self.ledger.len() as u64), ("unanswered", self.pending_requests.len() as u64)])
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> PaymentNode {
@@ -204,7 +201,7 @@ impl Actor for PaymentNode {
         let options = ctx.options();
         self.pending_requests.retain(|request_id, pending| {
             pending.timer_ticks += 1;
-            // Attempt n is sent after 2^(n-1) - 1 ticks: 0, 1, 3, 7, ... Drop the request when attempt `attempts_max + 1` is due.
+            // Attempt n is sent after 2^(n-1) - 1 ticks: 0, 1, 3, 7, ... Give up after 2^attempts_max - 1 ticks.
             let has_attempts_left = (pending.timer_ticks + 1) >> options.attempts_max == 0;
             if has_attempts_left && (pending.timer_ticks + 1).is_power_of_two() {
                 ctx.send(LEDGER_NODE, Message::Forward { request_id: *request_id, request: pending.request, is_retry: true });

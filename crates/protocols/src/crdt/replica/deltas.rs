@@ -8,7 +8,7 @@
 
 use super::super::mistakes::Mistake;
 use super::super::types::Crdt;
-use super::message::{Message, Sessions, SharedData, VersionedData};
+use super::message::{Message, Sessions, SharedState, VersionedState};
 use super::node::{Ctx, Replica};
 use super::options::Options;
 use crate::sorted_map::SortedMap;
@@ -26,13 +26,13 @@ pub(super) struct DeltaBuffer {
     /// The paper's `c`: the sequence number of the latest delta.
     last_sequence_number: u64,
     /// The paper's `D`: recent deltas, oldest first, each with its source.
-    entries: VecDeque<(NodeSession, SharedData)>,
+    entries: VecDeque<(NodeSession, SharedState)>,
     /// The paper's `A`. For each neighbour: `(its session, highest of our sequence numbers that it has acknowledged)`.
     acknowledged: SortedMap<NodeId, (u32, u64)>,
     /// For each neighbour: `(its session, highest of its sequence numbers that we have received without a gap)`.
     received: SortedMap<NodeId, (u32, u64)>,
-    /// Neighbours whose full state has not arrived since this replica restarted. They may not resend on their own the deltas that
-    /// this replica acknowledged and then lost in the crash.
+    /// Neighbours whose full state has not arrived since this replica restarted. A neighbour does not resend acknowledged deltas,
+    /// even if this replica lost them in the crash.
     awaiting_full_state: Vec<NodeId>,
 }
 
@@ -45,7 +45,7 @@ impl DeltaBuffer {
     }
 
     /// Buffers a delta under the next sequence number, and evicts the oldest delta if the buffer is full.
-    pub(super) fn push(&mut self, options: &Options, source: NodeSession, delta: SharedData) {
+    pub(super) fn push(&mut self, options: &Options, source: NodeSession, delta: SharedState) {
         self.last_sequence_number += 1;
         self.entries.push_back((source, delta));
         if self.entries.len() > options.delta_buffer_capacity {
@@ -60,13 +60,13 @@ impl DeltaBuffer {
 
     /// Joins the buffered deltas after sequence number `acknowledged_up_to` into one delta, leaving out the deltas that came from
     /// `recipient`. Returns `None` if no delta remains.
-    fn deltas_since(&self, options: &Options, acknowledged_up_to: u64, recipient: NodeSession) -> Option<SharedData> {
+    fn deltas_since(&self, options: &Options, acknowledged_up_to: u64, recipient: NodeSession) -> Option<SharedState> {
         let first_index = (acknowledged_up_to - self.highest_discarded()) as usize;
         let mut missing = self.entries.range(first_index..).filter(|(source, _)| *source != recipient).map(|(_, delta)| delta);
         let first_delta = missing.next()?;
-        // Share a single delta instead of copying it.
+        // If only one delta remains, return it without a copy.
         let Some(second_delta) = missing.next() else { return Some(first_delta.clone()) };
-        let mut merged = VersionedData::clone(first_delta);
+        let mut merged = VersionedState::clone(first_delta);
         for delta in std::iter::once(second_delta).chain(missing) {
             merged.data.merge(&options.config, &delta.data);
             merged.version_vector.merge(&delta.version_vector);
@@ -129,14 +129,14 @@ impl Replica {
         sessions: Sessions,
         after: u64,
         up_to: u64,
-        delta: Option<SharedData>,
+        delta: Option<SharedState>,
     ) {
         let Sessions { sender: their_session, receiver: addressed_session } = sessions;
         let reply_sessions = Sessions { sender: self.deltas.session, receiver: their_session };
         let last_received = self.deltas.received.get(peer).filter(|(session, _)| *session == their_session);
         let received_up_to = last_received.map_or(0, |(_, up_to)| *up_to);
-        // The peer omits deltas that came from this replica, but this replica may have lost those deltas in a restart. A message
-        // addressed to an earlier session therefore also counts as a gap.
+        // If the message is for an earlier session, the peer may have omitted our own deltas, which we may have lost in the
+        // crash. Treat that as a gap too.
         let has_gap = after > received_up_to || (after > 0 && addressed_session != self.deltas.session);
         if has_gap && ctx.options().config.mistake != Some(Mistake::DeltaGap) {
             let up_to = if addressed_session == self.deltas.session { received_up_to } else { 0 };

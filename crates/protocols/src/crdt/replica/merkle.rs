@@ -4,7 +4,7 @@
 //! are nodes 16n to 16n + 15 of the next level.
 
 use super::super::types::Crdt;
-use super::message::{MerkleNode, MerkleProgress, Message, SharedData};
+use super::message::{MerkleNode, MerkleProgress, Message, SharedState};
 use super::node::{Ctx, Replica};
 use super::options::Comparison;
 use quorate_engine::{NodeId, Wire};
@@ -72,7 +72,7 @@ impl Replica {
         from: NodeId,
         progress: MerkleProgress,
         leaves: &Rc<Vec<u32>>,
-        their_pieces: &SharedData,
+        their_pieces: &SharedState,
         wants_reply: bool,
     ) {
         if self.state.digest() != progress.receiver_digest {
@@ -93,7 +93,7 @@ impl Replica {
     }
 
     /// Extracts the pieces of the local state that belong to `leaves`.
-    fn pieces_of_leaves(&self, ctx: &Ctx<'_>, leaves: &[u32]) -> SharedData {
+    fn pieces_of_leaves(&self, ctx: &Ctx<'_>, leaves: &[u32]) -> SharedState {
         self.with_version_vector(self.state.extract_pieces(&leaf_filter(leaves, ctx.options().merkle_depth)))
     }
 

@@ -12,7 +12,7 @@ use std::rc::Rc;
 /// A full or partial state, with a version vector for the monitor. State-based and delta-based replication do not rely on the
 /// version vector, so it is not encoded and does not count towards message sizes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
-pub struct VersionedData {
+pub struct VersionedState {
     pub data: AnyCrdt,
     /// The operations that `data` includes. For a partial state, the operations that the receiver will have after merging it.
     #[wire(skip)]
@@ -20,7 +20,7 @@ pub struct VersionedData {
 }
 
 /// Lets messages, log records and buffers share one copy of a state.
-pub type SharedData = SharedContent<VersionedData>;
+pub type SharedState = SharedContent<VersionedState>;
 
 /// An operation with its id and its causal dependencies, as sent between replicas.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -34,15 +34,15 @@ pub struct Envelope {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// The sender's state.
-    Push(SharedData),
+    Push(SharedState),
     /// Requests the receiver's state.
     Pull,
     /// The answer to [`Message::Pull`]: the sender's state.
-    PullReply(SharedData),
+    PullReply(SharedState),
     /// The sender's state, and a request for the receiver's.
-    PushPull(SharedData),
+    PushPull(SharedState),
     /// The answer to [`Message::PushPull`]: the sender's state.
-    PushPullReply(SharedData),
+    PushPullReply(SharedState),
     /// The join of the sender's deltas with sequence numbers `after + 1..=up_to`. If `after` is 0, the whole state.
     Delta {
         sessions: Sessions,
@@ -50,7 +50,7 @@ pub enum Message {
         after: u64,
         up_to: u64,
         /// `None` if all of these deltas came from the receiver.
-        delta: Option<SharedData>,
+        delta: Option<SharedState>,
     },
     /// Acknowledges the receiver's deltas up to sequence number `up_to`, and requests the later ones.
     Acknowledge { sessions: Sessions, up_to: u64 },
@@ -76,7 +76,7 @@ pub enum Message {
     Pieces {
         progress: MerkleProgress,
         leaves: Rc<Vec<u32>>,
-        pieces: SharedData,
+        pieces: SharedState,
         /// If true, the receiver answers with its own pieces.
         wants_reply: bool,
     },
@@ -117,7 +117,7 @@ pub enum Record {
     /// An operation received from another replica.
     ReceivedOperation(Rc<Envelope>),
     /// The new part of a state or delta received from another replica.
-    MergedState(SharedData),
+    MergedState(SharedState),
     /// Starts a *generation*: the replica takes a new origin and numbers its operations from 1 again. Every intact log begins
     /// with this record. If the record is missing, the start of the log was lost, and recovery ignores all records.
     Generation {

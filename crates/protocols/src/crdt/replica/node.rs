@@ -1,13 +1,12 @@
 //! The replica actor: serves client requests, recovers from its log, and contacts peers in periodic gossip rounds. The sibling
-//! modules implement the replication styles. A *recorded session* is a real trace of text edits that a scenario replays; each of
-//! its *authors* works at one replica.
+//! modules implement the replication styles.
 
 use super::super::data::{AnyCrdt, CrdtKind};
 use super::super::mistakes::Mistake;
 use super::super::monitor::CrdtMonitor;
 use super::super::types::{self, Clock, Crdt, Dot, Origin, Value, VersionVector};
 use super::deltas::DeltaBuffer;
-use super::message::{Fact, Message, Record, Request, Response, SharedData};
+use super::message::{Fact, Message, Record, Request, Response, SharedState};
 use super::operations::OperationBuffer;
 use super::options::{Comparison, Dissemination, Options, Replication};
 use super::texts::TextReportCause;
@@ -15,8 +14,7 @@ use super::writes::PendingWrite;
 use crate::epidemic::gossip::message::Tick;
 use crate::epidemic::gossip::options::{Mode, Reply};
 use quorate_engine::convergence::UpdateGuarantee;
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -32,18 +30,18 @@ pub struct Replica {
     /// The number of records in the log, durable or not.
     pub(super) record_count: u64,
     /// A cached snapshot of the current state, shared by outgoing messages. Every state change invalidates the snapshot.
-    pub(super) snapshot: Option<SharedData>,
+    pub(super) snapshot: Option<SharedState>,
     /// The snapshot taken at the start of the latest round. Kept only with [`Reply::RoundStart`].
-    pub(super) round_start_snapshot: Option<SharedData>,
+    pub(super) round_start_snapshot: Option<SharedState>,
     /// The local operation whose log record is being synced. There is at most one.
     pub(super) pending_write: Option<Box<PendingWrite>>,
-    /// Client requests that have not started yet. When replaying a recorded editing session, they are sorted in recording order.
+    /// Client requests that have not started yet. Edits that replay a recorded editing session are in recording order.
     pub(super) waiting_requests: VecDeque<(OpId, Request)>,
-    /// Recorded sessions only: whether the client request for the next edit was missing in the previous round.
+    /// For a recorded editing session: whether the request for the next edit had not arrived by the previous round.
     was_request_missing: bool,
-    /// Recorded sessions only: for each author, the number of edits that `state` is known to include.
+    /// For a recorded editing session: how many edits of each author `state` is known to include.
     pub(super) included_edit_counts: Vec<u32>,
-    /// Messages that are deferred until `pending_write` completes, so that the state does not change between prepare and apply.
+    /// Messages deferred until `pending_write` completes, so that `Crdt::apply` sees the same state as `Crdt::prepare`.
     deferred_messages: VecDeque<(NodeId, Message)>,
     pub(super) deltas: DeltaBuffer,
     pub(super) operations: OperationBuffer,
@@ -84,7 +82,7 @@ impl Replica {
             operation_count: self.version_vector.operation_count(),
             digest,
         });
-        self.report_shown_text(ctx, TextReportCause::Change);
+        self.report_visible_text(ctx, TextReportCause::StateChange);
     }
 
     pub(super) fn shared_version_vector(&self) -> Rc<VersionVector> {
@@ -210,12 +208,12 @@ impl Actor for Replica {
         if !is_log_complete {
             // The replica may have forgotten which sequence numbers it has used, so it starts a new generation. In a recorded
             // session, the replica stays in generation 0, because recorded edits have fixed ids.
-            let keeps_generation = options.recording.is_some() || options.config.mistake == Some(Mistake::ActorIdReuse);
-            self.origin.generation = if keeps_generation { 0 } else { ctx.restarts() as u8 };
+            let stays_in_first_generation = options.recording.is_some() || options.config.mistake == Some(Mistake::ActorIdReuse);
+            self.origin.generation = if stays_in_first_generation { 0 } else { ctx.restarts() as u8 };
             let (number, continues_log) = (self.origin.generation, !replayed_records.is_empty());
             self.append(ctx, Record::Generation { number, continues_log });
         }
-        self.report_shown_text(ctx, TextReportCause::Restart);
+        self.report_visible_text(ctx, TextReportCause::Restart);
         self.handle_state_change(ctx);
         if options.replication == Replication::Delta {
             self.deltas = DeltaBuffer::start_session(ctx);

@@ -82,7 +82,7 @@ impl Recording {
         self.edits_by_author.len() as u32
     }
 
-    pub fn is_prepared_in_advance(&self) -> bool {
+    pub fn has_precomputed_operations(&self) -> bool {
         self.edits.iter().any(|edit| edit.prepared.is_some())
     }
 

@@ -2,7 +2,7 @@
 
 use super::super::data::AnyCrdt;
 use super::super::types::{Crdt, Origin, VersionVector};
-use super::message::{Fact, Record, SharedData, VersionedData};
+use super::message::{Fact, Record, SharedState, VersionedState};
 use super::node::{Ctx, Replica};
 use super::options::Options;
 use crate::epidemic::gossip::options::Reply;
@@ -10,23 +10,23 @@ use quorate_engine::{NodeId, SharedContent};
 
 /// The maximum number of changed entries that one [`Fact::Merged`] lists.
 const CHANGES_REPORTED_MAX: usize = 8;
-/// The maximum number of tallies (a counter's per-replica totals) that are compared to find the changes for a [`Fact::Merged`].
+/// Limits the work for one [`Fact::Merged`]: at most this many tallies (a counter's per-replica totals) are compared.
 const TALLIES_COMPARED_MAX: usize = 64;
 
 impl Replica {
     /// Attaches this replica's version vector to a full or partial state.
-    pub(super) fn with_version_vector(&self, data: AnyCrdt) -> SharedData {
-        SharedContent::new(VersionedData { data, version_vector: self.version_vector.clone() })
+    pub(super) fn with_version_vector(&self, data: AnyCrdt) -> SharedState {
+        SharedContent::new(VersionedState { data, version_vector: self.version_vector.clone() })
     }
 
     /// A shared snapshot of the current state, cached until the state changes.
-    pub(super) fn snapshot(&mut self) -> SharedData {
+    pub(super) fn snapshot(&mut self) -> SharedState {
         let snapshot = self.snapshot.take().unwrap_or_else(|| self.with_version_vector(self.state.clone()));
         self.snapshot.insert(snapshot).clone()
     }
 
     /// The reply to a pull: the current state or, with [`Reply::RoundStart`], the state at the start of the gossip round.
-    pub(super) fn snapshot_for_reply(&mut self, options: &Options) -> SharedData {
+    pub(super) fn snapshot_for_reply(&mut self, options: &Options) -> SharedState {
         match (options.rounds.reply, &self.round_start_snapshot) {
             (Reply::RoundStart, Some(state)) => state.clone(),
             _ => self.snapshot(),
@@ -34,7 +34,7 @@ impl Replica {
     }
 
     /// Merges a state or delta from a peer. Returns the part that was new, or `None` if this replica already had everything.
-    pub(super) fn merge_received(&mut self, ctx: &mut Ctx<'_>, from: NodeId, received: &SharedData) -> Option<SharedData> {
+    pub(super) fn merge_received(&mut self, ctx: &mut Ctx<'_>, from: NodeId, received: &SharedState) -> Option<SharedState> {
         let config = &ctx.options().config;
         let new_data = received.data.minimal_delta(config, &self.state);
         if new_data.is_none() && self.version_vector.covers(&received.version_vector) {
@@ -46,9 +46,9 @@ impl Replica {
     }
 
     /// Completes a merge: logs `new_data` with the peer's version vector, and reports the new state. Returns the logged data.
-    pub(super) fn finish_merge(&mut self, ctx: &mut Ctx<'_>, new_data: Option<AnyCrdt>, vector: &VersionVector) -> SharedData {
+    pub(super) fn finish_merge(&mut self, ctx: &mut Ctx<'_>, new_data: Option<AnyCrdt>, vector: &VersionVector) -> SharedState {
         let data = new_data.unwrap_or_else(|| AnyCrdt::new(ctx.options().kind));
-        let new_part = SharedContent::new(VersionedData { data, version_vector: vector.clone() });
+        let new_part = SharedContent::new(VersionedState { data, version_vector: vector.clone() });
         self.append(ctx, Record::MergedState(new_part.clone()));
         self.mark_all_applied(ctx, vector);
         self.handle_state_change(ctx);

@@ -16,7 +16,7 @@ pub(crate) const CHECKED_TEXT_LENGTH_MAX: u32 = 500;
 /// The event after which a replica reports its text.
 #[derive(PartialEq)]
 pub(super) enum TextReportCause {
-    Change,
+    StateChange,
     Restart,
 }
 
@@ -35,7 +35,7 @@ impl Replica {
     }
 
     /// Reports the current text. Does nothing for other data types.
-    pub(super) fn report_shown_text(&self, ctx: &mut Ctx<'_>, cause: TextReportCause) {
+    pub(super) fn report_visible_text(&self, ctx: &mut Ctx<'_>, cause: TextReportCause) {
         let Some(text) = self.text() else { return };
         let character_ids = (text.length() <= CHECKED_TEXT_LENGTH_MAX).then(|| Rc::new(character_ids(text)));
         let has_restarted = cause == TextReportCause::Restart;
@@ -43,7 +43,7 @@ impl Replica {
     }
 }
 
-/// The positional changes that a request makes. If the replica picked the position at random, diffs the text before and after.
+/// The positional changes that a request makes. Without a position in the request, compares the texts before and after.
 fn positional_changes(config: &CrdtConfig, text: &Text, envelope: &Envelope, request: &Request) -> Vec<Change> {
     let mut ids_before = character_ids(text);
     if let Request::Edit(edits) = request

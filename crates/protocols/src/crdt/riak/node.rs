@@ -6,8 +6,7 @@ use super::monitor::{CounterMonitor, Fact};
 use super::options::{Mistake, Options};
 use crate::crdt::types::{Crdt, CrdtConfig, Origin, PnCounter, Tally};
 use crate::replication::journal::{Journal, SyncQueue};
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
 type Ctx<'a> = Context<'a, RiakNode>;

@@ -30,8 +30,8 @@ impl MapSemantics for CartSemantics {
         if config.mistake == Some(Mistake::DropEarlyRemoval) && amount < 0 && cart.entries.entries_of(item).next().is_none() {
             return Vec::new();
         }
-        // The deliberate bug `SharedCartId` makes all replicas use the id of node 0.
-        let origin = if config.mistake == Some(Mistake::SharedCartId) { Origin::initial(NodeId(0)) } else { dot.origin };
+        // The deliberate bug `SharedReplicaId` makes all replicas use the id of node 0.
+        let origin = if config.mistake == Some(Mistake::SharedReplicaId) { Origin::initial(NodeId(0)) } else { dot.origin };
         let key = (item, origin.dot(0));
         let current = cart.entries.get(key).copied().unwrap_or_default();
         vec![(key, current.after_adding(amount))]
@@ -70,7 +70,7 @@ mod tests {
     fn dropped_removals_and_shared_ids_break_the_crdt_laws() {
         let broken_laws = ["operations commute", "merge is the union of operations", "delta"];
         assert_mistake_breaks::<Cart>(Mistake::DropEarlyRemoval, &ADD_REMOVE, &broken_laws);
-        assert_mistake_breaks::<Cart>(Mistake::SharedCartId, &ADD_REMOVE, &broken_laws[1..]);
+        assert_mistake_breaks::<Cart>(Mistake::SharedReplicaId, &ADD_REMOVE, &broken_laws[1..]);
     }
 
     /// One replica adds 2 books and then removes 1. Another replica adds 3.
@@ -79,7 +79,7 @@ mod tests {
         let requests = [(0, add(BOOK, 2)), (1, add(BOOK, 3)), (0, remove(BOOK, 1))];
         for (mistake, expected_quantities, should_converge) in [
             (None, [4; 6], true),
-            (Some(Mistake::SharedCartId), [2; 6], true),
+            (Some(Mistake::SharedReplicaId), [2; 6], true),
             // With the requests numbered from 1, the orders are 123, 132, 213, 231, 312 and 321. In the last three orders,
             // replica 0 executes the removal (3) before its addition (1).
             (Some(Mistake::DropEarlyRemoval), [4, 4, 4, 5, 5, 5], false),

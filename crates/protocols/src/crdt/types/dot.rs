@@ -136,7 +136,7 @@ impl CausalContext {
 
     /// Whether this set is a superset of `other`.
     pub fn covers(&self, other: &CausalContext) -> bool {
-        // Compare the vectors directly: a gap follows each count in our vector, so our cloud cannot make up for a lower count.
+        // Our cloud never holds the dot right after our count, so a lower count always means that a dot is missing.
         self.vector.covers(&other.vector) && other.cloud.iter().all(|dot| self.contains(*dot))
     }
 

@@ -3,7 +3,7 @@
 //! and redoes the undone moves (§3.3). A move that would create a cycle is skipped. All replicas skip the same moves,
 //! because they apply them to the same tree.
 //!
-//! The first move of a node creates it. Nodes are never destroyed: to delete one, move it below a hidden trash node.
+//! A tree node is created by its first move. Tree nodes are never destroyed: to delete one, move it below a hidden trash node.
 
 use super::digested_map::DigestedMap;
 use super::{Crdt, CrdtConfig, Dot, Mistake, PrepareContext, PrepareResult, Request, Value};
@@ -93,9 +93,9 @@ impl Tree {
         self.moves.range(earliest..).map(|(timestamp, known_move)| (timestamp, *known_move)).collect()
     }
 
-    /// The moves that `known` lacks, in ascending order.
-    fn moves_missing_in(&self, known: &Tree) -> Vec<(MoveTimestamp, Move)> {
-        let missing = self.moves.iter().filter(|(timestamp, _)| !known.moves.contains(*timestamp));
+    /// The moves that `other` lacks, in ascending order.
+    fn moves_missing_in(&self, other: &Tree) -> Vec<(MoveTimestamp, Move)> {
+        let missing = self.moves.iter().filter(|(timestamp, _)| !other.moves.contains(*timestamp));
         missing.map(|(timestamp, missing_move)| (timestamp, *missing_move)).collect()
     }
 

@@ -16,7 +16,6 @@ use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use monitor::{EpochLeaderMonitor, ONE_LEADER_PER_EPOCH};
 use quorate::lost_disk::is_disk_lost;
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 type Ctx<'a> = Context<'a, ConsensusNode>;
 
@@ -130,7 +129,7 @@ impl ConsensusNode {
             return self.role.become_waiting(ctx);
         }
         self.role.become_candidate(ctx);
-        self.ballot = Ballot::above(self.highest_rival_round.max(self.acceptor.promised_ballot().round), ctx.node(), None);
+        self.ballot = Ballot::after_round(self.highest_rival_round.max(self.acceptor.promised_ballot().round), ctx.node(), None);
         self.phase = Phase::Preparing { promised_by: BTreeSet::new(), highest_accepted: None };
         self.acceptor.prepare(self.ballot);
         self.outbox.append(ctx, Record::Promised(self.ballot));

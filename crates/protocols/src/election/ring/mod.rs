@@ -7,7 +7,8 @@
 //! own, and elects a leader.
 //!
 //! If only crashed nodes are skipped, there is at most one leader. Suppose that node A's candidacy (epoch, id) is greater than
-//! node B's. Either A's candidacy passed through B and deposed B, or A was already a candidate and dropped B's candidacy.
+//! node B's. Either A's candidacy passed through B and ended B's, or A was already a candidate and dropped B's. In both cases B
+//! cannot also lead.
 
 mod options;
 
@@ -16,7 +17,6 @@ use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER_IF_SYNCHRONOUS, 
 use super::role::{Fact, Role};
 use options::{Mistake, Options};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 type Ctx<'a> = Context<'a, RingNode>;
 
@@ -47,6 +47,7 @@ pub enum Message {
     Election { candidacy: Candidacy, hop_id: u64 },
     /// Announces the winner around the ring.
     Elected { candidacy: Candidacy, leader: NodeId, hop_id: u64 },
+    /// Counted as retry traffic: the paper has no acknowledgements, which serve only to detect a crashed successor.
     #[kind(retry)]
     Ack { hop_id: u64 },
     #[kind(heartbeat)]
@@ -57,9 +58,9 @@ pub enum Message {
 pub enum Timer {
     Heartbeat,
     /// Starts an election, because the leader has been silent for too long or the previous election has timed out.
-    Suspect,
+    ElectionTimeout,
     /// The successor has not acknowledged a message in time, so the message is resent to the next node in the ring.
-    Skip,
+    AckTimeout,
 }
 
 /// A message to the successor that has not been acknowledged yet.
@@ -76,8 +77,8 @@ pub struct RingNode {
     role: Role,
     /// The greatest candidacy seen since the node started. Invariant: for a candidate or leader, this is its own candidacy.
     highest_candidacy: Candidacy,
-    /// The last winner that this node announced. Each winner is announced once, or the announcement of a winner that has crashed
-    /// would circulate forever.
+    /// The last winner that this node announced. Each winner is announced only once; otherwise the announcement of a winner that
+    /// has crashed would circulate forever.
     last_announced: Candidacy,
     /// The last message to the successor, until the successor acknowledges it. A new message replaces an unacknowledged one.
     pending_message: Option<PendingMessage>,
@@ -93,7 +94,7 @@ impl RingNode {
     fn forward_candidacy(&mut self, ctx: &mut Ctx<'_>, candidacy: Candidacy) {
         self.highest_candidacy = candidacy;
         self.send_to_successor(ctx, |hop_id| Message::Election { candidacy, hop_id });
-        ctx.set_timer(Timer::Suspect, ctx.options().election_timeout());
+        ctx.set_timer(Timer::ElectionTimeout, ctx.options().election_timeout());
     }
 
     /// Wins if this node's own candidacy has come round the ring. Otherwise forwards the received candidacy or this node's own,
@@ -101,7 +102,7 @@ impl RingNode {
     fn handle_election(&mut self, ctx: &mut Ctx<'_>, candidacy: Candidacy) {
         if candidacy == self.highest_candidacy && self.role == Role::Candidate {
             self.role.become_leader(ctx, candidacy.term());
-            ctx.cancel_timer(Timer::Suspect);
+            ctx.cancel_timer(Timer::ElectionTimeout);
             ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
             self.announce(ctx, candidacy, ctx.node());
         } else if candidacy > self.highest_candidacy {
@@ -127,7 +128,7 @@ impl RingNode {
         }
         self.highest_candidacy = candidacy;
         self.role.become_follower(ctx, leader, candidacy.term());
-        ctx.set_timer(Timer::Suspect, ctx.options().timing.leader_timeout);
+        ctx.set_timer(Timer::ElectionTimeout, ctx.options().timing.leader_timeout);
         true
     }
 
@@ -139,7 +140,7 @@ impl RingNode {
     fn send_and_await_ack(&mut self, ctx: &mut Ctx<'_>, pending: PendingMessage) {
         self.pending_message = Some(pending);
         ctx.send(pending.to, pending.message);
-        ctx.set_timer(Timer::Skip, ctx.options().timing.answer_timeout);
+        ctx.set_timer(Timer::AckTimeout, ctx.options().timing.answer_timeout);
     }
 }
 
@@ -163,7 +164,7 @@ impl Actor for RingNode {
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, _: &[()]) {
         ctx.fact(Fact::Started);
-        ctx.set_timer(Timer::Suspect, ctx.options().timing.leader_timeout);
+        ctx.set_timer(Timer::ElectionTimeout, ctx.options().timing.leader_timeout);
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
@@ -180,7 +181,7 @@ impl Actor for RingNode {
             }
             Message::Ack { hop_id } => {
                 if self.pending_message.take_if(|pending| pending.hop_id == hop_id).is_some() {
-                    ctx.cancel_timer(Timer::Skip);
+                    ctx.cancel_timer(Timer::AckTimeout);
                 }
             }
             Message::Heartbeat { candidacy } => _ = self.follow_leader(ctx, from, candidacy),
@@ -194,8 +195,8 @@ impl Actor for RingNode {
                 ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
             }
             Timer::Heartbeat => {}
-            Timer::Suspect => self.start_election(ctx, self.highest_candidacy.epoch + 1),
-            Timer::Skip => {
+            Timer::ElectionTimeout => self.start_election(ctx, self.highest_candidacy.epoch + 1),
+            Timer::AckTimeout => {
                 let Some(pending) = self.pending_message else { return };
                 let to = if ctx.options().mistake == Some(Mistake::NeverSkips) { pending.to } else { successor(ctx, pending.to) };
                 self.send_and_await_ack(ctx, PendingMessage { to, ..pending });
@@ -219,7 +220,7 @@ impl Declaration for RingNode {
     const NAME: &'static str = "ring-election";
     const FAMILY: &'static str = super::FAMILY;
     const SUMMARY: &'static str =
-        "ids travel around a ring, and the node whose id returns leads; each side of a partition elects its own";
+        "ids travel around a ring, and the node that receives its own id leads; each side of a partition elects its own";
     const SOURCE: &'static str = "Chang and Roberts, \"An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations of Processes\", 1979";
     const CHECKS: &'static [CheckInfo] = &[ONE_LEADER_IF_SYNCHRONOUS, LEADER_AGREED];
     const METRICS: &'static [MetricInfo] = report::METRICS;

@@ -5,7 +5,7 @@ use quorate::prelude::*;
 /// A value that a client has asked to broadcast. Also serves as the log record.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub(super) struct Entry {
-    /// The id of the node that the client contacted, and a sequence number that this node assigned.
+    /// The contacted node's id, and the sequence number that it assigned to the broadcast.
     pub(super) id: UpdateId,
     pub(super) operation: OpId,
     pub(super) payload: u64,

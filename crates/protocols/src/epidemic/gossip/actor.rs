@@ -8,8 +8,7 @@ use super::store::{Store, Write};
 use super::{ClockKind, Mistake, Options};
 use crate::registers::{Request, Response};
 use crate::sorted_map::Merged;
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, UpdateId, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary, UpdateId, Wire};
 use std::collections::VecDeque;
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;

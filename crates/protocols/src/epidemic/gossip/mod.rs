@@ -1,8 +1,8 @@
 //! Gossip of a versioned key-value state: anti-entropy between random peers (Demers et al., "Epidemic algorithms for replicated
 //! database maintenance", PODC 1987, §1.3).
 //!
-//! Each key has a value and a timestamp, and the higher timestamp wins ([`store`]). A Lamport or hybrid clock assigns them.
-//! Messages carry whole states; for deltas and Merkle trees, see [`crate::crdt`].
+//! Each key has a value and a timestamp, and the higher timestamp wins ([`store`]). Timestamps come from a Lamport or hybrid
+//! clock. Messages carry whole states; for deltas and Merkle trees, see [`crate::crdt`].
 
 pub mod actor;
 pub mod message;
@@ -37,8 +37,8 @@ impl Declaration for Gossip {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(NO_LOST_UPDATE, "no write is lost to an older write that it has overwritten"),
-        CheckInfo::new(REGISTER_CHECK, "each register's final value comes from a client's write that was never overwritten"),
+        CheckInfo::new(NO_LOST_UPDATE, "an overwritten value never replaces the write that overwrote it"),
+        CheckInfo::new(REGISTER_CHECK, "each register's final value comes from a write that no acknowledged write replaced"),
     ];
     const METRICS: &'static [MetricInfo] =
         &[MetricInfo::count(ROUNDS_METRIC, "rounds from the last update until it reached every live replica")];

@@ -1,5 +1,5 @@
-//! Detects lost updates in gossip: once write B has overwritten write A, no replica may replace B with A. The check `converges`
-//! catches replicas that merely lack a write.
+//! Detects lost updates in gossip: once write B has overwritten write A, no replica may replace B with A. A separate check,
+//! `converges`, catches replicas that merely lack a write.
 
 use super::Options;
 use super::actor::Replica;
@@ -13,13 +13,14 @@ pub enum Fact {
     Replaced { old: UpdateId, new: UpdateId },
 }
 
-/// The property that no write is lost to an older write that it has overwritten, directly or transitively.
+/// Once write B has overwritten write A, directly or transitively, no replica replaces B with A.
 pub const NO_LOST_UPDATE: &str = "no-lost-update";
 
 /// Tracks the chains of overwrites.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct OverwriteMonitor {
-    /// Maps each write to the write that it overwrote. There are no cycles, because a write is reported after its predecessor.
+    /// Maps each write to the write that it overwrote. There are no cycles: a write is reported after its predecessor, and
+    /// `record_write` removes the entries of reused ids.
     predecessors: BTreeMap<UpdateId, UpdateId>,
     /// The sequence number of each node's latest write. The number decreases when a node loses its disk and reuses ids.
     last_write_numbers: BTreeMap<NodeId, u32>,
@@ -85,7 +86,7 @@ mod tests {
         monitor.record_write(write(0, 1), Some(write(1, 1)));
         assert!(monitor.has_overwritten(write(0, 1), write(1, 1)));
         assert!(!monitor.has_overwritten(write(1, 1), write(0, 1)) && !monitor.has_overwritten(write(0, 2), write(1, 1)));
-        // Node 0 overwrites a write that it made before it lost its disk.
+        // The id (0, 9) dates from before the disk loss and will be reused, so the monitor records no predecessor.
         monitor.record_write(write(0, 2), Some(write(0, 9)));
         assert_eq!(monitor.predecessors.len(), 1, "{monitor:?}");
     }

@@ -18,14 +18,13 @@ const UPDATES_SHOWN_MAX: usize = 10;
 pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
     let verdict = check_registers(run, report);
     report.checks.push(Check { name: REGISTER_CHECK, verdict });
-    let rounds = &run.options.rounds;
-    report.evidence = run.details_if_requested(|| {
-        describe_spreading(rounds.mode, rounds.fanout, run.job.setup.nodes, &report.outcome.convergence)
-    });
-    report.metrics.extend(rounds_metric(&report.outcome.convergence));
+    let (rounds, convergence) = (&run.options.rounds, &report.outcome.convergence);
+    report.evidence =
+        run.details_if_requested(|| describe_spreading(rounds.mode, rounds.fanout, run.job.setup.nodes, convergence));
+    report.metrics.extend(rounds_metric(convergence));
 }
 
-/// The metric [`ROUNDS_METRIC`]. `None` if the last update never reached all live replicas.
+/// The number of rounds until the last update reached all live replicas, or `None` if it never did.
 pub(crate) fn rounds_metric(convergence: &ConvergenceOutcome) -> Option<(&'static str, f64)> {
     let rounds = rounds_to_reach_all(last_update(convergence)?, convergence.live)?;
     Some((ROUNDS_METRIC, rounds as f64))
@@ -50,7 +49,7 @@ pub(crate) fn describe_spreading(mode: Mode, fanout: usize, node_count: u32, con
         "network_size": node_count,
         "fanout": fanout,
         "convergence_analysis": {
-            // The expected rounds if the holders double in each round, and if they multiply by `fanout + 1`.
+            // Two predictions: the holders double in each round, or they multiply by `fanout + 1`.
             "theoretical_rounds": theoretical_rounds(u64::from(node_count), 2),
             "theoretical_rounds_fanout": theoretical_rounds(u64::from(node_count), fanout as u64 + 1),
             "actual_rounds": latest_update.and_then(|update| rounds_to_reach_all(update, convergence.live)),
@@ -65,7 +64,7 @@ pub(crate) fn describe_spreading(mode: Mode, fanout: usize, node_count: u32, con
     })
 }
 
-/// The last update that was neither overwritten nor lost or, if there is none, the very last update.
+/// The latest surviving update. Falls back to the latest update if all were overwritten or lost.
 fn last_update(convergence: &ConvergenceOutcome) -> Option<&UpdateCoverage> {
     let updates = &convergence.updates;
     updates.iter().rfind(|update| !update.superseded && !update.gone).or(updates.last())
@@ -82,7 +81,7 @@ fn round_by_round(update: &UpdateCoverage, node_count: u32) -> Vec<Value> {
     (0..).zip(&update.by_round).map(describe_round).collect()
 }
 
-/// ⌈log_growth(node_count)⌉: the rounds until all nodes have an update, if its holders multiply by `growth` in each round.
+/// The rounds until all nodes have an update if its holders multiply by `growth` in each round: a logarithm, rounded up.
 fn theoretical_rounds(node_count: u64, growth: u64) -> u32 {
     let reaches_all = |rounds: &u32| growth.checked_pow(*rounds).is_none_or(|holders| holders >= node_count);
     (0..).find(reaches_all).expect("the growth factor must exceed 1")
@@ -97,9 +96,9 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
     let outcome = &report.outcome;
     let operation_indices: BTreeMap<UpdateId, usize> =
         outcome.convergence.updates.iter().map(|update| (update.update, update.operation.index())).collect();
-    let written_value = |update: &UpdateId| match run.client_calls[*operation_indices.get(update)?].0 {
-        Request::Write(_, value) => Some(value),
-        Request::Read(_) => None,
+    let written_value = |update: &UpdateId| match run.client_calls[*operation_indices.get(update)?] {
+        (Request::Write(_, value), _) => Some(value),
+        (Request::Read(_), _) => None,
     };
     let overwritten_value = |fact: &Fact| match fact {
         Fact::Wrote { update, overwritten: Some(old) } => Some((*operation_indices.get(update)?, written_value(old)?)),

@@ -23,8 +23,8 @@ pub enum Message {
         key: u32,
         rumor_id: UpdateId,
         was_necessary: bool,
-        /// The replying node's counter, for minimization. [`Counter::MAX`] if the mode is not push-pull, if the rumor was new, or
-        /// if the replying node has stopped spreading the rumor.
+        /// The replying node's counter, for minimization. [`Counter::MAX`] means that minimization does not apply: the mode is
+        /// not push-pull, the rumor was new, or the replying node has stopped spreading it.
         counter: Counter,
     },
 }

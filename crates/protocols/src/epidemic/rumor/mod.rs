@@ -1,6 +1,6 @@
-//! Rumor mongering (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, and CSL-89-1, §1.4): a
-//! node that hears a rumor spreads it, and stops when enough of the nodes that it contacts know the rumor already. Rumor
-//! mongering costs far less than anti-entropy and ends by itself, but some nodes may never hear a rumor.
+//! Rumor mongering (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, and Xerox PARC report
+//! CSL-89-1, §1.4): a node that hears a rumor spreads it, and stops when enough of the nodes that it contacts know the rumor
+//! already. Rumor mongering costs far less than anti-entropy and ends by itself, but some nodes may never hear a rumor.
 //!
 //! **Cycles.** In each cycle a node contacts one random peer. With `start = "together"` and latencies far below the cycle length,
 //! cycles are synchronous, as in the paper. A client's write starts a new rumor at the contacted node. A node syncs a rumor to
@@ -69,7 +69,7 @@ impl Declaration for RumorMongering {
             "share of the nodes that never heard a rumor, averaged over the rumors that were not replaced by newer ones",
         ),
         MetricInfo::count(TRAFFIC, "messages that carried a rumor, per node and rumor"),
-        MetricInfo::count(LAST_DELAY, "mean number of cycles until the last node to hear a rumor heard it"),
+        MetricInfo::count(LAST_DELAY, "mean number of cycles until a rumor reached its last recipient"),
         MetricInfo::count(MEAN_DELAY, "mean number of cycles until a node heard a rumor"),
     ];
     const SCENARIOS: &'static [&'static str] = &["gossip/rumor.toml", "gossip/rumor-table.toml", "gossip/rumor-swarm.toml"];

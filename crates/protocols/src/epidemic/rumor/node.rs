@@ -8,8 +8,7 @@ use super::options::{Mistake, Mode, NecessityTest, Options, Removal, Start};
 use crate::epidemic::newest::{self, Entry, NewestEntryMonitor};
 use crate::registers::{Request, Response};
 use crate::sorted_map::SortedMap;
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, UpdateId, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, UpdateId, Wire};
 use std::collections::{BTreeMap, VecDeque};
 
 type Ctx<'a> = Context<'a, Node>;

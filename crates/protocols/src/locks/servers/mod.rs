@@ -15,7 +15,7 @@ use super::fact::Fact;
 use super::node::Ctx;
 
 /// Returns the start time for a lease: the servers' expiry clock, in nanoseconds. Also reports the reading to the drift check.
-fn record_lease_start(ctx: &mut Ctx<'_>) -> i64 {
+fn lease_start_time(ctx: &mut Ctx<'_>) -> i64 {
     let clock = ctx.options().expiry_clock;
     let now = clock.read(ctx);
     ctx.fact(Fact::ClockRead(clock, now));
@@ -24,7 +24,7 @@ fn record_lease_start(ctx: &mut Ctx<'_>) -> i64 {
 
 /// Whether a lease that began at `start` has expired. Reports the clock reading to the drift check only on expiry, because a
 /// faulty clock can break mutual exclusion only by ending a lease early.
-fn check_lease_expired(ctx: &mut Ctx<'_>, start: i64) -> bool {
+fn has_lease_expired(ctx: &mut Ctx<'_>, start: i64) -> bool {
     let clock = ctx.options().expiry_clock;
     let now = clock.read(ctx);
     let has_expired = now - start >= ctx.options().lease_duration.cast_signed();

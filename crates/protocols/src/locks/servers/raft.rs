@@ -4,7 +4,7 @@
 //! The log contains no timestamps. Each server starts timing a lease when it applies the grant. The holder started timing
 //! earlier, when sending the request, so the lease cannot expire at a server before it expires at the holder.
 
-use super::{check_lease_expired, record_lease_start};
+use super::{has_lease_expired, lease_start_time};
 use crate::consensus::raft::server::Raft;
 use crate::consensus::raft::{message as raft, monitor, options as raft_options};
 use crate::locks::fact::Fact;
@@ -13,7 +13,6 @@ use crate::locks::node::{Ctx, Node};
 use crate::locks::options::{Mistake, Options, RaftOptions, Service};
 use quorate::machine::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 /// A Raft operation id holds the proposal number in this many low bits, and the leader's term in the remaining bits.
 const PROPOSAL_BITS: u32 = 20;
@@ -103,7 +102,7 @@ impl RaftServer {
             (if is_released { LockRegister::released(register.token()) } else { register }, applied_at)
         });
         let ignores_lease = ctx.options().has_mistake(Mistake::NewLeaderIgnoresLeases) && leader_state.keys_granted.insert(key);
-        if current.is_some_and(|(register, applied_at)| register.is_held() && !check_lease_expired(ctx, applied_at))
+        if current.is_some_and(|(register, applied_at)| register.is_held() && !has_lease_expired(ctx, applied_at))
             && !ignores_lease
         {
             return ctx.send(id.holder, Message::Busy(id));
@@ -163,7 +162,7 @@ impl RaftServer {
         }
         for (key, value) in machine.registers() {
             if self.registers.get(&key).is_none_or(|(register, _)| register.0 != value) {
-                self.registers.insert(key, (LockRegister(value), record_lease_start(ctx)));
+                self.registers.insert(key, (LockRegister(value), lease_start_time(ctx)));
             }
         }
     }

@@ -1,11 +1,11 @@
 //! A server of `redlock`. It has no disk and does not talk to other servers; the lock holder collects grants from a majority.
 
 use super::table::LockTable;
-use super::{check_lease_expired, record_lease_start};
+use super::{has_lease_expired, lease_start_time};
 use crate::locks::message::Message;
 use crate::locks::node::Ctx;
 use crate::locks::options::{Mistake, RestartPolicy, Service};
-use quorate_engine::trace::StateSummary;
+use quorate_engine::StateSummary;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(in crate::locks) struct RedlockServer {
@@ -18,14 +18,14 @@ pub(in crate::locks) struct RedlockServer {
 impl RedlockServer {
     pub(in crate::locks) fn start(&mut self, ctx: &mut Ctx<'_>) {
         if ctx.restarts() > 0 && matches!(ctx.options().service, Service::Redlock(RestartPolicy::Delayed)) {
-            self.restarted_at = Some(if ctx.options().has_mistake(Mistake::DelayFromZero) { 0 } else { record_lease_start(ctx) });
+            self.restarted_at = Some(if ctx.options().has_mistake(Mistake::DelayFromZero) { 0 } else { lease_start_time(ctx) });
         }
     }
 
     pub(in crate::locks) fn handle_message(&mut self, ctx: &mut Ctx<'_>, message: Message) {
         match message {
             Message::Acquire { key, id } => {
-                self.restarted_at.take_if(|restarted_at| check_lease_expired(ctx, *restarted_at));
+                self.restarted_at.take_if(|restarted_at| has_lease_expired(ctx, *restarted_at));
                 let reply =
                     if self.restarted_at.is_some() { Message::Busy(id) } else { self.table.acquire(ctx, key, id).to_reply() };
                 ctx.send(id.holder, reply);

@@ -1,6 +1,6 @@
 //! A server of `replicated-lock`, the design that the Redis documentation warns against in "Why failover-based implementations
-//! are not enough". The primary replies first and replicates asynchronously, and no server has a disk. If the primary falls
-//! silent, a backup takes over with the locks received so far. The old primary keeps serving until it hears from the new one.
+//! are not enough". The primary replies first and replicates asynchronously, and no server has a disk. If heartbeats stop, a
+//! backup takes over with the locks received so far. The old primary keeps serving until the new one contacts it.
 
 use super::table::{AcquireOutcome, LockTable};
 use crate::locks::fact::Fact;
@@ -8,7 +8,6 @@ use crate::locks::message::{Message, Timer, Version};
 use crate::locks::node::Ctx;
 use crate::locks::options::{FailoverOptions, Mistake, Service};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(in crate::locks) struct ReplicatedServer {
@@ -85,7 +84,7 @@ impl ReplicatedServer {
         (u64::from(ctx.node().0) + server_count - 1 - self.version.epoch % server_count) % server_count + 1
     }
 
-    /// Steps down if this server is the primary, and restarts the failover timer. Backups time out in the order of succession.
+    /// Steps down if this server is the primary, and restarts the failover timer. The next in line has the shortest timeout.
     fn become_backup(&mut self, ctx: &mut Ctx<'_>) {
         if std::mem::take(&mut self.is_primary) {
             ctx.fact(Fact::Deposed);

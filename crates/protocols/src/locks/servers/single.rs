@@ -7,7 +7,6 @@ use crate::locks::node::Ctx;
 use crate::locks::options::Mistake;
 use quorate::machine::Response;
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(in crate::locks) struct SingleServer {

@@ -1,17 +1,16 @@
 //! The in-memory locks of one server. `acquire` corresponds to Redis's `SET key id NX PX lease`, and also issues a fencing token.
-//! `release` frees a lock only if the released lease still owns the lock.
+//! `release` frees a lock only if the caller still holds it.
 
-use super::{check_lease_expired, record_lease_start};
+use super::{has_lease_expired, lease_start_time};
 use crate::locks::fact::Fact;
 use crate::locks::message::{Lease, LeaseId, Lock, Message};
 use crate::locks::node::Ctx;
 use crate::locks::options::Mistake;
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct LockTable {
-    /// Each lock, with the local time at which `set` last changed it. Expiry is checked lazily, on the next request.
+    /// Each lock, with the time of its last `set`, in ns on the server's clock. Expiry is checked lazily, on the next request.
     by_key: BTreeMap<u32, (Lock, i64)>,
 }
 
@@ -21,6 +20,7 @@ pub(super) enum AcquireOutcome {
     Granted(Lease),
     /// The request is a duplicate of the granted one. The holder gets the same token, and the lease is not extended.
     AlreadyGranted(Lease),
+    /// Another lease holds the lock. The id is that of the refused request.
     Busy(LeaseId),
 }
 
@@ -37,7 +37,7 @@ impl LockTable {
     pub(super) fn acquire(&mut self, ctx: &mut Ctx<'_>, key: u32, id: LeaseId) -> AcquireOutcome {
         let (Lock { owner, token }, changed_at) = self.by_key.get(&key).copied().unwrap_or_default();
         let lease = Lease { key, id, token };
-        if owner.is_some() && !check_lease_expired(ctx, changed_at) {
+        if owner.is_some() && !has_lease_expired(ctx, changed_at) {
             return if owner == Some(id) { AcquireOutcome::AlreadyGranted(lease) } else { AcquireOutcome::Busy(id) };
         }
         let lease = Lease { token: token + 1, ..lease };
@@ -52,11 +52,11 @@ impl LockTable {
         lock.owner.take_if(|owner| *owner == lease.id || ctx.options().has_mistake(Mistake::ReleaseIgnoresOwner)).is_some()
     }
 
-    /// Sets the state of a lock. If the state is new, the lease is timed from now, so it never expires earlier than at the server
-    /// that granted it.
+    /// Sets the state of a lock. A change restarts the lease, so a backup's copy of a lease never expires before the original on
+    /// the primary.
     pub(super) fn set(&mut self, ctx: &mut Ctx<'_>, key: u32, lock: Lock) {
         if self.get(key) != lock {
-            self.by_key.insert(key, (lock, record_lease_start(ctx)));
+            self.by_key.insert(key, (lock, lease_start_time(ctx)));
         }
     }
 

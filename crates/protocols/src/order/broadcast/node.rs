@@ -14,14 +14,13 @@ use crate::order::log::{Log, detect_lost_disk};
 use crate::order::request::{Request, Response};
 use quorate::prelude::*;
 use quorate_engine::convergence::UpdateGuarantee;
-use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
 /// A process of any of the six broadcast protocols. The *origin* of a message is the process that broadcast it.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Process {
-    /// Once set, the process takes no further part in the protocol.
+    /// Once set, the process stops participating, because it could reuse message ids or deliver a message twice.
     pub(super) has_lost_disk: bool,
     pub(super) log: Log<AfterSync>,
     /// All messages in the log, durable or not.
@@ -46,7 +45,7 @@ pub struct Process {
     /// Per origin: how many of the origin's messages have arrived without a gap.
     pub(super) contiguous_counts: BTreeMap<NodeId, u32>,
     pub(super) detector: FailureDetector,
-    /// Per origin: all processes have the origin's messages up to this message number, according to the origin's heartbeats.
+    /// Per origin: the message number up to which all processes have every message, as reported in the origin's heartbeats.
     pub(super) held_by_all_upto: BTreeMap<NodeId, u32>,
     pub(super) is_resend_timer_set: bool,
 }
@@ -55,7 +54,7 @@ pub struct Process {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
     Broadcast(MessageId),
-    /// Relay a new message, or acknowledge it to the given sender.
+    /// Relay a new message if [`Process::must_relay`] says so; otherwise acknowledge it to the given sender.
     RelayOrAcknowledge(MessageId, NodeId),
     /// Acknowledge a duplicate to the given sender.
     Acknowledge(MessageId, NodeId),
@@ -251,8 +250,8 @@ impl Actor for Process {
             Guarantee::Uniform | Guarantee::Total => UpdateGuarantee::All,
             // A message may be lost if only crashed processes have delivered it.
             Guarantee::Reliable | Guarantee::Fifo | Guarantee::Causal => UpdateGuarantee::IfAnyCopySurvives,
-            // Best effort promises no agreement, so convergence is measured but not checked. With `All`, the convergence metrics
-            // count every lost message.
+            // Best effort promises no agreement, so its declaration disables the convergence check. Return `All` anyway, so that
+            // the convergence metrics count every lost message.
             Guarantee::BestEffort => UpdateGuarantee::All,
         }
     }

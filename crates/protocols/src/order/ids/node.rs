@@ -10,7 +10,6 @@ use super::snowflake::{self, SnowflakeGenerator, WaitReason};
 use crate::order::log::is_disk_lost;
 use quorate::prelude::*;
 use quorate_engine::time::MILLISECOND;
-use quorate_engine::trace::StateSummary;
 use std::collections::VecDeque;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;

@@ -1,6 +1,7 @@
 //! Maekawa's mutual exclusion algorithm. Each node has one vote, and needs the votes of its whole quorum to enter the critical
 //! section. Any two quorums intersect, so two nodes can never both have all the votes that they need. To prevent deadlock, a
-//! voter asks for its vote back when an older request arrives. The holder returns the vote if another voter has refused it.
+//! voter asks for its vote back when an older request arrives. The holder returns the vote if another voter has refused the
+//! holder's request.
 //!
 //! | Maekawa 1985, §3 | here |
 //! |---|---|
@@ -45,7 +46,8 @@ pub enum Message {
     Locked,
     /// Denies the vote for now, because another request has priority.
     Failed,
-    /// Asks for the vote back, unless the receiver can still enter. Contains the logical time of the request that holds the vote.
+    /// Asks for the vote back. The receiver returns it only once another voter prefers a different request. Contains the logical
+    /// time of the request that holds the vote.
     Inquire(u64),
     /// Returns the vote.
     Relinquish,
@@ -78,8 +80,8 @@ struct VoterState {
     voted_for: Option<Timestamp>,
     /// Whether this voter has asked for the vote back.
     has_inquired: bool,
-    /// Requests waiting for the vote, oldest first. Invariant: every waiting node has been sent `Failed` or has returned the
-    /// vote, except the first waiting node if its request is older than `voted_for`.
+    /// Requests waiting for the vote, oldest first. Invariant: every waiting node knows that it lacks this vote (it was sent
+    /// `Failed`, or sent `Relinquish`). Exception: the first node, if its request is older than `voted_for`.
     waiting_requests: BTreeSet<Timestamp>,
 }
 
@@ -98,7 +100,7 @@ impl VoterState {
                 self.has_inquired = true;
                 ctx.send(voted_for.node, Message::Inquire(voted_for.clock));
             }
-            // If the overtaken request is older than `voted_for`, its node has not been sent `Failed`, so send it (Sanders 1987).
+            // An overtaken request that is older than `voted_for` has not received `Failed` yet. Send it now (Sanders 1987).
             let omits_failed = ctx.options.mistake == Some(Mistake::OmitsFailed);
             if let Some(overtaken) = oldest_waiting.filter(|oldest| *oldest < voted_for && !omits_failed) {
                 ctx.send(overtaken.node, Message::Failed);

@@ -47,7 +47,7 @@ pub const MAEKAWA: Protocol = Protocol::on_shared_engine::<Node<maekawa::Maekawa
 /// A mutual exclusion algorithm, which decides when a node may enter and which messages the node sends. [`Node`] handles clients,
 /// links and timers.
 pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
-    /// The algorithm's messages. The enum also declares the message kinds of the link layer.
+    /// The algorithm's messages. The enum must embed `LinkKinds`, so that reports count link-layer messages.
     type Message: Message;
     /// The algorithm's planted mistakes: deliberate bugs that the checks must catch.
     type Mistake: Variants + Clone + 'static;
@@ -174,7 +174,6 @@ impl Object for CriticalSection {
         })
     }
 
-    /// Only `Enter` requests are recorded in the history.
     fn is_in_history(request: &Request) -> bool {
         *request == Request::Enter
     }

@@ -4,7 +4,6 @@ use super::monitor::{Fact, MutualExclusionMonitor};
 use super::options::{self, Options};
 use super::{AlgorithmContext, MutexAlgorithm};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 use std::collections::VecDeque;
 
 type Ctx<'a, A> = Context<'a, Node<A>>;

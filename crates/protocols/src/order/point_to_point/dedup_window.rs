@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// as delivered, because the sender advances its own window only past acknowledged messages.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct DedupWindow {
-    /// Delivery time of each sequence number, in ns on the node's monotonic clock. Holds at most `window_size` entries.
+    /// Maps a sequence number to its message's delivery time, in ns on the monotonic clock. Holds at most `window_size` entries.
     delivered_at: BTreeMap<u32, u64>,
     /// (delivery time, sequence number), oldest first. May contain stale numbers that were already removed from `delivered_at`.
     expiry_queue: VecDeque<(u64, u32)>,
@@ -31,10 +31,10 @@ impl DedupWindow {
         self.delivered_at = self.delivered_at.split_off(&(last_before_window + 1));
     }
 
-    /// Forgets deliveries that are more than `dedup_ttl` ns old, and drops stale entries from the front of `expiry_queue`.
-    pub(super) fn expire(&mut self, now: u64, dedup_ttl: u64) {
+    /// Forgets deliveries that are more than `ttl_ns` old, and drops stale entries from the front of `expiry_queue`.
+    pub(super) fn expire(&mut self, now_ns: u64, ttl_ns: u64) {
         while let Some((delivered_at, number)) = self.expiry_queue.front().copied()
-            && (now.saturating_sub(delivered_at) > dedup_ttl || self.delivered_at.get(&number) != Some(&delivered_at))
+            && (now_ns.saturating_sub(delivered_at) > ttl_ns || self.delivered_at.get(&number) != Some(&delivered_at))
         {
             self.expiry_queue.pop_front();
             self.delivered_at.remove(&number);

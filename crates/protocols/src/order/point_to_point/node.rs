@@ -9,7 +9,6 @@ use crate::order::checks::DeliveryMonitor;
 use crate::order::log::{self, Log};
 use crate::order::request::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 type Ctx<'a> = Context<'a, Node>;
 

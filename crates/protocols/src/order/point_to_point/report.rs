@@ -26,7 +26,7 @@ const PACKETS_PER_MESSAGE: MetricInfo = MetricInfo::count("delivery.messages", "
 const BYTES_PER_MESSAGE: MetricInfo = MetricInfo::bytes("delivery.bytes", "Bytes sent per client message");
 const FORCED_WRITES_PER_MESSAGE: MetricInfo = MetricInfo::count("delivery.forced_writes", "Forced writes per client message");
 const DELAYS_UNTIL_ACK: MetricInfo =
-    MetricInfo::count("delivery.delays", "Message delays until the sender receives the acknowledgement; 0 with fire and forget");
+    MetricInfo::count("delivery.delays", "Number of message delays until the acknowledgement arrives; 0 with fire and forget");
 const RELATIVE_COST: MetricInfo =
     MetricInfo::count("delivery.relative_cost", "Network messages plus forced writes per client message; 1 with fire and forget");
 const DEDUP_ENTRIES: MetricInfo =
@@ -130,7 +130,7 @@ fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<MessageId, MessageTime
                 timelines.entry(id).or_insert(MessageTimeline { to, sent_depth: *depth, delivery_count: 0, acked_depth: None });
             }
             Fact::Delivered { id, .. } => _ = timelines.entry(id).and_modify(|timeline| timeline.delivery_count += 1),
-            // Replaying a delivery from the log is not a duplicate. It counts only if a crash suppressed the `Delivered` fact.
+            // A delivery replayed from the log is no duplicate. Count it only if the node crashed before reporting `Delivered`.
             Fact::RecoveredDelivery { id, .. } => {
                 timelines.entry(id).and_modify(|timeline| timeline.delivery_count = timeline.delivery_count.max(1));
             }

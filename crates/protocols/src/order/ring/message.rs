@@ -1,6 +1,6 @@
-//! The token, messages, log records and timers of the ring protocols. Each token has its own *epoch*. To replace a lost token, a
-//! process *seals* the old epochs: a majority promises to reject them, as in phase 1 of Paxos. A message is *stable* once a
-//! majority has accepted it. A string in `#[kind]` is the message's name in reports.
+//! The token, messages, log records and timers of the token ring and the moving sequencer. Each token has its own *epoch*. To
+//! replace a lost token, a process *seals* the old epochs: a majority promises to reject them, as in phase 1 of Paxos. A message
+//! is *stable* once a majority has accepted it. A string in `#[kind]` is the message's name in reports.
 
 use crate::order::MessageId;
 use crate::order::sequencer::epoch::{self, Epoch};
@@ -51,7 +51,7 @@ pub struct Token {
     pub ring: Vec<Member>,
     /// Indexed by node: the sequence number up to which the node has durably accepted every message of this epoch.
     pub accepted_upto: Vec<u64>,
-    /// Each request is (requester, missing sequence number).
+    /// Pending retransmission requests, as (requester, missing sequence number).
     pub retransmit_requests: Vec<(NodeId, u64)>,
 }
 
@@ -149,7 +149,7 @@ pub enum Message {
 }
 
 impl Message {
-    /// The number of leading message kinds (`Data`, `Sequenced`, `SequenceNumber`) that a broadcast needs if nothing is lost.
+    /// The first three variants (`Data`, `Sequenced`, `SequenceNumber`) carry a loss-free broadcast. Keep them first.
     pub(super) const BROADCAST_KIND_COUNT: usize = 3;
 
     /// Returns a copy with a wrong payload or sequence number, for a Byzantine node to send.

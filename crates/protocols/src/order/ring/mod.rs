@@ -10,10 +10,11 @@
 //! | paper | here |
 //! |---|---|
 //! | Totem: `token.seq` | [`message::Token::next_number`] minus 1 |
-//! | Totem: `token.aru`, all received up to | [`message::Token::stable_upto`], which needs only a majority |
+//! | Totem: `token.aru` ("all received up to") | [`message::Token::stable_upto`]; here a majority suffices, not all members |
 //! | Totem: `token.rtr`, retransmission requests | [`message::Token::retransmit_requests`] |
 //! | Totem: the token's hop count | [`message::TokenPosition::hop`] |
-//! | Totem: safe delivery; agreed delivery | `regeneration = "quorum"`; `regeneration = "none"` |
+//! | Totem: safe delivery | `regeneration = "quorum"` |
+//! | Totem: agreed delivery | `regeneration = "none"` |
 //! | Totem: ring identifier; Chang and Maxemchuk: version of the token list | [`Epoch`](super::sequencer::epoch::Epoch) |
 //! | Totem: membership protocol; Chang and Maxemchuk: reformation phase | the module `regeneration` |
 //! | Chang and Maxemchuk: token site, token list | the token's holder; [`message::Token::ring`] |
@@ -22,12 +23,11 @@
 //! Processes crash and recover with their disks; links lose and duplicate messages. The token is presumed lost when its holder
 //! crashes or is unreachable. An unreachable process may still hold the token, so a new token must fence off the old one. As in
 //! Paxos, each token has an epoch, and the token's creator makes a majority promise to reject earlier epochs. The new token
-//! continues after every sequence number that a majority may have accepted. A message is therefore delivered only once a majority
-//! has accepted that message and all earlier ones in the same epoch.
+//! starts above the highest sequence number that a majority may have accepted. A message is therefore delivered only once a
+//! majority has accepted that message and all earlier ones in the same epoch.
 //!
 //! With `regeneration = "none"` no new token is created: processes log the token, and the ring stops while the holder is down.
-//! Messages are then delivered as soon as they arrive without a gap. If the holder loses its disk, the ring stops
-//! forever.
+//! Messages are then delivered as soon as they arrive without a gap. Losing the holder's disk stops the ring forever.
 //!
 //! Not implemented from Totem: extended virtual synchrony (both sides of a partition continue), ring-wide flow control, multiple
 //! rings, and groups. Not implemented from Chang and Maxemchuk: passing the token inside acknowledgements.
@@ -54,10 +54,8 @@ use quorate::prelude::*;
 pub const TOKEN_RING: Protocol = Protocol::on_shared_engine::<TokenRing>();
 pub const MOVING_SEQUENCER: Protocol = Protocol::on_shared_engine::<MovingSequencer>();
 
-const TOKEN_WAIT: MetricInfo = MetricInfo::seconds(
-    "ring.wait",
-    "mean time from when a sender has logged a message until the message gets a sequence number",
-);
+const TOKEN_WAIT: MetricInfo =
+    MetricInfo::seconds("ring.wait", "mean time between logging a message and assigning its sequence number");
 const ROTATION_TIME: MetricInfo =
     MetricInfo::seconds("ring.rotation", "mean time of one rotation of the token, excluding regenerations");
 const REGENERATIONS: MetricInfo = MetricInfo::count("ring.regenerations", "number of times that a lost token was replaced");

@@ -14,7 +14,6 @@ use crate::order::log::{Log, is_disk_lost};
 use crate::order::request::{Request, Response};
 use crate::order::sequencer::epoch::Epoch;
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 

@@ -1,4 +1,4 @@
-//! Options of the ring protocols, and their planted mistakes. Strings in attributes are the names that scenarios use.
+//! Options of the ring protocols, and their planted mistakes (deliberate bugs). `name` is an option's key in a scenario file.
 
 use super::monitor::ASSIGNED_ONCE;
 use crate::order::checks::ORDERED;

@@ -19,7 +19,7 @@ pub(super) struct Channel {
     pub(super) accepted: BTreeMap<u64, AcceptedMessage>,
     /// The sequence number of every delivered or accepted message.
     pub(super) number_by_id: BTreeMap<MessageId, u64>,
-    /// The commit point: a majority stores every message up to this sequence number.
+    /// All messages up to this sequence number are stable.
     pub(super) stable_upto: u64,
     /// The highest sequence number known to have been assigned in this epoch.
     pub(super) highest_known_number: u64,
@@ -74,9 +74,9 @@ pub(super) struct SequencerState {
     /// Messages waiting for the batch to fill. `batch_ids` holds their ids, to detect duplicates.
     pub(super) batch: Vec<Envelope>,
     pub(super) batch_ids: BTreeSet<MessageId>,
-    /// Sequence numbers reserved (granted) at a sender's request, for messages that have not arrived yet.
+    /// Sequence numbers granted at a sender's request, for messages that have not arrived yet.
     pub(super) unused_grants: BTreeMap<MessageId, u64>,
-    /// The first sequence number whose message was missing at the last heartbeat.
+    /// The lowest sequence number whose message had not arrived by the last heartbeat.
     pub(super) stalled_number: u64,
     /// For how many heartbeat intervals that message has been missing.
     pub(super) stalled_intervals: u32,
@@ -87,7 +87,7 @@ impl SequencerState {
         SequencerState { first_number, next_number: first_number, ..SequencerState::default() }
     }
 
-    /// Reserves `number` for the message `id`.
+    /// Records that `number` was granted to the message `id`.
     pub(super) fn record_grant(&mut self, id: MessageId, number: u64) {
         self.unused_grants.insert(id, number);
         self.next_number = self.next_number.max(number + 1);
@@ -132,7 +132,7 @@ impl Channel {
         Progress { channel, epoch: self.epoch, durable_upto: self.durable_upto(self.epoch), stable_upto: self.stable_upto }
     }
 
-    /// Whether `number` is still undelivered and has no message from `epoch` or a later epoch.
+    /// Whether the slot `number` is undelivered, and is empty or holds a message from an epoch before `epoch`.
     pub(super) fn can_accept(&self, number: u64, epoch: Epoch) -> bool {
         number > self.last_delivered() && self.accepted.get(&number).is_none_or(|accepted| accepted.epoch < epoch)
     }

@@ -13,7 +13,6 @@ use crate::order::checks::DeliveryMonitor;
 use crate::order::log::Log;
 use crate::order::request::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 use std::rc::Rc;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;

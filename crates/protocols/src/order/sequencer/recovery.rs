@@ -17,9 +17,9 @@ impl Process {
         for channel_id in 0..self.channels.len() as u32 {
             self.restore_deliveries(ctx, channel_id);
         }
-        // The simulator tracks convergence only if all nodes are meant to reach the same state.
+        // If only some nodes deliver a channel, the states differ by design, so report nothing to the convergence check.
         let tracks_convergence = ctx.options().placement.all_nodes_deliver();
-        // Report the undelivered broadcasts again, in case the crash preceded the first report.
+        // Report the undelivered broadcasts again, in case the node crashed between logging and reporting them.
         for OwnMessage { envelope, .. } in self.own_undelivered.values() {
             ctx.fact(Fact::Broadcast(*envelope));
             if tracks_convergence {
@@ -31,7 +31,7 @@ impl Process {
         }
     }
 
-    /// Becomes the sequencer of the channels initially assigned to this node, unless another node may have taken over since.
+    /// Becomes the sequencer of the channels initially assigned to this node, unless a takeover was possible during a crash.
     fn assume_initial_roles(&mut self, ctx: &mut Ctx<'_>, is_first_start: bool) {
         let (me, options) = (ctx.node(), ctx.options());
         for (channel_id, channel) in (0..).zip(&mut self.channels) {
@@ -39,8 +39,8 @@ impl Process {
                 channel.role = Role::Sequencer(Box::new(SequencerState::new(1)));
                 ctx.fact(Fact::BecameSequencer { channel: channel_id, epoch: channel.epoch });
             } else if channel.epoch.node == me {
-                // The log may lack sequence numbers that this node assigned, so resuming as the sequencer could reuse them.
-                // Mark the sequencer as timed out instead, which triggers a takeover.
+                // The log may lack sequence numbers that this node assigned, so resuming as the sequencer could reuse them. Treat
+                // this node's own epoch as timed out instead, which triggers a takeover.
                 channel.missed_heartbeats = options.missed_heartbeats_max;
             }
         }

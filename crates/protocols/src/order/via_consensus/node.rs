@@ -12,7 +12,6 @@ use crate::order::log::detect_lost_disk;
 use crate::order::request::{Request, Response};
 use crate::replication::machine;
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 

@@ -8,7 +8,6 @@ use super::options::Options;
 use super::worker::Worker;
 use crate::patterns::sums::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
 

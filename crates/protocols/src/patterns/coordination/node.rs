@@ -9,7 +9,6 @@ use super::update_state::UpdateState;
 use crate::patterns::sums::{Request, Response};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
-use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
 

@@ -1,5 +1,5 @@
 //! The report of the coordination patterns: the message cost of an update, the time until all nodes have the update, and the time
-//! until the node that the client contacted has learned this (the *confirmation*).
+//! until the node that the client contacted learns that all nodes have it (the *confirmation*).
 
 use super::monitor::Fact;
 use super::node::Node;
@@ -80,7 +80,8 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     report.metrics.extend(metrics);
 }
 
-/// Marks a failed `converges` check as not judged if a crashed node blocks the tree. With sequential sends, even a leaf does.
+/// Marks a failed `converges` check as not judged if a crashed node stops updates from spreading. An inner node of the tree
+/// always stops them; a leaf does so only if sends are sequential.
 fn skip_convergence_if_tree_is_cut(run: &RunView<'_, Node>, report: &mut Report) {
     let node_count = run.job.setup.nodes;
     let Some(tree) = run.options.tree(node_count) else { return };
@@ -140,7 +141,7 @@ fn expected_message_count(options: &Options, node_count: u32) -> Option<u64> {
     }
 }
 
-/// Builds the JSON for one update. The field of [`UpdateTimeline`] beside each key documents that key.
+/// Builds the JSON for one update.
 fn describe_update(timeline: &UpdateTimeline) -> Value {
     json!({
         "update": timeline.operation.0,

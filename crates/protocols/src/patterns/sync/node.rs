@@ -9,7 +9,6 @@ use crate::patterns::coordination::tree::Tree;
 use crate::registers::{Request, Response};
 use quorate::prelude::*;
 use quorate_engine::SharedContent;
-use quorate_engine::trace::StateSummary;
 use std::collections::VecDeque;
 
 type Ctx<'a> = Context<'a, Node>;

@@ -7,8 +7,7 @@ use super::replica::Replica;
 use super::view_server::ViewServer;
 use crate::replication::machine::{Request, Response};
 use quorate_engine::convergence::UpdateGuarantee;
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId};
+use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub enum PrimaryBackupNode {

@@ -53,10 +53,7 @@ pub mod replica;
 mod report;
 pub mod view_server;
 
-use super::judge::{
-    FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, NOTHING_LOST, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE,
-    history_adapter,
-};
+use super::judge::{self, history_adapter};
 use super::machine::Request;
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
@@ -93,13 +90,13 @@ impl Declaration for PrimaryBackupNode {
             VIEW_HAS_ACKED_WRITES,
             "each view begins with all writes that were acknowledged in earlier views; synchronous mode only",
         ),
-        LINEARIZABLE,
-        SESSION_GUARANTEES,
-        STRICT_SERIALIZABLE,
-        MUTUAL_EXCLUSION,
-        FENCING_TOKENS,
-        READS_WERE_WRITTEN,
-        NOTHING_LOST,
+        judge::LINEARIZABLE,
+        judge::SESSION_GUARANTEES,
+        judge::STRICT_SERIALIZABLE,
+        judge::MUTUAL_EXCLUSION,
+        judge::FENCING_TOKENS,
+        judge::READS_WERE_WRITTEN,
+        judge::NOTHING_LOST,
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(LOST_WRITES_METRIC, "Acknowledged writes that are missing from the surviving log at the end"),

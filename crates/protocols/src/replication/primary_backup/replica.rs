@@ -12,8 +12,7 @@ use super::primary::PrimaryState;
 use crate::replication::disk_watch::DiskWatch;
 use crate::replication::journal::Journal;
 use crate::replication::machine::{Machine, Object, Request};
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{NodeId, OpId, SharedContent};
+use quorate_engine::{NodeId, OpId, SharedContent, StateSummary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A node that stores the data, as primary or backup.

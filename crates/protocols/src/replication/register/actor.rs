@@ -5,8 +5,7 @@ use crate::replication::journal::Journal;
 use crate::replication::judge::NOTHING_LOST;
 use crate::replication::machine::{Command, Machine, Request, Response};
 use quorate_derive::{Fact, Options, Variant, Wire};
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, Monitor, NoMessage, NoTimer, NodeId, OpId, PropertyViolation};
+use quorate_engine::{Actor, Context, Monitor, NoMessage, NoTimer, NodeId, OpId, PropertyViolation, StateSummary};
 use std::collections::VecDeque;
 
 /// The node that stores the registers.

@@ -8,7 +8,7 @@ use quorate_engine::NodeId;
 impl MultiPaxos {
     /// Asks `peer` for the chosen values that this server lacks, if a client is waiting for the outcome of a command.
     pub(super) fn request_catch_up(&self, ctx: Ctx<'_, '_>, peer: NodeId) {
-        if !self.unanswered_operations.is_empty() {
+        if !self.operations_awaiting_apply.is_empty() {
             ctx.send(peer, Message::CatchUp(self.commit_index + 1));
         }
     }
@@ -19,7 +19,8 @@ impl MultiPaxos {
             return;
         }
         let snapshot = self.snapshot.clone().filter(|snapshot| first_slot <= snapshot.last);
-        let chosen = self.acceptor.accepted_in(first_slot..=self.commit_index, None).take(ctx.options().batch_max).collect();
+        let chosen =
+            self.acceptor.accepted_in_range(first_slot..=self.commit_index, None).take(ctx.options().batch_max).collect();
         ctx.send(from, Message::CatchUpResponse { snapshot, chosen });
     }
 

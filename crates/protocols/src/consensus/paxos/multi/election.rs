@@ -8,7 +8,7 @@ use super::monitor::{Fact, WHOLE_LOG};
 use super::server::{AfterSync, Candidate, Ctx, MultiPaxos, Role};
 use crate::consensus::paxos::ballot::Ballot;
 use crate::consensus::paxos::is_majority;
-use crate::consensus::paxos::monitor::Step;
+use crate::consensus::paxos::monitor::ProtocolStep;
 use quorate_engine::NodeId;
 
 impl MultiPaxos {
@@ -18,7 +18,7 @@ impl MultiPaxos {
         self.restart_election_timer(ctx);
         self.leader = None;
         let highest_round = self.highest_round.max(self.acceptor.promised_ballot().round);
-        let ballot = Ballot::above(highest_round, self.me, ctx.options().mistake);
+        let ballot = Ballot::after_round(highest_round, self.me, ctx.options().mistake);
         self.highest_round = ballot.round;
         self.role = Role::Candidate(Candidate { ballot, ..Candidate::default() });
         self.journal.append(ctx, Record::Attempted(ballot.round));
@@ -57,8 +57,8 @@ impl MultiPaxos {
             self.log_acceptor_state(ctx, Record::Promised(ballot));
         }
         self.restart_election_timer(ctx);
-        let now = self.clock_for_state_ttl(ctx);
-        let accepted = self.acceptor.accepted_in(first_slot.., now).collect();
+        let now = self.time_if_proposals_expire(ctx);
+        let accepted = self.acceptor.accepted_in_range(first_slot.., now).collect();
         self.when_durable(ctx, AfterSync::SendPromise(from, ballot, accepted));
     }
 
@@ -86,12 +86,12 @@ impl MultiPaxos {
 
     /// Takes over as leader. Re-proposes every value that may have been chosen, and fills gaps with no-ops (§3).
     pub(super) fn become_leader(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot) {
-        let now = self.clock_for_state_ttl(ctx);
-        let own_proposals = self.acceptor.accepted_in(self.commit_index + 1.., now).collect();
+        let now = self.time_if_proposals_expire(ctx);
+        let own_proposals = self.acceptor.accepted_in_range(self.commit_index + 1.., now).collect();
         let Some(candidate) = self.candidate_in(ballot).filter(|candidate| candidate.has_majority) else { return };
         candidate.merge_accepted(own_proposals);
         let prior_proposals = std::mem::take(&mut candidate.highest_proposals);
-        ctx.fact(Fact::Step(Step::Promised { scope: WHOLE_LOG, ballot }));
+        ctx.fact(Fact::Step(ProtocolStep::Promised { scope: WHOLE_LOG, ballot }));
         ctx.fact(Fact::Elected(ballot));
         let last_slot = prior_proposals.last_key_value().map_or(self.commit_index, |(slot, _)| (*slot).max(self.commit_index));
         self.role = Role::Leader(Box::new(Leader::new(ballot, ctx.others().iter(), self.commit_index, last_slot)));
@@ -106,7 +106,7 @@ impl MultiPaxos {
             self.propose(ctx, batch.to_vec());
         }
         self.send_heartbeats(ctx);
-        for (operation, request) in std::mem::take(&mut self.waiting_requests) {
+        for (operation, request) in std::mem::take(&mut self.requests_awaiting_leader) {
             self.handle_client_request(ctx, operation, request);
         }
     }

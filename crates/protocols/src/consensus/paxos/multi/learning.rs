@@ -7,8 +7,8 @@ use super::monitor::Fact;
 use super::options::ReadMode;
 use super::server::{AfterSync, Ctx, MultiPaxos, Role};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
-use crate::consensus::paxos::monitor::Step;
-use crate::replication::machine::Command;
+use crate::consensus::paxos::monitor::ProtocolStep;
+use crate::replication::machine::{Command, UPDATE_ORIGIN};
 use quorate_engine::{NodeId, SharedContent};
 
 impl MultiPaxos {
@@ -54,7 +54,7 @@ impl MultiPaxos {
             };
             let value = proposal.value.clone();
             self.commit_index = slot;
-            ctx.fact(Fact::Step(Step::Learned { instance: slot, value: value.digest() }));
+            ctx.fact(Fact::Step(ProtocolStep::Learned { instance: slot, value: value.digest() }));
             if let Value::Command(command) = &value {
                 self.apply_command(ctx, command);
             }
@@ -79,13 +79,12 @@ impl MultiPaxos {
     /// Applies a command, unless an earlier slot held the same command, and replies to the client.
     fn apply_command(&mut self, ctx: Ctx<'_, '_>, command: &Command) {
         if !self.machine.has_applied(command.operation) {
-            // The log applies each operation once, whichever leader proposed it, so every update can have the origin node 0.
-            self.machine.apply(ctx, command, NodeId(0));
+            self.machine.apply(ctx, command, UPDATE_ORIGIN);
         }
         if let Role::Leader(leader) = &mut self.role {
             leader.pending_operations.remove(&command.operation);
         }
-        if self.unanswered_operations.remove(&command.operation)
+        if self.operations_awaiting_apply.remove(&command.operation)
             && let Some(answer) = self.machine.cached_response(command.operation)
         {
             ctx.reply(command.operation, answer.clone());
@@ -190,9 +189,9 @@ impl MultiPaxos {
         self.machine.report_superseded_updates(ctx, &old_machine);
         self.machine.report_applied_updates(ctx);
         ctx.report_digest(self.machine.digest());
-        for operation in self.unanswered_operations.clone() {
+        for operation in self.operations_awaiting_apply.clone() {
             if let Some(answer) = self.machine.cached_response(operation) {
-                self.unanswered_operations.remove(&operation);
+                self.operations_awaiting_apply.remove(&operation);
                 ctx.reply(operation, answer.clone());
             }
         }

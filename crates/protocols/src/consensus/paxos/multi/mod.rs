@@ -7,7 +7,7 @@
 //! | phase 1 for all instances at once (§3) | module `election`; an acceptor has one promise for all slots |
 //! | "no-op" command for a gap (§3) | [`message::Value::Noop`] |
 //! | phase 2 for each command (§3) | module `proposing` |
-//! | master lease ("Paxos made live", §5.2) | options `reads` and `check-quorum`; acceptors reject rivals of a live leader |
+//! | master lease ("Paxos made live", §5.2) | options `reads` and `check-quorum`; acceptors refuse candidates while a leader is live |
 //! | snapshots, catch-up ("Paxos made live", §5.5) | module `learning` |
 //! | decision ("Paxos made moderately complex") | the leader's messages carry its commit index, the end of the chosen prefix |
 //!
@@ -29,9 +29,7 @@ use crate::consensus::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
-use crate::replication::judge::{
-    FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, history_adapter,
-};
+use crate::replication::judge::{self, history_adapter};
 use crate::replication::machine::Request;
 use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
 use options::Options;
@@ -65,14 +63,14 @@ impl Declaration for MultiPaxos {
             STATE_MACHINE_SAFETY,
             "all state machines agree after each slot, and every snapshot matches the state at its last slot",
         ),
-        CheckInfo::new(BALLOT_MONOTONE, "each election of a server uses a higher ballot, even after a restart"),
+        CheckInfo::new(BALLOT_MONOTONE, "a server uses a higher ballot each time it campaigns, even after a restart"),
         // Checks of the client history.
-        LINEARIZABLE,
-        SESSION_GUARANTEES,
-        STRICT_SERIALIZABLE,
-        MUTUAL_EXCLUSION,
-        FENCING_TOKENS,
-        READS_WERE_WRITTEN,
+        judge::LINEARIZABLE,
+        judge::SESSION_GUARANTEES,
+        judge::STRICT_SERIALIZABLE,
+        judge::MUTUAL_EXCLUSION,
+        judge::FENCING_TOKENS,
+        judge::READS_WERE_WRITTEN,
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "Elections won"),

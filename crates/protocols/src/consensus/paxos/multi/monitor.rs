@@ -5,20 +5,22 @@ use super::message::Slot;
 use super::options::Options;
 use super::server::MultiPaxos;
 use crate::consensus::paxos::ballot::Ballot;
-use crate::consensus::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, Step, VALIDITY};
+use crate::consensus::paxos::monitor::{
+    AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY,
+};
 use crate::consensus::{CheckResult, ensure};
 use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId};
 use std::collections::BTreeMap;
 
-/// The `scope` of every [`Step`]: a Multi-Paxos promise covers all slots.
+/// The `scope` of every [`ProtocolStep`]: a Multi-Paxos promise covers all slots.
 pub(super) const WHOLE_LOG: u64 = 0;
 
 /// An event that a server reports. `digest` is the hash of the state machine after `slot`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     #[fact(monitor_only)]
-    Step(Step),
+    Step(ProtocolStep),
     /// A server started an election: it requested promises for a new ballot.
     Candidate(Ballot),
     /// A server became leader: a majority promised its ballot.

@@ -8,7 +8,7 @@ use super::options::ReadMode;
 use super::server::{Ctx, MultiPaxos, Role};
 use crate::consensus::paxos::ballot::Ballot;
 use crate::consensus::paxos::is_majority;
-use crate::consensus::paxos::monitor::Step;
+use crate::consensus::paxos::monitor::ProtocolStep;
 use crate::consensus::reads::lease_duration_ns;
 use crate::replication::machine::{Command, Request};
 use quorate_engine::{NodeId, OpId, SharedContent, Wire};
@@ -25,10 +25,10 @@ impl MultiPaxos {
             leader.reads.push(operation, request);
             return self.answer_reads(ctx);
         }
-        self.unanswered_operations.insert(operation);
+        self.operations_awaiting_apply.insert(operation);
         if leader.pending_operations.insert(operation) {
             let command = Command { operation, request };
-            ctx.fact(Fact::Step(Step::Requested(command.wire_digest())));
+            ctx.fact(Fact::Step(ProtocolStep::Requested(command.wire_digest())));
             leader.queued_commands.push_back((operation, command.request));
             self.propose_queued(ctx);
         }
@@ -58,7 +58,7 @@ impl MultiPaxos {
         let Role::Leader(leader) = &mut self.role else { return };
         let (ballot, first) = (leader.ballot, leader.next_slot);
         for value in &values {
-            ctx.fact(Fact::Step(Step::Proposed { instance: leader.next_slot, ballot, value: value.digest() }));
+            ctx.fact(Fact::Step(ProtocolStep::Proposed { instance: leader.next_slot, ballot, value: value.digest() }));
             leader.pending_operations.extend(value.operation());
             leader.in_flight_proposals.insert(leader.next_slot, (value.clone(), BTreeSet::new()));
             leader.next_slot += 1;

@@ -24,7 +24,7 @@ pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
     report.evidence = run.details_if_requested(|| {
         let follower_count = run.job.setup.nodes - 1;
         let ledger = &report.outcome.ledger;
-        let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, tally)| tally.sent);
+        let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, counts)| counts.sent);
         let phase_2_messages = sent_count("accept") + sent_count("accepted");
         let won_ballots = run.facts.iter().filter_map(|(time, node, fact)| {
             let Fact::Elected(ballot) = fact else { return None };

@@ -5,15 +5,14 @@ use super::leader::Leader;
 use super::message::{Batch, Message, Proposals, Record, SharedSnapshot, Slot, Timer, Value};
 use super::monitor::{Fact, Invariants, WHOLE_LOG};
 use super::options::{Options, ReadMode};
-use crate::consensus::paxos::acceptor::Acceptor;
+use crate::consensus::paxos::acceptor::{Acceptor, NO_TIMESTAMP};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
-use crate::consensus::paxos::monitor::{Digest, Step};
+use crate::consensus::paxos::monitor::{Digest, ProtocolStep};
 use crate::consensus::paxos::options::Mistake;
 use crate::replication::journal::{Journal, SyncQueue};
 use crate::replication::lost_disk::detect_lost_disk;
 use crate::replication::machine::{Machine, Request, Response};
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId};
+use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, MultiPaxos>;
@@ -21,7 +20,7 @@ pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, MultiPaxos>;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct MultiPaxos {
     pub(super) me: NodeId,
-    /// One acceptor for all slots after the snapshot. Persistent, although the latest changes may not be on disk yet.
+    /// One acceptor for all slots after the snapshot. Changes are logged, but may not be durable yet.
     pub(super) acceptor: Acceptor<Slot, Value>,
     /// The highest ballot round that this server has used or seen.
     pub(super) highest_round: u64,
@@ -40,10 +39,9 @@ pub struct MultiPaxos {
     /// Whether this server has heard from a leader within the minimum election timeout. If so, and `check_quorum` is set, the
     /// acceptor refuses other candidates.
     pub(super) has_recent_leader_contact: bool,
-    /// Requests queued until a leader is known.
-    pub(super) waiting_requests: VecDeque<(OpId, Request)>,
+    pub(super) requests_awaiting_leader: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied.
-    pub(super) unanswered_operations: BTreeSet<OpId>,
+    pub(super) operations_awaiting_apply: BTreeSet<OpId>,
     /// Set if the disk has ever lost durable records. The server may have forgotten promises, so it stops participating.
     has_lost_disk: bool,
 }
@@ -77,7 +75,7 @@ pub(super) enum AfterSync {
     SendPromise(NodeId, Ballot, Proposals),
     /// Send this heartbeat response, which grants a lease, once the promise to the leader is durable.
     GrantLease(NodeId, Ballot, Message),
-    /// Send the leader `Accepted` for consecutive slots, starting at the given slot. The digests go to the safety monitor.
+    /// Send `Accepted` to the leader for consecutive slots, starting at the given slot. The digests go to the safety monitor.
     SendAccepted(NodeId, Ballot, Slot, Vec<Digest>),
 }
 
@@ -114,8 +112,8 @@ impl Actor for MultiPaxos {
             role: Role::Follower,
             leader: None,
             has_recent_leader_contact: false,
-            waiting_requests: VecDeque::new(),
-            unanswered_operations: BTreeSet::new(),
+            requests_awaiting_leader: VecDeque::new(),
+            operations_awaiting_apply: BTreeSet::new(),
             has_lost_disk: false,
         }
     }
@@ -132,7 +130,9 @@ impl Actor for MultiPaxos {
             match record {
                 Record::Attempted(round) => self.highest_round = self.highest_round.max(*round),
                 Record::Promised(ballot) => _ = self.acceptor.prepare(*ballot),
-                Record::Accepted(slot, proposal) => _ = self.acceptor.accept(*slot, proposal.clone(), 0, ctx.options().mistake),
+                Record::Accepted(slot, proposal) => {
+                    _ = self.acceptor.accept(*slot, proposal.clone(), NO_TIMESTAMP, ctx.options().mistake)
+                }
                 Record::Chosen(slot, proposal) => self.acceptor.force_accept(*slot, proposal.clone()),
                 Record::CommitIndex(slot) => commit_index = commit_index.max(*slot),
                 Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone()),
@@ -202,8 +202,8 @@ impl Actor for MultiPaxos {
             (_, Some(leader)) => ctx.redirect(operation, leader),
             (_, None) => {
                 // A retry replaces the earlier attempt.
-                self.waiting_requests.retain(|(waiting_operation, _)| *waiting_operation != operation);
-                self.waiting_requests.push_back((operation, request));
+                self.requests_awaiting_leader.retain(|(waiting_operation, _)| *waiting_operation != operation);
+                self.requests_awaiting_leader.push_back((operation, request));
             }
         }
     }
@@ -231,7 +231,7 @@ impl MultiPaxos {
         if first <= self.snapshot_last_slot() {
             return self.send_snapshot(ctx, from, ballot);
         }
-        let accepted_at = self.clock_for_state_ttl(ctx).unwrap_or(0);
+        let accepted_at = self.time_if_proposals_expire(ctx).unwrap_or(0);
         for (value, slot) in values.iter().zip(first..) {
             let proposal = Proposal { ballot, value: value.clone() };
             let is_new = self.acceptor.accepted_proposal(slot) != Some(&proposal);
@@ -270,8 +270,8 @@ impl MultiPaxos {
         }
     }
 
-    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`], the deliberate bug that expires proposals.
-    pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
+    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`], the planted mistake that expires proposals.
+    pub(super) fn time_if_proposals_expire(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall_clock())
     }
 
@@ -289,16 +289,16 @@ impl MultiPaxos {
             AfterSync::SendPrepare(ballot) => self.send_prepare(ctx, ballot),
             AfterSync::BecomeLeader(ballot) => self.become_leader(ctx, ballot),
             AfterSync::SendPromise(to, ballot, accepted) => {
-                ctx.fact(Fact::Step(Step::Promised { scope: WHOLE_LOG, ballot }));
+                ctx.fact(Fact::Step(ProtocolStep::Promised { scope: WHOLE_LOG, ballot }));
                 ctx.send(to, Message::Promise(ballot, accepted));
             }
             AfterSync::GrantLease(to, ballot, response) => {
-                ctx.fact(Fact::Step(Step::Promised { scope: WHOLE_LOG, ballot }));
+                ctx.fact(Fact::Step(ProtocolStep::Promised { scope: WHOLE_LOG, ballot }));
                 ctx.send(to, response);
             }
             AfterSync::SendAccepted(to, ballot, first, digests) => {
                 for (value, instance) in digests.iter().zip(first..) {
-                    ctx.fact(Fact::Step(Step::Accepted { scope: WHOLE_LOG, instance, ballot, value: *value }));
+                    ctx.fact(Fact::Step(ProtocolStep::Accepted { scope: WHOLE_LOG, instance, ballot, value: *value }));
                 }
                 let count = digests.len() as u32;
                 if to == self.me {
@@ -317,7 +317,7 @@ impl MultiPaxos {
             ctx.cancel_timer(Timer::Heartbeat);
             ctx.cancel_timer(Timer::QuorumCheck);
             self.has_recent_leader_contact = false;
-            self.waiting_requests.extend(leader.into_pending_requests());
+            self.requests_awaiting_leader.extend(leader.into_pending_requests());
             self.restart_election_timer(ctx);
         }
         self.leader = leader;
@@ -327,7 +327,7 @@ impl MultiPaxos {
     }
 
     pub(super) fn redirect_waiting_clients(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
-        for (operation, _) in self.waiting_requests.drain(..) {
+        for (operation, _) in self.requests_awaiting_leader.drain(..) {
             ctx.redirect(operation, leader);
         }
     }

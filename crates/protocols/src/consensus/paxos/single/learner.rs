@@ -3,8 +3,8 @@
 
 use super::message::{Message, Page, Record, Timer};
 use super::node::{Ctx, Fact, Paxos};
-use crate::consensus::paxos::monitor::Step;
-use crate::replication::machine::{Command, Request, Response};
+use crate::consensus::paxos::monitor::ProtocolStep;
+use crate::replication::machine::{Command, Request, Response, UPDATE_ORIGIN};
 use quorate_engine::{NodeId, OpId, Wire};
 
 /// Maximum number of chosen values in one `CatchUpResponse` message.
@@ -17,10 +17,10 @@ impl Paxos {
         if self.chosen_values.contains_key(&key) {
             return;
         }
-        ctx.fact(Fact::Step(Step::Learned { instance: key.into(), value: Some(command.wire_digest()) }));
+        ctx.fact(Fact::Step(ProtocolStep::Learned { instance: key.into(), value: Some(command.wire_digest()) }));
         let record_number = self.journal.append(ctx, Record::Chosen(key, command.clone()));
         self.learned_keys.push((record_number, key));
-        self.machine.apply(ctx, &command, NodeId(0)); // each value is applied once, so every update can have the origin node 0
+        self.machine.apply(ctx, &command, UPDATE_ORIGIN);
         self.chosen_values.insert(key, command);
         ctx.report_digest(self.machine.digest());
         for (operation, request) in self.waiting_clients.remove(&key).into_iter().flatten() {

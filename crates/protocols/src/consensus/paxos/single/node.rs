@@ -3,16 +3,17 @@
 use super::message::{LastAccepted, Message, Record, Timer};
 use super::options::Options;
 use super::proposer::Proposer;
-use crate::consensus::paxos::acceptor::Acceptor;
+use crate::consensus::paxos::acceptor::{Acceptor, NO_TIMESTAMP};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
-use crate::consensus::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, Step, VALIDITY};
+use crate::consensus::paxos::monitor::{
+    AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY,
+};
 use crate::consensus::paxos::options::Mistake;
 use crate::replication::journal::{Journal, SyncQueue};
 use crate::replication::lost_disk::detect_lost_disk;
-use crate::replication::machine::{Command, Machine, Request, Response};
+use crate::replication::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
 use quorate_derive::Fact;
-use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, Monitor, NodeId, OpId, PropertyViolation, Wire};
+use quorate_engine::{Actor, Context, Monitor, NodeId, OpId, PropertyViolation, StateSummary, Wire};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
@@ -21,13 +22,13 @@ pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Paxos {
     pub(super) me: NodeId,
-    /// One acceptor per key, each for a single instance `()`. Persistent, although the latest changes may not be on disk yet.
+    /// One acceptor per key. Each runs one Paxos instance, whose id is `()`. Changes are logged, but may not be durable yet.
     pub(super) acceptors: BTreeMap<u32, Acceptor<(), Command>>,
     /// The active proposers, by key.
     pub(super) proposers: BTreeMap<u32, Proposer>,
     /// Clients that wait for a chosen value, by key.
     pub(super) waiting_clients: BTreeMap<u32, Vec<(OpId, Request)>>,
-    /// Keys that wait for a proposer, because the maximum number of proposers is already active.
+    /// Keys that wait for a free proposer slot, because the maximum number of proposers is already active.
     pub(super) waiting_keys: VecDeque<u32>,
     /// The chosen values that this node has learned, by key.
     pub(super) chosen_values: BTreeMap<u32, Command>,
@@ -61,7 +62,7 @@ pub(super) enum AfterSync {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     #[fact(monitor_only)]
-    Step(Step),
+    Step(ProtocolStep),
     /// A proposer started a ballot.
     #[fact("began")]
     BallotStarted(Ballot),
@@ -131,13 +132,13 @@ impl Actor for Paxos {
             match record {
                 Record::Promised(key, ballot) => _ = self.acceptors.entry(*key).or_default().prepare(*ballot),
                 Record::Accepted(key, proposal) => {
-                    self.acceptors.entry(*key).or_default().accept((), proposal.clone(), 0, mistake);
+                    self.acceptors.entry(*key).or_default().accept((), proposal.clone(), NO_TIMESTAMP, mistake);
                 }
                 Record::DiskLost => unreachable!("a node that lost its disk does not replay its log"),
                 Record::Chosen(key, command) => {
                     self.chosen_values.insert(*key, command.clone());
                     self.learned_keys.push((record_number, *key));
-                    self.machine.apply(ctx, command, NodeId(0));
+                    self.machine.apply(ctx, command, UPDATE_ORIGIN);
                 }
             }
         }
@@ -185,7 +186,7 @@ impl Actor for Paxos {
         let (Request::Read(key) | Request::Cas { key, .. }) = request else { return ctx.refuse(operation) };
         if request.may_change_state() {
             let command = Command { operation, request: request.clone() };
-            ctx.fact(Fact::Step(Step::Requested(command.wire_digest())));
+            ctx.fact(Fact::Step(ProtocolStep::Requested(command.wire_digest())));
         }
         if self.chosen_values.contains_key(&key) {
             return self.answer_client(ctx, operation, &request);
@@ -214,13 +215,13 @@ impl Actor for Paxos {
 impl Paxos {
     /// Phase 1b: promises the ballot or refuses it.
     fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, from: NodeId, key: u32, ballot: Ballot) {
-        let now = self.clock_for_state_ttl(ctx);
+        let now = self.time_if_proposals_expire(ctx);
         let acceptor = self.acceptors.entry(key).or_default();
         let previous_promise = acceptor.promised_ballot();
         if !acceptor.prepare(ballot) {
             return ctx.send(from, Message::Refuse { key, ballot, promised: previous_promise });
         }
-        let accepted = acceptor.accepted_in(.., now).next().map(|(_, proposal)| proposal);
+        let accepted = acceptor.accepted_in_range(.., now).next().map(|(_, proposal)| proposal);
         if ballot > previous_promise {
             self.log_acceptor_state(ctx, Record::Promised(key, ballot));
         }
@@ -229,7 +230,7 @@ impl Paxos {
 
     /// Phase 2b: accepts the proposal or refuses it.
     pub(super) fn handle_accept(&mut self, ctx: Ctx<'_, '_>, from: NodeId, key: u32, proposal: Proposal<Command>) {
-        let accepted_at = self.clock_for_state_ttl(ctx).unwrap_or(0);
+        let accepted_at = self.time_if_proposals_expire(ctx).unwrap_or(0);
         let acceptor = self.acceptors.entry(key).or_default();
         let (ballot, digest) = (proposal.ballot, proposal.value.wire_digest());
         let is_new = acceptor.accepted_proposal(()) != Some(&proposal);
@@ -250,8 +251,8 @@ impl Paxos {
         }
     }
 
-    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`], the deliberate bug that expires proposals.
-    pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
+    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`], the planted mistake that expires proposals.
+    pub(super) fn time_if_proposals_expire(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall_clock())
     }
 
@@ -268,12 +269,12 @@ impl Paxos {
         match action {
             AfterSync::Prepare(key, ballot) => self.send_prepare(ctx, key, ballot),
             AfterSync::Promise(to, key, ballot, accepted) => {
-                ctx.fact(Fact::Step(Step::Promised { scope: key.into(), ballot }));
+                ctx.fact(Fact::Step(ProtocolStep::Promised { scope: key.into(), ballot }));
                 ctx.send(to, Message::Promise(key, ballot, accepted));
             }
             AfterSync::Accepted(to, key, ballot, digest) => {
                 let (scope, instance) = (key.into(), key.into());
-                ctx.fact(Fact::Step(Step::Accepted { scope, instance, ballot, value: Some(digest) }));
+                ctx.fact(Fact::Step(ProtocolStep::Accepted { scope, instance, ballot, value: Some(digest) }));
                 self.send_or_handle(ctx, to, Message::Accepted(key, ballot));
             }
         }

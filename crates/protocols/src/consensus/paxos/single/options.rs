@@ -33,7 +33,7 @@ pub struct Options {
     /// The number of acceptors.
     #[option(computed)]
     pub nodes: u32,
-    /// The deliberate bug that the scenario enables, if any.
+    /// The planted mistake that the scenario enables, if any.
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }

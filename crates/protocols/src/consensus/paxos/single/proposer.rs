@@ -5,7 +5,7 @@ use super::message::{LastAccepted, Message, PROPOSERS_MAX, Record, Timer};
 use super::node::{AfterSync, Ctx, Fact, Paxos};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use crate::consensus::paxos::is_majority;
-use crate::consensus::paxos::monitor::Step;
+use crate::consensus::paxos::monitor::ProtocolStep;
 use crate::replication::machine::{Command, Response};
 use quorate_engine::{NodeId, OpId, Wire};
 use std::collections::BTreeSet;
@@ -56,7 +56,7 @@ impl Paxos {
         let options = ctx.options();
         let acceptor = self.acceptors.entry(key).or_default();
         let Some(proposer) = self.proposers.get_mut(&key) else { return };
-        let ballot = Ballot::above(proposer.highest_round.max(acceptor.promised_ballot().round), self.me, options.mistake);
+        let ballot = Ballot::after_round(proposer.highest_round.max(acceptor.promised_ballot().round), self.me, options.mistake);
         acceptor.prepare(ballot);
         (proposer.ballot, proposer.phase) = (ballot, Phase::PersistingPromise);
         let clients = self.waiting_clients.get(&key).into_iter().flatten();
@@ -69,16 +69,16 @@ impl Paxos {
 
     /// Phase 1a: asks the other acceptors for promises.
     pub(super) fn send_prepare(&mut self, ctx: Ctx<'_, '_>, key: u32, ballot: Ballot) {
-        let now = self.clock_for_state_ttl(ctx);
+        let now = self.time_if_proposals_expire(ctx);
         let acceptor = self.acceptors.entry(key).or_default();
         let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
         let promised = acceptor.promised_ballot();
         if promised != ballot {
             return self.handle_refuse(ctx, key, ballot, promised);
         }
-        let own_proposal = acceptor.accepted_in(.., now).next().map(|(_, proposal)| proposal);
+        let own_proposal = acceptor.accepted_in_range(.., now).next().map(|(_, proposal)| proposal);
         proposer.phase = Phase::Preparing(BTreeSet::from([self.me]), own_proposal);
-        ctx.fact(Fact::Step(Step::Promised { scope: key.into(), ballot }));
+        ctx.fact(Fact::Step(ProtocolStep::Promised { scope: key.into(), ballot }));
         ctx.broadcast(Message::Prepare(key, ballot));
         self.propose_if_majority_promised(ctx, key);
     }
@@ -112,7 +112,7 @@ impl Paxos {
         let (ballot, digest) = (proposer.ballot, value.wire_digest());
         proposer.phase = Phase::Accepting(value.clone(), BTreeSet::new());
         ctx.set_timer_within(Timer::Proposer(proposer.timer_slot), options.retry_min, options.retry_max);
-        ctx.fact(Fact::Step(Step::Proposed { instance: key.into(), ballot, value: Some(digest) }));
+        ctx.fact(Fact::Step(ProtocolStep::Proposed { instance: key.into(), ballot, value: Some(digest) }));
         let proposal = Proposal { ballot, value };
         ctx.broadcast(Message::Accept(key, proposal.clone()));
         self.handle_accept(ctx, self.me, key, proposal);

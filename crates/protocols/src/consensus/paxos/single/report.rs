@@ -22,7 +22,7 @@ pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
     report.evidence = run.details_if_requested(|| {
         let peer_count = run.job.setup.nodes - 1;
         let ledger = &report.outcome.ledger;
-        let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, tally)| tally.sent);
+        let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, counts)| counts.sent);
         let message_kinds = ["prepare", "promise", "accept", "accepted", "refuse", "chosen"];
         let message_count: u64 = message_kinds.into_iter().map(sent_count).sum();
         let learned_counts = run.live().map(|(id, node)| (format!("n{id}"), json!(node.chosen_values.len())));

@@ -1,4 +1,4 @@
-//! Runs the JSON test cases that have a `setup`, one `stimulus` (such as a vote request) and an `expect`ed Raft state.
+//! Runs the JSON test cases that have three parts: a `setup`, a single `stimulus` such as a vote request, and `expect`.
 
 use super::cluster::{Cluster, PersistentState, ServerId, id_of, node_of, noop_entry, test_options};
 use super::fields::{CaseResult, Fields, check_equal, parse_numbers};
@@ -21,7 +21,7 @@ impl ServerUnderTest {
         let voters = match (setup.number("nodes")?, setup.numbers("voters")?) {
             (Some(nodes), None) => (1..=nodes).collect(),
             (None, Some(voters)) => voters,
-            counts => return Err(format!("setup needs exactly one of `nodes` and `voters`, but has {counts:?}")),
+            _ => return Err("setup needs exactly one of `nodes` and `voters`".into()),
         };
         let learners = setup.numbers("learners")?.unwrap_or_default();
         let server_count = voters.iter().chain(&learners).copied().max().unwrap_or(0).max(me);
@@ -36,20 +36,21 @@ impl ServerUnderTest {
         let mut options = test_options(voters.iter().copied(), learners);
         options.check_quorum = setup.flag("check_quorum")?.unwrap_or(false);
         options.pre_vote = setup.flag("pre_vote")?.unwrap_or(false);
-        options.leader_noop = setup.flag("noop")?.unwrap_or(election_entries.as_ref().is_none_or(|terms| !terms.is_empty()));
+        let expects_no_entries = election_entries.as_ref().is_some_and(Vec::is_empty);
+        options.leader_noop = setup.flag("noop")?.unwrap_or(!expects_no_entries);
         let voted_for = setup.number_aliased(&["voted_for", "vote"])?.filter(|candidate| *candidate > 0);
         let (commit, leader) = (setup.number("commit")?, setup.number_aliased(&["leader", "lead"])?);
-        setup.text("note")?;
+        setup.mark_read("note");
         setup.check_all_read()?;
         // A candidate or leader starts one term early, and reaches `target_term` through an election. A leader appends the log
         // entries of `target_term` only after that election.
-        let own_entry_count = if role == "leader" { log.iter().filter(|term| **term == target_term).count() } else { 0 };
+        let current_term_entry_count = if role == "leader" { log.iter().filter(|term| **term == target_term).count() } else { 0 };
         let needs_election = role == "candidate" || role == "leader";
         if needs_election && target_term == 0 {
             return Err(format!("setup.term must be at least 1 for a {role}"));
         }
         let initial_term = if needs_election { target_term - 1 } else { target_term };
-        let initial_log = log[..log.len() - own_entry_count].to_vec();
+        let initial_log = log[..log.len() - current_term_entry_count].to_vec();
         if let Some(last_term) = initial_log.last().filter(|last_term| **last_term > initial_term) {
             return Err(format!("a log that ends in term {last_term} is impossible for a {role} of term {target_term}"));
         }
@@ -57,7 +58,7 @@ impl ServerUnderTest {
         states[me as usize - 1] =
             PersistentState { term: initial_term, voted_for: if needs_election { None } else { voted_for }, log: initial_log };
         let mut test = ServerUnderTest { cluster: Cluster::new(&options, states), me };
-        test.enter_role(role, own_entry_count, &voters)?;
+        test.enter_role(role, current_term_entry_count, &voters)?;
         if let Some(leader) = leader.filter(|leader| *leader > 0 && *leader != me) {
             test.cluster.inject_heartbeat(leader, me, target_term, commit.unwrap_or(0));
         }
@@ -70,8 +71,8 @@ impl ServerUnderTest {
         Ok(test)
     }
 
-    /// Brings the server into its role. A leader then appends entries until its term has `own_entry_count` entries.
-    fn enter_role(&mut self, role: &str, own_entry_count: usize, voters: &[ServerId]) -> CaseResult<()> {
+    /// Brings the server into its role. A leader then appends entries until its term has `current_term_entry_count` entries.
+    fn enter_role(&mut self, role: &str, current_term_entry_count: usize, voters: &[ServerId]) -> CaseResult<()> {
         let (cluster, me) = (&mut self.cluster, self.me);
         match role {
             "follower" => {}
@@ -82,14 +83,14 @@ impl ServerUnderTest {
                     for voter in voters.iter().filter(|voter| **voter != me) {
                         cluster.inject_vote(*voter, me, true);
                     }
-                    let count_own_entries =
+                    let count_term_entries =
                         |cluster: &Cluster| cluster.log_terms(me).iter().filter(|term| **term == cluster.server(me).term).count();
-                    while count_own_entries(cluster) < own_entry_count {
+                    while count_term_entries(cluster) < current_term_entry_count {
                         cluster.propose(me);
                     }
                 }
             }
-            _ => return Err(format!("unknown setup.role {role:?}")),
+            _ => return Err(format!("unknown setup.role {role:?}; use follower, pre-candidate, candidate or leader")),
         }
         check_equal("the role after setup", cluster.role(me), if role == "precandidate" { "pre-candidate" } else { role })
     }
@@ -129,12 +130,12 @@ impl ServerUnderTest {
                 check_equal(keys[0], actual, expected)?;
             }
         }
-        expected.text("note")?;
+        expected.mark_read("note");
         expected.check_all_read()
     }
 }
 
-/// A server starts an election and receives votes.
+/// Runs a case in which a server starts an election and receives votes.
 pub(super) fn run_election_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
@@ -154,7 +155,7 @@ pub(super) fn run_election_case(case: &Fields<'_>) -> CaseResult<()> {
     test.check_expectations(&case.object("expect")?)
 }
 
-/// A server receives a request for its vote.
+/// Runs a case in which a server receives a request for its vote.
 pub(super) fn run_vote_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
@@ -185,7 +186,7 @@ pub(super) fn run_vote_case(case: &Fields<'_>) -> CaseResult<()> {
     test.check_expectations(&expect)
 }
 
-/// A server receives an append (AppendEntries).
+/// Runs a case in which a server receives an append (AppendEntries).
 pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
@@ -229,8 +230,8 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
     test.check_expectations(&expect)
 }
 
-/// A new leader repairs a follower's log until the two logs are equal.
-pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
+/// Runs a case in which a new leader repairs a follower's log until the two logs are equal.
+pub(super) fn run_log_repair_case(case: &Fields<'_>) -> CaseResult<()> {
     let setup = case.object("setup")?;
     let server_count = setup.require_number("nodes")?;
     let server_or_default = |key: &str, default: ServerId| setup.number(key).map(|id| id.unwrap_or(default));
@@ -260,7 +261,7 @@ pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
     check_equal("stimulus.campaign", stimulus.require_number("campaign")?, leader)?;
     let proposal_count = stimulus.get("propose").map_or(0, |entries| entries.as_array().map_or(1, Vec::len));
     if stimulus.flag("deliver_all")? == Some(false) {
-        return Err("deliver_all: false is not supported".into());
+        return Err("deliver_all: false is not supported; remove the field".into());
     }
     stimulus.check_all_read()?;
     cluster.campaign(leader);
@@ -283,7 +284,7 @@ pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
     ServerUnderTest { cluster, me: leader }.check_expectations(&expect)
 }
 
-/// A leader receives responses to appends.
+/// Runs a case in which a leader receives responses to appends.
 pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;

@@ -1,5 +1,6 @@
-//! Runs Raft interaction tests (cases of kind "trace"): scripts with steps in prose, such as "isolate 3; elect 2". Each step is
-//! split into [`clauses`], which run one by one. After each clause all messages are delivered, unless a clause limits delivery.
+//! Runs Raft test scripts (JSON cases of kind "trace"), whose steps are in prose, such as "isolate 3; elect 2". Each step is
+//! split into [`clauses`], which run one by one. After each clause all messages are delivered, unless this clause or the next one
+//! names the servers that receive them.
 
 mod clauses;
 mod expectations;
@@ -19,7 +20,7 @@ struct ScriptRun {
     cluster: Cluster,
     /// Maximum number of unacknowledged appends per follower.
     in_flight_max: usize,
-    /// The follower that the last `CompactPast` clause left behind the leader's snapshot.
+    /// The follower whose missing entries the last `CompactPastFollower` clause compacted.
     lagging_follower: Option<ServerId>,
     /// The heartbeats sent in the current step.
     heartbeats: Vec<SentHeartbeat>,
@@ -53,8 +54,7 @@ pub(super) fn run_trace_case(case: &Fields<'_>) -> CaseResult<()> {
         script.begin_step();
         let result = script.run_clauses(&clauses).and_then(|()| script.check_expectations(step));
         result.map_err(|error| format!("step {text:?}: {error}"))?;
-        // Mark the key as read, so that `check_all_read` accepts it.
-        step.text("note")?;
+        step.mark_read("note");
         step.check_all_read()?;
     }
     // The expectations of the script as a whole apply at its end.
@@ -97,7 +97,7 @@ impl ScriptRun {
         if setup.flag("joint")?.unwrap_or(false) || text.contains("v2") || text.to_lowercase().contains("joint") {
             options.membership = Membership::Joint;
         }
-        // Scripts that mention snapshots take one every four entries; other scripts never take snapshots.
+        // Servers take a snapshot every four entries if the script mentions snapshots, and otherwise never.
         if text.to_lowercase().contains("compact") || text.to_lowercase().contains("snapshot") {
             (options.takes_snapshots, options.snapshot_every) = (true, 4);
         }
@@ -118,7 +118,7 @@ impl ScriptRun {
         if let Some(term) = setup.number("term")? {
             states.iter_mut().for_each(|state| state.term = state.term.max(term));
         }
-        setup.text("note")?;
+        setup.mark_read("note");
         let leader = setup.number("leader")?;
         setup.check_all_read()?;
         let mut script = ScriptRun {
@@ -231,7 +231,7 @@ impl ScriptRun {
                     self.cluster.fire_timer(leader, Timer::QuorumCheck);
                 }
             }
-            Clause::ForgetAllLeaders => self.cluster.forget_leaders(),
+            Clause::ExpireAllLeaderContact => self.cluster.forget_leaders(),
             Clause::Heartbeat(id) => {
                 let leader = self.named_or_leader(*id)?;
                 self.send_heartbeats(leader)?;
@@ -244,17 +244,17 @@ impl ScriptRun {
             Clause::Stabilize => self.cluster.stabilize(),
             Clause::DropAllMessages => self.cluster.drop_all_messages(),
             Clause::DropMessagesOf(ids) => self.deliver_except(ids)?,
-            // In "propose 2", the number names the proposing server if that server leads, and is an entry count otherwise.
-            Clause::ProposeAtServerOrCount(number) => {
+            // "propose 2" is ambiguous. If server 2 leads, it proposes one entry; otherwise the leader proposes two.
+            Clause::ProposeAmbiguous(number) => {
                 let leader = self.ensure_leader()?;
                 let count = if leader == *number { 1 } else { *number };
                 self.run_clause(&Clause::Propose(Some(leader), count))?;
             }
-            Clause::CampaignStale(id) => {
-                self.run_clause(&Clause::ProposeWithout(1, vec![*id]))?;
+            Clause::CampaignWithStaleLog(id) => {
+                self.run_clause(&Clause::ProposeExcluding(1, vec![*id]))?;
                 self.run_clause(&Clause::Campaign(*id, None))?;
             }
-            Clause::ProposeWithout(count, ids) => {
+            Clause::ProposeExcluding(count, ids) => {
                 self.run_clause(&Clause::Propose(None, *count))?;
                 self.deliver_except(ids)?;
             }
@@ -262,7 +262,7 @@ impl ScriptRun {
                 self.cluster.check_servers_exist(ids)?;
                 self.cluster.deliver(|from, to, _| ids.contains(&from) && ids.contains(&to));
             }
-            Clause::ForgetLeader(ids) => {
+            Clause::ExpireLeaderContact(ids) => {
                 self.for_each_server(ids, |cluster, id| _ = cluster.fire_timer(id, Timer::LeaderSilence))?
             }
             Clause::Unreachable(ids) => {
@@ -291,7 +291,7 @@ impl ScriptRun {
                 self.send_admin_command(AdminCommand::RemoveMembers(node_set(&[leader])))?;
             }
             Clause::Replace(leaving, joining) => self.start_joint_configuration(leaving, joining)?,
-            Clause::InformOnly(ids) => {
+            Clause::ReplicateConfigurationTo(ids) => {
                 self.cluster.check_servers_exist(ids)?;
                 let leader = self.ensure_leader()?;
                 let informed: BTreeSet<ServerId> = ids.iter().copied().chain([leader]).collect();
@@ -307,8 +307,8 @@ impl ScriptRun {
                 self.cluster.check_servers_exist(&[*target])?;
                 let leader = self.ensure_leader()?;
                 self.send_admin_command(AdminCommand::TransferLeadership(node_of(*target)))?;
-                // Complete the transfer before the joint configuration commits. After that commit, the old leader would leave the
-                // joint configuration automatically.
+                // The script needs the transfer to happen during the joint configuration. Complete the transfer first, because
+                // the leader leaves a joint configuration as soon as it commits.
                 if self.cluster.server(leader).configuration.is_joint() {
                     self.cluster.deliver(|from, to, _| (from, to) == (leader, *target) || (from, to) == (*target, leader));
                     let is_joint = self.cluster.server(leader).configuration.is_joint();
@@ -321,8 +321,8 @@ impl ScriptRun {
                 let leader = self.ensure_leader()?;
                 check_equal("whether the configuration is joint", self.cluster.server(leader).configuration.is_joint(), false)?;
             }
-            Clause::CompactPast(id) => self.compact_past(*id)?,
-            Clause::MissedCommit(id) => self.commit_without_notifying(*id)?,
+            Clause::CompactPastFollower(id) => self.compact_past(*id)?,
+            Clause::CommitWithoutNotifying(id) => self.commit_without_notifying(*id)?,
         }
         Ok(())
     }
@@ -405,11 +405,11 @@ impl ScriptRun {
                 break;
             }
         }
-        let compacted = self.cluster.server(leader).log.base().index;
-        let stored = self.cluster.server(slow_follower).log.last_index();
-        if compacted <= stored {
+        let snapshot_index = self.cluster.server(leader).log.base().index;
+        let follower_last_index = self.cluster.server(slow_follower).log.last_index();
+        if snapshot_index <= follower_last_index {
             return Err(format!(
-                "the leader compacted only up to index {compacted}, and server {slow_follower} has {stored} entries"
+                "the leader compacted only up to index {snapshot_index}, and server {slow_follower} has {follower_last_index} entries"
             ));
         }
         // Half of the messages arrive late, and the rest are lost.

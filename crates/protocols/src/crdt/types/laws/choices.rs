@@ -1,4 +1,4 @@
-//! Generates client requests for the law tests from a source of choices, which is either random or an exhaustive enumeration.
+//! Generates client requests for the tests of the CRDT laws. The choices are either random or enumerated exhaustively.
 
 use crate::crdt::types::{Request, TextEdit};
 use quorate_engine::random::{Draw, StreamKey};

@@ -19,7 +19,7 @@ pub(super) enum Clause {
     /// The leader's election timeout passes, and all followers respond.
     QuorumResponds(Option<ServerId>),
     /// All servers time out on their leader, and may grant votes again.
-    ForgetAllLeaders,
+    ExpireAllLeaderContact,
     Heartbeat(Option<ServerId>),
     /// A client sends this many commands to the server.
     Propose(Option<ServerId>, u64),
@@ -41,15 +41,15 @@ pub(super) enum Clause {
     /// The servers of the first list leave and those of the second join, through joint consensus.
     Replace(Vec<ServerId>, Vec<ServerId>),
     /// Only these servers learn the leader's new configuration; all other messages in flight are lost.
-    InformOnly(Vec<ServerId>),
+    ReplicateConfigurationTo(Vec<ServerId>),
     /// The leadership is transferred to this server.
     Transfer(ServerId),
     /// Checks that the leader has left the joint configuration, which happens automatically.
     LeaveJoint,
     /// The leader compacts entries that the given follower needs next. `None` picks a slow follower.
-    CompactPast(Option<ServerId>),
+    CompactPastFollower(Option<ServerId>),
     /// The server gets the entries, but does not learn that they are committed.
-    MissedCommit(ServerId),
+    CommitWithoutNotifying(ServerId),
     /// All messages in flight are lost.
     DropAllMessages,
     /// Messages in flight to or from these servers are lost, and the others are delivered.
@@ -57,21 +57,21 @@ pub(super) enum Clause {
     /// Messages between these servers are delivered, and all other messages stay in flight.
     DeliverAmong(Vec<ServerId>),
     /// These servers time out on their leader, and may grant votes again.
-    ForgetLeader(Vec<ServerId>),
+    ExpireLeaderContact(Vec<ServerId>),
     /// Messages in flight to these servers are lost. Unlike in etcd, the leader is not notified.
     Unreachable(Vec<ServerId>),
     /// The leader proposes this number of entries, and these servers get none of them.
-    ProposeWithout(u64, Vec<ServerId>),
+    ProposeExcluding(u64, Vec<ServerId>),
     /// `propose 2` is ambiguous: server 2 proposes an entry if it leads, and otherwise the leader proposes two.
-    ProposeAtServerOrCount(u64),
+    ProposeAmbiguous(u64),
     /// The server misses one entry, and then starts an election with its stale log.
-    CampaignStale(ServerId),
+    CampaignWithStaleLog(ServerId),
 }
 
 impl Clause {
     /// Whether the clause decides which of the messages in flight are delivered.
     pub(super) fn limits_delivery(&self) -> bool {
-        matches!(self, InformOnly(_) | Transfer(_) | DropMessagesOf(_) | DeliverAmong(_) | DropAllMessages)
+        matches!(self, ReplicateConfigurationTo(_) | Transfer(_) | DropMessagesOf(_) | DeliverAmong(_) | DropAllMessages)
     }
 }
 
@@ -115,7 +115,7 @@ const PATTERNS: &[(&str, ClauseBuilder)] = &[
     ("tick # ?one election timeout heartbeat|heartbeats response|responses", |args| QuorumResponds(Some(args[0][0]))),
     ("tick # ?one election timeout while ?others|followers respond|answer", |args| QuorumResponds(Some(args[0][0]))),
     ("tick leader ?one election timeout while ?others|followers respond|answer", |_| QuorumResponds(None)),
-    ("tick followers ?one election timeout / ?one election timeout passes|elapses", |_| ForgetAllLeaders),
+    ("tick followers ?one election timeout / ?one election timeout passes|elapses", |_| ExpireAllLeaderContact),
     ("?tick|leader heartbeat|heartbeats|tick-heartbeat", |_| Heartbeat(None)),
     ("?tick heartbeat|tick-heartbeat # / # heartbeats|heartbeat", |args| Heartbeat(Some(args[0][0]))),
     ("heartbeat round|roundtrip", |_| Heartbeat(None)),
@@ -123,24 +123,26 @@ const PATTERNS: &[(&str, ClauseBuilder)] = &[
     ("?leader propose|proposes|commit|commits two entries|commands|proposals", |_| Propose(None, 2)),
     ("?leader propose|proposes|commit|commits three entries|commands|proposals", |_| Propose(None, 3)),
     ("?leader propose|proposes|commit|commits # entries|commands|proposals", |args| Propose(None, args[0][0])),
-    ("propose #", |args| ProposeAtServerOrCount(args[0][0])),
+    ("propose #", |args| ProposeAmbiguous(args[0][0])),
     ("?leader propose|proposes # more ?entries|commands|proposals", |args| Propose(None, args[0][0])),
     ("propose one|another more|entry ?entry", |_| Propose(None, 1)),
-    ("campaign # stale|short|shorter|outdated|old log", |args| CampaignStale(args[0][0])),
-    ("# campaigns stale|short|shorter|outdated|old log", |args| CampaignStale(args[0][0])),
+    ("campaign # stale|short|shorter|outdated|old log", |args| CampaignWithStaleLog(args[0][0])),
+    ("# campaigns stale|short|shorter|outdated|old log", |args| CampaignWithStaleLog(args[0][0])),
     ("campaign # while # leads|leader / # campaigns while # leads|leader", |args| CampaignAgainstLeader(args[0][0])),
     ("mark|set|put # ?as ?unreachable|probe|probing|probes ?probe|probing ?state", |args| Unreachable(args[0].clone())),
     ("# goes|moves|falls|put ?back probe|probing ?state", |args| Unreachable(args[0].clone())),
     ("leader compacts ?whole|entire|everything|all|log ?log ?up ?last|latest|commit|committed|applied ?index", |_| {
-        CompactPast(None)
+        CompactPastFollower(None)
     }),
     ("# proposes|commits ?one|entry|command ?entry|command|proposal", |args| Propose(Some(args[0][0]), 1)),
     ("# proposes|commits two entries|commands|proposals", |args| Propose(Some(args[0][0]), 2)),
     ("# proposes|commits three entries|commands|proposals", |args| Propose(Some(args[0][0]), 3)),
     ("# proposes|commits # entries|commands|proposals", |args| Propose(Some(args[0][0]), args[1][0])),
-    ("?leader propose|proposes|commit|commits ?one ?entry|command without #+", |args| ProposeWithout(1, args[0].clone())),
-    ("?leader propose|proposes|commit|commits # entries|commands without #+", |args| ProposeWithout(args[0][0], args[1].clone())),
-    ("# falls|fell|lags|lagging|stale|behind ?behind|log ?log", |args| ProposeWithout(1, args[0].clone())),
+    ("?leader propose|proposes|commit|commits ?one ?entry|command without #+", |args| ProposeExcluding(1, args[0].clone())),
+    ("?leader propose|proposes|commit|commits # entries|commands without #+", |args| {
+        ProposeExcluding(args[0][0], args[1].clone())
+    }),
+    ("# falls|fell|lags|lagging|stale|behind ?behind|log ?log", |args| ProposeExcluding(1, args[0].clone())),
     ("stabilize|stabilise ?all|everything / deliver all|everything ?messages", |_| Stabilize),
     ("applied|committed|settle|settles", |_| Stabilize),
     ("stabilize|stabilise #+ ?only", |args| DeliverAmong(args[0].clone())),
@@ -155,7 +157,7 @@ const PATTERNS: &[(&str, ClauseBuilder)] = &[
     ("?partition heal|heals|healed", |_| Heal(Vec::new())),
     ("reconnect|heal #+ / #+ returns|return|reconnects|reconnect|rejoins|rejoin|heals", |args| Heal(args[0].clone())),
     ("#+ ?becomes slow", |args| DelayMessages(args[0].clone())),
-    ("#+ forgets|forget ?leader / forget leader #+", |args| ForgetLeader(args[0].clone())),
+    ("#+ forgets|forget ?leader / forget leader #+", |args| ExpireLeaderContact(args[0].clone())),
     ("?leader report|reports #+ ?as unreachable / # ?reported ?as unreachable", |args| Unreachable(args[0].clone())),
     ("promote ?learner|learners #+", |args| AddVoters(args[0].clone())),
     ("# promotes ?learner|learners #+", |args| AddVoters(args[1].clone())),
@@ -182,16 +184,16 @@ const PATTERNS: &[(&str, ClauseBuilder)] = &[
     }),
     ("replace # #", |args| Replace(args[0].clone(), args[1].clone())),
     ("?implicit|explicit|auto ?joint change|confchange removing ?leader #+", |args| Remove(args[0].clone())),
-    ("only #+ knows|know|hears|hear|learns|learn ?it|so", |args| InformOnly(args[0].clone())),
+    ("only #+ knows|know|hears|hear|learns|learn ?it|so", |args| ReplicateConfigurationTo(args[0].clone())),
     ("transfer|transfers ?leadership|leader #", |args| Transfer(args[0][0])),
     ("transfer ?leadership|leader # # / # transfers ?leadership #", |args| Transfer(args[1][0])),
     ("?leader leave|leaves|left joint ?configuration|config|state ?automatically|auto|implicitly", |_| LeaveJoint),
     ("auto|implicit|automatic leave", |_| LeaveJoint),
-    ("leader|leaders compacts|compact ?below|past|beyond ?next ?index ?slow|lagging ?follower", |_| CompactPast(None)),
-    ("# compacts|compact ?log ?below|past|beyond ?next ?index slow|lagging follower", |_| CompactPast(None)),
-    ("leader compacts ?log ?below|past|beyond ?next ?index #", |args| CompactPast(Some(args[0][0]))),
-    ("# missed|misses message|messages carried|carrying|carries commit ?index", |args| MissedCommit(args[0][0])),
-    ("# missed|misses commit ?index", |args| MissedCommit(args[0][0])),
+    ("leader|leaders compacts|compact ?below|past|beyond ?next ?index ?slow|lagging ?follower", |_| CompactPastFollower(None)),
+    ("# compacts|compact ?log ?below|past|beyond ?next ?index slow|lagging follower", |_| CompactPastFollower(None)),
+    ("leader compacts ?log ?below|past|beyond ?next ?index #", |args| CompactPastFollower(Some(args[0][0]))),
+    ("# missed|misses message|messages carried|carrying|carries commit ?index", |args| CommitWithoutNotifying(args[0][0])),
+    ("# missed|misses commit ?index", |args| CommitWithoutNotifying(args[0][0])),
 ];
 
 pub(super) fn parse_clauses(text: &str) -> CaseResult<Vec<Clause>> {

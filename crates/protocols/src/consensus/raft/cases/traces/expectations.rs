@@ -46,7 +46,7 @@ impl ScriptRun {
             }
             result.map_err(|error| format!("expect {key:?}: {error}"))?;
         }
-        expect.text("note")?;
+        expect.mark_read("note");
         expect.check_all_read()
     }
 
