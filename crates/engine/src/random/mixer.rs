@@ -27,11 +27,13 @@ pub(crate) const fn wide_multiply(a: u64, b: u64) -> u128 {
 const fn multiply_by_halves(a: u64, b: u64) -> u128 {
     const LOW_HALF: u64 = u32::MAX as u64;
     let (a_low, a_high, b_low, b_high) = (a & LOW_HALF, a >> 32, b & LOW_HALF, b >> 32);
-    // No sum overflows, because a product of two halves leaves room for two more halves.
-    let first_cross = a_high * b_low + ((a_low * b_low) >> 32);
-    let second_cross = a_low * b_high + (first_cross & LOW_HALF);
-    let high = a_high * b_high + (first_cross >> 32) + (second_cross >> 32);
-    (high as u128) << 64 | a.wrapping_mul(b) as u128
+    let (low, first_cross) = (a.wrapping_mul(b), a_high * b_low);
+    // The sum cannot overflow, because a product of two halves leaves room for two more halves.
+    let middle = a_low * b_high + (first_cross & LOW_HALF);
+    // The carry is inferred from `low`. LLVM would recognise the textbook method, and replace it with the slow call.
+    let carry = ((low >> 32) < (middle & LOW_HALF)) as u64;
+    let high = a_high * b_high + (first_cross >> 32) + (middle >> 32) + carry;
+    (high as u128) << 64 | low as u128
 }
 
 /// The exclusive or of the two halves of the 128-bit product.
