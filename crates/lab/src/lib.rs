@@ -1,5 +1,5 @@
 //! Parses scenarios into validated [`plan::Plan`]s, runs them and checks the results against the scenario's expectations. This
-//! crate does no I/O and uses no threads or clocks: callers pass in bytes and receive plain data.
+//! crate opens no files and uses no threads or clocks: callers pass in bytes, and storage for large results.
 
 pub mod arithmetic;
 pub mod compare;

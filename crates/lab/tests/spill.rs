@@ -148,3 +148,12 @@ fn a_failing_file_gives_an_error_instead_of_a_report() {
         assert_eq!(error.as_deref(), Some("the disk failed"), "access {fails_from} of {access_count}");
     }
 }
+
+#[test]
+fn summarise_names_the_failing_seed_if_seeds_are_left_out() {
+    let plan = parse_valid(SCENARIO);
+    let mut runs = [1, 5].map(|seed| run_seed_result(&plan, seed).unwrap());
+    let (_, messages) = runs[1].metrics.iter_mut().find(|(name, _)| *name == "messages.total").unwrap();
+    *messages = Some(1_000.0);
+    assert_eq!(summarise(&plan, &runs, StoppingRule::FixedSample).first_failed_seed, Some(5));
+}

@@ -8,7 +8,7 @@
 
 /// Buckets with fewer entries than this on average are widened, even if that causes late entries.
 const MEAN_ENTRIES_MIN: u64 = 8;
-/// Buckets with at most this many entries on average, late ones included, are never narrowed.
+/// Buckets with at most this many entries on average, late ones included, are not narrowed to avoid late entries.
 const SMALL_ENTRIES_MAX: u64 = 24;
 /// Larger buckets are narrowed if they get more late entries than this on average. One costs about as much as opening a bucket.
 const MEAN_LATE_ENTRIES_MAX: u64 = 3;

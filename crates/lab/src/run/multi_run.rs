@@ -55,13 +55,16 @@ pub struct OperationLatencies {
 pub fn summarise<'p>(plan: &'p Plan, runs: &[SeedResult], rule: StoppingRule) -> MultiRunReport<'p> {
     let mut accumulator = RunAccumulator::new(plan, usize::MAX, io::empty());
     let added = runs.iter().try_for_each(|run| accumulator.add_run(run.clone()));
-    added.and_then(|()| accumulator.summarise(rule)).expect("results that stay in memory cause no I/O error")
+    let report = added.and_then(|()| accumulator.summarise(rule)).expect("results that stay in memory cause no I/O error");
+    // Unlike the accumulator, this function names the right seed even if the caller has left some out.
+    let (_, first_failed_seed) = overall_verdict(plan, |index| runs[index].seed, &report.expectations, &report.checks);
+    MultiRunReport { first_failed_seed, ..report }
 }
 
 /// Returns the overall verdict, and the lowest seed that contributes to a failure.
 pub(super) fn overall_verdict(
     plan: &Plan,
-    first_seed: u64,
+    seed_of_run: impl Fn(usize) -> u64,
     expectations: &[ExpectationVerdict],
     checks: &[CheckSummary],
 ) -> (VerdictStatus, Option<u64>) {
@@ -71,7 +74,7 @@ pub(super) fn overall_verdict(
     let verdict = combine_statuses(statuses.chain(required_checks().map(|check| check.standing)));
     let check_failure_seeds = required_checks().filter_map(|check| check.first_failed_seed);
     let failed = expectations.iter().filter(|verdict| verdict.standing == VerdictStatus::Failed);
-    let expectation_failure_seeds = failed.filter_map(|verdict| verdict.first_failed).map(|index| first_seed + index as u64);
+    let expectation_failure_seeds = failed.filter_map(|verdict| verdict.first_failed).map(seed_of_run);
     (verdict, check_failure_seeds.chain(expectation_failure_seeds).min())
 }
 
