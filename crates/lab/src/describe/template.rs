@@ -135,8 +135,14 @@ fn write_expectation(text: &mut String, protocol: &Protocol, check: &str, line_p
 fn write_comment(text: &mut String, indent: &str, description: &str) {
     let mut line = format!("# {indent}");
     let prefix_length = line.len();
-    for word in description.split_whitespace() {
-        if line.len() > prefix_length && line.chars().count() + 1 + word.chars().count() > 80 {
+    let words: Vec<&str> = description.split_whitespace().collect();
+    for (index, word) in words.iter().enumerate() {
+        // A line that began with `key =` would look like a commented-out option, so a key stays with the word before it.
+        let key_width = match words[index + 1..] {
+            [key, "=", ..] => 1 + key.chars().count(),
+            _ => 0,
+        };
+        if line.len() > prefix_length && line.chars().count() + 1 + word.chars().count() + key_width > 80 {
             *text += &format!("{}\n", line.trim_end());
             line.truncate(prefix_length);
         }
