@@ -113,7 +113,7 @@ pub enum Message {
     #[kind(recovery)]
     CatchUp(Slot),
     /// The response to `CatchUp`: the snapshot if the first requested slot has been compacted, and consecutive chosen proposals.
-    #[kind(recovery)]
+    #[kind("caught-up", recovery)]
     CatchUpResponse { snapshot: Option<SharedSnapshot>, chosen: Proposals },
 }
 
