@@ -1,5 +1,5 @@
-//! Golden tests of digests, names, the README's sample report and the schema files. A digest is a hash of everything that happened in a
-//! run. `golden-digests.txt` lists one per scenario, which must be the same in debug and release builds and on all platforms.
+//! Golden tests of digests, names, the README's sample report and the schema files. A digest is a hash of everything that
+//! happened in a run. `golden-digests.txt` lists one per scenario, which must be the same in all builds and on all platforms.
 //! `QUORATE_BLESS=1 cargo test -p quorate --test golden` updates the files. Say in the commit message why digests changed.
 
 mod common;
