@@ -14,3 +14,7 @@ mod rumors;
 mod script;
 mod three_phase;
 mod two_phase;
+
+/// The command's allocator. With the system's, these tests spend a tenth of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
