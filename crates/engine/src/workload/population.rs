@@ -201,10 +201,11 @@ impl Backoff {
     pub(crate) fn delay_before(&self, attempt: u32, draw: u64) -> Nanos {
         let mut wait = u128::from(self.initial.min(self.max));
         for _ in 2..attempt {
-            if wait == 0 || wait >= u128::from(self.max) || self.factor == 1_000 {
+            let next = (wait * u128::from(self.factor) / 1_000).min(u128::from(self.max));
+            if next == wait || wait == u128::from(self.max) {
                 break; // the wait no longer changes
             }
-            wait = (wait * u128::from(self.factor) / 1_000).min(u128::from(self.max));
+            wait = next;
         }
         let wait = wait as Nanos;
         if !self.jitter {
