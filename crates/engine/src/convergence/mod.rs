@@ -1,20 +1,22 @@
 //! Determines whether and when the replicas converged. Every replica *publishes* (reports to the engine) a digest of its
-//! replicated state, and the replicas *agree* if all digests are equal; counting the digests takes O(1) per event. Agreement is
+//! replicated state, and the replicas *agree* if all digests are equal; testing that takes O(1) per event. Agreement is
 //! not enough, because a constant digest always agrees. The replicas have *converged* if, in addition, every live replica *holds*
 //! (has applied) every acknowledged update or a later update that replaced it, and both conditions stay true. [`UpdateGuarantee`]
 //! relaxes the second condition for weaker protocols. Checks, metrics and reports all use the resulting [`ConvergenceOutcome`].
 
+mod agreement;
 mod curves;
 mod outcome;
 #[cfg(test)]
 mod tests;
 mod updates;
 
-use crate::collections::HashMap;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::time::{Nanos, Time};
+use agreement::Agreement;
 pub use curves::CURVES_KEPT;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
+use std::collections::BTreeSet;
 use updates::UpdateTracker;
 
 #[doc(hidden)]
@@ -39,9 +41,7 @@ pub(crate) struct Convergence {
     participation: Vec<Participation>,
     /// The latest digest of each node. Empty until a replica publishes one.
     published_digests: Vec<Option<u64>>,
-    /// The number of replicas that currently publish each digest.
-    digest_counts: HashMap<u64, u32>,
-    publishing_replicas: u32,
+    agreement: Agreement,
     updates: UpdateTracker,
     /// When the replicas last became converged; `None` while they are not converged.
     converged_since: Option<Time>,
@@ -64,8 +64,7 @@ impl Convergence {
             round_length,
             participation: vec![Participation::Live; nodes as usize],
             published_digests: Vec::new(),
-            digest_counts: HashMap::default(),
-            publishing_replicas: 0,
+            agreement: Agreement::default(),
             updates: UpdateTracker::new(nodes, round_length, guarantee),
             converged_since: None,
             last_heal: None,
@@ -85,9 +84,7 @@ impl Convergence {
         if previous == Some(digest) {
             return;
         }
-        self.remove_digest(previous);
-        self.publishing_replicas += u32::from(previous.is_none());
-        *self.digest_counts.entry(digest).or_insert(0) += 1;
+        self.agreement.replace(previous, Some(digest));
         self.update_convergence(now);
     }
 
@@ -126,15 +123,15 @@ impl Convergence {
         if let (Some(old), Some(new)) = (self.updates.index_of(old), self.updates.index_of(new)) {
             self.updates.supersede(now, node, old, new);
             self.record_holder(now, node, new);
-            self.update_convergence(now);
         }
     }
 
+    #[inline]
     fn record_holder(&mut self, now: Time, node: NodeId, index: u32) {
         if self.participation[node.index()] != Participation::Excluded {
             self.updates.record_holder(now, node, index);
-            self.update_convergence(now);
         }
+        self.update_convergence(now);
     }
 
     /// Records that a replica crashed or withdrew, so that it no longer holds any update.
@@ -144,9 +141,7 @@ impl Convergence {
         }
         self.participation[node.index()] = Participation::Absent;
         if let Some(published) = self.published_digests.get_mut(node.index()) {
-            let digest = published.take();
-            self.publishing_replicas -= u32::from(digest.is_some());
-            self.remove_digest(digest);
+            self.agreement.replace(published.take(), None);
         }
         self.updates.remove_replica(now, node);
         self.update_convergence(now);
@@ -195,7 +190,7 @@ impl Convergence {
             after_heal: self.last_heal.and_then(|heal| self.converged_since.map(|since| since.since(heal))),
             rounds: time.map(|time| time.div_ceil(self.round_length)),
             live: self.updates.live_replicas,
-            states: self.digest_counts.len() as u32,
+            states: self.count_states(),
             unacknowledged: count(|update| !update.acknowledged),
             missing: self.updates.missing_count,
             lost: count(|update| update.lost && update.acknowledged),
@@ -204,13 +199,12 @@ impl Convergence {
         }
     }
 
-    fn remove_digest(&mut self, digest: Option<u64>) {
-        let Some(digest) = digest else { return };
-        let count = self.digest_counts.get_mut(&digest).expect("every published digest is counted");
-        *count -= 1;
-        if *count == 0 {
-            self.digest_counts.remove(&digest);
+    /// The number of different digests that the replicas publish.
+    fn count_states(&self) -> u32 {
+        if self.agreement.unanimous_count() > 0 {
+            return 1;
         }
+        self.published_digests.iter().flatten().collect::<BTreeSet<_>>().len() as u32
     }
 
     /// Updates `converged_since`. Missing updates prevent convergence only under [`UpdateGuarantee::All`].
@@ -218,7 +212,7 @@ impl Convergence {
     fn update_convergence(&mut self, now: Time) {
         let UpdateTracker { guarantee, live_replicas, missing_count, .. } = self.updates;
         let has_required_updates = missing_count == 0 || guarantee != UpdateGuarantee::All;
-        let is_converged = self.digest_counts.len() == 1 && self.publishing_replicas == live_replicas && has_required_updates;
+        let is_converged = (self.agreement.unanimous_count() == live_replicas) & (live_replicas > 0) & has_required_updates;
         if is_converged != self.converged_since.is_some() {
             self.converged_since = is_converged.then_some(now);
         }

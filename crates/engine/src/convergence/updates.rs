@@ -21,7 +21,8 @@ pub(super) struct UpdateTracker {
     holder_bits: Vec<u64>,
     words_per_update: usize,
     curves: CoverageCurves,
-    index_of_update: HashMap<UpdateId, u32>,
+    /// Keyed by [`map_key`].
+    index_of_update: HashMap<u64, u32>,
     /// Indexed by `OpId`: the head of a linked list of the operation's updates, newest first.
     last_update_of_operation: Vec<Option<u32>>,
 }
@@ -59,6 +60,12 @@ impl TrackedUpdate {
     }
 }
 
+/// An update's id as one word, which is faster to hash and compare.
+#[inline]
+fn map_key(update: UpdateId) -> u64 {
+    u64::from(update.origin.0) << 32 | u64::from(update.number)
+}
+
 impl UpdateTracker {
     pub(super) fn new(nodes: u32, round_length: Nanos, guarantee: UpdateGuarantee) -> UpdateTracker {
         UpdateTracker {
@@ -76,7 +83,7 @@ impl UpdateTracker {
 
     /// Returns the index of an update, or `None` for the protocol's internal updates, which are not tracked.
     pub(super) fn index_of(&self, update: UpdateId) -> Option<u32> {
-        self.index_of_update.get(&update).copied()
+        self.index_of_update.get(&map_key(update)).copied()
     }
 
     pub(super) fn last_accepted_at(&self) -> Option<Time> {
@@ -89,7 +96,7 @@ impl UpdateTracker {
     /// Returns the earlier operation if the update already belongs to a different operation.
     pub(super) fn accept(&mut self, now: Time, operation: OpId, update: UpdateId) -> Result<u32, OpId> {
         let index = self.updates.len() as u32;
-        match self.index_of_update.entry(update) {
+        match self.index_of_update.entry(map_key(update)) {
             Entry::Vacant(vacant) => vacant.insert(index),
             Entry::Occupied(known) => {
                 let first_operation = self.updates[*known.get() as usize].operation;
@@ -143,7 +150,9 @@ impl UpdateTracker {
         if is_being_created && old < new {
             replacement.overwritten.get_or_insert(old);
         }
-        self.modify(old, |tracked| _ = tracked.successor.get_or_insert(new));
+        if self.updates[old as usize].successor.is_none() {
+            self.modify(old, |tracked| tracked.successor = Some(new));
+        }
         if self.updates[old as usize].required {
             self.mark_required(new);
         }
@@ -165,13 +174,19 @@ impl UpdateTracker {
         }
     }
 
+    #[inline]
     pub(super) fn record_holder(&mut self, now: Time, node: NodeId, index: u32) {
         let (word, bit) = self.holder_bit(node, index);
         if self.holder_bits[word] & bit == 0 {
             self.holder_bits[word] |= bit;
-            self.modify(index, |tracked| tracked.holders += 1);
-            self.record_holder_change(now, index, 1);
+            self.count_new_holder(now, index);
         }
+    }
+
+    #[inline(never)]
+    fn count_new_holder(&mut self, now: Time, index: u32) {
+        self.modify(index, |tracked| tracked.holders += 1);
+        self.record_holder_change(now, index, 1);
     }
 
     /// Records that a replica crashed or stopped being a replica, so that it no longer holds any update.
@@ -200,6 +215,7 @@ impl UpdateTracker {
         (index as usize * self.words_per_update + node.index() / 64, 1 << (node.index() % 64))
     }
 
+    #[inline(always)]
     fn record_holder_change(&mut self, now: Time, index: u32, delta: i64) {
         self.curves.record(index as usize, now.since(self.updates[index as usize].accepted_at), delta);
     }
