@@ -27,8 +27,14 @@ impl Server {
     }
 
     /// Starts a job that takes this long at normal speed. Returns when it will end if nothing changes.
+    #[inline]
     pub(crate) fn start_job(&mut self, now: Time, duration: Nanos) -> Time {
         self.remaining_work = u128::from(duration) << FRACTION_BITS;
+        // This spares a division of 128 bits.
+        if self.slowdown_permille == NORMAL_PERMILLE {
+            self.working_since = Some(now);
+            return now + duration;
+        }
         self.resume(now)
     }
 
@@ -48,6 +54,12 @@ impl Server {
         self.remaining_work =
             self.remaining_work.saturating_sub(work_done.checked_div(self.slowdown_permille.into()).unwrap_or(u128::MAX));
         work_time
+    }
+
+    /// Ends the job, whether or not work remains.
+    #[inline]
+    pub(crate) fn end_job(&mut self) {
+        (self.working_since, self.remaining_work) = (None, 0);
     }
 
     /// How long the server has worked since the last interruption.

@@ -143,6 +143,7 @@ impl<R: Wire> Disk<R> {
     }
 
     /// The durable records from index `start` on, excluding a torn record.
+    #[inline]
     pub(crate) fn durable_since(&self, start: usize) -> &[R] {
         let intact = self.durable_count as usize - usize::from(self.has_torn_tail());
         &self.records[start.min(intact)..intact]

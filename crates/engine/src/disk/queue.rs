@@ -33,12 +33,14 @@ impl SyncQueue {
     }
 
     /// Enqueues a write. Returns `true` if the disk was idle, in which case the caller must start the write.
+    #[inline]
     pub(crate) fn push(&mut self, write: PendingSync) -> bool {
         self.writes.push_back(write);
         self.writes.len() == 1
     }
 
     /// Starts the front write and returns its queueing delay.
+    #[inline]
     pub(crate) fn start_first(&mut self, now: Time) -> Option<Nanos> {
         let first_write = self.writes.front()?;
         self.current_done_at = self.server.start_job(now, first_write.duration);
@@ -46,16 +48,18 @@ impl SyncQueue {
     }
 
     /// Returns the write in progress and its completion time.
+    #[inline]
     pub(crate) fn current(&self) -> Option<(PendingSync, Time)> {
         self.writes.front().map(|first| (*first, self.current_done_at))
     }
 
     /// Dequeues the write in progress if it completes at `now`. Returns `None` for a stale completion event.
+    #[inline]
     pub(crate) fn finish(&mut self, now: Time) -> Option<PendingSync> {
         if self.current_done_at != now {
             return None;
         }
-        self.server.pause(now);
+        self.server.end_job();
         self.writes.pop_front()
     }
 
@@ -78,6 +82,6 @@ impl SyncQueue {
     /// Removes all writes but keeps the current slowdown.
     pub(super) fn clear(&mut self) {
         self.writes.clear();
-        self.server.pause(self.current_done_at);
+        self.server.end_job();
     }
 }
