@@ -15,6 +15,7 @@ use crate::id::{NodeId, OpId, UpdateId};
 use crate::network::Links;
 use crate::signature::Signatures;
 use crate::time::{Nanos, Time};
+use std::mem::ManuallyDrop;
 
 /// An action that a handler requests from the simulator. Effects are applied in the order in which they were pushed.
 // An explicit tag is faster to match than one that the compiler hides in the message.
@@ -95,6 +96,17 @@ pub struct Context<'a, A: Actor> {
 }
 
 impl<'a, A: Actor> Context<'a, A> {
+    /// Adds an effect. `Vec::push` alone would have to drop the effect if growing panics, so the compiler would build the effect on
+    /// the stack and copy it. This way, it writes the fields directly into the list.
+    #[inline(always)]
+    fn push(&mut self, effect: Effect<A>) {
+        let effect = ManuallyDrop::new(effect);
+        while self.effects.len() == self.effects.capacity() {
+            grow(self.effects);
+        }
+        self.effects.push(ManuallyDrop::into_inner(effect));
+    }
+
     /// The node that runs the handler.
     pub fn node(&self) -> NodeId {
         self.node
@@ -169,25 +181,25 @@ impl<'a, A: Actor> Context<'a, A> {
     /// neighbour, other replicas relay the message, and each hop counts as a message. Without a path, the message is lost.
     #[inline]
     pub fn send(&mut self, to: NodeId, message: A::Message) {
-        self.effects.push(Effect::Send(to, message));
+        self.push(Effect::Send(to, message));
     }
 
     /// Sends a message to the given replicas, skipping this node. In a mesh, each recipient gets a separate message; otherwise
     /// the message crosses each necessary link of the shortest-path tree once.
     pub fn multicast(&mut self, to: impl IntoIterator<Item = NodeId>, message: A::Message) {
         self.effects.extend(to.into_iter().map(Effect::AddRecipient));
-        self.effects.push(Effect::Multicast(message));
+        self.push(Effect::Multicast(message));
     }
 
     /// Sends a message to every other replica. It is routed like a [`Context::multicast`].
     pub fn broadcast(&mut self, message: A::Message) {
-        self.effects.push(Effect::Broadcast(message));
+        self.push(Effect::Broadcast(message));
     }
 
     /// Arms `timer` to fire `delay` ns from now on the monotonic clock. If it is armed, its deadline moves.
     #[inline]
     pub fn set_timer(&mut self, timer: A::Timer, delay: Nanos) {
-        self.effects.push(Effect::SetTimer(timer, delay, delay));
+        self.push(Effect::SetTimer(timer, delay, delay));
     }
 
     /// Arms `timer` as [`Context::set_timer`] does, with a delay drawn uniformly from `low..=high` ns.
@@ -197,50 +209,50 @@ impl<'a, A: Actor> Context<'a, A> {
     #[inline]
     pub fn set_timer_within(&mut self, timer: A::Timer, low: Nanos, high: Nanos) {
         assert!(low <= high, "the timer's minimum delay ({low} ns) exceeds its maximum ({high} ns)");
-        self.effects.push(Effect::SetTimer(timer, low, high));
+        self.push(Effect::SetTimer(timer, low, high));
     }
 
     /// Disarms `timer`.
     pub fn cancel_timer(&mut self, timer: A::Timer) {
-        self.effects.push(Effect::CancelTimer(timer));
+        self.push(Effect::CancelTimer(timer));
     }
 
     /// Appends a record to the node's log. It is durable only after a [`Context::sync`] that includes it has completed.
     pub fn append(&mut self, record: A::Record) {
-        self.effects.push(Effect::Append(record));
+        self.push(Effect::Append(record));
     }
 
     /// Forces all appended records to disk, like `fsync`. [`Actor::synced`] is called on completion.
     pub fn sync(&mut self) {
-        self.effects.push(Effect::Sync);
+        self.push(Effect::Sync);
     }
 
     /// Responds to an operation. The response causally depends on both this handler and the operation's request.
     pub fn reply(&mut self, operation: OpId, response: A::Response) {
-        self.effects.push(Effect::Reply(operation, response));
+        self.push(Effect::Reply(operation, response));
     }
 
     /// Refuses an operation: it did not take effect and never will.
     pub fn refuse(&mut self, operation: OpId) {
-        self.effects.push(Effect::Refuse(operation));
+        self.push(Effect::Refuse(operation));
     }
 
     /// Tells a client to contact another replica. The operation did not and will not take effect here. A client follows only a
     /// limited number of redirects per attempt; after that the attempt fails.
     pub fn redirect(&mut self, operation: OpId, to: NodeId) {
-        self.effects.push(Effect::Redirect(operation, to));
+        self.push(Effect::Redirect(operation, to));
     }
 
     /// Stops this node as if it had crashed, until the simulator restarts it. Later effects of this handler are discarded.
     pub fn halt(&mut self) {
-        self.effects.push(Effect::Halt);
+        self.push(Effect::Halt);
     }
 
     /// Reports a digest (hash) of this replica's state to the convergence check; no message is sent. Call this whenever the
     /// replicated state changes. Replicas agree if their latest digests are equal.
     #[inline]
     pub fn report_digest(&mut self, digest: u64) {
-        self.effects.push(Effect::Publish(digest));
+        self.push(Effect::Publish(digest));
     }
 
     /// Reports that the client's `operation` created `update`, and that this replica has applied it. Once the client has its
@@ -250,44 +262,44 @@ impl<'a, A: Actor> Context<'a, A> {
     /// Reusing an update for a different operation violates [`crate::monitor::UNIQUE_UPDATES`], and only the first operation
     /// counts. A replica that could forget the update's number in a crash must therefore make that number durable first.
     pub fn report_accepted(&mut self, operation: OpId, update: UpdateId) {
-        self.effects.push(Effect::Accept(operation, update));
+        self.push(Effect::Accept(operation, update));
     }
 
     /// Reports to the convergence check that this replica has applied `update`. Call this when an update arrives from another
     /// replica, and again after recovery, because a crash clears these reports. `update` must have been [accepted](Self::report_accepted).
     #[inline]
     pub fn report_applied(&mut self, update: UpdateId) {
-        self.effects.push(Effect::Holds(update.origin, update.number, update.number));
+        self.push(Effect::Holds(update.origin, update.number, update.number));
     }
 
     /// Calls [`Context::report_applied`] for the updates `first..=last` of `origin`.
     pub fn report_applied_range(&mut self, origin: NodeId, first: u32, last: u32) {
         if first <= last {
-            self.effects.push(Effect::Holds(origin, first, last));
+            self.push(Effect::Holds(origin, first, last));
         }
     }
 
     /// Reports that `new` overwrote `old` in this replica's state, as a later write to a register does. The convergence check
     /// then expects `new` instead of `old`. If the author of `old` had already seen `new`, `old` counts as a lost update.
     pub fn report_superseded(&mut self, old: UpdateId, new: UpdateId) {
-        self.effects.push(Effect::Supersede(old, new));
+        self.push(Effect::Supersede(old, new));
     }
 
     /// Announces an event of the protocol, such as "elected in term 4"; no message is sent. The [monitor](Actor::Monitor) checks
     /// the fact at once, faults can be triggered by it, and reports and traces show it.
     pub fn fact(&mut self, fact: A::Fact) {
-        self.effects.push(Effect::Fact(fact));
+        self.push(Effect::Fact(fact));
     }
 
     /// Excludes this replica from the convergence check until its next [`Context::report_digest`]. Call this while it is not a member.
     pub fn exclude_from_convergence(&mut self) {
-        self.effects.push(Effect::Withdraw);
+        self.push(Effect::Withdraw);
     }
 
     /// Makes the remaining effects of this handler causally depend on the request of `operation`, so that its message delays are
     /// counted. Call this when resuming an operation that had to wait. [`Context::reply`] does so automatically.
     pub fn attribute_to(&mut self, operation: OpId) {
-        self.effects.push(Effect::AddCause(operation));
+        self.push(Effect::AddCause(operation));
     }
 
     /// Runs a handler of an embedded actor and adds its effects to this actor's, in order.
@@ -325,13 +337,17 @@ impl<'a, A: Actor> Context<'a, A> {
             signatures: self.signatures,
             effects,
         });
-        for effect in effects.drain(..) {
-            if let Some(effect) = wrap_effect::<A, B>(effect) {
-                self.effects.push(effect);
-            }
+        if !effects.is_empty() {
+            effects.drain(..).filter_map(wrap_effect::<A, B>).for_each(|effect| self.push(effect));
         }
         result
     }
+}
+
+#[cold]
+#[inline(never)]
+fn grow<T>(list: &mut Vec<T>) {
+    list.reserve(1);
 }
 
 /// An actor that embeds another actor, and converts the inner actor's messages, timers, records and facts to its own types. The

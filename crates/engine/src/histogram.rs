@@ -16,16 +16,18 @@ pub struct Histogram {
     // histogram therefore allocates nothing, and histograms with equal counts have equal vectors, as the derived `Eq` requires.
     buckets: Vec<u64>,
     longest: Nanos,
+    /// The number of values that are in [`EXACT_AS_FLOAT`] and at most `longest`. One comparison then selects the fast path.
+    fast_values: u64,
 }
 
 impl Histogram {
     pub fn new() -> Histogram {
-        Histogram { buckets: Vec::new(), longest: 0 }
+        Histogram { buckets: Vec::new(), longest: 0, fast_values: 0 }
     }
 
     #[inline(always)]
     pub fn record(&mut self, value: Nanos) {
-        if value > self.longest || !EXACT_AS_FLOAT.contains(&value) {
+        if value.wrapping_sub(EXACT_AS_FLOAT.start) >= self.fast_values {
             return self.record_slow_path(value);
         }
         self.buckets[bucket_via_float(value)] += 1;
@@ -34,16 +36,24 @@ impl Histogram {
     #[cold]
     #[inline(never)]
     fn record_slow_path(&mut self, value: Nanos) {
-        self.longest = self.longest.max(value);
-        self.buckets.resize((bucket_of(self.longest) + 1).next_multiple_of(GROWTH_STEP_BUCKETS), 0);
-        self.buckets[bucket_of(value)] += 1;
+        self.raise_longest(value);
+        let bucket = bucket_of(value);
+        if bucket >= self.buckets.len() {
+            self.buckets.resize((bucket + 1).next_multiple_of(GROWTH_STEP_BUCKETS), 0);
+        }
+        self.buckets[bucket] += 1;
     }
 
     /// Merges the values of `other` into this histogram.
     pub fn add(&mut self, other: &Histogram) {
         self.buckets.resize(self.buckets.len().max(other.buckets.len()), 0);
         self.buckets.iter_mut().zip(&other.buckets).for_each(|(total, count)| *total += count);
-        self.longest = self.longest.max(other.longest);
+        self.raise_longest(other.longest);
+    }
+
+    fn raise_longest(&mut self, value: Nanos) {
+        self.longest = self.longest.max(value);
+        self.fast_values = self.longest.saturating_add(1).min(EXACT_AS_FLOAT.end).saturating_sub(EXACT_AS_FLOAT.start);
     }
 
     pub fn count(&self) -> u64 {
@@ -82,7 +92,12 @@ impl WaitTimes {
         (count > 0).then(|| self.total as f64 / 1e9 / count as f64)
     }
 
+    #[inline]
     pub fn record(&mut self, wait: Nanos) {
+        // Most items do not wait.
+        if let (0, Some(count)) = (wait, self.spread.buckets.first_mut()) {
+            return *count += 1;
+        }
         self.spread.record(wait);
         self.longest = self.longest.max(wait);
         self.total += u128::from(wait);

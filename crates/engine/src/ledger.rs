@@ -3,6 +3,7 @@
 //! of a chain of messages), and hashes each node's events for the run's digest. [`NullObserver`] ignores everything.
 
 use crate::actor::{MessageKind, MessagePurpose};
+use crate::hint::cold_path;
 use crate::histogram::Histogram;
 use crate::queue::Key;
 use crate::random::mix;
@@ -201,10 +202,12 @@ pub struct Ledger {
     kinds: Vec<MessageKind>,
     /// Class names, indexed by [`LinkClass`].
     classes: Vec<String>,
-    /// Indexed by `kind * classes.len() + class`.
-    counts_by_kind_and_class: Vec<MessageCounts>,
-    /// Message delays in ns, by class. Empty for loopback and client links.
-    delays: Vec<Histogram>,
+    /// One row for each link class, in the order of [`Ledger::row_of`], with one entry for each kind.
+    counts: Vec<MessageCounts>,
+    /// Message delays in ns, for [`LinkClass::FIRST`]. Nearly all messages use that class, so it is stored apart from the others.
+    first_class_delays: Histogram,
+    /// Message delays in ns, by class. Empty for loopback and client links, and for the first class.
+    other_delays: Vec<Histogram>,
     pub forced_writes: u64,
     /// The length of the longest causal chain of messages.
     pub depth_max: u16,
@@ -223,8 +226,7 @@ impl Ledger {
 
     /// The counts of one kind of message, by link class.
     pub fn of(&self, kind: usize) -> impl Iterator<Item = (LinkClass, &MessageCounts)> + '_ {
-        let first_index = kind * self.classes.len();
-        self.classes().zip(&self.counts_by_kind_and_class[first_index..])
+        self.classes().map(move |class| (class, &self.row(class)[kind]))
     }
 
     pub fn classes(&self) -> impl Iterator<Item = LinkClass> + use<> {
@@ -237,18 +239,18 @@ impl Ledger {
 
     /// The counts of all messages over one link class.
     pub fn over(&self, class: LinkClass) -> MessageCounts {
-        self.counts_by_kind_and_class.iter().skip(usize::from(class.0)).step_by(self.classes.len()).copied().sum()
+        self.row(class).iter().copied().sum()
     }
 
     /// Delays of messages over one link class, including queueing, in ns. Empty for links to clients.
     pub fn delays_over(&self, class: LinkClass) -> &Histogram {
-        &self.delays[usize::from(class.0)]
+        if class == LinkClass::FIRST { &self.first_class_delays } else { &self.other_delays[usize::from(class.0)] }
     }
 
     /// Delays of messages between replicas, including queueing, in ns. Each hop of a relayed message counts separately.
     pub fn delays(&self) -> Histogram {
-        let mut total = Histogram::new();
-        self.delays.iter().for_each(|delays| total.add(delays));
+        let mut total = self.first_class_delays.clone();
+        self.other_delays.iter().for_each(|delays| total.add(delays));
         total
     }
 
@@ -263,16 +265,33 @@ impl Ledger {
 
     /// Equals `self.between_replicas().sent`, but does not sum the other counts.
     pub(crate) fn sent_between_replicas(&self) -> u64 {
-        let by_kind = self.kinds.iter().zip(self.counts_by_kind_and_class.chunks_exact(self.classes.len()));
-        let replica_kinds = by_kind.filter(|(kind, _)| kind.role != MessagePurpose::Client);
-        // These kinds never use the links to clients.
-        let first_class = usize::from(LinkClass::FIRST.0);
-        replica_kinds.map(|(_, by_class)| by_class[first_class..].iter().map(|counts| counts.sent).sum::<u64>()).sum()
+        let sent = |(kind, counts): (&MessageKind, &MessageCounts)| counts.sent * u64::from(kind.role != MessagePurpose::Client);
+        // The protocol's own kinds never use the links to clients.
+        let classes = self.classes().skip(LinkClass::FIRST.0.into());
+        classes.map(|class| self.kinds.iter().zip(self.row(class)).map(sent).sum::<u64>()).sum()
+    }
+
+    /// The classes between replicas come first, so that the most frequent class needs no multiplication.
+    #[inline]
+    fn row_of(&self, class: LinkClass) -> usize {
+        let first = usize::from(LinkClass::FIRST.0);
+        usize::from(class.0) + if class.joins_replicas() { 0 } else { self.classes.len() } - first
+    }
+
+    fn row(&self, class: LinkClass) -> &[MessageCounts] {
+        &self.counts[self.row_of(class) * self.kinds.len()..][..self.kinds.len()]
     }
 
     #[inline]
     fn counts_mut(&mut self, kind: usize, class: LinkClass) -> &mut MessageCounts {
-        &mut self.counts_by_kind_and_class[kind * self.classes.len() + usize::from(class.0)]
+        debug_assert!(kind < self.kinds.len(), "message kind {kind} is not one of the {} declared kinds", self.kinds.len());
+        let index = self.row_of(class) * self.kinds.len() + kind;
+        &mut self.counts[index]
+    }
+
+    #[inline]
+    fn delays_mut(&mut self, class: LinkClass) -> &mut Histogram {
+        if class == LinkClass::FIRST { &mut self.first_class_delays } else { &mut self.other_delays[usize::from(class.0)] }
     }
 }
 
@@ -289,8 +308,9 @@ impl Observer for Ledger {
         let mut names = vec!["local".to_string(), "client".to_string()];
         names.extend_from_slice(classes);
         Ledger {
-            counts_by_kind_and_class: vec![MessageCounts::default(); kinds.len() * names.len()],
-            delays: vec![Histogram::new(); names.len()],
+            counts: vec![MessageCounts::default(); kinds.len() * names.len()],
+            first_class_delays: Histogram::new(),
+            other_delays: vec![Histogram::new(); names.len()],
             classes: names,
             kinds,
             forced_writes: 0,
@@ -315,7 +335,7 @@ impl Observer for Ledger {
         if class.joins_replicas() {
             node.bytes += bytes;
             if let Some(delay) = delay {
-                self.delays[usize::from(class.0)].record(delay);
+                self.delays_mut(class).record(delay);
             }
         }
     }
@@ -323,7 +343,7 @@ impl Observer for Ledger {
     #[inline]
     fn on_duplicate(&mut self, kind: usize, class: LinkClass, delay: Nanos) {
         self.counts_mut(kind, class).duplicated += 1;
-        self.delays[usize::from(class.0)].record(delay);
+        self.delays_mut(class).record(delay);
     }
 
     fn on_relay(&mut self) {
@@ -347,6 +367,7 @@ impl Observer for Ledger {
     ) {
         self.counts_mut(kind, class).delivered += 1;
         if depth > self.depth_max {
+            cold_path();
             self.depth_max = depth;
         }
         // The time, the sender's rank (a permutation of its id) and its sequence number identify the message.
@@ -354,6 +375,7 @@ impl Observer for Ledger {
         node.chain = mix(node.chain ^ content(), key.time().wrapping_mul(TIME_MULTIPLIER) ^ source);
     }
 
+    #[inline]
     fn on_client_delivery(&mut self, kind: usize) {
         self.counts_mut(kind, LinkClass::CLIENT).delivered += 1;
     }

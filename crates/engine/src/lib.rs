@@ -19,6 +19,7 @@ pub mod disk;
 mod drivers;
 pub mod erased;
 pub mod fault;
+mod hint;
 pub mod histogram;
 pub mod id;
 pub mod latency;

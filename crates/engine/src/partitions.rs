@@ -28,6 +28,21 @@ pub(crate) struct Partitions {
     epoch: u8,
 }
 
+/// The nodes that one sender cannot reach.
+#[derive(Clone, Copy)]
+pub(crate) struct BlockedRecipients<'p> {
+    /// The class of each node. Empty if no partition is active.
+    classes: &'p [u8],
+    blocked_classes: u64,
+}
+
+impl BlockedRecipients<'_> {
+    #[inline(always)]
+    pub(crate) fn contains(self, node: NodeId) -> bool {
+        self.classes.get(node.index()).is_some_and(|class| self.blocked_classes.wrapping_shr(u32::from(*class)) & 1 != 0)
+    }
+}
+
 /// The greatest epoch that fits the six bits which an entry of the event queue has for it. 0 means no epoch.
 const EPOCH_MAX: u8 = 63;
 /// Follows [`EPOCH_MAX`], and equals no epoch that a message can carry.
@@ -63,9 +78,17 @@ impl Partitions {
     /// Whether a partition currently blocks messages from `from` to `to`.
     #[inline]
     pub(crate) fn blocks(&self, from: NodeId, to: NodeId) -> bool {
+        self.blocked_from(from).contains(to)
+    }
+
+    #[inline(always)]
+    pub(crate) fn blocked_from(&self, from: NodeId) -> BlockedRecipients<'_> {
+        if !self.any_active {
+            return BlockedRecipients { classes: &[], blocked_classes: 0 };
+        }
         // The modulo never changes a class. It lets the compiler remove the bounds check.
-        let class_of = |node: NodeId| usize::from(self.classes[node.index()]) % PARTITION_CLASSES_MAX;
-        self.any_active && self.blocked[class_of(from)] >> class_of(to) & 1 != 0
+        let blocked_classes = self.blocked[usize::from(self.classes[from.index()]) % PARTITION_CLASSES_MAX];
+        BlockedRecipients { classes: &self.classes, blocked_classes }
     }
 
     /// A counter that starts at 1 and is incremented whenever a partition starts, up to [`EPOCH_MAX`]. Messages carry the epoch
@@ -73,6 +96,11 @@ impl Partitions {
     #[inline]
     pub(crate) fn epoch(&self) -> u8 {
         self.epoch & EPOCH_MAX
+    }
+
+    /// Makes [`Partitions::none_started_since`] return `false` for the rest of the run.
+    pub(crate) fn exhaust_epochs(&mut self) {
+        self.epoch = EPOCHS_EXHAUSTED;
     }
 
     /// Returns `true` only if no partition has started since `epoch`. A message that was not blocked then is not blocked now.

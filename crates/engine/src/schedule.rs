@@ -186,6 +186,12 @@ impl<M> TimedSchedule<M> {
         self.messages.take(payload)
     }
 
+    /// The message of an entry that holds one and has not been unpacked.
+    #[inline(always)]
+    pub(crate) fn message<'a>(&'a self, payload: &'a Payload) -> &'a M {
+        self.messages.get(payload)
+    }
+
     /// See [`Wheel::prefetch_from`].
     pub(crate) fn prefetch_from<T>(&mut self, nodes: &[T]) {
         self.wheel.prefetch_from(nodes);

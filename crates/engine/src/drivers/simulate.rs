@@ -125,6 +125,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         if let Some(error) = &self.world.error {
             return Err(error.clone());
         }
+        self.world.restrict_direct_delivery(self.steps.is_some());
         let limit = self.world.events.saturating_add(events);
         let setup = &self.world.setup;
         let checks_convergence =
@@ -151,7 +152,6 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     /// The main loop. Pops up to `count` queue entries and returns how many it popped. Returns early if the run may have ended.
     #[inline(never)]
     fn process_entries(&mut self, count: u64, checks_convergence: bool) -> u64 {
-        let delivers_directly = self.steps.is_none() && self.world.allows_direct_delivery();
         for popped in 0..count {
             let Some(entry) = self.world.schedule.pop() else {
                 self.handle_empty_schedule();
@@ -167,8 +167,8 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
                 return popped + 1;
             }
             self.world.now = Time(entry.key.time());
-            self.process_entry(entry, delivers_directly);
-            if checks_convergence && self.check_convergence() || self.world.error.is_some() {
+            self.process_entry(entry);
+            if checks_convergence && self.check_convergence() {
                 return popped + 1;
             }
         }
@@ -176,14 +176,12 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     }
 
     #[inline(always)]
-    fn process_entry(&mut self, entry: Entry, delivers_directly: bool) {
+    fn process_entry(&mut self, entry: Entry) {
         let world = &mut self.world;
         let to = NodeId(entry.destination);
         // Only a message from the fast path has a valid epoch.
-        if delivers_directly && world.is_deliverable(to, partition_epoch(entry.tag)) {
-            let from = NodeId(world.ranks.id(entry.key.rank()));
-            let message = world.schedule.unpack_message(entry.payload);
-            return world.deliver_directly(entry.key, from, to, entry.tag.depth(), message);
+        if world.is_deliverable(to, partition_epoch(entry.tag)) {
+            return world.deliver_directly(entry);
         }
         if let Some(timer) = timer_index(entry.tag) {
             if world.handle_timer_entry(entry.key, to, timer) {

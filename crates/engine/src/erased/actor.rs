@@ -76,9 +76,15 @@ impl ErasedActor {
 
     #[inline]
     fn dispatch(&mut self, ctx: &mut Context<'_, ErasedActor>, input: Input<'_>) {
-        if Rc::strong_count(&self.0) > 1 {
-            *self = self.0.deep_clone();
+        match Rc::get_mut(&mut self.0) {
+            Some(actor) => actor.handle(ctx, input),
+            None => self.unshare_and_dispatch(ctx, input),
         }
+    }
+
+    #[cold]
+    fn unshare_and_dispatch(&mut self, ctx: &mut Context<'_, ErasedActor>, input: Input<'_>) {
+        *self = self.0.deep_clone();
         Rc::get_mut(&mut self.0).expect("a fresh clone has one owner").handle(ctx, input);
     }
 }
@@ -101,6 +107,7 @@ impl Actor for ErasedActor {
         self.dispatch(ctx, Input::Recover(records));
     }
 
+    #[inline]
     fn message(&mut self, ctx: &mut Context<'_, Self>, from: NodeId, message: ErasedMessage) {
         self.dispatch(ctx, Input::Message(from, message));
     }

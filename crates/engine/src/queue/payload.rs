@@ -4,7 +4,7 @@
 //! is small *and* has no destructor. Stale slab handles are not detected, because a payload carries no generation counter.
 
 use std::fmt;
-use std::mem::{MaybeUninit, needs_drop};
+use std::mem::{ManuallyDrop, MaybeUninit, needs_drop};
 
 /// Eight raw bytes: a small message, or the index of a larger message in the [`Store`] that created the payload.
 ///
@@ -60,9 +60,10 @@ impl<M> Store<M> {
             unsafe { raw.as_mut_ptr().cast::<M>().write(message) };
             return Payload(raw);
         }
+        // Without code to drop the message on a panic, or the `None` that the slot held, the message is copied only once.
+        let message = ManuallyDrop::new(message);
         let index = self.free_indices.pop().unwrap_or_else(|| self.add_slot());
-        // The slot held `None`, so skip the drop check.
-        std::mem::forget(self.slab[index as usize].replace(message));
+        std::mem::forget(self.slab[index as usize].replace(ManuallyDrop::into_inner(message)));
         Payload(MaybeUninit::new(u64::from(index)))
     }
 
@@ -79,9 +80,19 @@ impl<M> Store<M> {
             return unsafe { payload.0.as_ptr().cast::<M>().read() };
         }
         let index = Self::slab_index(&payload);
-        let message = self.slab[index as usize].take().expect("a payload may be taken only once");
         self.free_indices.push(index);
-        message
+        self.slab[index as usize].take().expect("a payload may be taken only once")
+    }
+
+    /// Borrows a payload's message. The contract of [`Store::take`] applies.
+    #[inline]
+    pub(crate) fn get<'a>(&'a self, payload: &'a Payload) -> &'a M {
+        if Self::INLINE {
+            // SAFETY: by the contract, `put` wrote an `M` at the start of the payload, and `INLINE` guarantees its size and
+            // alignment.
+            return unsafe { &*payload.0.as_ptr().cast::<M>() };
+        }
+        self.slab[Self::slab_index(payload) as usize].as_ref().expect("the payload has not been taken")
     }
 
     /// Bytes allocated by the store itself, not counting what its messages own.

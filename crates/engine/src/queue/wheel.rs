@@ -19,6 +19,7 @@ use super::levels::Levels;
 use super::prefetch::{PREFETCH_DISTANCE, Prefetcher};
 use super::tick::Tick;
 use super::{Entry, Key, Payload, Tag};
+use crate::hint::cold_path;
 use std::collections::BinaryHeap;
 use std::fmt;
 
@@ -113,6 +114,7 @@ impl Wheel {
         if entry.key.time() > Key(self.cursor).time() && self.staged.len() < self.staged.capacity() {
             self.staged.push(entry);
         } else {
+            cold_path();
             self.push_slow_path(entry.key, entry.destination, entry.tag, entry.payload);
         }
     }
@@ -120,8 +122,11 @@ impl Wheel {
     /// Removes the entry with the smallest key.
     #[inline(always)]
     pub fn pop(&mut self) -> Option<Entry> {
-        if self.open_bucket.len() <= self.entries_after_late && !self.move_earliest_to_bucket() {
-            return None;
+        if self.open_bucket.len() <= self.entries_after_late {
+            cold_path();
+            if !self.move_earliest_to_bucket() {
+                return None;
+            }
         }
         self.len -= 1;
         Some(self.open_bucket.pop())
@@ -169,15 +174,19 @@ impl Wheel {
     /// by field and read back in two wide loads, which stalls the processor, and the writes would slow the fast path too.
     #[inline(never)]
     fn push_slow_path(&mut self, key: Key, destination: u32, tag: Tag, payload: Payload) {
-        let entry = Entry { key, destination, tag, payload };
         if key.0 <= self.cursor {
-            return self.push_late(entry);
+            return self.push_late(Entry { key, destination, tag, payload });
         }
+        self.stage(key, destination, tag, payload);
+    }
+
+    #[inline(never)]
+    fn stage(&mut self, key: Key, destination: u32, tag: Tag, payload: Payload) {
         if self.staged.len() == self.staged.capacity() {
             self.place_staged();
             self.staged.reserve_exact(STAGED_MAX);
         }
-        self.staged.push(entry);
+        self.staged.push(Entry { key, destination, tag, payload });
     }
 
     fn place_staged(&mut self) {
@@ -194,12 +203,13 @@ impl Wheel {
             let follows_heap = self.late_entries.peek().is_some_and(|EarliestFirst(first)| first.key < entry.key);
             self.entries_after_late += usize::from(follows_heap);
         } else {
-            self.push_to_heap(entry);
+            self.push_to_heap(entry.key, entry.destination, entry.tag, entry.payload);
         }
     }
 
     #[inline(never)]
-    fn push_to_heap(&mut self, entry: Entry) {
+    fn push_to_heap(&mut self, key: Key, destination: u32, tag: Tag, payload: Payload) {
+        let entry = Entry { key, destination, tag, payload };
         let is_earliest = self.late_entries.peek().is_none_or(|EarliestFirst(first)| entry.key < first.key);
         self.late_entries.push(EarliestFirst(entry));
         if is_earliest {
@@ -380,7 +390,8 @@ mod tests {
                 let mut wheel = filled_wheel(pending, |number| scramble(number, range));
                 count_tick_changes(&mut wheel, 5 * pending.max(2_000), |number| 1 + scramble(number, range));
                 let changes = count_tick_changes(&mut wheel, 20 * pending.max(2_000), |number| 1 + scramble(number, range));
-                assert!(changes <= 4, "{pending} pending in {range} ns: {changes} changes");
+                // The queue may try a wider tick once more, and undo that.
+                assert!(changes <= 2, "{pending} pending in {range} ns: {changes} changes");
                 // A bucket holds twice this share of the pending entries, and half this share of those are late.
                 let share = (1_u64 << (wheel.tick.bit() - 64)) as f64 / range as f64;
                 let (entries, late_entries) = (2.0 * share * f64::from(pending), share * share * f64::from(pending));

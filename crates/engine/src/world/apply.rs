@@ -5,6 +5,7 @@ use super::triggers::NodeAction;
 use super::{FACTS_KEPT_MAX, World};
 use crate::actor::{Actor, Fact, Timer};
 use crate::context::Effect;
+use crate::hint::cold_path;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
 use crate::monitor::{Monitor, PropertyViolation, UNIQUE_UPDATES, Violation};
@@ -15,6 +16,20 @@ use crate::schedule::Schedule;
 use crate::script::NodeDraw;
 use crate::time::Nanos;
 use crate::timers::Slots;
+
+/// Like [`take_effect`] for an effect whose variant is known, but moves only the one field that may own memory. Safe code would
+/// copy the whole effect to the stack first.
+macro_rules! take_content {
+    ($effect:expr, $pattern:pat => $content:ident) => {{
+        let effect: &mut Effect<A> = $effect;
+        let $pattern = &*effect else { unreachable!("the effect was matched before") };
+        // SAFETY: the pointer comes from a reference. The original is forgotten in the next statement, which cannot panic, so
+        // the copy is the only owner.
+        let content = unsafe { std::ptr::read($content) };
+        std::mem::forget(take_effect(effect));
+        content
+    }};
+}
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Applies the pending effects of node `id` in order. `depth` is the handler's causal depth: the number of messages in the
@@ -28,42 +43,86 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         while let Some(effect) = self.effects.get_mut(index) {
             match *effect {
                 Effect::Send(..) => {
-                    let Effect::Send(to, message) = take_effect(effect) else { unreachable!() };
-                    self.send(id, to, depth.saturating_add(1), message);
+                    index = self.apply_sends(id, depth, index);
+                    continue;
                 }
                 Effect::SetTimer(timer, low, high) => self.set_timer(id, timer, low, high),
-                _ => depth = self.apply_rare_effect(id, depth, index),
+                Effect::AddCause(operation) => depth = depth.max(self.operations.outcomes[operation.index()].depth),
+                _ => self.apply_other_effect(id, depth, index),
             }
             index += 1;
         }
-        // Empty the list without running destructors. Applied effects own no memory, but `clear` would inspect each one.
-        while self.effects.pop().map(std::mem::forget).is_some() {}
+        self.forget_effects();
+    }
+
+    /// Applies the send at `index`, and the sends that directly follow it if they take the fast path. Returns the next index.
+    #[inline(always)]
+    fn apply_sends(&mut self, id: NodeId, depth: u16, mut index: usize) -> usize {
+        if let Some((mut sender, effects)) = self.fast_sender(id, depth.saturating_add(1)) {
+            loop {
+                let Some(effect @ &mut Effect::Send(to, _)) = effects.get_mut(index) else { return index };
+                let Some(arrival) = sender.draw_arrival(to) else { break };
+                sender.send(arrival, take_content!(effect, Effect::Send(_, message) => message));
+                index += 1;
+            }
+        }
+        self.apply_slow_send(id, depth, index);
+        index + 1
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn apply_slow_send(&mut self, id: NodeId, depth: u16, index: usize) {
+        let Effect::Send(to, _) = self.effects[index] else { unreachable!("the effect was matched before") };
+        let message = take_content!(&mut self.effects[index], Effect::Send(_, message) => message);
+        self.send_slow_path(id, to, depth.saturating_add(1), message);
     }
 
     /// Equivalent to [`World::apply_effects`], but faster for a handler with at most one effect, which is the usual answer to a
-    /// message. If the handler is inlined too, the compiler resolves the `match` and never reads the effect back.
+    /// message. If the handler is inlined too, the compiler knows the number of effects.
     #[inline(always)]
     pub(super) fn apply_few_effects(&mut self, id: NodeId, depth: u16) {
         match self.effects[..] {
             [] => {}
-            [Effect::Send(..)] => {
-                let Some(Effect::Send(to, message)) = self.effects.pop() else { unreachable!() };
+            [Effect::Send(to, _)] => {
+                let message = take_content!(&mut self.effects[0], Effect::Send(_, message) => message);
+                self.forget_effects();
                 self.send(id, to, depth.saturating_add(1), message);
             }
             [Effect::SetTimer(timer, low, high)] => {
-                std::mem::forget(self.effects.pop());
+                self.forget_effects();
                 self.set_timer(id, timer, low, high);
             }
             _ => self.apply_effects(id, depth),
         }
     }
 
-    /// Applies the less common effect at `index`, and returns the causal depth for the effects that follow. Never inlined, so
-    /// that the hot path stays small.
+    /// Empties the list without running destructors. Applied effects own no memory, but `clear` would inspect each one.
+    #[inline(always)]
+    fn forget_effects(&mut self) {
+        // SAFETY: shortening a vector exposes no uninitialised memory.
+        unsafe { self.effects.set_len(0) };
+    }
+
+    /// Applies the effect at `index`, unless `apply_effects` handles it. Never inlined, so that the hot path stays
+    /// small. Each arm only calls another function, so that this one needs no stack frame.
     #[inline(never)]
-    fn apply_rare_effect(&mut self, id: NodeId, depth: u16, index: usize) -> u16 {
+    fn apply_other_effect(&mut self, id: NodeId, depth: u16, index: usize) {
+        match self.effects[index] {
+            Effect::Fact(_) => self.record_fact(id, depth, index),
+            Effect::Append(_) => self.apply_append(id, depth, index),
+            Effect::Sync => self.sync(id, depth),
+            Effect::Publish(digest) => self.publish(id, digest),
+            Effect::Accept(operation, update) => self.accept_update(id, operation, update),
+            Effect::Holds(origin, first, last) => self.convergence.record_held_updates(self.now, id, origin, first, last),
+            Effect::Supersede(old, new) => self.convergence.supersede(self.now, id, old, new),
+            _ => self.apply_rare_effect(id, depth, index),
+        }
+    }
+
+    #[inline(never)]
+    fn apply_rare_effect(&mut self, id: NodeId, depth: u16, index: usize) {
         match take_effect(&mut self.effects[index]) {
-            Effect::Send(..) | Effect::SetTimer(..) => unreachable!("`apply_effects` handles sends and timers"),
             Effect::Broadcast(message) => self.broadcast(id, depth.saturating_add(1), &message),
             Effect::AddRecipient(to) => self.multicast_recipients.push(to),
             Effect::Multicast(message) => {
@@ -71,26 +130,27 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 self.multicast(id, to, depth.saturating_add(1), &message);
             }
             Effect::CancelTimer(timer) => self.nodes[id.index()].timers.slots_mut()[timer.index()].cancel(),
-            Effect::Append(record) => self.append(id, depth, record),
-            Effect::Sync => self.sync(id, depth),
             Effect::Reply(operation, response) => self.reply(id, operation, depth, ReplyBody::Response(response)),
             Effect::Refuse(operation) => self.reply(id, operation, depth, ReplyBody::Refusal),
             Effect::Redirect(operation, to) => self.reply(id, operation, depth, ReplyBody::Redirect(to)),
-            Effect::Publish(digest) => {
-                self.recorder.record(|trace| trace.add_publication(self.now, id, digest));
-                self.convergence.publish(self.now, id, digest);
-            }
             Effect::Withdraw => self.convergence.crash(self.now, id),
-            Effect::Accept(operation, update) => self.accept_update(id, operation, update),
-            Effect::Holds(origin, first, last) => self.convergence.record_held_updates(self.now, id, origin, first, last),
-            Effect::Supersede(old, new) => self.convergence.supersede(self.now, id, old, new),
-            Effect::Fact(fact) => self.record_fact(id, depth, fact),
             Effect::Halt => {
                 self.crash(id);
             }
-            Effect::AddCause(operation) => return depth.max(self.operations.outcomes[operation.index()].depth),
+            _ => unreachable!("the callers handle all other effects"),
         }
-        depth
+    }
+
+    #[inline(never)]
+    fn apply_append(&mut self, id: NodeId, depth: u16, index: usize) {
+        let record = take_content!(&mut self.effects[index], Effect::Append(record) => record);
+        self.append(id, depth, record);
+    }
+
+    #[inline(never)]
+    fn publish(&mut self, id: NodeId, digest: u64) {
+        self.recorder.record(|trace| trace.add_publication(self.now, id, digest));
+        self.convergence.publish(self.now, id, digest);
     }
 
     /// Arms a timer with a random delay from `low` to `high` ns on the node's own clock.
@@ -109,15 +169,21 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let delay = if low == 0 && high == u64::MAX { draw } else { low + Draw(draw).below(high - low + 1) };
             match &mut self.active_script {
                 None => delay,
-                Some(script) => script.resolve_draw(NodeDraw::Timer, id, delay, low..=high),
+                Some(script) => {
+                    cold_path();
+                    script.resolve_draw(NodeDraw::Timer, id, delay, low..=high)
+                }
             }
         };
-        let due = match self.clocks.get(id.index()) {
-            None => self.now + delay,
-            Some(clock) => clock.deadline_after(self.now, delay),
+        // `u64::MAX` means "not armed", so the last instant is the one before it.
+        let deadline = match self.now.0.checked_add(delay) {
+            Some(deadline) if deadline < u64::MAX && self.clocks.is_empty() => deadline,
+            _ => {
+                cold_path();
+                let due = self.clocks.get(id.index()).map_or(self.now + delay, |clock| clock.deadline_after(self.now, delay));
+                due.0.min(u64::MAX - 1)
+            }
         };
-        // `u64::MAX` means "not armed", so use the last instant before it.
-        let deadline = due.0.min(u64::MAX - 1);
         if node.timers.slots_mut()[timer.index()].arm(deadline, sequence) && S::TIMED {
             let key = Key::new(deadline, node.rank, sequence);
             self.schedule.push_timer(key, id, timer.index() as u8);
@@ -125,6 +191,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Records that `operation` created `update`. Reports a violation if the update already belongs to another operation.
+    #[inline(never)]
     fn accept_update(&mut self, id: NodeId, operation: OpId, update: UpdateId) {
         if let Err(first_operation) = self.convergence.accept(self.now, id, operation, update) {
             let (new, old) = (operation.0, first_operation.0);
@@ -133,6 +200,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
+    #[cold]
     fn record_violation(&mut self, id: NodeId, violation: PropertyViolation) {
         self.recorder.record(|trace| trace.add_violation(self.now, id, &violation));
         if self.violations.len() < VIOLATIONS_KEPT_MAX {
@@ -141,7 +209,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Passes a fact (an event that the actor announced) to the trace, the monitor, the leader tracker and the fault triggers.
-    fn record_fact(&mut self, id: NodeId, depth: u16, fact: A::Fact) {
+    #[inline(never)]
+    fn record_fact(&mut self, id: NodeId, depth: u16, index: usize) {
+        let fact = take_content!(&mut self.effects[index], Effect::Fact(fact) => fact);
         self.recorder.record(|trace| trace.add_fact(self.now, id, &fact));
         if let Err(violation) = self.monitor.fact(&self.options, id, &fact) {
             self.record_violation(id, violation);

@@ -5,7 +5,7 @@
 //! while a handler's effects are being applied, and sending at that point would re-enter the effect loop.
 
 use super::World;
-use super::operations::{ClientPhase, ClientReply, OpenOperation, ReplyBody};
+use super::operations::{ClientPhase, ClientReply, ReplyBody};
 use crate::actor::{Actor, ClientStep};
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
@@ -20,25 +20,25 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Starts an operation that the workload has planned.
     pub(crate) fn invoke(&mut self, operation: OpId) {
         let timeout = self.operations.timeout(operation);
-        let target = self.operations.outcomes[operation.index()].to;
-        self.start_operation(operation, timeout, OpenOperation::new(None, target));
+        self.start_operation(operation, timeout, None);
     }
 
     /// Starts an operation that is not in the workload, on behalf of client 0 and without a timeout.
     pub(crate) fn start_unplanned_operation(&mut self, to: NodeId, request: A::Request) -> OpId {
         let operation = self.operations.add(0, to, request);
-        self.start_operation(operation, None, OpenOperation::new(None, to));
+        self.start_operation(operation, None, None);
         operation
     }
 
-    /// Records the invocation of an operation, and sends its first requests.
-    pub(super) fn start_operation(&mut self, operation: OpId, timeout: Option<Nanos>, open_operation: OpenOperation<A>) {
+    /// Records the invocation of an operation, and sends its first requests. `population` is the index of the client's population
+    /// and the operation's sequence number at that client, if the operation was generated.
+    pub(super) fn start_operation(&mut self, operation: OpId, timeout: Option<Nanos>, population: Option<(u32, u32)>) {
         self.open_operation_count += 1;
         let event_number = self.operations.next_client_event_number();
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.record_invocation(self.now, event_number);
         let client = outcome.client;
-        self.operations.open.insert(operation, open_operation);
+        self.operations.begin(operation, population);
         if let Some(timeout) = timeout {
             self.schedule_client_event(client, timeout, Event::Timeout(operation));
         }
@@ -46,6 +46,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Sends the current round's request to the replicas that the protocol chooses, and starts the attempt timeout.
+    #[inline(never)]
     fn send_requests(&mut self, operation: OpId) {
         let open_operation = self.operations.open.get_mut(&operation).expect("only operations in progress send requests");
         let outcome = &mut self.operations.outcomes[operation.index()];
@@ -149,6 +150,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Handles a failed attempt. Retries after a backoff if the retry policy and the retry budget allow it.
+    #[inline(never)]
     fn retry_or_give_up(&mut self, operation: OpId) {
         let open = self.operations.open.get_mut(&operation).expect("only operations in progress have attempts");
         let Some((population_index, operation_number)) = open.population else { return self.give_up(operation) };
@@ -193,17 +195,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Records the final status of an operation. For a closed-loop client, also schedules its next operation.
+    #[inline(never)]
     fn close_operation(&mut self, operation: OpId, status: OperationStatus) {
-        let open = self.operations.close(operation);
+        let (population, depth) = self.operations.close(operation);
         self.open_operation_count -= 1;
         let event_number = self.operations.next_client_event_number();
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.status = status;
         if status != OperationStatus::Unknown {
             outcome.record_response(self.now, event_number);
-            outcome.delays = open.depth;
+            outcome.delays = depth;
         }
-        if let Some((population_index, _)) = open.population {
+        if let Some((population_index, _)) = population {
             let client = outcome.client;
             self.schedule_next_operation(population_index, client);
         }

@@ -182,9 +182,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     fn record_request(&mut self, operation: OpId, to: NodeId, message_number: u32, arrival: Result<Time, DropCause>) {
-        let header = self.request_header(operation, to, message_number);
-        let content = || MessageContent::Request(operation, self.operations.request(operation, message_number).clone());
-        self.recorder.record(|trace| trace.add_send(self.now, header, arrival, content));
+        if self.recorder.is_enabled() {
+            let header = self.request_header(operation, to, message_number);
+            let content = || MessageContent::Request(operation, self.operations.request(operation, message_number).clone());
+            self.recorder.record(|trace| trace.add_send(self.now, header, arrival, content));
+        }
     }
 
     fn record_reply_sent(&mut self, message: MessageKey, reply: &ClientReply<A>, arrival: Result<Time, DropCause>) {
@@ -320,6 +322,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
+    #[inline(never)]
     pub(super) fn receive_reply(&mut self, message_number: u32, depth: u16) {
         let reply = self.operations.replies_in_flight.remove(&message_number).expect("a reply arrives only once");
         let path = self.path_for_operation(reply.operation, reply.from).map(ClientPath::reversed);

@@ -158,6 +158,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Applies a random jump to a wall clock, even if its node is down, and schedules the next jump.
+    #[cold]
     pub(super) fn apply_random_jump(&mut self, id: NodeId) {
         let generator_index = self.jump_generators.binary_search_by_key(&id, |(node, _)| *node);
         let generator_index = generator_index.expect("only a clock with random jumps gets a jump event");

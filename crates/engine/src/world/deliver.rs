@@ -7,8 +7,8 @@ use super::{Deferred, NodeStatus, World};
 use crate::actor::{Actor, Message, Timer};
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
-use crate::queue::Key;
-use crate::schedule::{Event, Schedule};
+use crate::queue::{Entry, Key};
+use crate::schedule::{Event, Schedule, TimedSchedule};
 use crate::timers::{Slots, TimerEntry};
 use crate::trace::MessageHeader;
 use crate::wire::Wire;
@@ -17,10 +17,12 @@ use crate::wire::Wire;
 const TIMER_MARK: u64 = 1 << 56;
 const REQUEST_MARK: u64 = 3 << 56;
 
-impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Whether [`World::deliver_directly`] may be used in this run.
-    pub(crate) fn allows_direct_delivery(&self) -> bool {
-        self.delivers_on_arrival && !self.inspects_states()
+impl<A: Actor, O: Observer> World<A, O, TimedSchedule<A::Message>> {
+    /// Forbids [`World::deliver_directly`] if hosts, triggers or a trace need to see deliveries.
+    pub(crate) fn restrict_direct_delivery(&mut self, is_recording_steps: bool) {
+        if is_recording_steps || !self.delivers_on_arrival || self.inspects_states() {
+            self.partitions.exhaust_epochs();
+        }
     }
 
     /// Whether a message that was sent on the fast path is certain to reach the handler of `to` now: the node is up, and no
@@ -32,14 +34,20 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// The fast path of [`World::handle_arrival`]. The caller must have checked [`World::is_deliverable`].
     #[inline(always)]
-    pub(crate) fn deliver_directly(&mut self, key: Key, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
-        self.count_delivery(key, LinkClass::FIRST, to, depth, &message);
-        // Besides checking an invariant, this lets the compiler count the effects of an inlined handler.
+    pub(crate) fn deliver_directly(&mut self, Entry { key, destination, tag, payload }: Entry) {
+        let (from, to, depth) = (NodeId(self.ranks.id(key.rank())), NodeId(destination), tag.depth());
+        self.nodes[to.index()].count_delivery(&mut self.observer, key, LinkClass::FIRST, depth, self.schedule.message(&payload));
+        self.events += 1;
+        // Besides checking invariants, this lets the compiler count the effects of an inlined handler.
         assert!(self.effects.is_empty(), "the effects of the previous handler were not applied");
-        self.call_handler(to, |actor, ctx| actor.message(ctx, from, message));
+        assert!(self.effects.capacity() > 0, "`World::new` makes room for effects");
+        let (actor, mut ctx, schedule) = self.handler_parts(to);
+        actor.message(&mut ctx, from, schedule.unpack_message(payload));
         self.apply_few_effects(to, depth);
     }
+}
 
+impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Handles a message that has reached the end of its link.
     #[inline(never)]
     pub(crate) fn handle_arrival(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
@@ -85,14 +93,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.recorder.is_enabled() {
             self.trace_delivery(key, from, to, message.kind());
         }
-        self.count_delivery(key, class, to, depth, message);
-    }
-
-    #[inline(always)]
-    fn count_delivery(&mut self, key: Key, class: LinkClass, to: NodeId, depth: u16, message: &A::Message) {
-        let node = &mut self.nodes[to.index()];
-        self.observer.on_delivery(&mut node.observer_state, message.kind(), class, key, depth, || message.wire_digest());
-        node.received = node.received.wrapping_add(u32::from(class != LinkClass::LOCAL));
+        self.nodes[to.index()].count_delivery(&mut self.observer, key, class, depth, message);
         self.events += 1;
     }
 
@@ -145,7 +146,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Fires a due timer, or defers it if the node is paused. An earlier deferred event may then still reset or cancel it.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn handle_due_timer(&mut self, id: NodeId, timer: u8) {
         let node = &mut self.nodes[id.index()];
         if node.status == NodeStatus::Paused {
@@ -157,7 +158,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Runs a timer's handler. A timer starts a new causal chain, at depth 0.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn fire_timer(&mut self, id: NodeId, timer: u8) {
         let node = &mut self.nodes[id.index()];
         self.observer.on_event(&mut node.observer_state, self.now.0, TIMER_MARK | u64::from(timer));
@@ -166,8 +167,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.run_handler(id, 0, |actor, ctx| actor.timer(ctx, A::Timer::from_index(usize::from(timer))));
     }
 
-    /// Handles the events that the main loop does not dispatch itself. Never inlined, to keep that loop small.
-    #[inline(never)]
+    /// Handles the events that the main loop does not dispatch itself.
+    #[inline]
     pub(crate) fn handle_event(&mut self, to: NodeId, depth: u16, event: Event) {
         match event {
             Event::ReplyArrival(number) => return self.receive_reply(number, depth),
@@ -193,6 +194,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Handles a timer, a request or a delayed send at a replica that is up.
+    #[inline(never)]
     fn handle_replica_event(&mut self, id: NodeId, depth: u16, event: Event) {
         let now = self.now.0;
         match event {

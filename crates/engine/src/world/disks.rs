@@ -133,6 +133,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Requests a forced write of all records appended so far.
+    #[inline(never)]
     pub(super) fn sync(&mut self, id: NodeId, depth: u16) {
         let disk = self.disk(id);
         let (upto, draw_index, kind) = (disk.appended_count() as u32, disk.start_sync(), disk.kind);
@@ -160,6 +161,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Starts the forced write at the head of the disk's queue, if any.
+    #[inline(always)]
     fn start_write(&mut self, id: NodeId) {
         let DiskStates { by_node, waits, .. } = &mut self.disks;
         if let Some(wait) = by_node[id.index()].queue().start_first(self.now) {
@@ -169,6 +171,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Schedules the completion of the forced write in progress, if any.
+    #[inline]
     fn schedule_write(&mut self, id: NodeId) {
         let Some((write, end)) = self.disks.by_node[id.index()].queue().current() else { return };
         let node = &self.nodes[id.index()];
@@ -177,6 +180,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Handles the completion of a forced write, unless the node has crashed since. A paused node is notified when it resumes.
+    #[inline(never)]
     pub(super) fn complete_write(&mut self, id: NodeId, mut depth: u16, incarnation: u16, mut upto: u32) {
         if self.nodes[id.index()].incarnation != incarnation {
             return;
@@ -200,6 +204,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Tells the actor that its first `upto` records are durable, unless the node has crashed since it requested the write.
+    #[inline]
     pub(super) fn notify_synced(&mut self, id: NodeId, depth: u16, incarnation: u16, upto: u32) {
         let node = &mut self.nodes[id.index()];
         if node.incarnation == incarnation {

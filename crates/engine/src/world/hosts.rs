@@ -169,6 +169,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Handles the end of a service, unless the host was interrupted since this event was scheduled.
+    #[inline(never)]
     pub(super) fn finish_service(&mut self, id: NodeId, generation: u32) {
         let host = &mut self.hosts.by_node[id.index()];
         if host.completion_generation != generation || !host.server.is_working() {

@@ -11,6 +11,7 @@ mod clients;
 mod clocks;
 mod deliver;
 mod disks;
+mod fast_send;
 mod faults;
 mod hosts;
 mod leadership;
@@ -21,7 +22,7 @@ mod send;
 mod timeline;
 mod triggers;
 
-use crate::actor::{Actor, Timer};
+use crate::actor::{Actor, Message, Timer};
 use crate::choices::{ChoiceScript, ChoiceSource};
 use crate::clock::Clock;
 use crate::collections::HashMap;
@@ -30,11 +31,12 @@ use crate::convergence::Convergence;
 use crate::fault::absent_at_start;
 use crate::id::{NodeId, NodeSet};
 use crate::leaders::LeaderTracker;
-use crate::ledger::{CLIENT_KINDS, Observer};
+use crate::ledger::{CLIENT_KINDS, LinkClass, Observer};
 use crate::monitor::{Monitor, Violation};
 use crate::network::Links;
 use crate::outcome::{DigestMismatch, FaultRecord, RunError};
 use crate::partitions::Partitions;
+use crate::queue::Key;
 use crate::random::{Permutation, Purpose, RandomStreams, StreamKey};
 use crate::schedule::{Event, Schedule};
 use crate::script::{ActiveScript, NodeDraw};
@@ -42,6 +44,7 @@ use crate::setup::{Setup, TieBreak};
 use crate::signature::Signatures;
 use crate::time::Time;
 use crate::trace::Recorder;
+use crate::wire::Wire;
 use crate::workload::{RequestFactory, Workload};
 use byzantine::ByzantineNodes;
 pub(crate) use clients::Client;
@@ -288,7 +291,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             clocks: clocks::build_clocks(setup, clock_key),
             disks: DiskStates::new(setup, streams.stream(Purpose::Disk)),
             deferred: BTreeMap::new(),
-            effects: Vec::new(),
+            effects: Vec::with_capacity(8),
             handling_node: NodeId(0),
             multicast_recipients: Vec::new(),
             request_targets: Vec::new(),
@@ -323,7 +326,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Runs a handler of replica `id` at causal depth `depth`, and applies its effects.
     #[inline]
     fn run_handler(&mut self, id: NodeId, depth: u16, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
-        self.call_handler(id, handler);
+        let (actor, mut ctx, _) = self.handler_parts(id);
+        handler(actor, &mut ctx);
         if !self.effects.is_empty() {
             self.apply_effects(id, depth);
         }
@@ -332,9 +336,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Runs a handler, and leaves its effects in `self.effects` without applying them.
+    /// Borrows a replica's actor and the context for its handler, which collects effects in `self.effects`. The schedule is
+    /// returned too, so that a message can move from there straight into the handler.
     #[inline(always)]
-    fn call_handler(&mut self, id: NodeId, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
+    fn handler_parts(&mut self, id: NodeId) -> (&mut A, Context<'_, A>, &mut S) {
         let node = &mut self.nodes[id.index()];
         let choices = ChoiceSource {
             key: &self.stream_keys.actor,
@@ -342,7 +347,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             active_script: self.active_script.as_deref_mut(),
             exploration_script: if S::TIMED { None } else { self.exploration_script.as_mut() },
         };
-        let mut ctx = Context {
+        let ctx = Context {
             node: id,
             nodes: self.setup.nodes,
             links: &self.links,
@@ -358,7 +363,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             signatures: &mut self.signatures,
             effects: &mut self.effects,
         };
-        handler(&mut node.actor, &mut ctx);
+        (&mut node.actor, ctx, &mut self.schedule)
     }
 
     /// Whether [`World::inspect_state`] must be called after each handler.
@@ -414,6 +419,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Fails the run. Only the first error is kept.
     pub(crate) fn fail(&mut self, error: RunError) {
         self.error.get_or_insert(error);
+        // The main loop then needs no test for errors.
+        self.timeline.end_run();
     }
 }
 
@@ -422,6 +429,13 @@ const EVENTS_PER_VERIFICATION: u64 = 64;
 const MISMATCHES_KEPT_MAX: usize = 100;
 
 impl<A: Actor, O: Observer> Node<A, O> {
+    /// Counts and hashes a message that the node receives.
+    #[inline(always)]
+    fn count_delivery(&mut self, observer: &mut O, key: Key, class: LinkClass, depth: u16, message: &A::Message) {
+        observer.on_delivery(&mut self.observer_state, message.kind(), class, key, depth, || message.wire_digest());
+        self.received = self.received.wrapping_add(u32::from(class != LinkClass::LOCAL));
+    }
+
     /// Allocates the sequence number for the node's next message or timer; `None` on overflow.
     #[inline]
     fn take_sequence(&mut self) -> Option<u32> {

@@ -36,10 +36,15 @@ pub(crate) struct Operations<A: Actor> {
     pub(crate) latest_rounds: BTreeMap<(OpId, NodeId), u32>,
     /// Keyed by message number.
     pub(crate) replies_in_flight: HashMap<u32, ClientReply<A>>,
+    /// Empty lists from operations that have ended. New operations reuse their memory.
+    spare_lists: Vec<OperationLists<A::Response>>,
     next_message_number: u32,
     /// The number of invocations and completions so far.
     client_event_count: u32,
 }
+
+/// [`OpenOperation::pending_requests`] and [`OpenOperation::responses`].
+type OperationLists<R> = (Vec<(u32, NodeId)>, Vec<(NodeId, R)>);
 
 /// The client's state for an operation in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -103,6 +108,7 @@ impl<A: Actor> Operations<A> {
             follow_up_requests: HashMap::default(),
             latest_rounds: BTreeMap::new(),
             replies_in_flight: HashMap::default(),
+            spare_lists: Vec::new(),
             next_message_number: 0,
             client_event_count: 0,
         };
@@ -157,9 +163,28 @@ impl<A: Actor> Operations<A> {
         self.latest_rounds.get(&(operation, replica)).copied().unwrap_or(1)
     }
 
-    /// Removes and returns the state of an operation that has ended.
-    pub(super) fn close(&mut self, operation: OpId) -> OpenOperation<A> {
-        let open_operation = self.open.remove(&operation).expect("only an operation in progress can end");
+    /// Creates the state of an operation that begins. See [`OpenOperation::population`].
+    pub(super) fn begin(&mut self, operation: OpId, population: Option<(u32, u32)>) {
+        let (pending_requests, responses) = self.spare_lists.pop().unwrap_or_default();
+        let open_operation = OpenOperation {
+            population,
+            phase: ClientPhase::BeforeAttempt,
+            wait_generation: 0,
+            attempts: 0,
+            redirects: 0,
+            target: self.outcomes[operation.index()].to,
+            round: 1,
+            request: None,
+            pending_requests,
+            responses,
+            depth: 0,
+        };
+        self.open.insert(operation, open_operation);
+    }
+
+    /// Removes the state of an operation that has ended. Returns its [`OpenOperation::population`] and [`OpenOperation::depth`].
+    pub(super) fn close(&mut self, operation: OpId) -> (Option<(u32, u32)>, u16) {
+        let mut open_operation = self.open.remove(&operation).expect("only an operation in progress can end");
         if open_operation.round > 1 {
             let rounds = (operation, NodeId(0))..=(operation, NodeId(u32::MAX));
             let keys: Vec<_> = self.latest_rounds.range(rounds).map(|(key, _)| *key).collect();
@@ -167,27 +192,14 @@ impl<A: Actor> Operations<A> {
                 self.latest_rounds.remove(key);
             }
         }
-        open_operation
+        open_operation.pending_requests.clear();
+        open_operation.responses.clear();
+        self.spare_lists.push((open_operation.pending_requests, open_operation.responses));
+        (open_operation.population, open_operation.depth)
     }
 }
 
 impl<A: Actor> OpenOperation<A> {
-    pub(super) fn new(population: Option<(u32, u32)>, target: NodeId) -> OpenOperation<A> {
-        OpenOperation {
-            population,
-            phase: ClientPhase::BeforeAttempt,
-            wait_generation: 0,
-            attempts: 0,
-            redirects: 0,
-            target,
-            round: 1,
-            request: None,
-            pending_requests: Vec::new(),
-            responses: Vec::new(),
-            depth: 0,
-        }
-    }
-
     /// Removes the pending request that `from` has refused or redirected. Returns whether the request belongs to the current
     /// attempt and the client is still awaiting replies.
     pub(super) fn remove_pending(&mut self, from: NodeId) -> bool {
@@ -239,6 +251,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             follow_up_requests: _,
             latest_rounds,
             replies_in_flight: _,
+            spare_lists: _,
             next_message_number: _,
             client_event_count: _,
         } = &self.operations;

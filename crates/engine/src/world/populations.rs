@@ -4,7 +4,6 @@
 
 use super::World;
 use super::clients::Client;
-use super::operations::OpenOperation;
 use crate::actor::Actor;
 use crate::id::NodeId;
 use crate::ledger::Observer;
@@ -139,6 +138,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Generates and starts a client's next operation, which is now due.
+    #[inline(never)]
     pub(super) fn start_next_operation(&mut self, client: u32) {
         self.scheduled_operation_count -= 1;
         let Client { population, operations_started: operation_number, preferred_replica, .. } = self.clients[client as usize];
@@ -173,7 +173,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let request = (self.make_request)(self.operations.next_id(), &client_operation);
         let operation = self.operations.add(client, target, request);
         self.operations.accesses.push(client_operation.access());
-        self.start_operation(operation, timeout, OpenOperation::new(Some((population, operation_number)), target));
+        self.start_operation(operation, timeout, Some((population, operation_number)));
         if !is_closed_loop {
             self.schedule_arrival(population, 0);
         }

@@ -179,6 +179,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Handles the arrival of the hop with this number at `relay`.
+    #[inline(never)]
     pub(super) fn receive_hop(&mut self, relay: NodeId, depth: u16, number: u64) {
         // A replay does not know which messages were duplicated, so it keeps each one for a possible duplicate (odd number).
         let hops = &mut self.hops_in_flight;

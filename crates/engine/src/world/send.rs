@@ -5,6 +5,7 @@ use super::World;
 use super::byzantine::DelayedSend;
 use super::triggers::NodeAction;
 use crate::actor::{Actor, Message};
+use crate::hint::cold_path;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::network::{Endpoints, NextHop, Transit, TransitCorruption};
@@ -25,27 +26,15 @@ pub(super) struct LinkArrival {
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Sends a replica's message. `depth` is the length of the causal chain of messages that ends with this one. The fast path
-    /// handles a message that is only delayed, and that no trace, script or fault trigger needs to see.
+    /// Sends a replica's message. `depth` is the length of the causal chain of messages that ends with this one.
     #[inline(always)]
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
-        let is_to_other_replica = to != from && to.index() < self.nodes.len();
-        let sender = &mut self.nodes[from.index()];
-        if is_to_other_replica
-            && let Some(fast_path) = self.links.fast_path()
-            && !self.partitions.blocks(from, to)
-            && let Some(delay) = fast_path.delay(self.stream_keys.network.draw(from.0, sender.sent))
-            && let Some(sequence) = sender.take_sequence()
+        if let Some((mut sender, _)) = self.fast_sender(from, depth)
+            && let Some(arrival) = sender.draw_arrival(to)
         {
-            sender.sent = sender.sent.wrapping_add(1);
-            // Untimed drivers (exploration, replay) choose the order of arrivals themselves.
-            let delay = if S::TIMED { delay } else { 0 };
-            let key = Key::new((self.now + delay).0, sender.rank, sequence);
-            let (kind, bytes) = (message.kind(), message.wire_len());
-            // The queue comes first, because the processor can overlap its chain of loads with the observer's work.
-            self.schedule.push_unblocked_message(key, to, depth, self.partitions.epoch(), message);
-            self.observer.on_send(&mut sender.observer_state, kind, LinkClass::FIRST, || bytes, Some(delay));
+            sender.send(arrival, message);
         } else {
+            cold_path();
             self.send_slow_path(from, to, depth, message);
         }
     }
@@ -63,7 +52,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// The slow path of [`World::send`]: a partition, loss, bandwidth, routing, triggers, signatures or a byzantine sender may
     /// affect the message, or a trace records it.
     #[inline(never)]
-    fn send_slow_path(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn send_slow_path(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
         if to == from {
             return self.send_loopback(from, depth, message);
         }

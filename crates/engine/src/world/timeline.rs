@@ -91,6 +91,11 @@ impl Timeline {
         Some(next_event)
     }
 
+    /// Moves the end of the run to time 0, so that no further event happens.
+    pub(super) fn end_run(&mut self) {
+        (self.end, self.horizon) = (0, 0);
+    }
+
     /// Removes all events, for drivers that choose the next event themselves.
     pub(crate) fn clear(&mut self) {
         *self = Timeline::new(Vec::new(), self.end);

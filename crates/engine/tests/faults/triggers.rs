@@ -1,10 +1,17 @@
 //! Tests of triggers, which start a fault when an event occurs: a message, a forced write, or a fact that a node reports.
 
 use crate::counter::{
-    CounterOptions, DEFAULT_OPTIONS, Event, Payload, cluster_setup, events_of_node, received, run_checked, run_with_faults,
+    Counter, CounterOptions, DEFAULT_OPTIONS, Event, Payload, cluster_setup, events_of_node, received, run_checked,
+    run_with_faults,
 };
 use crate::support::{crash, fault_at, single_node};
-use quorate_engine::fault::{DynamicTarget, Fault, ScheduledFault, TargetSelector, Trigger, TriggerEvent, UnsyncedTail};
+use quorate_engine::fault::{
+    DynamicTarget, Fault, Partition, ScheduledFault, TargetSelector, Trigger, TriggerEvent, UnsyncedTail,
+};
+use quorate_engine::ledger::Ledger;
+use quorate_engine::outcome::RunError;
+use quorate_engine::setup::Setup;
+use quorate_engine::simulate::Simulation;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
 
@@ -105,4 +112,15 @@ fn events_that_never_happen_trigger_no_faults() {
     let (_, run) = run_with_faults(vec![crash_on(trigger(TriggerEvent::Received("ack"), Some(1), 0))]);
     assert!(!run.outcome.strikes[0].was_applied());
     assert!(run.replicas.iter().all(Option::is_some));
+}
+
+#[test]
+fn a_triggered_fault_that_fails_ends_the_run_at_once() {
+    // The 64 groups and the remaining node are one class too many.
+    let partition = Fault::Partition(0, Partition::Groups((0..64).map(single_node).collect()));
+    let fault = ScheduledFault { trigger: Some(trigger(TriggerEvent::Fact("counted"), Some(100), 0)), ..fault_at(0, partition) };
+    let mut simulation = Simulation::<Counter, Ledger>::new(&cluster_setup(65, vec![fault]), &DEFAULT_OPTIONS, Vec::new());
+    let Err(RunError::PartitionClasses { at, classes: 65 }) = simulation.run() else { panic!("the partition must be rejected") };
+    let until_failure = run_checked(&Setup { duration: at.0 + 1, ..cluster_setup(65, Vec::new()) }, DEFAULT_OPTIONS);
+    assert!((100..=until_failure.outcome.events).contains(&simulation.events()), "{} events", simulation.events());
 }

@@ -1,0 +1,87 @@
+//! The fast path for sending. It handles a message that its link only delays, and that no trace, script or fault trigger needs to
+//! see. [`super::send`] handles all other messages, and would give the same result for these.
+
+use super::{Node, World};
+use crate::actor::{Actor, Message};
+use crate::context::Effect;
+use crate::id::NodeId;
+use crate::ledger::{LinkClass, Observer};
+use crate::network::FastPath;
+use crate::partitions::BlockedRecipients;
+use crate::queue::Key;
+use crate::random::StreamKey;
+use crate::schedule::Schedule;
+use crate::time::{Nanos, Time};
+use crate::wire::Wire;
+
+/// The parts of the world that one replica needs for sending. They are looked up once for all the messages of a handler.
+pub(super) struct FastSender<'w, A: Actor, O: Observer, S> {
+    id: NodeId,
+    node: &'w mut Node<A, O>,
+    replica_count: usize,
+    now: Time,
+    /// The length of the causal chain that ends with a message of this sender.
+    depth: u16,
+    link: &'w FastPath,
+    stream_key: &'w StreamKey,
+    blocked: BlockedRecipients<'w>,
+    partition_epoch: u8,
+    schedule: &'w mut S,
+    observer: &'w mut O,
+}
+
+/// When and where a message will arrive.
+pub(super) struct Arrival {
+    to: NodeId,
+    key: Key,
+    delay: Nanos,
+}
+
+/// A sender, and the effects of the running handler, from which it takes its messages.
+type SenderAndEffects<'w, A, O, S> = (FastSender<'w, A, O, S>, &'w mut [Effect<A>]);
+
+impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
+    /// `None` if no message can take the fast path now.
+    #[inline(always)]
+    pub(super) fn fast_sender(&mut self, id: NodeId, depth: u16) -> Option<SenderAndEffects<'_, A, O, S>> {
+        let sender = FastSender {
+            id,
+            link: self.links.fast_path()?,
+            replica_count: self.nodes.len(),
+            node: &mut self.nodes[id.index()],
+            now: self.now,
+            depth,
+            stream_key: &self.stream_keys.network,
+            blocked: self.partitions.blocked_from(id),
+            partition_epoch: self.partitions.epoch(),
+            schedule: &mut self.schedule,
+            observer: &mut self.observer,
+        };
+        Some((sender, &mut self.effects))
+    }
+}
+
+impl<A: Actor, O: Observer, S: Schedule<A::Message>> FastSender<'_, A, O, S> {
+    /// Draws the arrival of the next message, which the caller must then [send](Self::send). Returns `None` and changes nothing
+    /// if the message needs the slow path.
+    #[inline(always)]
+    pub(super) fn draw_arrival(&mut self, to: NodeId) -> Option<Arrival> {
+        if to == self.id || to.index() >= self.replica_count || self.blocked.contains(to) {
+            return None;
+        }
+        let delay = self.link.delay(self.stream_key.draw(self.id.0, self.node.sent))?;
+        let sequence = self.node.take_sequence()?;
+        self.node.sent = self.node.sent.wrapping_add(1);
+        // Untimed drivers (exploration, replay) choose the order of arrivals themselves.
+        let delay = if S::TIMED { delay } else { 0 };
+        Some(Arrival { to, key: Key::new((self.now + delay).0, self.node.rank, sequence), delay })
+    }
+
+    #[inline(always)]
+    pub(super) fn send(&mut self, Arrival { to, key, delay }: Arrival, message: A::Message) {
+        let (kind, bytes) = (message.kind(), message.wire_len());
+        // The queue comes first, because the processor can overlap its chain of loads with the observer's work.
+        self.schedule.push_unblocked_message(key, to, self.depth, self.partition_epoch, message);
+        self.observer.on_send(&mut self.node.observer_state, kind, LinkClass::FIRST, || bytes, Some(delay));
+    }
+}
