@@ -169,22 +169,26 @@ fn describe_answer(answer: &Answer, names: &ValueTable) -> String {
 /// Returns the invocation and response time of each operation, in picoseconds. Events within one nanosecond get increasing
 /// offsets, so that a client's next invocation follows its previous response.
 fn call_times(outcomes: &[OperationOutcome]) -> Vec<(i64, i64)> {
-    // Each entry is (time, event number in the run, operation index, is_response).
-    let mut events: Vec<(Time, u32, usize, bool)> = Vec::with_capacity(2 * outcomes.len());
+    // Indexed by the number of the event in the run, which starts at 1. Each entry is (time, operation index, is_response).
+    let mut events: Vec<Option<(Time, u32, bool)>> = vec![None; 2 * outcomes.len() + 1];
     for (outcome, index) in outcomes.iter().zip(0..) {
         let (request_event, response_event) = outcome.client_event_numbers();
-        events.extend(outcome.invoked().map(|time| (time, request_event, index, false)));
-        events.extend(outcome.completed().map(|time| (time, response_event, index, true)));
+        if let Some(time) = outcome.invoked() {
+            events[request_event as usize] = Some((time, index, false));
+        }
+        if let Some(time) = outcome.completed() {
+            events[response_event as usize] = Some((time, index, true));
+        }
     }
-    events.sort_unstable();
     let mut times = vec![(0, i64::MAX); outcomes.len()];
     let (mut previous_time, mut offset_ps) = (Time::NEVER, 0);
-    for (event_time, _, index, is_response) in events {
+    for (event_time, index, is_response) in events.into_iter().flatten() {
         offset_ps = if event_time == previous_time { offset_ps + 1 } else { 0 };
         previous_time = event_time;
         // Cap the offset, so that it never reaches into the next nanosecond.
         let time = picoseconds(event_time).saturating_add(offset_ps.min(999));
-        *(if is_response { &mut times[index].1 } else { &mut times[index].0 }) = time;
+        let (invocation, response) = &mut times[index as usize];
+        *(if is_response { response } else { invocation }) = time;
     }
     times
 }

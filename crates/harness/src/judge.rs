@@ -149,7 +149,10 @@ pub fn truncate_history(history: &History, end: Time) -> History {
 /// Checks that the history is linearizable.
 pub fn check_linearizable(history: &History) -> Check {
     let mut budget = Budget::new(SEARCH_STEPS_MAX, MEMORY_BYTES_MAX);
-    Check { name: LINEARIZABLE.name, verdict: linearizable::judge(history, &mut budget).verdict }
+    Check {
+        name: LINEARIZABLE.name,
+        verdict: linearizable::judge(&linearizable::without_easy_keys(history), &mut budget).verdict,
+    }
 }
 
 /// Checks that every value that was read had been written.

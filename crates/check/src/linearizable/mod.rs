@@ -13,6 +13,7 @@
 //! previous operation returned, this check treats the two as concurrent.
 
 mod demand;
+mod easy_keys;
 mod excess_removals;
 mod explain;
 mod fingerprint;
@@ -41,6 +42,7 @@ use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
 use crate::checks::Judgement;
 use crate::history::{History, Model};
+pub use easy_keys::without_easy_keys;
 use part::{OrderConstraint, Part};
 use refute::Contradiction;
 use search::{DynSearch, SearchStatus};

@@ -47,6 +47,7 @@ fn compare_with_oracle(model: Model, constraint: OrderConstraint, seeds: std::op
         assert_eq!(judgement.verdict.name(), expected, "{} {}", describe(), judgement.verdict.evidence());
         if constraint == OrderConstraint::RealTime {
             assert_eq!(decide(&history, &mut Budget::new(STEPS_MAX, MEMORY_BYTES_MAX)).name(), expected, "{}", describe());
+            assert_eq!(run_check(&without_easy_keys(&history), constraint).verdict, judgement.verdict, "{}", describe());
         }
         if !has_order {
             check_evidence(&history, constraint, &judgement);

@@ -25,11 +25,12 @@
 #[cfg(test)]
 mod tests;
 
+use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
 use crate::checks::Judgement;
 use crate::history::{History, Model, Operation, Value};
 use crate::traces::bits::{BitMatrix, CompactGraph, reachable, shortest_path};
-use crate::traces::{AccessTrace, Source};
+use crate::traces::{AccessTrace, Source, has_only_unique_writes};
 use std::collections::BTreeMap;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -67,6 +68,9 @@ pub fn all_for_linearizable_history(history: &History, budget: &mut Budget<'_>) 
     };
     if !MODELS.contains(&history.model) || history.operations.iter().any(overlaps_previous) {
         return judge_all_guarantees(history, budget);
+    }
+    if has_only_unique_writes(history) {
+        return Verdict::Ok.into();
     }
     AccessTrace::new(history).judgement_without_violation()
 }

@@ -349,6 +349,24 @@ fn untraced_accesses(operation: &Operation) -> Vec<(Value, UntracedAccess)> {
     }
 }
 
+/// A quick test that is sufficient for [`AccessTrace::ambiguity`] to be `None`: no value is written twice, whatever the key, no
+/// initial value is written, and nothing is appended to a key-value store.
+pub(crate) fn has_only_unique_writes(history: &History) -> bool {
+    let mut is_written = vec![false; history.names.count()];
+    let mut is_unique = |key: Value, value: Value| {
+        !std::mem::replace(&mut is_written[value.index()], true) && value != initial_value(history, key)
+    };
+    history.operations.iter().all(|operation| match &operation.call {
+        Call::Write(value) | Call::Cas { new: value, .. } => is_unique(operation.key, *value),
+        Call::Transaction(accesses) => accesses.iter().all(|access| match access.act {
+            Act::Write(value) => is_unique(access.key, value),
+            Act::Read => true,
+        }),
+        Call::Append(_) => false,
+        _ => true,
+    })
+}
+
 /// Stands for a value that does not occur in the history.
 const ABSENT: Value = Value(u32::MAX);
 
