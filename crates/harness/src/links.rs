@@ -142,6 +142,10 @@ impl<B: Clone> Peer<B> {
         if number <= self.received || self.out_of_order.contains_key(&number) {
             return Vec::new();
         }
+        if number == self.received + 1 && self.out_of_order.is_empty() {
+            self.received = number;
+            return vec![body];
+        }
         let mut delivered = Vec::new();
         if !ordered {
             delivered.push(body.clone());

@@ -71,6 +71,7 @@ impl Changes {
         }
     }
 
+    #[inline]
     fn superseded_updates(&self) -> impl Iterator<Item = UpdateId> {
         self.superseded.iter().chain(&self.more_superseded).copied()
     }
@@ -95,11 +96,13 @@ impl Machine {
     }
 
     /// The cached response to an operation, or `None` if it has not been applied.
+    #[inline]
     pub fn cached_response(&self, operation: OpId) -> Option<&Response> {
         self.responses.get(operation)
     }
 
     /// Whether the operation's command has been applied.
+    #[inline]
     pub fn has_applied(&self, operation: OpId) -> bool {
         self.cached_response(operation).is_some()
     }
@@ -144,9 +147,7 @@ impl Machine {
         if changes.has_changed {
             ctx.report_accepted(*operation, update);
         }
-        for old in changes.superseded_updates().filter(|old| *old != update) {
-            ctx.report_superseded(old, update);
-        }
+        changes.superseded_updates().filter(|old| *old != update).for_each(|old| ctx.report_superseded(old, update));
         self.responses.insert(*operation, response.clone());
         response
     }
@@ -197,6 +198,7 @@ impl Machine {
     }
 
     /// The digest of all objects, kept up to date with each change.
+    #[inline]
     pub fn digest(&self) -> u64 {
         match &self.state {
             State::Registers(registers) => registers.digest,

@@ -18,6 +18,9 @@ struct Register {
     value: u64,
     /// The id of the write that set the value.
     update: UpdateId,
+    /// Caches [`Register::compute_digest`].
+    #[wire(skip)]
+    digest: u64,
 }
 
 impl Registers {
@@ -76,7 +79,7 @@ impl Registers {
     }
 
     pub(super) fn compute_digest(&self) -> u64 {
-        self.by_key.iter().fold(0, |sum, (key, register)| sum.wrapping_add(register.digest(*key)))
+        self.by_key.iter().fold(0, |sum, (key, register)| sum.wrapping_add(register.compute_digest(*key)))
     }
 
     pub(super) fn len(&self) -> usize {
@@ -89,17 +92,18 @@ impl Registers {
 
     /// Writes a value and returns the superseded update, if any.
     fn set(&mut self, key: u32, value: u64, update: UpdateId) -> Option<UpdateId> {
-        let register = Register { value, update };
+        let mut register = Register { value, update, digest: 0 };
+        register.digest = register.compute_digest(key);
         let old = self.by_key.insert(key, register);
-        self.digest = self.digest.wrapping_add(register.digest(key));
+        self.digest = self.digest.wrapping_add(register.digest);
         let old = old?;
-        self.digest = self.digest.wrapping_sub(old.digest(key));
+        self.digest = self.digest.wrapping_sub(old.digest);
         Some(old.update)
     }
 }
 
 impl Register {
-    fn digest(self, key: u32) -> u64 {
+    fn compute_digest(self, key: u32) -> u64 {
         (key, (self.value, self.update)).wire_digest()
     }
 }

@@ -14,15 +14,28 @@ pub(super) struct ResponseCache {
 }
 
 impl ResponseCache {
+    #[inline]
     pub(super) fn get(&self, operation: OpId) -> Option<&Response> {
+        if self.is_after_all(operation) {
+            return None;
+        }
         self.search(operation).ok().map(|index| &self.entries[index].1)
     }
 
+    #[inline]
     pub(super) fn insert(&mut self, operation: OpId, response: Response) {
+        if self.is_after_all(operation) {
+            return self.entries.push((operation, response));
+        }
         match self.search(operation) {
             Ok(index) => self.entries[index].1 = response,
             Err(index) => self.entries.insert(index, (operation, response)),
         }
+    }
+
+    #[inline]
+    fn is_after_all(&self, operation: OpId) -> bool {
+        self.entries.last().is_none_or(|(last, _)| *last < operation)
     }
 
     /// The index of an operation, or the index at which to insert it.
