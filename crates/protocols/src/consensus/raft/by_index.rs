@@ -28,8 +28,17 @@ impl<T> ByIndex<T> {
         self.slot_mut(index).get_or_insert(value)
     }
 
+    #[inline]
     pub(super) fn insert(&mut self, index: Index, value: T) {
         *self.slot_mut(index) = Some(value);
+    }
+
+    /// Removes the values at `from` and above.
+    #[inline]
+    pub(super) fn truncate_from(&mut self, from: Index) {
+        if from < self.end_index() {
+            self.split_off(from);
+        }
     }
 
     /// Removes and returns the values at `from` and above.
@@ -57,13 +66,29 @@ impl<T> ByIndex<T> {
         numbered_slots.filter_map(|(offset, value)| value.as_ref().map(|value| (self.first_index + offset as u64, value)))
     }
 
+    /// The index after the last value.
+    fn end_index(&self) -> Index {
+        self.first_index + self.slots.len() as u64
+    }
+
     /// The offset of `index` in `slots`, clamped to `0..=slots.len()`.
     fn clamped_offset(&self, index: Index) -> usize {
         index.saturating_sub(self.first_index).min(self.slots.len() as u64) as usize
     }
 
     /// Returns the slot for `index`, growing the vector as needed. The caller must fill the slot to keep the invariant.
+    #[inline]
     fn slot_mut(&mut self, index: Index) -> &mut Option<T> {
+        if index == self.end_index() {
+            self.slots.push(None);
+        } else if !(self.first_index..self.end_index()).contains(&index) {
+            self.extend_to(index);
+        }
+        &mut self.slots[(index - self.first_index) as usize]
+    }
+
+    #[cold]
+    fn extend_to(&mut self, index: Index) {
         if self.slots.is_empty() {
             self.first_index = index;
         }
@@ -71,11 +96,9 @@ impl<T> ByIndex<T> {
             self.slots.splice(..0, (index..self.first_index).map(|_| None));
             self.first_index = index;
         }
-        let offset = (index - self.first_index) as usize;
-        while offset >= self.slots.len() {
+        while index >= self.end_index() {
             self.slots.push(None);
         }
-        &mut self.slots[offset]
     }
 
     /// Restores the invariant: removes the empty slots at both ends.

@@ -7,12 +7,13 @@ use super::message::Record;
 use quorate_engine::NodeId;
 use std::collections::BTreeMap;
 
-/// The disks of all servers. A replaced disk stays in the map, as evidence for the elections and commits that relied on it.
+/// The disks of all servers.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Disks {
-    /// The current [`Server::generation`] of each node: a number that increases whenever the node's disk is replaced.
-    generations: BTreeMap<NodeId, u64>,
-    disks: BTreeMap<Server, Disk>,
+    /// The current disk of each node, with its [`Server::generation`]: a number that increases whenever the disk is replaced.
+    current: Vec<(u64, Disk)>,
+    /// These disks remain as evidence for the elections and commits that relied on them.
+    replaced: BTreeMap<Server, Disk>,
 }
 
 /// The persistent state of one server (Raft paper, figure 2).
@@ -28,24 +29,36 @@ struct Disk {
 impl Disks {
     /// Adds records that became durable on a node, in order.
     pub(super) fn add_records(&mut self, node: NodeId, records: &[Record]) {
-        let generation = self.generations.entry(node).or_default();
-        for record in records {
-            if let Record::NewGeneration(new_generation) = record {
-                *generation = *new_generation;
-            }
-            self.disks.entry(Server { node, generation: *generation }).or_default().apply_record(record);
+        if self.current.len() <= node.index() {
+            self.current.resize_with(node.index() + 1, Default::default);
         }
+        let (generation, disk) = &mut self.current[node.index()];
+        for record in records {
+            if let Record::NewGeneration(new_generation) = *record
+                && new_generation != *generation
+            {
+                let old_generation = std::mem::replace(generation, new_generation);
+                self.replaced.insert(Server { node, generation: old_generation }, std::mem::take(disk));
+            }
+            disk.apply_record(record);
+        }
+    }
+
+    #[inline]
+    fn disk_of(&self, server: Server) -> Option<&Disk> {
+        let (generation, disk) = self.current.get(server.node.index())?;
+        if *generation == server.generation { Some(disk) } else { self.replaced.get(&server) }
     }
 
     /// Whether the server's vote is on disk. Also true if the disk holds a later term, whose record has replaced the vote.
     pub(super) fn has_vote(&self, server: Server, term: Term, candidate: NodeId) -> bool {
-        let disk = self.disks.get(&server);
+        let disk = self.disk_of(server);
         disk.is_some_and(|disk| disk.term > term || (disk.term == term && disk.voted_for == Some(candidate)))
     }
 
     /// Whether the server has the entry on disk, either in its log or in its snapshot.
     pub(super) fn has_entry(&self, server: Server, index: Index, term: Term) -> bool {
-        self.disks.get(&server).is_some_and(|disk| index <= disk.snapshot_last.index || disk.log.get(index) == Some(&term))
+        self.disk_of(server).is_some_and(|disk| index <= disk.snapshot_last.index || disk.log.get(index) == Some(&term))
     }
 }
 
@@ -55,7 +68,7 @@ impl Disk {
         match record {
             Record::Term(term, voted_for) => (self.term, self.voted_for) = (*term, *voted_for),
             Record::Entry(index, entry) => {
-                self.log.split_off(*index); // an entry overwrites the log from its index on
+                self.log.truncate_from(*index); // an entry overwrites the log from its index on
                 self.log.insert(*index, entry.term);
             }
             Record::Snapshot(snapshot) => {

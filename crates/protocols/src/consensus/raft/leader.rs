@@ -1,12 +1,12 @@
 //! The state of a Raft leader: the replication progress of each follower, recent responders, and pending client requests.
 
 use super::config::{Configuration, Server};
+use super::followers::Followers;
 use super::log::{Index, Term};
 use super::transfer::Transfer;
 use crate::consensus::reads::PendingReads;
 use crate::replication::disk_watch::DiskWatch;
 use crate::replication::machine::Request;
-use crate::sorted_map::SortedMap;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, OpId};
 use serde_json::{Map, Value, json};
@@ -17,7 +17,7 @@ use std::collections::{BTreeSet, VecDeque};
 pub(super) struct Leader {
     pub(super) term: Term,
     /// The progress of every follower: other members, joining nodes, and removed members until their removal commits.
-    pub(super) followers: SortedMap<NodeId, Progress>,
+    pub(super) followers: Followers,
     /// The leader's own log is durable up to this index. The commit index can be higher if a majority of followers writes faster.
     pub(super) durable_index: Index,
     /// Detects that the leader's own disk has stopped completing writes.
@@ -62,6 +62,8 @@ pub(super) struct Progress {
     pub(super) send_state: SendState,
     /// The latest heartbeat round (one broadcast of heartbeats) that the follower has acknowledged.
     pub(super) acked_round: u64,
+    /// Whether the follower has responded since the last quorum check, and so is already in [`Leader::heard_from`].
+    pub(super) is_recently_active: bool,
 }
 
 /// How the leader sends entries to a follower.
@@ -71,7 +73,7 @@ pub(super) enum SendState {
     Probe { is_in_flight: bool },
     /// The logs match, and the leader pipelines appends.
     Replicate {
-        /// The last index of each unacknowledged append.
+        /// The last index of each unacknowledged append, in ascending order.
         in_flight: VecDeque<Index>,
         /// Set at a heartbeat if appends are in flight, and cleared by an acknowledgement. If the flag is still set at the next
         /// heartbeat, the leader retransmits.
@@ -92,6 +94,12 @@ impl Leader {
     pub(super) fn into_pending_requests(self) -> impl Iterator<Item = (OpId, Request)> {
         let changes = self.pending_changes.into_iter().map(|pending| (pending.operation, Request::Change(pending.change)));
         self.queued_commands.into_iter().chain(self.reads.into_pending()).chain(changes)
+    }
+
+    /// Returns the servers heard from since the last quorum check, and starts a new period.
+    pub(super) fn take_responders(&mut self) -> BTreeSet<Server> {
+        self.followers.iter_mut().for_each(|progress| progress.is_recently_active = false);
+        std::mem::take(&mut self.heard_from)
     }
 
     /// The progress of each follower, for the report.
@@ -129,7 +137,14 @@ impl Progress {
     /// Starts probing a follower whose log is unknown. The first probe follows the end of the leader's log.
     pub(super) fn new(generation: Option<u64>, leader_last_index: Index) -> Progress {
         let send_state = SendState::Probe { is_in_flight: false };
-        Progress { generation, next_index: leader_last_index + 1, match_index: 0, send_state, acked_round: 0 }
+        Progress {
+            generation,
+            next_index: leader_last_index + 1,
+            match_index: 0,
+            send_state,
+            acked_round: 0,
+            is_recently_active: false,
+        }
     }
 
     /// Whether the leader is still searching for the point where the logs match.
@@ -158,14 +173,16 @@ impl Progress {
     }
 
     /// Records that the follower's log matches the leader's up to this index.
+    #[inline]
     pub(super) fn record_match(&mut self, index: Index) {
         self.match_index = self.match_index.max(index);
         self.next_index = self.next_index.max(self.match_index + 1);
         match &mut self.send_state {
             SendState::Replicate { in_flight, is_stalled } => {
-                let previous_count = in_flight.len();
-                in_flight.retain(|last| *last > index);
-                *is_stalled &= in_flight.len() == previous_count;
+                while in_flight.front().is_some_and(|last| *last <= index) {
+                    in_flight.pop_front();
+                    *is_stalled = false;
+                }
             }
             // A successful probe ends probing. Index 0 is no success: a follower sends 0 to acknowledge a heartbeat without
             // reporting on its log.

@@ -158,8 +158,12 @@ impl Raft {
         let last_index = self.log.last_index();
         let Role::Leader(leader) = &mut self.role else { return Vec::new() };
         let is_configuration_committed = self.configuration_index <= self.commit_index;
-        let removed: Vec<NodeId> =
-            leader.followers.keys().filter(|node| is_configuration_committed && !generations.contains_key(node)).collect();
+        let removed: Vec<NodeId> = leader
+            .followers
+            .iter()
+            .map(|(node, _)| node)
+            .filter(|node| is_configuration_committed && !generations.contains_key(node))
+            .collect();
         let added: Vec<NodeId> = generations.keys().copied().filter(|node| leader.followers.get(*node).is_none()).collect();
         for node in &added {
             leader.followers.insert(*node, Progress::new(generations[node], last_index));
@@ -223,7 +227,7 @@ impl Raft {
         } else {
             latest
         };
-        ctx.fact(Fact::Configured(self.configuration.clone()));
+        ctx.fact(Fact::Configured(Box::new(self.configuration.clone())));
         let is_member = includes_this_server(&self.configuration);
         // Only members take part in the simulator's convergence check: enter or leave that check.
         match is_member {

@@ -66,7 +66,7 @@ pub enum Fact {
     NewGeneration,
     /// The server uses this configuration from now on.
     #[fact(monitor_only)]
-    Configured(Configuration),
+    Configured(Box<Configuration>),
     /// A leader committed a new cluster configuration.
     Reconfigured(Index),
     /// A leader began handing over leadership by telling another server to start an election.
@@ -200,6 +200,7 @@ impl Invariants {
         Ok(())
     }
 
+    #[inline]
     fn server(&mut self, node: NodeId) -> &mut ServerState {
         if self.servers.len() <= node.index() {
             self.servers.resize_with(node.index() + 1, ServerState::default);
@@ -213,6 +214,7 @@ impl Invariants {
     }
 
     /// Checks that a leader's old and new quorums intersect, and that no learner is also a voter.
+    #[cold]
     fn check_configured(&mut self, node: NodeId, next: &Configuration) -> CheckResult {
         let server = self.server(node);
         let previous = std::mem::replace(&mut server.configuration, next.clone());
@@ -221,6 +223,7 @@ impl Invariants {
     }
 
     /// Checks that a restarted server's term is at least the last term in which it voted.
+    #[cold]
     fn check_started(&mut self, node: NodeId, generation: u64, term: Term, last_included: Index) -> CheckResult {
         let server = self.server(node);
         if server.generation != generation {
@@ -236,6 +239,7 @@ impl Invariants {
     }
 
     /// Checks a new leader: it is the only one of its term, has all committed entries, and has a majority of votes on disk.
+    #[cold]
     fn check_elected(&mut self, node: NodeId, term: Term) -> CheckResult {
         if let Some(other_leader) = self.leaders.insert(term, node) {
             let evidence = format!("{node} is elected in term {term}, but {other_leader} already won that term");
@@ -265,6 +269,7 @@ impl Invariants {
     }
 
     /// Checks that a server votes at most once per term, and never goes back to an earlier term.
+    #[cold]
     fn check_voted(&mut self, node: NodeId, term: Term, candidate: NodeId) -> CheckResult {
         let server = self.server(node);
         let last_voted_term = server.last_voted_term;
@@ -292,6 +297,7 @@ impl Invariants {
     }
 
     /// Checks that no leader removes entries, and that a follower removes no entry committed in `current_term` or earlier.
+    #[cold]
     fn check_truncated(&mut self, node: NodeId, from: Index, current_term: Term) -> CheckResult {
         let server = self.server(node);
         let removed = server.log.split_off(from);
@@ -320,6 +326,7 @@ impl Invariants {
     }
 
     /// Checks that installing a snapshot loses no applied or committed entry, and yields the same state as on other servers.
+    #[cold]
     fn check_installed(&mut self, node: NodeId, last: Position, digest: u64, keeps_suffix: bool) -> CheckResult {
         let server = self.server(node);
         let later_entries = server.log.split_off(last.index + 1);
@@ -393,7 +400,7 @@ mod tests {
         for node in [0, 1, 2].map(NodeId) {
             let started = Fact::Started { generation: 0, term: 0, last_included: 0 };
             monitor.check_fact(node, &started).expect("starting violates no property");
-            monitor.check_fact(node, &Fact::Configured(members.clone())).expect("the configuration is valid");
+            monitor.check_fact(node, &Fact::Configured(Box::new(members.clone()))).expect("the configuration is valid");
         }
         for node in [0, 1].map(NodeId) {
             monitor.durable(node, &[Record::Term(TERM, Some(NodeId(0))), entry(1), entry(2)]);
@@ -436,7 +443,7 @@ mod tests {
             monitor.durable(NodeId(0), &[entry(1)]);
             let stored = Fact::Stored { index: 1, term: TERM, digest: DIGEST, previous_term: 0 };
             for (reporter, fact) in [
-                (0, Fact::Configured(Configuration::new([NodeId(0)], [NodeId(1)]))),
+                (0, Fact::Configured(Box::new(Configuration::new([NodeId(0)], [NodeId(1)])))),
                 (0, stored.clone()),
                 (1, stored),
                 (0, Fact::Applied { index: 1, term: TERM, commit_term: 3, digest: DIGEST }),

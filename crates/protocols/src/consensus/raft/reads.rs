@@ -29,14 +29,19 @@ impl Raft {
         self.answer_reads(ctx);
     }
 
+    /// Calls [`Raft::answer_pending_reads`] if this server leads and has any.
+    #[inline]
+    pub(super) fn answer_reads(&mut self, ctx: Ctx<'_, '_>) {
+        if matches!(&self.role, Role::Leader(leader) if !leader.reads.is_empty()) {
+            self.answer_pending_reads(ctx);
+        }
+    }
+
     /// Answers the reads that are ready. If the remaining reads need an entry of this term or a new heartbeat round, appends that
     /// entry or starts that round. The numbered steps quote thesis §6.4.
-    pub(super) fn answer_reads(&mut self, ctx: Ctx<'_, '_>) {
+    fn answer_pending_reads(&mut self, ctx: Ctx<'_, '_>) {
         let has_committed_own_term = self.has_committed_own_term();
         let Role::Leader(leader) = &mut self.role else { return };
-        if leader.reads.is_empty() {
-            return;
-        }
         // 1. "If the leader has not yet marked an entry from its current term committed, it waits until it has done so."
         if !has_committed_own_term && !ctx.options().has_mistake(Mistake::ReadBeforeOwnTerm) {
             return self.ensure_entry_of_own_term(ctx);
@@ -52,7 +57,7 @@ impl Raft {
             let Role::Leader(leader) = &mut self.role else { return };
             leader.reads.assign_round();
             let no_entries = SharedContent::new(Entries::default());
-            for follower in self.follower_nodes() {
+            for follower in ctx.others().iter() {
                 self.send_heartbeat(ctx, follower, &no_entries);
             }
             self.answer_ready_reads(ctx, has_lease); // a single-server cluster confirms the round immediately
@@ -115,7 +120,7 @@ impl Raft {
     pub(super) fn handle_quorum_check(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
         ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
-        let responders = std::mem::take(&mut leader.heard_from);
+        let responders = leader.take_responders();
         if ctx.options().check_quorum && !self.configuration.is_quorum(|server| server == self.me || responders.contains(&server))
         {
             return self.become_follower(ctx, None);

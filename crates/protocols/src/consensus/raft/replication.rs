@@ -42,7 +42,10 @@ impl Raft {
         self.merge_entries(ctx, previous.index, &entries.0);
         // 5. "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)."
         let match_index = previous.index + entries.0.len() as u64;
-        self.commit_and_apply(ctx, commit_for_follower(ctx.options(), commit, match_index));
+        let commit = commit_for_follower(ctx.options(), commit, match_index);
+        if commit.max(self.commit_index) > self.last_applied {
+            self.commit_and_apply(ctx, commit);
+        }
         if entries.0.is_empty() && !self.journal.is_durable() {
             // Acknowledge the heartbeat without waiting for the disk. `Matches(0)` claims nothing about the log, which is not
             // durable yet.
@@ -89,15 +92,22 @@ impl Raft {
                 follower.next_index = (last_common_index + 1).max(follower.match_index + 1);
             }
         }
-        self.send_entries(ctx, from.node, AppendReason::New);
-        self.advance_leader_commit(ctx);
-        self.advance_membership(ctx);
-        self.send_timeout_now_if_ready(ctx);
+        if follower.next_index <= self.log.last_index() || follower.is_probing() {
+            self.send_entries(ctx, from.node, AppendReason::New);
+        }
+        if self.commit_index < self.log.last_index() {
+            self.advance_leader_commit(ctx);
+        }
+        if matches!(&self.role, Role::Leader(leader) if !leader.has_settled_membership || leader.transfer.is_some()) {
+            self.advance_membership(ctx);
+            self.send_timeout_now_if_ready(ctx);
+        }
         self.answer_reads(ctx);
     }
 
     /// Records a follower's response to heartbeat round `round`. Returns `false` if the caller should ignore the response: this
     /// server no longer leads, the sender is unknown, or the response is from an older term or from a replaced disk.
+    #[inline]
     pub(super) fn record_response(&mut self, ctx: Ctx<'_, '_>, from: Server, term: Term, round: u64) -> bool {
         self.observe_term(ctx, term);
         let Role::Leader(leader) = &mut self.role else { return false };
@@ -110,7 +120,9 @@ impl Raft {
             *follower = Progress::new(Some(from.generation), self.log.last_index());
             leader.has_settled_membership = false;
         }
-        leader.heard_from.insert(from);
+        if !std::mem::replace(&mut follower.is_recently_active, true) {
+            leader.heard_from.insert(from);
+        }
         follower.acked_round = follower.acked_round.max(round);
         if ctx.options().has_mistake(Mistake::LeaseStartsAtResponse) {
             self.restart_lease(ctx);
@@ -155,7 +167,7 @@ impl Raft {
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
         self.begin_round(ctx);
         let no_entries = SharedContent::new(Entries::default());
-        for follower in self.follower_nodes() {
+        for follower in ctx.others().iter() {
             let Role::Leader(leader) = &mut self.role else { return };
             let must_resend = leader.followers.get_mut(follower).is_some_and(Progress::prepare_retransmission);
             if !(must_resend && self.send_entries(ctx, follower, AppendReason::Retry)) {
@@ -164,7 +176,7 @@ impl Raft {
         }
     }
 
-    /// Sends a heartbeat: an empty append whose `prevLogIndex` is the follower's match index.
+    /// Sends a heartbeat: an empty append whose `prevLogIndex` is the follower's match index. Does nothing if `to` is no follower.
     pub(super) fn send_heartbeat(&self, ctx: Ctx<'_, '_>, to: NodeId, no_entries: &SharedContent<Entries>) {
         let Role::Leader(leader) = &self.role else { return };
         let Some(follower) = leader.followers.get(to) else { return };
@@ -273,14 +285,9 @@ impl Raft {
 
     fn send_to_followers(&mut self, ctx: Ctx<'_, '_>) {
         let mut cache = None;
-        for follower in self.follower_nodes() {
+        for follower in ctx.others().iter() {
             self.send_entries_cached(ctx, follower, AppendReason::New, &mut cache);
         }
-    }
-
-    /// The nodes to which this server replicates; none unless it leads.
-    pub(super) fn follower_nodes(&self) -> Vec<NodeId> {
-        if let Role::Leader(leader) = &self.role { leader.followers.keys().collect() } else { Vec::new() }
     }
 
     /// Appends a new entry of the current term.
@@ -349,8 +356,10 @@ impl Raft {
     }
 
     /// Answers the client that waits for a command, if the state machine has a cached response.
+    #[inline]
     pub(super) fn answer_if_applied(&mut self, ctx: Ctx<'_, '_>, operation: OpId) {
-        if let Some(answer) = self.machine.cached_response(operation)
+        if !self.unanswered_operations.is_empty()
+            && let Some(answer) = self.machine.cached_response(operation)
             && self.unanswered_operations.remove(&operation).is_some()
         {
             ctx.reply(operation, answer.clone());

@@ -255,6 +255,7 @@ impl Raft {
     }
 
     /// Runs an action when everything appended so far is durable.
+    #[inline(always)]
     pub(super) fn when_durable(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
         if ctx.options().has_mistake(Mistake::AckBeforeSync) || self.journal.is_durable() {
             return self.run_after_sync(ctx, action);
@@ -263,6 +264,7 @@ impl Raft {
         self.journal.request_sync(ctx, ctx.options().group_commit);
     }
 
+    #[inline(always)]
     fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
         match action {
             AfterSync::Send(to, message) => ctx.send(to, message),
@@ -281,29 +283,32 @@ impl Raft {
     }
 
     /// "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to follower" (figure 2).
+    #[inline]
     pub(super) fn observe_term(&mut self, ctx: Ctx<'_, '_>, term: Term) {
         if term > self.term {
-            // `queued` is empty, except with the deliberate bug `AppendAfterStepDown`.
-            let queued = match &mut self.role {
-                Role::Leader(leader) if ctx.options().has_mistake(Mistake::AppendAfterStepDown) => {
-                    std::mem::take(&mut leader.queued_commands)
-                }
-                _ => VecDeque::new(),
-            };
-            self.become_follower(ctx, None);
-            self.set_term_and_vote(ctx, term, None);
-            for (operation, request) in queued {
-                self.append_entry(ctx, Payload::Command(Command { operation, request }));
+            self.follow_new_term(ctx, term);
+        }
+    }
+
+    #[cold]
+    fn follow_new_term(&mut self, ctx: Ctx<'_, '_>, term: Term) {
+        // `queued` is empty, except with the deliberate bug `AppendAfterStepDown`.
+        let queued = match &mut self.role {
+            Role::Leader(leader) if ctx.options().has_mistake(Mistake::AppendAfterStepDown) => {
+                std::mem::take(&mut leader.queued_commands)
             }
+            _ => VecDeque::new(),
+        };
+        self.become_follower(ctx, None);
+        self.set_term_and_vote(ctx, term, None);
+        for (operation, request) in queued {
+            self.append_entry(ctx, Payload::Command(Command { operation, request }));
         }
     }
 
     /// Steps down to follower. `leader` is the new leader, if known.
     pub(super) fn become_follower(&mut self, ctx: Ctx<'_, '_>, leader: Option<NodeId>) {
-        // Skip the `mem::replace` in the common case that the server is already a follower.
-        if !matches!(self.role, Role::Follower)
-            && let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Follower)
-        {
+        if let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Follower) {
             ctx.fact(Fact::Deposed(self.term));
             ctx.cancel_timer(Timer::Heartbeat);
             ctx.cancel_timer(Timer::QuorumCheck);
@@ -325,9 +330,6 @@ impl Raft {
 
     /// Redirects waiting clients to the leader, or to a random voter if no leader is known.
     pub(super) fn redirect_waiting_clients(&mut self, ctx: Ctx<'_, '_>) {
-        if self.is_member && self.waiting_requests.is_empty() {
-            return;
-        }
         let mut operations: Vec<OpId> = self.waiting_requests.drain(..).map(|(operation, _)| operation).collect();
         if !self.is_member {
             // A non-member never learns how its leadership transfer ended, so redirect the operator. Clients whose commands are
@@ -342,14 +344,19 @@ impl Raft {
         }
     }
 
+    #[inline]
     pub(super) fn restart_election_timer(&mut self, ctx: Ctx<'_, '_>) {
         ctx.set_timer_within(Timer::Election, ctx.options().election_min, ctx.options().election_max);
     }
 
     /// Called for each message from the leader of the current term.
+    #[inline]
     pub(super) fn handle_leader_contact(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
-        self.answer_transfer_request(ctx, leader);
-        self.become_follower(ctx, Some(leader));
+        let is_following = matches!(self.role, Role::Follower) && self.leader == Some(leader);
+        if !is_following || self.unconfirmed_transfer.is_some() || !self.waiting_requests.is_empty() {
+            self.answer_transfer_request(ctx, leader);
+            self.become_follower(ctx, Some(leader));
+        }
         self.has_recent_leader_contact = true;
         ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
         self.restart_election_timer(ctx);
