@@ -59,9 +59,12 @@ impl Options {
         let first_partition = (mix(0, u64::from(key)) % u64::from(self.ring_size)) as u32;
         let mut preference_list = Vec::with_capacity(self.replication_factor as usize);
         for step in 0..self.ring_size {
+            if preference_list.len() == self.replication_factor.min(self.node_count) as usize {
+                break;
+            }
             // A node owns several partitions, so skip an owner that is already in the list.
             let owner = NodeId((first_partition + step) % self.ring_size % self.node_count);
-            if preference_list.len() < self.replication_factor as usize && !preference_list.contains(&owner) {
+            if !preference_list.contains(&owner) {
                 preference_list.push(owner);
             }
         }
