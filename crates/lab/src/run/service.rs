@@ -62,11 +62,12 @@ impl ServiceTimeline {
     /// The longest time from a fault that interrupted the service to the next success. 0 if no fault interrupted it, `None` if
     /// the run ended before the service recovered. `faults` are in ascending order.
     pub(super) fn recovery(&self, faults: &[Time]) -> Option<Nanos> {
-        let baseline_latency = self.median_latency_before(faults.first().copied().unwrap_or(Time::NEVER));
+        let Some(first_fault) = faults.first() else { return Some(0) };
+        let tolerated_wait = 2 * self.median_latency_before(*first_fault);
         let mut longest = 0;
-        for gap in self.gaps() {
+        for gap in self.gaps().filter(|gap| gap.to.since(gap.from) > tolerated_wait) {
             let Some(start) = self.interruption_start(gap, faults) else { continue };
-            if gap.to.since(start.max(gap.from)) <= 2 * baseline_latency {
+            if gap.to.since(start.max(gap.from)) <= tolerated_wait {
                 continue;
             }
             if !gap.ended_by_success {
@@ -115,11 +116,13 @@ impl ServiceTimeline {
     /// it is not known how long their clients waited.
     fn gaps(&self) -> impl Iterator<Item = Gap> + '_ {
         let (mut to, mut ended_by_success, mut earliest_pending) = (self.run_end, false, Time::NEVER);
+        // The index of the first request after the current response.
+        let mut next = self.requested.len();
         self.successes.iter().rev().map(Some).chain([None]).filter_map(move |response| {
             let from = match response {
                 Some((response, _)) if earliest_pending <= *response => *response,
                 Some((response, _)) => {
-                    let next = self.requested.partition_point(|requested| requested <= response);
+                    next = self.requested[..next].iter().rposition(|requested| requested <= response).map_or(0, |last| last + 1);
                     self.requested.get(next).copied().unwrap_or(Time::NEVER)
                 }
                 None => *self.requested.first()?,
