@@ -1,10 +1,11 @@
 //! The `quorate` command, with the built-in protocols.
 
+mod allocator;
+
 use std::process::ExitCode;
 
-/// Running many seeds allocates and frees a lot of memory, which mimalloc reuses without system calls.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: allocator::Mimalloc = allocator::Mimalloc;
 
 fn main() -> ExitCode {
     quorate::command(quorate::builtin())
