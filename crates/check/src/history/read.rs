@@ -1,6 +1,7 @@
 //! Reads the native history format, `quorate/1`: JSON Lines with a header line followed by one operation per line. The caller
 //! feeds the lines one by one, so the file need not fit into memory. Errors give the line, the column, and what to write instead.
 
+mod errors;
 mod ids;
 mod scalars;
 mod value_kind;
@@ -8,49 +9,18 @@ mod values;
 mod whole_number;
 
 use super::{History, Model, Operation, Outcome, TimeUnit, Value, ValueTable};
+pub(super) use errors::{LineError, Result, error_at, list_alternatives, shorten};
+pub use errors::{Malformed, ReadError};
+use errors::{error_in_field, json_error};
 use ids::IdSet;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, IgnoredAny};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
-use std::fmt;
 pub(super) use value_kind::ValueKind;
 pub(super) use values::{ValueReader, ValueSource};
 pub(super) use whole_number::parse_whole_number_json;
 use whole_number::{whole_number, whole_number_or_null};
-
-/// An error in a history file.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Malformed {
-    /// The 1-based line number.
-    pub line: u64,
-    /// The 1-based byte offset within the line.
-    pub column: usize,
-    /// What is wrong, and what to write instead.
-    pub message: String,
-}
-
-impl fmt::Display for Malformed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}, column {}: {}", self.line, self.column, self.message)
-    }
-}
-
-/// The reason why reading stopped before the end of the file.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum ReadError {
-    /// The file is not a valid history.
-    Malformed(Malformed),
-    /// The deadline has passed.
-    Late,
-    /// The history does not fit into the allowed memory.
-    Memory {
-        /// Operations read so far.
-        operations: usize,
-        /// The allowed memory in bytes.
-        bytes: u64,
-    },
-}
 
 /// The longest accepted line, in bytes.
 pub const LINE_MAX: usize = 64 << 20;
@@ -171,26 +141,6 @@ fn only_null<'de, D: Deserializer<'de>>(deserializer: D, message: &str) -> std::
         None => Ok(()),
         Some(_) => Err(D::Error::custom(message)),
     }
-}
-
-/// An error in the current line; the reader adds the line number.
-pub(super) struct LineError {
-    /// The 1-based byte offset within the line.
-    column: usize,
-    pub(super) message: String,
-}
-
-pub(super) type Result<T> = std::result::Result<T, LineError>;
-
-/// Creates an error that points at the start of `part`, which must be a slice of `line`.
-pub(super) fn error_at(line: &str, part: &str, message: impl Into<String>) -> LineError {
-    LineError { column: part.as_ptr() as usize - line.as_ptr() as usize + 1, message: message.into() }
-}
-
-/// Creates an error that points at the name of a field.
-fn error_in_field(line: &str, field: &str, message: impl Into<String>) -> LineError {
-    let start = line.find(&format!("\"{field}\"")).unwrap_or(0);
-    error_at(line, &line[start..], message)
 }
 
 impl Reader {
@@ -466,33 +416,6 @@ fn parse_operation_name<'a>(line: &str, json: &'a str, model: Model) -> Result<&
         let message = format!("\"op\" is {json}; for model {} it must be {}", model.name(), list_alternatives(names));
         error_at(line, json, message)
     })
-}
-
-/// Converts an error that the JSON parser reported for `part`, which must be a slice of `line`. Drops the position from the
-/// parser's message, because that position is relative to `part`.
-fn json_error(line: &str, part: &str, error: &serde_json::Error) -> LineError {
-    let text = error.to_string();
-    let message = text.rsplit_once(" at line ").map_or(&*text, |(message, _)| message);
-    let start = error_at(line, part, message.replace("EOF while", "unexpected end of input while"));
-    LineError { column: start.column + error.column().max(1) - 1, ..start }
-}
-
-/// Lists names for an error message: `"a", "b" or "c"`.
-pub(super) fn list_alternatives(names: &[&str]) -> String {
-    let quoted: Vec<String> = names.iter().map(|name| format!("\"{name}\"")).collect();
-    match &quoted[..] {
-        [rest @ .., last] if !rest.is_empty() => format!("{} or {last}", rest.join(", ")),
-        _ => quoted.concat(),
-    }
-}
-
-/// Truncates input that an error message quotes.
-pub(super) fn shorten(text: &str) -> String {
-    const CHARS_MAX: usize = 60;
-    match text.char_indices().nth(CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_string(),
-    }
 }
 
 #[cfg(test)]
