@@ -35,6 +35,7 @@ pub(crate) mod steps;
 mod tests;
 mod timeline;
 
+pub(crate) use refute::for_each_written;
 pub use refute::judge_written_values;
 use std::collections::BTreeMap;
 

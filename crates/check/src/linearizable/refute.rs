@@ -79,7 +79,7 @@ fn is_initial(history: &History, key: Value, value: Value) -> bool {
 }
 
 /// Calls `callback` with every key and value that the operation may have written.
-pub(super) fn for_each_written(operation: &Operation, mut callback: impl FnMut(Value, Value)) {
+pub(crate) fn for_each_written(operation: &Operation, mut callback: impl FnMut(Value, Value)) {
     match &operation.call {
         // A failed compare-and-set writes nothing.
         Call::Cas { .. } if operation.answer() == Some(&Answer::Flag(false)) => {}

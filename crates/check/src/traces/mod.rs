@@ -13,6 +13,7 @@ mod tests;
 use crate::Verdict;
 use crate::checks::Judgement;
 use crate::history::{Access, Act, Answer, Call, History, Init, Model, Operation, ReadResult, ScalarRef, Value, read_results};
+use crate::linearizable::for_each_written;
 use std::collections::BTreeMap;
 
 /// The reads and writes of a history.
@@ -353,17 +354,12 @@ fn untraced_accesses(operation: &Operation) -> Vec<(Value, UntracedAccess)> {
 /// initial value is written, and nothing is appended to a key-value store.
 pub(crate) fn has_only_unique_writes(history: &History) -> bool {
     let mut is_written = vec![false; history.names.count()];
-    let mut is_unique = |key: Value, value: Value| {
-        !std::mem::replace(&mut is_written[value.index()], true) && value != initial_value(history, key)
-    };
-    history.operations.iter().all(|operation| match &operation.call {
-        Call::Write(value) | Call::Cas { new: value, .. } => is_unique(operation.key, *value),
-        Call::Transaction(accesses) => accesses.iter().all(|access| match access.act {
-            Act::Write(value) => is_unique(access.key, value),
-            Act::Read => true,
-        }),
-        Call::Append(_) => false,
-        _ => true,
+    history.operations.iter().all(|operation| {
+        let mut is_unique = !matches!(operation.call, Call::Append(_));
+        for_each_written(operation, |key, value| {
+            is_unique &= !std::mem::replace(&mut is_written[value.index()], true) && value != initial_value(history, key);
+        });
+        is_unique
     })
 }
 
