@@ -212,6 +212,7 @@ impl Convergence {
     fn update_convergence(&mut self, now: Time) {
         let UpdateTracker { guarantee, live_replicas, missing_count, .. } = self.updates;
         let has_required_updates = missing_count == 0 || guarantee != UpdateGuarantee::All;
+        // `&` instead of `&&`, because these conditions are unpredictable and cheap.
         let is_converged = (self.agreement.unanimous_count() == live_replicas) & (live_replicas > 0) & has_required_updates;
         if is_converged != self.converged_since.is_some() {
             self.converged_since = is_converged.then_some(now);

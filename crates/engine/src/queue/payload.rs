@@ -60,7 +60,8 @@ impl<M> Store<M> {
             unsafe { raw.as_mut_ptr().cast::<M>().write(message) };
             return Payload(raw);
         }
-        // Without code to drop the message on a panic, or the `None` that the slot held, the message is copied only once.
+        // `ManuallyDrop` and `forget` remove the code for drops, which would make the compiler copy the message twice.
+        // The slot holds `None`, so nothing leaks.
         let message = ManuallyDrop::new(message);
         let index = self.free_indices.pop().unwrap_or_else(|| self.add_slot());
         std::mem::forget(self.slab[index as usize].replace(ManuallyDrop::into_inner(message)));

@@ -180,6 +180,7 @@ impl Wheel {
         self.stage(key, destination, tag, payload);
     }
 
+    /// Takes the fields separately for the same reason as [`Wheel::push_slow_path`].
     #[inline(never)]
     fn stage(&mut self, key: Key, destination: u32, tag: Tag, payload: Payload) {
         if self.staged.len() == self.staged.capacity() {

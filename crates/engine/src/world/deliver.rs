@@ -18,7 +18,8 @@ const TIMER_MARK: u64 = 1 << 56;
 const REQUEST_MARK: u64 = 3 << 56;
 
 impl<A: Actor, O: Observer> World<A, O, TimedSchedule<A::Message>> {
-    /// Forbids [`World::deliver_directly`] if hosts, triggers or a trace need to see deliveries.
+    /// Forbids [`World::deliver_directly`] if hosts, triggers, a trace or the recording for a replay must see each delivery.
+    /// No message then has a valid epoch, so [`World::is_deliverable`] needs no further test.
     pub(crate) fn restrict_direct_delivery(&mut self, is_recording_steps: bool) {
         if is_recording_steps || !self.delivers_on_arrival || self.inspects_states() {
             self.partitions.exhaust_epochs();

@@ -419,7 +419,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Fails the run. Only the first error is kept.
     pub(crate) fn fail(&mut self, error: RunError) {
         self.error.get_or_insert(error);
-        // The main loop then needs no test for errors.
+        // This stops the main loop at its next entry, so that the loop need not test for errors.
         self.timeline.end_run();
     }
 }

@@ -92,6 +92,7 @@ impl Raft {
                 follower.next_index = (last_common_index + 1).max(follower.match_index + 1);
             }
         }
+        // Most responses need none of the following steps. Each condition only saves a call that would do nothing.
         if follower.next_index <= self.log.last_index() || follower.is_probing() {
             self.send_entries(ctx, from.node, AppendReason::New);
         }

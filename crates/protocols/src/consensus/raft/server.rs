@@ -352,6 +352,7 @@ impl Raft {
     /// Called for each message from the leader of the current term.
     #[inline]
     pub(super) fn handle_leader_contact(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
+        // Nothing changes for a follower that already knows this leader and has no client to redirect.
         let is_following = matches!(self.role, Role::Follower) && self.leader == Some(leader);
         if !is_following || self.unconfirmed_transfer.is_some() || !self.waiting_requests.is_empty() {
             self.answer_transfer_request(ctx, leader);
