@@ -40,6 +40,21 @@ pub fn escape_markup(text: &str) -> String {
     escaped
 }
 
+/// Whether a spreadsheet would evaluate the text as a formula. Signed quantities such as `-5ms` and `+3` are not formulas.
+pub fn is_formula(text: &str) -> bool {
+    let mut characters = text.trim_start().chars();
+    match characters.next() {
+        Some('=' | '@' | '＝' | '＠') => true,
+        Some('+' | '-' | '＋' | '－') => {
+            let rest = characters.as_str();
+            let is_quantity = rest.starts_with(|first: char| first.is_ascii_digit() || first == '.')
+                && rest.chars().all(|character| character.is_alphanumeric() || matches!(character, '.' | '%' | '_'));
+            !rest.is_empty() && !is_quantity
+        }
+        _ => false,
+    }
+}
+
 /// Quotes the text and replaces hidden characters by their codes.
 pub(crate) fn quoted(text: &str) -> String {
     format!("\"{}\"", escape(&text.replace('"', "\\\""), is_hidden))

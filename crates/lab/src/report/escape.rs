@@ -1,6 +1,7 @@
 //! Escapes user-supplied text for each output format, so that terminals, CI runners, spreadsheets and Markdown renderers display
 //! the text instead of interpreting it.
 
+use quorate_check::visible::is_formula;
 pub use quorate_check::visible::{escape_hidden, is_hidden, one_line};
 use std::borrow::Cow;
 
@@ -56,21 +57,6 @@ pub fn csv(text: &str) -> String {
     let text = one_line(text);
     let prefix = if is_formula(&text) { "'" } else { "" };
     if text.contains([',', '"']) { format!("\"{prefix}{}\"", text.replace('"', "\"\"")) } else { format!("{prefix}{text}") }
-}
-
-/// Whether a spreadsheet would evaluate the text as a formula. Signed quantities such as `-5ms` and `+3` are not formulas.
-fn is_formula(text: &str) -> bool {
-    let mut characters = text.trim_start().chars();
-    match characters.next() {
-        Some('=' | '@' | '＝' | '＠') => true,
-        Some('+' | '-' | '＋' | '－') => {
-            let rest = characters.as_str();
-            let is_quantity = rest.starts_with(|first: char| first.is_ascii_digit() || first == '.')
-                && rest.chars().all(|character| character.is_alphanumeric() || matches!(character, '.' | '%' | '_'));
-            !rest.is_empty() && !is_quantity
-        }
-        _ => false,
-    }
 }
 
 /// Escapes markup, HTML and line breaks, so that the text can appear in a line of Markdown or in a table cell.
