@@ -11,6 +11,7 @@ pub mod declaration;
 #[doc(hidden)]
 pub mod derived;
 pub mod disk_watch;
+mod footprint;
 pub mod history;
 pub mod journal;
 pub mod judge;

@@ -3,6 +3,7 @@
 
 #![warn(missing_docs)]
 
+pub use crate::footprint::Footprint;
 use crate::options::{Field, OptionError, Values};
 use quorate_check::history::History;
 use quorate_engine::actor::{FactKind, MessageKind};
@@ -21,12 +22,13 @@ pub type Traced = (Report, Trace);
 #[derive(Clone, Default)]
 pub struct Registry {
     protocols: Vec<&'static Protocol>,
+    footprints: Vec<(&'static str, Footprint)>,
 }
 
 impl Registry {
     /// A registry without protocols.
     pub const fn new() -> Registry {
-        Registry { protocols: Vec::new() }
+        Registry { protocols: Vec::new(), footprints: Vec::new() }
     }
 
     /// Returns the registry with `protocols` added.
@@ -42,6 +44,19 @@ impl Registry {
             self.protocols.push(protocol);
         }
         self
+    }
+
+    /// Returns the registry with an estimate of the memory that the nodes of a protocol need. A scenario with more nodes than fit
+    /// into memory is then refused before it runs.
+    #[must_use]
+    pub fn with_footprint(mut self, protocol: &Protocol, footprint: Footprint) -> Registry {
+        self.footprints.push((protocol.name, footprint));
+        self
+    }
+
+    /// The memory that the nodes of a protocol need. Default: [`Footprint::SMALL`].
+    pub fn footprint(&self, protocol: &Protocol) -> Footprint {
+        self.footprints.iter().rfind(|(name, _)| *name == protocol.name).map_or(Footprint::SMALL, |(_, footprint)| *footprint)
     }
 
     /// Finds a protocol by its name.

@@ -8,6 +8,7 @@ pub mod consensus;
 pub mod crdt;
 pub mod election;
 pub mod epidemic;
+mod footprints;
 pub mod local;
 pub mod locks;
 mod measurements;
@@ -30,7 +31,9 @@ pub mod registry {
 
     /// A registry with all built-in protocols. Callers can add their own protocols to it.
     pub fn builtin() -> Registry {
-        Registry::new().and(protocols())
+        let add_footprint =
+            |registry: Registry, protocol| registry.with_footprint(protocol, crate::footprints::footprint(protocol));
+        protocols().iter().fold(Registry::new().and(protocols()), add_footprint)
     }
 
     /// All built-in protocols, in the order in which `quorate list` shows them.

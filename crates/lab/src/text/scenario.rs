@@ -15,9 +15,7 @@ use crate::expect::{Expectation, MetricRef, Scope};
 use crate::plan::{Plan, ProtocolRef, SCHEMA, engine_network};
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::time::Nanos;
-
-/// Approximate memory per node in bytes, covering the engine's state and events and a small replica.
-pub(crate) const NODE_BYTES: u64 = 400;
+use quorate_harness::registry::{Footprint, Protocol};
 
 /// Memory limit for a scenario, in bytes.
 pub(crate) const MEMORY_MAX: u64 = 16 << 30;
@@ -32,9 +30,11 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let until = problems.optional(root, "until", |until| until.choice(STOP_CONDITIONS)).unwrap_or(StopCondition::Duration);
     let ties = problems.optional(root, "ties", |ties| ties.choice(TIE_BREAKS)).unwrap_or(TieBreak::Permuted);
     let duration = problems.record(root.require("duration").and_then(|duration| duration.positive_duration()));
-    let nodes = problems.record(parse_node_count(root));
+    let nodes = problems.record(root.require("nodes").and_then(|nodes| nodes.integer(1..=u64::MAX)));
     let ci = parse_ci(root.get("ci"), problems);
     let protocol = protocol::parse_protocol(root, problems);
+    let nodes =
+        nodes.and_then(|nodes| problems.record(limit_nodes(root, nodes, protocol.as_ref().map(|choice| choice.protocol))));
     let variant = protocol.as_ref().and_then(|choice| problems.record(protocol::parse_variant(root, choice.protocol)));
     // The remaining sections depend on the duration and the node count. If either is invalid, stop to avoid follow-up errors.
     let (duration, nodes) = (duration?, nodes?);
@@ -138,18 +138,17 @@ pub(crate) fn parse_name(root: &SpannedValue<'_>, kind: &str) -> ParseResult<Str
     Ok(name.to_string())
 }
 
-/// Parses the number of nodes. Fails if they would need too much memory.
-fn parse_node_count(root: &SpannedValue<'_>) -> ParseResult<u32> {
-    let value = root.require("nodes")?;
-    let node_count = value.integer(1..=u64::MAX)?;
-    let bytes = u128::from(node_count) * u128::from(NODE_BYTES);
-    if bytes > u128::from(MEMORY_MAX) {
-        return Err(value.problem(format!(
-            "{node_count} nodes need about {} GiB, but the limit is {} GiB; write at most {}",
-            bytes >> 30,
-            MEMORY_MAX >> 30,
-            MEMORY_MAX / NODE_BYTES
-        )));
+/// Fails if this many nodes of the protocol would need too much memory.
+fn limit_nodes(root: &SpannedValue<'_>, node_count: u64, protocol: Option<&Protocol>) -> ParseResult<u32> {
+    let footprint = protocol.map_or(Footprint::SMALL, |protocol| root.context.registry.footprint(protocol));
+    let nodes_max = footprint.nodes_within(MEMORY_MAX).min(u32::MAX.into());
+    if node_count <= nodes_max {
+        return Ok(node_count as u32);
     }
-    u32::try_from(node_count).map_err(|_| value.problem("too many nodes"))
+    Err(root.require("nodes")?.problem(format!(
+        "{node_count} nodes{} need about {} GiB, but the limit is {} GiB; write at most {nodes_max}",
+        protocol.map_or(String::new(), |protocol| format!(" of {}", protocol.name)),
+        footprint.bytes(node_count).div_ceil(1 << 30),
+        MEMORY_MAX >> 30,
+    )))
 }
