@@ -5,12 +5,29 @@
 
 use libmimalloc_sys::{mi_free, mi_malloc, mi_malloc_aligned, mi_realloc, mi_realloc_aligned, mi_zalloc, mi_zalloc_aligned};
 use std::alloc::{GlobalAlloc, Layout};
+use std::ffi::c_void;
+use std::io::Write;
 
 pub(crate) struct Mimalloc;
 
 #[inline]
 fn is_word_aligned(layout: Layout) -> bool {
     layout.align() <= size_of::<usize>()
+}
+
+/// Rust aborts when an allocation fails, as it does under `ulimit -v`. The command ends with a message and its exit status for a
+/// failure of the machine instead.
+#[inline]
+fn or_exit(block: *mut c_void) -> *mut u8 {
+    #[cold]
+    fn exit() -> ! {
+        // Standard error has no buffer, so this allocates nothing.
+        let _ = std::io::stderr().write_all(
+            b"error: out of memory: the system refused to provide more; use fewer nodes, operations or --threads, or raise ulimit -v\n",
+        );
+        std::process::exit(4)
+    }
+    if block.is_null() { exit() } else { block.cast() }
 }
 
 // SAFETY: mimalloc returns null or a block of at least the requested size. The block is aligned to a word, or to the alignment
@@ -20,14 +37,14 @@ unsafe impl GlobalAlloc for Mimalloc {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         let size = layout.size();
         // SAFETY: any size is allowed, and a layout's alignment is a power of two.
-        unsafe { if is_word_aligned(layout) { mi_malloc(size) } else { mi_malloc_aligned(size, layout.align()) } }.cast()
+        or_exit(unsafe { if is_word_aligned(layout) { mi_malloc(size) } else { mi_malloc_aligned(size, layout.align()) } })
     }
 
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         let size = layout.size();
         // SAFETY: as in `alloc`.
-        unsafe { if is_word_aligned(layout) { mi_zalloc(size) } else { mi_zalloc_aligned(size, layout.align()) } }.cast()
+        or_exit(unsafe { if is_word_aligned(layout) { mi_zalloc(size) } else { mi_zalloc_aligned(size, layout.align()) } })
     }
 
     #[inline]
@@ -40,8 +57,9 @@ unsafe impl GlobalAlloc for Mimalloc {
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         let block = block.cast();
         // SAFETY: the caller passes a live block of this allocator, with its layout.
-        unsafe { if is_word_aligned(layout) { mi_realloc(block, size) } else { mi_realloc_aligned(block, size, layout.align()) } }
-            .cast()
+        or_exit(unsafe {
+            if is_word_aligned(layout) { mi_realloc(block, size) } else { mi_realloc_aligned(block, size, layout.align()) }
+        })
     }
 }
 

@@ -29,6 +29,7 @@ mod layout;
 mod library;
 mod list;
 mod manual;
+mod memory;
 mod new;
 mod new_crate;
 mod output;
@@ -62,7 +63,8 @@ extern crate self as quorate;
 pub use check::scenario_test::{ScenarioTest, scenario};
 use flags::{Command, HistoryCommand};
 use output::CliError;
-pub use quorate_harness::{derived, objects, prelude, registry::Registry};
+pub use quorate_harness::registry::{Footprint, Registry};
+pub use quorate_harness::{derived, objects, prelude};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 
@@ -88,6 +90,9 @@ fn run_command(registry: &Registry) -> ExitCode {
         Ok(command) => command,
         Err(error) => return output::print_usage(&error),
     };
+    if let Err(error) = files::reserve_outputs(&command) {
+        return error.report();
+    }
     let result = match &command {
         Command::Run(flags) => run::run_scenario(registry, flags),
         Command::Check(flags) => check::check_scenarios(registry, flags),

@@ -1,6 +1,6 @@
 //! `quorate new`: writes a commented scenario, or a crate with an example protocol.
 
-use crate::command_line::program;
+use crate::command_line::{program, shell_quoted};
 use crate::files::write_new_file;
 use crate::flags::NewFlags;
 use crate::new_crate::new_crate;
@@ -22,7 +22,8 @@ pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<St
         None => print(&text)?,
         Some(out) => {
             write_new_file(out, &text)?;
-            print_to_stderr(&format!("wrote {0}; run it with: {1} run {0}\n", out.display(), program()));
+            let file = shell_quoted(&out.to_string_lossy());
+            print_to_stderr(&format!("wrote {file}; run it with: {} run {file}\n", program()));
         }
     }
     Ok(Status::Held)

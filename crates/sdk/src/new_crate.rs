@@ -18,10 +18,14 @@ const EXAMPLE_NAME: &str = "flooding";
 
 /// Creates the crate in a new folder called `name`.
 pub(crate) fn new_crate(registry: &Registry, name: &str) -> Result<(), CliError> {
-    let is_valid = name.starts_with(|first: char| first.is_ascii_lowercase())
-        && name.chars().all(|letter| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-');
-    if !is_valid {
+    if !name.chars().all(|letter| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-') {
         return Err(CliError::Input(format!("{name:?} is not a valid crate name; use a-z, 0-9 and -, such as my-protocol")));
+    }
+    if !name.starts_with(|first: char| first.is_ascii_lowercase()) {
+        let example = format!("my-{}", name.trim_start_matches('-'));
+        return Err(CliError::Input(format!(
+            "{name:?} is not a valid crate name; it must begin with a letter, such as {example}"
+        )));
     }
     if registry.find(name).is_some() {
         return Err(CliError::Input(format!("a protocol named {name} already exists; choose another name")));

@@ -100,9 +100,26 @@ pub(crate) fn print_usage(error: &clap::Error) -> ExitCode {
     print(&text).map_or_else(CliError::report, |()| ExitCode::SUCCESS)
 }
 
-/// Prints a result. Text that GitHub Actions would interpret as a workflow command is escaped.
+/// Prints a result. Text that a terminal or GitHub Actions would interpret is escaped.
 pub(crate) fn print(text: &str) -> Result<(), CliError> {
-    print_raw(&escape::log(text))
+    print_raw(&harmless(text, &io::stdout()))
+}
+
+/// Escapes workflow commands, and all hidden characters except the colours of a stream that may have some. Each message escapes
+/// the user's text itself; this is the safety net.
+fn harmless(text: &str, stream: &impl IsTerminal) -> String {
+    let text = escape::log(text);
+    if !stream.is_terminal() && !uses_colour(stream) {
+        return escape::escape_hidden(&text).into_owned();
+    }
+    let mut pieces = text.split('\u{1b}');
+    let mut result = escape::escape_hidden(pieces.next().unwrap_or_default()).into_owned();
+    for piece in pieces {
+        let code = piece.strip_prefix('[').map(|code| code.trim_start_matches(|part: char| part.is_ascii_digit() || part == ';'));
+        result += if code.is_some_and(|rest| rest.starts_with('m')) { "\u{1b}" } else { "\\u{1b}" };
+        result += &escape::escape_hidden(piece);
+    }
+    result
 }
 
 /// Prints text without escaping, for output that must stay byte for byte, such as a script.
@@ -140,7 +157,7 @@ pub(crate) fn json_text(document: &Value) -> String {
 
 /// Prints to standard error, and ignores errors: there is nowhere to report them.
 pub(crate) fn print_to_stderr(text: &str) {
-    let _ = io::stderr().write_all(escape::log(text).as_bytes());
+    let _ = io::stderr().write_all(harmless(text, &io::stderr()).as_bytes());
 }
 
 /// Prints workflow commands for GitHub Actions to standard error, one per line.

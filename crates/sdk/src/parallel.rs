@@ -15,12 +15,27 @@ pub(crate) fn run_jobs<T: Send>(
     unit: &str,
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
 ) -> Result<Vec<T>, CliError> {
+    /// A block holds a second copy of its results.
+    const JOBS_PER_BLOCK: u64 = 1 << 18;
+    check_job_count(count, unit)?;
     let mut results = Vec::new();
-    run_in_blocks(&thread_pool(threads)?, count, count, unit, run, |result| {
+    run_in_blocks(&thread_pool(threads)?, count, JOBS_PER_BLOCK, unit, run, |result| {
         results.push(result);
         Ok(())
     })?;
     Ok(results)
+}
+
+/// Fails if the results of this many jobs are too many to keep in memory.
+pub(crate) fn check_job_count(count: u64, unit: &str) -> Result<(), CliError> {
+    const JOBS_MAX: u64 = 10_000_000;
+    if count <= JOBS_MAX {
+        return Ok(());
+    }
+    Err(CliError::Input(format!(
+        "{count} {unit} are too many: this command keeps every run in memory, and its limit is {JOBS_MAX}; lower --seeds, or use \
+         quorate sweep"
+    )))
 }
 
 /// Like [`run_jobs`], but passes the results to `consume` in order, and keeps only a few hundred per thread in memory.

@@ -8,7 +8,7 @@ use crate::output::{CliError, Status, json_text, print, uses_colour};
 use crate::parallel::stream_jobs;
 use crate::planted;
 use crate::playground;
-use crate::result_folder::{self, RunLines};
+use crate::result_folder::NewResult;
 use crate::scenario_file;
 use crate::spill;
 use crate::version::with_commit;
@@ -31,25 +31,24 @@ use std::path::Path;
 pub(crate) fn run_scenario(registry: &Registry, flags: &RunFlags) -> Result<Status, CliError> {
     let plan = scenario_file::load(registry, &flags.file, &flags.set)?;
     let first_seed = flags.seed.unwrap_or(plan.seed);
-    if let Some(out) = &flags.out {
-        // Validate first: `prepare` deletes the previous result, which must not happen for an invalid scenario.
+    if flags.out.is_some() {
+        // An invalid scenario must not leave an empty folder behind.
         check_with_protocol(&plan).map_err(|failure| run_error(&flags.file, &flags.set, first_seed, &failure))?;
-        result_folder::prepare(out)?;
     }
+    let out = flags.out.as_deref().map(NewResult::begin).transpose()?;
     let style = if uses_colour(&std::io::stdout()) { Style::Coloured } else { Style::Plain };
     match flags.seeds {
-        None => run_one(flags, &plan, first_seed, style),
-        Some(seed_count) => run_many(flags, &plan, first_seed, seed_count, style),
+        None => run_one(flags, &plan, first_seed, style, out),
+        Some(seed_count) => run_many(flags, &plan, first_seed, seed_count, style, out),
     }
 }
 
 /// Runs one seed, writes its files, and prints the report.
-fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style) -> Result<Status, CliError> {
+fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style, out: Option<NewResult>) -> Result<Status, CliError> {
     let report = run_seed(flags, plan, seed, ReportDetail::Evidence)?;
     let document = json_text(&with_commit(report.to_json()));
-    if let Some(out) = &flags.out {
-        write_file(&out.join("report.json"), &document)?;
-        write_history(&report, &out.join("history.jsonl"))?;
+    if let Some(out) = out {
+        out.finish_one(&document, history_text(&report).as_deref())?;
     }
     if let Some(path) = &flags.record {
         write_schedule(flags, plan, &report, path)?;
@@ -83,38 +82,41 @@ fn write_schedule(flags: &RunFlags, plan: &Plan, report: &RunReport<'_>, path: &
 }
 
 /// Runs consecutive seeds in parallel, writes their files, and prints the summary.
-fn run_many(flags: &RunFlags, plan: &Plan, first_seed: u64, seed_count: u32, style: Style) -> Result<Status, CliError> {
+fn run_many(
+    flags: &RunFlags,
+    plan: &Plan,
+    first_seed: u64,
+    seed_count: u32,
+    style: Style,
+    out: Option<NewResult>,
+) -> Result<Status, CliError> {
     if first_seed.checked_add(u64::from(seed_count) - 1).is_none() {
         return Err(CliError::Input(format!(
             "--seeds {seed_count} with first seed {first_seed} exceeds the largest possible seed, {}",
             u64::MAX
         )));
     }
-    let histories = flags.out.as_ref().map(|out| out.join(result_folder::HISTORIES_FOLDER));
-    if let Some(folder) = &histories {
-        std::fs::create_dir_all(folder).map_err(|error| CliError::io("create the folder", folder, &error))?;
-    }
     let run = |index: u64| {
         let seed = first_seed + index;
         let report = run_seed(flags, plan, seed, ReportDetail::Metrics)?;
-        if let Some(folder) = &histories {
-            write_history(&report, &folder.join(format!("{seed}.jsonl")))?;
+        if let Some(out) = &out
+            && let Some(history) = history_text(&report)
+        {
+            out.add_history(seed, &history)?;
         }
         Ok(report.brief())
     };
     let mut results = spill::accumulator(plan);
-    let mut run_lines = flags.out.as_deref().map(RunLines::new).transpose()?;
     stream_jobs(flags.threads, seed_count.into(), "seeds", run, |result| {
-        if let Some(lines) = &mut run_lines {
-            lines.push(&result.to_json(plan))?;
+        if let Some(out) = &out {
+            out.add_run(&result.to_json(plan))?;
         }
         results.add_run(result).map_err(spill::error)
     })?;
     let summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
     let document = json_text(&with_commit(summary.to_json()));
-    if let (Some(out), Some(lines)) = (&flags.out, run_lines) {
-        write_file(&out.join("report.json"), &document)?;
-        lines.finish()?;
+    if let Some(out) = out {
+        out.finish_many(&document)?;
     }
     let text = || match (flags.full, summary.first_failed_seed) {
         (true, _) => summary.to_text(style, |seed| replay_command_with_flags(flags, seed)),
@@ -171,12 +173,9 @@ fn planted_hint(plan: &Plan, verdict: VerdictStatus) -> String {
     example.map_or_else(String::new, |example| format!("\nA run that exposes {}:\n{}", plan.variant, example.command()))
 }
 
-/// Writes the history of client operations, if there were any.
-fn write_history(report: &RunReport<'_>, path: &Path) -> Result<(), CliError> {
-    match &report.history {
-        Some(history) if !history.operations.is_empty() => write_file(path, &write::text(history)),
-        _ => Ok(()),
-    }
+/// Formats the history of client operations, if there were any.
+fn history_text(report: &RunReport<'_>) -> Option<String> {
+    report.history.as_ref().filter(|history| !history.operations.is_empty()).map(write::text)
 }
 
 /// Runs a seed. With `--twice`, runs it again and fails if the two results differ.

@@ -1,6 +1,8 @@
 //! Loads a scenario file and the files that it references, enforcing size limits.
 
+use crate::files::protect_input;
 use crate::library;
+use crate::memory;
 use crate::output::{CliError, print_to_stderr};
 use crate::run::classify_failure;
 use flate2::read::MultiGzDecoder;
@@ -88,7 +90,9 @@ pub(crate) fn parse_with_files<'p>(
         }
         parse_with(registry, &texts.source(), overrides, &texts.files)
     });
-    plan.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts)))
+    let plan = plan.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts)))?;
+    memory::check_nodes(registry, &plan)?;
+    Ok(plan)
 }
 
 /// Like [`parse_with_files`], but also lets the protocol check its options.
@@ -119,6 +123,7 @@ pub(crate) fn locate_failure(path: &Path, sets: &[String], failure: &RunFailure)
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, CliError> {
+    protect_input(path)?;
     if path == Path::new("-") {
         let mut bytes = Vec::new();
         let read = io::stdin().lock().take(SOURCE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes);
@@ -134,7 +139,8 @@ fn read(path: &Path) -> Result<Vec<u8>, CliError> {
 /// the reference.
 fn read_included_file(files: &mut Files, file: RequiredFile, folder: &Path) {
     let path = folder.join(&file.path);
-    let bytes = match read_up_to(&path, INCLUDED_BYTES_MAX) {
+    let protected = protect_input(&path).map_err(|error| io::Error::other(error.reason()));
+    let bytes = match protected.and_then(|()| read_up_to(&path, INCLUDED_BYTES_MAX)) {
         Ok(bytes) if bytes.len() > INCLUDED_BYTES_MAX => {
             Err(format!("the file is larger than {} MiB, the limit for included files", INCLUDED_BYTES_MAX >> 20))
         }

@@ -2,7 +2,7 @@
 //! sentences that describe the events that led to the failure.
 
 use crate::command_line::{program, shell_quoted};
-use crate::files::write_file;
+use crate::files::{diagram_beside, write_file};
 use crate::flags::{Format, ShrinkFlags};
 use crate::layout::append_wrapped;
 use crate::library;
@@ -38,13 +38,14 @@ pub(crate) fn shrink_run(registry: &Registry, flags: &ShrinkFlags) -> Result<Sta
     let story = narrate(&trace, &run_info);
     let text =
         format!("{}{}", header_comment(&headline(&shrunk), &story, &library::display_name(&flags.file), seed), shrunk.scenario());
-    if let Some(out) = &flags.out {
-        write_file(out, &text)?;
-        write_file(&out.with_extension("svg"), &diagram::svg(&trace, &run_info))?;
-    }
+    let diagram = flags.out.as_deref().and_then(diagram_beside);
+    flags.out.iter().try_for_each(|out| write_file(out, &text))?;
+    diagram.iter().try_for_each(|file| write_file(file, &diagram::svg(&trace, &run_info)))?;
     match (flags.format, &flags.out) {
         (Format::Json, _) => print_json(&to_json(&shrunk, &story, &text))?,
         (Format::Text, None) => print(&text)?,
+        // The scenario went into a pipe or a device, so no command can read it again.
+        (Format::Text, Some(_)) if diagram.is_none() => {}
         (Format::Text, Some(out)) => {
             let mut summary = format!("{}\n\n{}\n", headline(&shrunk), format_story(&story, ""));
             let file = shell_quoted(&out.display().to_string());

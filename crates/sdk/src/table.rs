@@ -3,7 +3,7 @@
 
 use crate::flags::{Format, TableFlags, TableFormat};
 use crate::output::{CliError, Status, print, print_json};
-use crate::parallel::run_jobs;
+use crate::parallel::{check_job_count, run_jobs};
 use crate::run::classify_failure;
 use crate::scenario_file::{self, SourceTexts};
 use crate::version::with_commit;
@@ -88,6 +88,7 @@ pub(crate) fn plan_table(
     comparison::read_files(&mut table, texts, folder, &overrides)?;
     let invalid_table = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
     let scenarios = table.scenarios(registry, &overrides, seeds).map_err(&invalid_table)?;
+    check_job_count(scenarios.as_slice().iter().map(|scenario| u64::from(scenario.seeds)).sum(), "runs")?;
     let plans = scenarios
         .as_slice()
         .iter()

@@ -5,6 +5,7 @@ use crate::flags::{Format, ValidateFlags};
 use crate::output::{CliError, Status, print, print_json, print_to_stderr};
 use crate::scenario_file::{self, SourceTexts};
 use quorate_harness::registry::Registry;
+use quorate_lab::report::escape::one_line;
 use quorate_lab::run::{self, RunFailure};
 use quorate_lab::text::{Errors, Problem, is_table, line_column};
 use serde_json::{Value, json};
@@ -104,9 +105,11 @@ fn print_text(results: Vec<FileResult>) -> Result<(), CliError> {
     for FileResult { path, validity } in results {
         invalid_count += usize::from(!matches!(validity, Validity::Valid(_)));
         match validity {
-            Validity::Valid(name) => print(&format!("ok  {name:width$}  {}\n", path.display()))?,
+            Validity::Valid(name) => print(&format!("ok  {name:width$}  {}\n", one_line(&path.to_string_lossy())))?,
             Validity::Invalid(errors, texts) => print_to_stderr(&CliError::InvalidFile(errors, texts).text()),
-            Validity::RejectedByProtocol(failure) => print_to_stderr(&format!("{}: error: {failure}\n", path.display())),
+            Validity::RejectedByProtocol(failure) => {
+                print_to_stderr(&(one_line(&format!("{}: error: {failure}", path.display())) + "\n"))
+            }
             Validity::Unreadable(error) => print_to_stderr(&error.text()),
         }
     }

@@ -8,7 +8,7 @@ mod print;
 pub(crate) mod scenario_test;
 
 use crate::command_line::{command_words, replay_command};
-use crate::files::write_file;
+use crate::files::{create_folder, refuse_foreign, write_file};
 use crate::flags::{CheckFlags, Format};
 use crate::output::{CliError, Status, print, print_json};
 use crate::parallel::{run_jobs, run_until_error};
@@ -61,6 +61,7 @@ struct Failure {
 /// Checks all files, writes the requested reports, and prints the verdicts.
 pub(crate) fn check_scenarios(registry: &Registry, flags: &CheckFlags) -> Result<Status, CliError> {
     let plans = load_plans(registry, flags)?;
+    flags.report.iter().try_for_each(|folder| prepare_pages(folder, &plans))?;
     let checked = run_jobs(flags.threads, plans.len() as u64, "files", |index| {
         let (file, plan) = &plans[index as usize];
         check_file(flags, file, plan)
@@ -90,16 +91,28 @@ fn write_reports(flags: &CheckFlags, checked: &[CheckedFile], counts: &VerdictCo
 /// Writes an HTML page for each scenario that failed.
 fn write_pages(flags: &CheckFlags, plans: &[(PathBuf, Plan)], reports: &[MultiRunReport<'_>]) -> Result<(), CliError> {
     let Some(folder) = &flags.report else { return Ok(()) };
-    std::fs::create_dir_all(folder).map_err(|error| CliError::io("create the folder", folder, &error))?;
     let failed = plans.iter().zip(reports).filter(|(_, report)| report.verdict == VerdictStatus::Failed);
     for (page_index, ((file, plan), report)) in failed.enumerate() {
         let origin = ScenarioSource::File { path: file, sets: &flags.set };
         let run_error = |seed, failure: &RunFailure| run_error(file, &flags.set, seed, failure);
         let page = report::page(plan, report, &origin, flags.threads, &run_error)?;
-        // The index keeps file names unique, because several scenarios may have the same name.
-        write_file(&folder.join(format!("{:02}-{}.html", page_index + 1, report::safe_file_name(&plan.name))), &page)?;
+        write_file(&page_path(folder, page_index, plan), &page)?;
     }
     Ok(())
+}
+
+/// The index keeps file names unique, because several scenarios may have the same name.
+fn page_path(folder: &Path, page_index: usize, plan: &Plan) -> PathBuf {
+    folder.join(format!("{:02}-{}.html", page_index + 1, report::safe_file_name(&plan.name)))
+}
+
+/// Creates the folder of the pages. Fails if any page could replace a file that quorate did not write.
+fn prepare_pages(folder: &Path, plans: &[(PathBuf, Plan)]) -> Result<(), CliError> {
+    let is_page = |text: &str| text.starts_with("<!doctype html>") && text.contains("quorate: a deterministic simulator");
+    for (position, (_, plan)) in plans.iter().enumerate() {
+        (0..=position).try_for_each(|page_index| refuse_foreign(&page_path(folder, page_index, plan), u64::MAX, is_page))?;
+    }
+    create_folder(folder)
 }
 
 /// Reads all scenarios. If any is invalid, nothing runs.

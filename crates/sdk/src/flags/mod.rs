@@ -20,6 +20,9 @@ use std::path::PathBuf;
 struct Flags {
     #[command(subcommand)]
     command: Command,
+    /// Stop with a message if the command needs more memory than this, such as 8GB. Default: 80 % of the machine's memory.
+    #[arg(long, global = true, display_order = 900, value_name = "SIZE", value_parser = quorate_lab::units::parse_bytes)]
+    memory_limit: Option<u64>,
 }
 
 /// Builds the clap command, with the registry's protocols as the valid values of `new --protocol`.
@@ -28,12 +31,14 @@ pub(crate) fn command(registry: &Registry) -> clap::Command {
     Flags::command().mut_subcommand("new", |new| new.mut_arg("protocol", |protocol| protocol.value_parser(protocol_names)))
 }
 
-/// Parses the command line of this process, and applies `--color`.
+/// Parses the command line of this process, and applies `--color` and `--memory-limit`.
 pub(crate) fn parse(registry: &Registry) -> Result<Command, clap::Error> {
     let matches = command(registry).try_get_matches()?;
     let colour = matches.subcommand().and_then(|(_, flags)| flags.try_get_one("color").ok().flatten());
     set_colour_mode(colour.copied().unwrap_or(Colour::Never));
-    Ok(Flags::from_arg_matches(&matches)?.command)
+    let flags = Flags::from_arg_matches(&matches)?;
+    crate::memory::enforce_limit(flags.memory_limit);
+    Ok(flags.command)
 }
 
 /// Builds the `--color` flag. It is not a field of any flags struct, because only [`parse`] reads it.

@@ -1,7 +1,7 @@
 //! `quorate history convert`: writes a history in another format.
 
 use super::input::{LoadError, history_files, is_jepsen_test_folder, read_history};
-use crate::files::write_file;
+use crate::files::{protect_input, write_file};
 use crate::flags::{ConvertFlags, HistoryFormat};
 use crate::output::{CliError, Status, print_raw, print_to_stderr};
 use quorate_check::history::read::{Malformed, ReadError, Reader};
@@ -20,6 +20,7 @@ pub(crate) fn convert_history(flags: &ConvertFlags) -> Result<Status, CliError> 
         true => &history_files(&flags.path)?[0],
         false => &flags.path,
     };
+    protect_input(path)?;
     let reader = HistoryReader::new(flags.model, u64::MAX).with_init(flags.init.clone());
     let (mut history, _) = read_history(path, reader, &|| false).map_err(|load_error| match load_error {
         LoadError::Malformed(Malformed { line, column, message }) => {

@@ -1,6 +1,6 @@
 //! Finds history files and reads them. The format and gzip compression are detected from the content.
 
-use crate::files::files_below;
+use crate::files::{files_below, protect_input};
 use crate::output::CliError;
 use crate::scenario_file::GZIP_MAGIC;
 use flate2::bufread::MultiGzDecoder;
@@ -83,6 +83,7 @@ pub(crate) fn history_files(path: &Path) -> Result<Vec<PathBuf>, CliError> {
             path.display()
         )));
     }
+    files.iter().try_for_each(|file| protect_input(file))?;
     let mut history_by_test_folder = BTreeMap::new();
     for file in files.iter().filter(|file| path.is_dir() && JEPSEN_HISTORY_FILES.contains(&&*normalised_name(file))) {
         history_by_test_folder.entry(file.parent()).or_insert(file);

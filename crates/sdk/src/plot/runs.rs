@@ -2,6 +2,7 @@
 //! the stored digest.
 
 use super::reject_flags;
+use crate::files::protect_input;
 use crate::flags::{PlotFlags, PlotKind};
 use crate::output::CliError;
 use crate::parallel::run_jobs;
@@ -74,6 +75,7 @@ const RERUN_HINT: &str = "run the scenario again with --out";
 impl RunResult {
     /// Reads a JSON report of `quorate run`.
     pub(crate) fn read(registry: &Registry, path: &Path) -> Result<RunResult, CliError> {
+        protect_input(path)?;
         let bytes = std::fs::read(path).map_err(|error| CliError::io("read", path, &error))?;
         let input_error = |problem: &str| CliError::Input(format!("{}: {problem}", path.display()));
         let report: Value =

@@ -62,7 +62,8 @@ pub(super) fn sweep_page(registry: &Registry, flags: &ReportFlags, folder: &Path
         facts: vec![("plan", manifest.plan.to_string())],
         text: (
             "The scenario, without the sweep's overrides".to_string(),
-            scenario_copy::text(folder, manifest).unwrap_or_else(|| format!("{} can no longer be read.", manifest.file)),
+            scenario_copy::text(folder, manifest)
+                .unwrap_or_else(|| format!("{} has changed since the sweep, or can no longer be read.", manifest.file)),
         ),
     };
     let summary = plan.map_or(String::new(), |plan| plan.summary);

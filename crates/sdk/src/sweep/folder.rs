@@ -2,7 +2,8 @@
 //! processes may share the folder. Files are written atomically, and temporary files of interrupted processes are removed.
 
 use super::part::{self, Part, PartError};
-use crate::files::{Overwrite, write_atomically};
+use super::scenario_copy;
+use crate::files::{Overwrite, beginning, create_folder, foreign_file, refuse_foreign, write_atomically};
 use crate::output::CliError;
 use quorate_lab::sweep::{Manifest, ManifestError};
 use std::fs;
@@ -12,6 +13,8 @@ use std::time::Duration;
 
 /// The manifest, which describes the sweep.
 const MANIFEST_FILE: &str = "sweep.json";
+/// The summaries of a complete sweep, each with words that every version writes into it.
+const SUMMARIES: [(&str, &str); 2] = [("summary.csv", "runs,failed,undecided,"), ("summary.md", " each. Digest ")];
 const TEMPORARY_PREFIX: &str = ".quorate-";
 /// Temporary files of other hosts are removed if they have not been modified for this long.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3_600);
@@ -45,22 +48,68 @@ impl Folder {
         let document: serde_json::Value = serde_json::from_slice(&bytes)
             .map_err(|error| CliError::Input(format!("{}: the file is damaged: {error}; {RERUN_HINT}", path.display())))?;
         let input_error = |problem: String| CliError::Input(format!("{}: {problem}", path.display()));
+        if !["quorate", "plan", "rows_per_part"].iter().any(|key| document.get(key).is_some()) {
+            return Err(input_error("it does not describe a sweep of quorate; choose another folder".to_string()));
+        }
         Manifest::from_json(&document).map(Some).map_err(|error| match error {
             ManifestError::Version(problem) => input_error(format!("{problem}; use that version, or another folder")),
             ManifestError::Malformed(problem) => input_error(format!("{problem}; {RERUN_HINT}")),
         })
     }
 
-    /// Creates the folder and writes the manifest, unless the folder already holds the same sweep.
+    /// The checksum of the scenario's text, if the manifest has one.
+    pub(super) fn scenario_checksum(&self) -> Option<u32> {
+        let document: serde_json::Value = serde_json::from_str(&beginning(&self.manifest_path(), u64::MAX)?).ok()?;
+        document[scenario_copy::CHECKSUM_FIELD].as_u64()?.try_into().ok()
+    }
+
+    /// Creates the folder and writes the manifest and the text of the scenario, unless the folder already holds the same sweep.
     ///
     /// # Errors
-    /// If the folder contains another sweep or cannot be written.
-    pub(crate) fn claim(&self, manifest: &Manifest) -> Result<(), CliError> {
-        fs::create_dir_all(&self.path).map_err(|error| CliError::io("create the folder", &self.path, &error))?;
-        if let Some(existing) = self.manifest()? {
-            return self.check_same_sweep(manifest, &existing);
+    /// If the folder contains another sweep, if the sweep would replace or adopt a file that quorate did not write, or if the folder
+    /// cannot be written.
+    pub(crate) fn claim(&self, manifest: &Manifest, scenario: Option<&str>) -> Result<(), CliError> {
+        create_folder(&self.path)?;
+        match self.manifest()? {
+            Some(existing) => self.check_same_sweep(manifest, &existing)?,
+            None => self.start_sweep(manifest, scenario)?,
         }
-        let text = crate::output::json_text(&crate::version::with_commit(manifest.to_json()));
+        self.refuse_foreign_summaries()?;
+        let has_copy = scenario_copy::FILES.iter().any(|name| self.path.join(name).exists());
+        let is_original = |text: &&str| self.scenario_checksum().is_none_or(|stored| stored == scenario_copy::checksum(text));
+        match scenario.filter(|_| !has_copy).filter(is_original) {
+            Some(text) => self.write_text(scenario_copy::file_name(text), text).map(drop),
+            None => Ok(()),
+        }
+    }
+
+    /// Fails if a summary would replace a file that quorate did not write.
+    pub(super) fn refuse_foreign_summaries(&self) -> Result<(), CliError> {
+        SUMMARIES.iter().try_for_each(|(name, words)| refuse_foreign(&self.path.join(name), 1 << 16, |text| text.contains(words)))
+    }
+
+    /// Fails if a folder without a manifest has a file that the sweep would replace or take for its own.
+    fn refuse_foreign_files(&self, manifest: &Manifest, scenario: Option<&str>) -> Result<(), CliError> {
+        self.refuse_foreign_summaries()?;
+        for name in scenario_copy::FILES {
+            refuse_foreign(&self.path.join(name), u64::MAX, |text| Some(text) == scenario)?;
+        }
+        // The user may have deleted a damaged manifest. Then an intact part shows that the folder belongs to this sweep.
+        let parts: Vec<u64> = self.file_names()?.iter().filter_map(|name| part_number(name)).collect();
+        let is_own = |part: &u64| self.read_part(manifest, *part).is_ok_and(|part| !matches!(part, Err(PartError::Damaged)));
+        match parts.first() {
+            Some(first) if !parts.iter().any(is_own) => Err(foreign_file(&self.part_path(*first))),
+            _ => Ok(()),
+        }
+    }
+
+    fn start_sweep(&self, manifest: &Manifest, scenario: Option<&str>) -> Result<(), CliError> {
+        self.refuse_foreign_files(manifest, scenario)?;
+        let mut document = crate::version::with_commit(manifest.to_json());
+        if let Some(text) = scenario {
+            document[scenario_copy::CHECKSUM_FIELD] = scenario_copy::checksum(text).into();
+        }
+        let text = crate::output::json_text(&document);
         match self.write(&self.manifest_path(), text.as_bytes(), Overwrite::Never) {
             // Another shard created the manifest concurrently.
             Err(error) if error.kind() == ErrorKind::AlreadyExists => match self.manifest()? {
@@ -122,11 +171,7 @@ impl Folder {
 
     /// Lists Parquet files that do not belong to this sweep. Tools that read the whole folder would wrongly include them.
     pub(crate) fn unrelated_files(&self, manifest: &Manifest) -> Result<Vec<PathBuf>, CliError> {
-        let is_part = |name: &String| {
-            let number = name.strip_prefix("part-").and_then(|rest| rest.strip_suffix(".parquet"));
-            let number = number.and_then(|number| number.parse::<u64>().ok());
-            number.is_some_and(|number| number < manifest.partitioning.parts() && *name == part_name(number))
-        };
+        let is_part = |name: &String| part_number(name).is_some_and(|number| number < manifest.partitioning.parts());
         let names = self.file_names()?.into_iter().filter(|name| name.ends_with(".parquet") && !is_part(name));
         Ok(names.map(|name| self.path.join(name)).collect())
     }
@@ -134,7 +179,7 @@ impl Folder {
     /// Removes temporary files of dead processes.
     pub(crate) fn remove_leftovers(&self) -> Result<(), CliError> {
         for name in self.file_names()? {
-            let Some(rest) = name.strip_prefix(TEMPORARY_PREFIX) else {
+            let Some(rest) = name.strip_prefix(TEMPORARY_PREFIX).filter(|rest| rest.ends_with(".tmp")) else {
                 continue;
             };
             // The rest of the name is `HOST-PID-RANDOM.tmp`.
@@ -154,6 +199,19 @@ impl Folder {
         }
         Ok(())
     }
+}
+
+/// Whether the file is a part of the sweep in its folder, by its name.
+pub(crate) fn owns(file: &Path) -> bool {
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let is_fixed_name =
+        name == MANIFEST_FILE || scenario_copy::FILES.contains(&&*name) || SUMMARIES.iter().any(|(own, _)| name == *own);
+    (is_fixed_name || part_number(&name).is_some()) && file.with_file_name(MANIFEST_FILE).exists()
+}
+
+fn part_number(name: &str) -> Option<u64> {
+    let number = name.strip_prefix("part-")?.strip_suffix(".parquet")?.parse().ok()?;
+    (name == part_name(number)).then_some(number)
 }
 
 const RERUN_HINT: &str = "delete it and run the same sweep again; complete parts are kept";

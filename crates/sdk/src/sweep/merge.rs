@@ -29,9 +29,10 @@ pub(crate) fn print_summary(flags: &MergeFlags) -> Result<Status, CliError> {
 /// Reads all parts and writes the summary files.
 pub(crate) fn merge_folder(path: &Path) -> Result<Merged, CliError> {
     let results = Results::open(path)?;
+    let folder = super::folder::Folder::new(path);
+    folder.refuse_foreign_summaries()?;
     let (digest, points) = summarise_points(&results)?;
     let manifest = &results.manifest;
-    let folder = super::folder::Folder::new(path);
     let csv = folder.write_text("summary.csv", &to_csv(manifest, &points))?;
     let markdown = folder.write_text("summary.md", &to_markdown(manifest, &points, &digest.to_string()))?;
     folder.remove_leftovers()?;

@@ -4,7 +4,7 @@
 
 mod chunks;
 mod columns;
-mod folder;
+pub(crate) mod folder;
 pub(crate) mod merge;
 mod part;
 mod part_rows;
@@ -45,8 +45,7 @@ pub(crate) fn run_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Statu
         }
         return Ok(Status::Held);
     }
-    folder.claim(&sweep.manifest)?;
-    scenario_copy::copy_scenario(&folder, &flags.file)?;
+    folder.claim(&sweep.manifest, scenario_copy::read(&flags.file)?.as_deref())?;
     let partitioning = sweep.manifest.partitioning;
     let parts = flags.shard.map_or(0..partitioning.parts(), |shard| partitioning.parts_of(shard));
     run_missing_parts(flags, &sweep, &folder, parts.clone(), &pool)?;
@@ -134,7 +133,7 @@ fn run_missing_parts(
 /// Runs these parts even if they exist, without a progress bar. Used by `bench` and `plot`.
 pub(crate) fn run_parts(sweep: &Sweep, path: &Path, parts: Range<u64>, pool: &rayon::ThreadPool) -> Result<(), CliError> {
     let folder = Folder::new(path);
-    folder.claim(&sweep.manifest)?;
+    folder.claim(&sweep.manifest, None)?;
     let parts: Vec<u64> = parts.collect();
     let result = work::run_and_write(sweep, &folder, &parts, pool, &indicatif::ProgressBar::hidden());
     result.map_err(|error| match error {

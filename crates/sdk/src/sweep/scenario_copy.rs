@@ -2,6 +2,7 @@
 
 use super::all_set_args;
 use super::folder::Folder;
+use crate::library;
 use crate::output::CliError;
 use crate::scenario_file::{SourceTexts, overrides, parse_with_files};
 use quorate_harness::registry::Registry;
@@ -11,34 +12,45 @@ use std::path::{Path, PathBuf};
 
 const TOML_FILE: &str = "scenario.toml";
 const JSON_FILE: &str = "scenario.json";
+pub(super) const FILES: [&str; 2] = [TOML_FILE, JSON_FILE];
+/// The field of the manifest that identifies the text of the scenario.
+pub(super) const CHECKSUM_FIELD: &str = "scenario_crc32";
 
-/// Copies the scenario into the folder, unless a copy exists. A scenario from standard input is skipped, because it cannot be
-/// read twice.
-pub(super) fn copy_scenario(folder: &Folder, file: &Path) -> Result<(), CliError> {
-    if file == Path::new("-") || [TOML_FILE, JSON_FILE].iter().any(|name| folder.path.join(name).exists()) {
-        return Ok(());
+/// Reads the text to keep. Returns `None` for standard input and pipes, which cannot be read twice.
+pub(super) fn read(file: &Path) -> Result<Option<String>, CliError> {
+    if !file.is_file() && !library::is_built_in(file) {
+        return Ok(None);
     }
-    let texts = SourceTexts::read(file)?;
-    let text = String::from_utf8_lossy(texts.source().bytes);
-    let name = if text.trim_start().starts_with('{') { JSON_FILE } else { TOML_FILE };
-    folder.write_text(name, &text).map(|_| ())
+    Ok(Some(String::from_utf8_lossy(SourceTexts::read(file)?.source().bytes).into_owned()))
 }
 
-/// The copy of the scenario in the folder, or else the original file.
-fn scenario_path(folder: &Path, manifest: &Manifest) -> PathBuf {
-    let copied = [TOML_FILE, JSON_FILE].iter().map(|name| folder.join(name)).find(|path| path.exists());
-    copied.unwrap_or_else(|| PathBuf::from(&manifest.file))
+pub(super) fn file_name(text: &str) -> &'static str {
+    if text.trim_start().starts_with('{') { JSON_FILE } else { TOML_FILE }
 }
 
-/// The text of the scenario, if it can still be read.
+/// Ignores carriage returns, because git may convert the line ends of a stored folder.
+pub(super) fn checksum(text: &str) -> u32 {
+    let mut crc = flate2::Crc::new();
+    text.split('\r').for_each(|piece| crc.update(piece.as_bytes()));
+    crc.sum()
+}
+
+/// The text that the sweep ran, from the copy in the folder or else from the original file. Returns `None` if both are gone or
+/// have changed.
 pub(crate) fn text(folder: &Path, manifest: &Manifest) -> Option<String> {
-    let texts = SourceTexts::read(&scenario_path(folder, manifest)).ok()?;
-    Some(String::from_utf8_lossy(texts.source().bytes).into_owned())
+    let stored_checksum = Folder::new(folder).scenario_checksum();
+    let is_original = |text: &String| match stored_checksum {
+        Some(stored) => checksum(text) == stored,
+        // The manifests of earlier versions have only the name of the scenario.
+        None => ['"', '\''].iter().any(|quote| text.contains(&format!("{quote}{}{quote}", manifest.scenario))),
+    };
+    let candidates = FILES.iter().map(|name| folder.join(name)).chain([PathBuf::from(&manifest.file)]);
+    candidates.filter_map(|path| read(&path).ok().flatten()).find(is_original)
 }
 
 /// Parses the scenario with the settings of one point. Returns `None` if it or a referenced file can no longer be read.
 pub(crate) fn plan(registry: &Registry, folder: &Path, manifest: &Manifest, point: u64) -> Option<Plan> {
-    let texts = SourceTexts::read(&scenario_path(folder, manifest)).ok()?;
+    let texts = SourceTexts::generated(&manifest.file, text(folder, manifest)?);
     let overrides = overrides(&all_set_args(manifest, point)).ok()?;
     parse_with_files(registry, texts, Path::new(&manifest.file), &overrides, |_| Path::new("")).ok()
 }

@@ -1,0 +1,96 @@
+//! Writes a file so that its earlier content stays until the new content is complete.
+
+use super::reservation::refuse_input;
+use super::target::Target;
+use crate::output::{CliError, print_raw};
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, ErrorKind, Write};
+use std::path::Path;
+use tempfile::NamedTempFile;
+
+const TEMPORARY_PREFIX: &str = ".quorate-";
+
+/// Whether to replace an existing file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Overwrite {
+    Always,
+    Never,
+}
+
+/// Replaces a file atomically and keeps its mode. Follows symbolic links, and writes into pipes and devices.
+pub(crate) fn write_file(path: &Path, content: &str) -> Result<(), CliError> {
+    write(path, content, Overwrite::Always)
+}
+
+/// Like [`write_file`], but never replaces a file.
+pub(crate) fn write_new_file(path: &Path, content: &str) -> Result<(), CliError> {
+    write(path, content, Overwrite::Never)
+}
+
+fn write(path: &Path, content: &str, overwrite: Overwrite) -> Result<(), CliError> {
+    refuse_input(path)?;
+    let result = match Target::of(path) {
+        Ok(Target::Stored(file)) => match write_atomically(&file, content.as_bytes(), TEMPORARY_PREFIX, overwrite) {
+            // The folder is read-only, or the file is mounted into a container.
+            Err(error) if overwrite == Overwrite::Always && file.is_file() && prevents_renaming(&error) => {
+                fs::write(file, content)
+            }
+            result => result,
+        },
+        Ok(Target::Stream) => OpenOptions::new().append(true).open(path).and_then(|mut file| file.write_all(content.as_bytes())),
+        Ok(Target::StandardOutput) => return print_raw(content),
+        Ok(Target::StandardError) => io::stderr().write_all(content.as_bytes()),
+        Err(error) => Err(error),
+    };
+    result.or_else(|error| match error.kind() {
+        // The reader, such as `head`, has read enough.
+        ErrorKind::BrokenPipe => Ok(()),
+        ErrorKind::AlreadyExists => {
+            Err(CliError::System(format!("{} already exists; existing files are never overwritten", path.display())))
+        }
+        _ => Err(CliError::io("write", path, &error)),
+    })
+}
+
+fn prevents_renaming(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem | ErrorKind::ResourceBusy)
+}
+
+/// Writes a temporary file in the same folder and renames it into place.
+pub(crate) fn write_atomically(path: &Path, content: &[u8], temporary_prefix: &str, overwrite: Overwrite) -> io::Result<()> {
+    let mut file = temporary_file(path.parent().unwrap_or(Path::new(".")), temporary_prefix)?;
+    copy_permissions(path, file.path())?;
+    // Write through the inner `File`, so that error messages do not mention the temporary name.
+    file.as_file_mut().write_all(content)?;
+    file.as_file().sync_all()?;
+    let renamed = match overwrite {
+        Overwrite::Always => file.persist(path),
+        Overwrite::Never => file.persist_noclobber(path),
+    };
+    renamed.map(|_| ()).map_err(|error| error.error)
+}
+
+/// Gives `to` the mode of `from` and, if the user may, its owner and group. Does nothing if `from` does not exist.
+pub(crate) fn copy_permissions(from: &Path, to: &Path) -> io::Result<()> {
+    let Ok(metadata) = fs::metadata(from) else { return Ok(()) };
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::{MetadataExt, chown};
+        let _ = chown(to, Some(metadata.uid()), Some(metadata.gid())).or_else(|_| chown(to, None, Some(metadata.gid())));
+    }
+    // File systems without modes, such as FAT, refuse any change.
+    match fs::metadata(to)?.permissions() == metadata.permissions() {
+        true => Ok(()),
+        false => fs::set_permissions(to, metadata.permissions()),
+    }
+}
+
+/// Fails unless a file can be created in the folder.
+pub(super) fn probe_folder(folder: &Path) -> io::Result<()> {
+    temporary_file(folder, TEMPORARY_PREFIX).map(drop)
+}
+
+/// Creates a temporary file with the permissions of the user's umask. An error does not mention the temporary name.
+fn temporary_file(folder: &Path, prefix: &str) -> io::Result<NamedTempFile> {
+    tempfile::Builder::new().prefix(prefix).suffix(".tmp").make_in(folder, |path| File::create_new(path))
+}
