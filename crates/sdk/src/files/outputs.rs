@@ -146,7 +146,7 @@ fn refuse_other_content(label: &str, file: &Path, kind: Kind) -> Result<(), CliE
         Kind::Markup if has_input_extension => "a data file",
         _ => return Ok(()),
     };
-    Err(CliError::Input(format!("{label} would overwrite {content}; write to another file, or delete this one first")))
+    Err(CliError::Input(format!("{label} would overwrite {content}; write to another file")))
 }
 
 fn is_scenario_or_table(text: &str) -> bool {
