@@ -1,0 +1,286 @@
+"""Generates a Rust program that uses every public item of a release, from the release's rustdoc JSON.
+
+The program imports every public path, takes every struct and enum apart with patterns that a new field or variant would break,
+and calls every function with arguments and a result of the released types. It compiles as long as users' programs do.
+
+usage: released_program.py JSON_FOLDER > lib.rs
+"""
+
+import json
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+Json = Any
+# The crate that defines an item, and the item's id in that crate.
+Key = tuple[str, str]
+
+
+class Unnameable(Exception):
+    """A signature has a type that a program cannot write, such as one of a private module."""
+
+
+def variant_of(value: Json) -> tuple[str, Json]:
+    """Splits an enum of rustdoc's JSON into its tag and its content."""
+    return (value, None) if isinstance(value, str) else next(iter(value.items()))
+
+
+def identifier(name: str) -> str:
+    """Makes a name valid even if it is a keyword."""
+    return f"r#{name}"
+
+
+class Release:
+    """The public items of all crates, and the paths by which a program reaches them."""
+
+    def __init__(self, folder: Path) -> None:
+        self.crates: dict[str, Json] = {file.stem: json.loads(file.read_text()) for file in sorted(folder.glob("*.json"))}
+        self.definitions: dict[tuple[str, ...], Key] = {
+            (summary["kind"], *summary["path"]): (name, item_id)
+            for name, crate in self.crates.items()
+            for item_id, summary in crate["paths"].items()
+            if summary["crate_id"] == 0
+        }
+        self.paths: list[str] = []
+        self.first_path: dict[Key, str] = {}
+        for name, crate in self.crates.items():
+            self.walk(name, (name, str(crate["root"])), ())
+
+    def item(self, key: Key) -> Json:
+        return self.crates[key[0]]["index"].get(key[1])
+
+    def resolve(self, crate: str, item_id: int | None) -> Key | None:
+        """Finds the definition of an item that `crate` mentions. Returns `None` if it is not in the release."""
+        summary = self.crates[crate]["paths"].get(str(item_id))
+        if summary and summary["crate_id"] != 0:
+            return self.definitions.get((summary["kind"], *summary["path"]))
+        return (crate, str(item_id)) if self.item((crate, str(item_id))) else None
+
+    def members(self, module: Key, seen: tuple[Key, ...] = ()) -> Iterator[tuple[str, Key | None]]:
+        """The names that a module exports, with their definitions."""
+        kind, content = variant_of(self.item(module)["inner"])
+        for item_id in content["items" if kind == "module" else "variants"]:
+            key = (module[0], str(item_id))
+            item = self.item(key)
+            use = item["inner"].get("use")
+            if use is None:
+                if item["name"] and "extern_crate" not in item["inner"]:
+                    yield item["name"], key
+            elif not use["is_glob"]:
+                yield use["name"], self.resolve(module[0], use["id"])
+            elif (source := self.resolve(module[0], use["id"])) and source not in seen:
+                yield from self.members(source, (*seen, module))
+
+    def walk(self, path: str, module: Key, ancestors: tuple[Key, ...]) -> None:
+        for name, key in self.members(module):
+            if name == "_":
+                continue
+            member_path = f"{path}::{identifier(name)}"
+            self.paths.append(member_path)
+            if key and self.item(key):
+                self.first_path.setdefault(key, member_path)
+                if "module" in self.item(key)["inner"] and key not in ancestors:
+                    self.walk(member_path, key, (*ancestors, module))
+
+
+class Syntax:
+    """Writes the types and generics of one crate's JSON as Rust."""
+
+    def __init__(self, release: Release, crate: str, self_type: str = "") -> None:
+        self.release, self.crate, self.self_type = release, crate, self_type
+
+    def path(self, path: Json) -> str:
+        summary = self.release.crates[self.crate]["paths"].get(str(path["id"]))
+        key = self.release.resolve(self.crate, path["id"])
+        if key in self.release.first_path:
+            name = self.release.first_path[key]
+        elif summary and summary["path"][0] in ("core", "alloc", "std"):
+            name = f"std::{summary['path'][1]}::{summary['path'][-1]}"
+        elif summary and summary["path"][0] == "serde_json":
+            name = f"serde_json::{summary['path'][-1]}"
+        else:
+            raise Unnameable
+        return name + self.arguments(path["args"])
+
+    def arguments(self, arguments: Json) -> str:
+        if not arguments:
+            return ""
+        kind, content = variant_of(arguments)
+        if kind == "parenthesized":
+            return self.signature(content["inputs"], content["output"])
+        parts = []
+        for kind, argument in map(variant_of, content["args"]):
+            parts.append(self.type(argument) if kind == "type" else argument if kind == "lifetime" else f"{{ {argument['expr']} }}")
+        for constraint in content["constraints"]:
+            kind, binding = variant_of(constraint["binding"])
+            parts.append(constraint["name"] + (f" = {self.type(binding['type'])}" if kind == "equality" else f": {self.bounds(binding)}"))
+        return f"<{', '.join(parts)}>" if parts else ""
+
+    def signature(self, inputs: list[Json], output: Json) -> str:
+        return f"({', '.join(map(self.type, inputs))})" + (f" -> {self.type(output)}" if output else "")
+
+    def binder(self, content: Json) -> str:
+        return f"for<{', '.join(parameter['name'] for parameter in content['generic_params'])}> " if content["generic_params"] else ""
+
+    def bounds(self, bounds: list[Json]) -> str:
+        parts = []
+        for kind, bound in map(variant_of, bounds):
+            if kind == "trait_bound":
+                parts.append(self.binder(bound) + ("?" if bound["modifier"] == "maybe" else "") + self.path(bound["trait"]))
+            elif kind == "outlives":
+                parts.append(bound)
+        return " + ".join(parts)
+
+    def type(self, value: Json) -> str:
+        kind, content = variant_of(value)
+        if kind == "resolved_path":
+            return self.path(content)
+        if kind == "generic":
+            return self.self_type if content == "Self" else str(content)
+        if kind == "primitive" and content != "never":
+            return str(content)
+        if kind == "tuple":
+            return "(" + "".join(f"{self.type(part)}, " for part in content) + ")"
+        if kind == "slice":
+            return f"[{self.type(content)}]"
+        if kind == "array" and content["len"].isdigit():
+            return f"[{self.type(content['type'])}; {content['len']}]"
+        if kind == "borrowed_ref":
+            return f"&{content['lifetime'] or ''} {'mut ' if content['is_mutable'] else ''}({self.type(content['type'])})"
+        if kind == "raw_pointer":
+            return f"*{'mut' if content['is_mutable'] else 'const'} {self.type(content['type'])}"
+        if kind == "impl_trait":
+            return f"impl {self.bounds(content)}"
+        if kind == "dyn_trait":
+            traits = [self.binder(part) + self.path(part["trait"]) for part in content["traits"]]
+            return "dyn " + " + ".join(traits + ([content["lifetime"]] if content["lifetime"] else []))
+        if kind == "function_pointer":
+            inputs = [argument for _, argument in content["sig"]["inputs"]]
+            return f"{self.binder(content)}fn{self.signature(inputs, content['sig']['output'])}"
+        if kind == "qualified_path" and content["trait"]:
+            if content["trait"]["path"]:
+                return f"<{self.type(content['self_type'])} as {self.path(content['trait'])}>::{content['name']}"
+            return f"{self.type(content['self_type'])}::{content['name']}"
+        raise Unnameable
+
+    def function(self, generics: list[Json], inputs: list[str], body: str, self_bound: str = "") -> str:
+        """Writes a function, in a scope of its own, with the parameters and bounds of all `generics`."""
+        lifetimes, others, predicates = [], [f"{self.self_type}: {self_bound}"] if self_bound else [], []
+        for parameter in (parameter for part in generics for parameter in part["params"]):
+            name, (kind, content) = parameter["name"], variant_of(parameter["kind"])
+            if kind == "lifetime":
+                lifetimes.append(f"{name}: {' + '.join(content['outlives'])}" if content["outlives"] else name)
+            elif kind == "const":
+                others.append(f"const {name}: {self.type(content['type'])}")
+            elif not content["is_synthetic"]:
+                others.append(f"{name}: {self.bounds(content['bounds'])}")
+        for kind, content in (variant_of(predicate) for part in generics for predicate in part["where_predicates"]):
+            if kind != "bound_predicate":
+                raise Unnameable
+            predicates.append(f"{self.binder(content)}{self.type(content['type'])}: {self.bounds(content['bounds'])}")
+        arguments = ", ".join(f"a{index}: {text}" for index, text in enumerate(inputs))
+        return f"const _: () = {{ fn f<{', '.join(lifetimes + others)}>({arguments}) where {', '.join(predicates)} {{ {body} }} }};"
+
+    def assert_type(self, expression: str, expected: Json) -> str:
+        """Writes a statement that evaluates an expression and, if the type can be written, asserts exactly that type."""
+        try:
+            if "impl " not in (text := self.type(expected) if expected else "()"):
+                return f"{{ let value = &{expression}; let _: *const ({text}) = &raw const *value; }}"
+        except Unnameable:
+            pass
+        return f"let _ = &{expression};"
+
+
+def parameter_names(generics: Json, with_lifetimes: bool = True) -> str:
+    """The arguments that pass the generic parameters on, such as `<'a, T>`."""
+    kinds = [(parameter["name"], *variant_of(parameter["kind"])) for parameter in generics["params"]]
+    names = [name for name, kind, content in kinds if (with_lifetimes or kind != "lifetime") and not content.get("is_synthetic")]
+    return f"<{', '.join(names)}>"
+
+
+def is_exhaustive(item: Json) -> bool:
+    return "non_exhaustive" not in item["attrs"]
+
+
+def match_arm(syntax: Syntax, path: str, item: Json) -> str:
+    """Writes the arm that takes a struct or a variant apart, and asserts the types of its fields."""
+    kind, content = variant_of(variant_of(item["inner"])[1]["kind"])
+    field_ids = [] if content is None else content if kind == "tuple" else content["fields"]
+    is_closed = is_exhaustive(item) and None not in field_ids and not (isinstance(content, dict) and content["has_stripped_fields"])
+    fields = [syntax.release.item((syntax.crate, str(field_id))) for field_id in field_ids if field_id is not None]
+    names = [field["name"] if field["name"].isdigit() else identifier(field["name"]) for field in fields]
+    pattern = "".join(f"{name}: f{index}, " for index, name in enumerate(names)) + ("" if is_closed else "..")
+    types = " ".join(syntax.assert_type(f"*f{index}", field["inner"]["struct_field"]) for index, field in enumerate(fields))
+    return f"{path} {{ {pattern} }} => {{ {types} }}"
+
+
+def use_of_value(syntax: Syntax, path: str, item: Json, outer_generics: list[Json], self_bound: str = "") -> Iterator[str]:
+    """Calls a function or reads a constant."""
+    kind, content = variant_of(item["inner"])
+    if kind in ("constant", "assoc_const", "static"):
+        yield syntax.function(outer_generics, [], syntax.assert_type(path, content["type"]), self_bound)
+    elif kind == "assoc_type":
+        yield syntax.function(outer_generics, [f"&{path}"], "", self_bound)
+    elif kind == "function":
+        inputs = [syntax.type(argument) for _, argument in content["sig"]["inputs"]]
+        arguments = ", ".join(f"a{index}" for index in range(len(inputs)))
+        call = f"{path}::{parameter_names(content['generics'], with_lifetimes=False)}({arguments})"
+        body = syntax.assert_type(f"unsafe {{ {call} }}" if content["header"]["is_unsafe"] else call, content["sig"]["output"])
+        yield syntax.function([*outer_generics, content["generics"]], inputs, body, self_bound)
+
+
+def uses(release: Release, key: Key, path: str) -> Iterator[Iterator[str]]:
+    """The uses of an item and of its members. Each is lazy, so that one with an unnameable type can be skipped."""
+    crate, item = key[0], release.item(key)
+    kind, content = variant_of(item["inner"])
+    if kind in ("struct", "enum"):
+        yield use_of_fields(Syntax(release, crate, path + parameter_names(content["generics"])), path, item)
+        for block in (release.item((crate, str(block_id)))["inner"]["impl"] for block_id in content["impls"]):
+            for member_id in [] if block["trait"] else block["items"]:
+                yield use_of_method(release, crate, block, release.item((crate, str(member_id))))
+    elif kind == "trait":
+        bound = path + parameter_names(content["generics"])
+        for member in (release.item((crate, str(member_id))) for member_id in content["items"]):
+            member_path = f"<Implementor as {bound}>::{identifier(member['name'])}"
+            yield use_of_value(Syntax(release, crate, "Implementor"), member_path, member, [content["generics"]], bound)
+    else:
+        yield use_of_value(Syntax(release, crate), path, item, [])
+
+
+def use_of_fields(syntax: Syntax, path: str, item: Json) -> Iterator[str]:
+    kind, content = variant_of(item["inner"])
+    if kind == "struct":
+        arms = [match_arm(syntax, path, item)]
+    else:
+        variants = [syntax.release.item((syntax.crate, str(variant_id))) for variant_id in content["variants"]]
+        arms = [match_arm(syntax, f"{path}::{variant['name']}", variant) for variant in variants]
+        arms += [] if variants and is_exhaustive(item) else ["_ => {}"]
+    yield syntax.function([content["generics"]], [f"&{syntax.self_type}"], f"match a0 {{ {' '.join(arms)} }}")
+
+
+def use_of_method(release: Release, crate: str, block: Json, member: Json) -> Iterator[str]:
+    syntax = Syntax(release, crate, Syntax(release, crate).type(block["for"]))
+    yield from use_of_value(syntax, f"<{syntax.self_type}>::{identifier(member['name'])}", member, [block["generics"]])
+
+
+def main() -> None:
+    release = Release(Path(sys.argv[1]))
+    print("#![allow(warnings)]")
+    paths = sorted(set(release.paths))
+    for path in paths:
+        print(f"const _: () = {{ use {path}; }};")
+    written = skipped = 0
+    for key, path in release.first_path.items():
+        for use in uses(release, key, path):
+            try:
+                for line in use:
+                    print(line)
+                    written += 1
+            except Unnameable:
+                skipped += 1
+    print(f"{len(paths)} paths, {written} types and signatures; {skipped} signatures mention a type without a public name", file=sys.stderr)
+
+
+if __name__ == "__main__":
+    main()
