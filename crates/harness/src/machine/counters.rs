@@ -1,5 +1,6 @@
 //! The counters of the state machine, one per key.
 
+use super::paged_map::PagedMap;
 use super::{Changes, Request, Response};
 use quorate_derive::Wire;
 use quorate_engine::{UpdateId, Wire};
@@ -10,7 +11,7 @@ pub(super) struct Counters {
     by_key: BTreeMap<u32, i64>,
     /// The ids of all additions. Not encoded, because [`super::ResponseCache`] lists the same operations.
     #[wire(skip)]
-    pub(super) updates: Vec<UpdateId>,
+    pub(super) updates: PagedMap<UpdateId>,
     /// The wrapping sum of the digests of all counters, maintained incrementally.
     #[wire(skip)]
     pub(super) digest: u64,

@@ -1,5 +1,6 @@
 //! The append-only lists of the state machine, one per key.
 
+use super::paged_map::PagedMap;
 use super::{Access, Changes, Request, Response};
 use quorate_derive::Wire;
 use quorate_engine::{UpdateId, Wire};
@@ -10,7 +11,7 @@ pub(super) struct Lists {
     by_key: BTreeMap<u32, List>,
     /// The ids of all updates that appended a value. Not encoded, because [`super::ResponseCache`] lists the same operations.
     #[wire(skip)]
-    pub(super) updates: Vec<UpdateId>,
+    pub(super) updates: PagedMap<UpdateId>,
     /// The wrapping sum of the digests of all lists, maintained incrementally.
     #[wire(skip)]
     pub(super) digest: u64,
@@ -55,7 +56,9 @@ impl Lists {
             }
             _ => return None,
         };
-        self.updates.extend(changes.has_changed.then_some(update));
+        if changes.has_changed {
+            self.updates.push(update);
+        }
         Some(response)
     }
 

@@ -6,6 +6,7 @@ mod counters;
 mod lists;
 mod locks;
 mod object;
+mod paged_map;
 mod registers;
 mod request;
 mod responses;
@@ -95,7 +96,8 @@ impl Machine {
         Machine { state, responses: ResponseCache::default() }
     }
 
-    /// The cached response to an operation, or `None` if it has not been applied.
+    /// The cached response to an operation, or `None` if it has not been applied or [`Machine::apply_for_client`] has discarded
+    /// the response.
     #[inline]
     pub fn cached_response(&self, operation: OpId) -> Option<&Response> {
         self.responses.get(operation)
@@ -104,7 +106,7 @@ impl Machine {
     /// Whether the operation's command has been applied.
     #[inline]
     pub fn has_applied(&self, operation: OpId) -> bool {
-        self.cached_response(operation).is_some()
+        self.responses.contains(operation)
     }
 
     /// Evaluates a read-only request.
@@ -152,6 +154,14 @@ impl Machine {
         response
     }
 
+    /// Like [`Machine::apply`] with [`UPDATE_ORIGIN`], but limits the cached responses to the last one of each client and those
+    /// to the latest 1,024 commands. [`Machine::has_applied`] still knows every operation.
+    pub fn apply_for_client<A: Actor>(&mut self, ctx: &mut Context<'_, A>, command: &Command, client: NodeId) -> Response {
+        let response = self.apply(ctx, command, UPDATE_ORIGIN);
+        self.responses.assign_to_client(command.operation, client);
+        response
+    }
+
     fn apply_request(&mut self, request: &Request, update: UpdateId) -> (Response, Changes) {
         let mut changes = Changes::default();
         let response = match &mut self.state {
@@ -192,7 +202,7 @@ impl Machine {
             State::Registers(registers) => registers.updates().for_each(visit),
             State::Locks(locks) => locks.updates().for_each(visit),
             State::Lists(Lists { updates, .. }) | State::Counters(Counters { updates, .. }) => {
-                updates.iter().for_each(|update| visit(*update));
+                updates.iter().for_each(|(_, update)| visit(*update));
             }
         }
     }

@@ -3,6 +3,7 @@
 
 use super::BftActor;
 use super::monitor::{AgreementMonitor, Fact};
+use super::options::Algorithm;
 use super::vote::{Batch, SignedRequest, operation_id, verify_request};
 use crate::replication::machine::{Command, Machine, Object, Request, Response, UPDATE_ORIGIN};
 use quorate::prelude::*;
@@ -75,6 +76,7 @@ impl<M: Clone> RequestService<M> {
     }
 
     /// Replies with the stored response if the request has already been executed. Otherwise verifies and queues the request.
+    /// An executed request whose response was discarded gets no reply.
     pub(super) fn handle_request<A: BftActor<Message = M>>(
         &mut self,
         ctx: &mut Context<'_, A>,
@@ -119,7 +121,12 @@ impl<M: Clone> RequestService<M> {
         for signed in batch.iter() {
             let (operation, request) = (**signed).clone();
             if !self.machine.has_applied(operation) {
-                let response = self.machine.apply(ctx, &Command { operation, request }, UPDATE_ORIGIN);
+                let command = Command { operation, request };
+                let response = match ctx.options().algorithm {
+                    // Every checkpoint contains the cached responses, so PBFT limits them.
+                    Algorithm::Pbft => self.machine.apply_for_client(ctx, &command, signed.signer()),
+                    Algorithm::HotStuff | Algorithm::ChainedHotStuff => self.machine.apply(ctx, &command, UPDATE_ORIGIN),
+                };
                 self.pending_requests.remove(&operation);
                 self.reply(ctx, operation, response);
             }
@@ -136,6 +143,7 @@ impl<M: Clone> RequestService<M> {
         for (operation, request) in std::mem::take(&mut self.pending_requests) {
             match machine.cached_response(operation) {
                 Some(response) => self.reply(ctx, operation, response.clone()),
+                None if machine.has_applied(operation) => {}
                 None => _ = self.pending_requests.insert(operation, request),
             }
         }

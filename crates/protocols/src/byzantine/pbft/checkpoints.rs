@@ -5,7 +5,7 @@ use super::message::{CheckpointProof, Record, Snapshot, StableCheckpoint};
 use super::replica::{Ctx, Replica};
 use crate::byzantine::monitor::Fact;
 use crate::byzantine::vote::{Digest, Phase, Vote, verify_votes};
-use quorate_engine::SharedContent;
+use quorate_engine::{SharedContent, Wire};
 
 fn checkpoint_vote(sequence: u32, digest: Digest) -> Vote {
     Vote { phase: Phase::Checkpoint, view: 0, sequence, digest }
@@ -31,9 +31,23 @@ impl Replica {
         let digest = Digest::of(&snapshot);
         if let Some(votes) = slot.votes.matching_votes(checkpoint_vote(sequence, digest), ctx.options().quorum()) {
             let proof = CheckpointProof { sequence, digest, votes };
-            self.log_and_apply(ctx, Record::Stable(SharedContent::new(StableCheckpoint { proof, snapshot })));
+            // Log the state only if it is smaller than the records that it replaces, so that a growing state does not make the
+            // writes quadratic. Otherwise a restart replays those records from an earlier checkpoint.
+            let is_worth_logging = snapshot.wire_len() <= self.bytes_since_logged_checkpoint;
+            let checkpoint = SharedContent::new(StableCheckpoint { proof, snapshot });
+            if is_worth_logging {
+                self.log_and_apply(ctx, Record::Stable(checkpoint));
+            } else {
+                self.adopt_checkpoint(checkpoint);
+            }
             ctx.fact(Fact::Checkpoint { sequence });
         }
+    }
+
+    /// Makes `checkpoint` the stable one, and discards the earlier checkpoints and slots.
+    pub(super) fn adopt_checkpoint(&mut self, checkpoint: SharedContent<StableCheckpoint>) {
+        self.slots = self.slots.split_off(&(checkpoint.proof.sequence + 1));
+        self.stable_checkpoint = checkpoint;
     }
 
     /// Adopts a peer's stable checkpoint if it is valid and newer than the local one.

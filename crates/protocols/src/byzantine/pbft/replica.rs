@@ -8,7 +8,7 @@ use crate::byzantine::service::{BftReplica, RequestService, Timer};
 use crate::byzantine::shared_actor_methods;
 use crate::byzantine::vote::{Digest, VoteTable};
 use crate::replication::machine::{Machine, Request, Response};
-use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed};
+use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed, Wire};
 use quorate_engine::{SharedContent, StateSummary};
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
@@ -28,6 +28,8 @@ pub struct Replica {
     /// The log above the stable checkpoint, by sequence number.
     pub(super) slots: BTreeMap<u32, Slot>,
     pub(super) stable_checkpoint: SharedContent<StableCheckpoint>,
+    /// The size of the records after the last checkpoint in the log.
+    pub(super) bytes_since_logged_checkpoint: u64,
     /// The highest sequence number that this replica has executed.
     pub(super) last_executed: u32,
     /// The latest view-change message of each replica.
@@ -83,6 +85,7 @@ impl Replica {
     }
 
     fn apply_record(&mut self, record: Record) {
+        self.bytes_since_logged_checkpoint += record.wire_len();
         match record {
             Record::Accepted(pre_prepare) => self.store_pre_prepare(pre_prepare),
             Record::Prepared(prepared) => {
@@ -94,8 +97,8 @@ impl Replica {
                 self.slot_mut(sequence).committed = Some(committed);
             }
             Record::Stable(checkpoint) => {
-                self.slots = self.slots.split_off(&(checkpoint.proof.sequence + 1));
-                self.stable_checkpoint = checkpoint;
+                self.bytes_since_logged_checkpoint = 0;
+                self.adopt_checkpoint(checkpoint);
             }
             Record::ViewChangeStarted(view) => (self.view, self.is_view_active) = (view, false),
             Record::ViewEntered(new_view) => {
@@ -167,6 +170,7 @@ impl Actor for Replica {
             new_view_max_sequence: 0,
             slots: BTreeMap::new(),
             stable_checkpoint: SharedContent::new(StableCheckpoint { proof, snapshot }),
+            bytes_since_logged_checkpoint: 0,
             last_executed: 0,
             view_changes: BTreeMap::new(),
             view_timer_purpose: None,

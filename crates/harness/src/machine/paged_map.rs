@@ -1,0 +1,189 @@
+//! A map for the parts of a machine that grow with every command. A simulated disk keeps every snapshot, so plain copies of these
+//! parts would take time and memory in proportion to the square of a run's length.
+
+use quorate_engine::Wire;
+use quorate_engine::wire::Sink;
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt::{Debug, Formatter};
+use std::hash::{Hash, Hasher};
+use std::sync::{Arc, OnceLock};
+
+/// The number of consecutive keys that a page covers.
+const PAGE_KEYS: u32 = 128;
+
+/// A map whose clones share their pages until they change them (copy-on-write).
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) struct PagedMap<V> {
+    /// Keyed by `key / PAGE_KEYS`. No page is empty.
+    pages: BTreeMap<u32, Arc<Page<V>>>,
+    len: u32,
+}
+
+#[derive(Clone)]
+struct Page<V> {
+    /// Sorted by key.
+    entries: VecDeque<(u32, V)>,
+    /// Caches the length and the digest of the encoding.
+    encoding: OnceLock<(u64, u64)>,
+}
+
+impl<V: Clone> PagedMap<V> {
+    pub(super) fn len(&self) -> u32 {
+        self.len
+    }
+
+    #[inline]
+    pub(super) fn get(&self, key: u32) -> Option<&V> {
+        let page = self.pages.get(&(key / PAGE_KEYS))?;
+        page.search(key).ok().map(|index| &page.entries[index].1)
+    }
+
+    #[inline]
+    pub(super) fn insert(&mut self, key: u32, value: V) {
+        let new_page = || Arc::new(Page { entries: VecDeque::new(), encoding: OnceLock::new() });
+        let page = self.pages.entry(key / PAGE_KEYS).or_insert_with(new_page);
+        match page.search(key) {
+            Ok(index) => Page::entries_mut(page)[index].1 = value,
+            Err(index) => {
+                Page::entries_mut(page).insert(index, (key, value));
+                self.len += 1;
+            }
+        }
+    }
+
+    /// Inserts `value` under the key that follows the highest one.
+    pub(super) fn push(&mut self, value: V) {
+        let last_entry = self.pages.last_key_value().and_then(|(_, page)| page.entries.back());
+        self.insert(last_entry.map_or(0, |(key, _)| key + 1), value);
+    }
+
+    pub(super) fn remove(&mut self, key: u32) -> Option<V> {
+        let page = self.pages.get_mut(&(key / PAGE_KEYS))?;
+        let index = page.search(key).ok()?;
+        let (_, value) = Page::entries_mut(page).remove(index)?;
+        if page.entries.is_empty() {
+            self.pages.remove(&(key / PAGE_KEYS));
+        }
+        self.len -= 1;
+        Some(value)
+    }
+
+    pub(super) fn pop_first(&mut self) -> Option<V> {
+        let (key, _) = self.iter().next()?;
+        self.remove(*key)
+    }
+}
+
+impl<V> PagedMap<V> {
+    /// The entries in ascending order of keys.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &(u32, V)> {
+        self.pages.values().flat_map(|page| &page.entries)
+    }
+}
+
+impl<V> Default for PagedMap<V> {
+    fn default() -> PagedMap<V> {
+        PagedMap { pages: BTreeMap::new(), len: 0 }
+    }
+}
+
+impl<V: Debug> Debug for PagedMap<V> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> std::fmt::Result {
+        f.debug_map().entries(self.iter().map(|(key, value)| (key, value))).finish()
+    }
+}
+
+/// As long as the encoding of a `BTreeMap` with the same entries.
+impl<V: Wire> Wire for PagedMap<V> {
+    fn encode(&self, sink: &mut impl Sink) {
+        sink.u32(self.len);
+        let mut pages = self.pages.values();
+        // The last page changes too often for a cache.
+        let last_page = pages.next_back();
+        for page in pages {
+            let (length, digest) = *page.encoding.get_or_init(|| (page.wire_len(), page.wire_digest()));
+            sink.add_size_and_digest(length, digest);
+        }
+        last_page.into_iter().for_each(|page| page.encode(sink));
+    }
+}
+
+impl<V: Clone> Page<V> {
+    /// The index of a key, or the index at which to insert it.
+    #[inline]
+    fn search(&self, key: u32) -> Result<usize, usize> {
+        // Most keys arrive in ascending order.
+        if self.entries.back().is_none_or(|(last, _)| *last < key) {
+            return Err(self.entries.len());
+        }
+        self.entries.binary_search_by_key(&key, |(other, _)| *other)
+    }
+
+    /// Copies the page if it is shared, and clears its cache.
+    #[inline]
+    fn entries_mut(page: &mut Arc<Page<V>>) -> &mut VecDeque<(u32, V)> {
+        let page = Arc::make_mut(page);
+        page.encoding.take();
+        &mut page.entries
+    }
+}
+
+impl<V: Wire> Wire for Page<V> {
+    fn encode(&self, sink: &mut impl Sink) {
+        self.entries.iter().for_each(|entry| entry.encode(sink));
+    }
+}
+
+impl<V: PartialEq> PartialEq for Page<V> {
+    fn eq(&self, other: &Page<V>) -> bool {
+        self.entries == other.entries
+    }
+}
+
+impl<V: Eq> Eq for Page<V> {}
+
+impl<V: Hash> Hash for Page<V> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.entries.hash(state);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_engine::random::StreamKey;
+
+    #[test]
+    fn behaves_like_a_btree_map_and_leaves_its_clones_unchanged() {
+        let random = StreamKey::new(1, 0);
+        let (mut map, mut oracle, mut clones) = (PagedMap::default(), BTreeMap::new(), Vec::new());
+        for step in 0..3_000 {
+            let key = random.below(0, step, u64::from(5 * PAGE_KEYS)) as u32;
+            assert_eq!(map.get(key), oracle.get(&key));
+            match random.below(1, step, 5) {
+                0 => assert_eq!(map.remove(key), oracle.remove(&key)),
+                1 => assert_eq!(map.pop_first(), oracle.pop_first().map(|(_, value)| value)),
+                _ => {
+                    map.insert(key, step);
+                    oracle.insert(key, step);
+                }
+            }
+            assert_eq!(map.wire_len(), oracle.wire_len());
+            clones.extend((step % 50 == 0).then(|| (map.clone(), oracle.clone())));
+        }
+        for (clone, oracle) in clones {
+            let mut rebuilt = PagedMap::default();
+            oracle.into_iter().for_each(|(key, value)| rebuilt.insert(key, value));
+            assert_eq!((clone.wire_digest(), clone), (rebuilt.wire_digest(), rebuilt));
+        }
+    }
+
+    #[test]
+    fn a_change_copies_one_page() {
+        let mut map = PagedMap::default();
+        (0..10 * PAGE_KEYS).for_each(|value| map.push(value));
+        let clone = map.clone();
+        map.insert(PAGE_KEYS, 0);
+        assert_eq!(map.pages.values().zip(clone.pages.values()).filter(|(ours, theirs)| Arc::ptr_eq(ours, theirs)).count(), 9);
+    }
+}
