@@ -22,6 +22,8 @@ pub struct PaymentNode {
     pub(super) ledger: Vec<Charge>,
     /// A hash chain over the durable charges, which the simulator uses to compare states.
     digest: u64,
+    /// The sum of the charges to each account in `ledger`.
+    balances: BTreeMap<u32, u64>,
     recent_payments: DeduplicationTable,
     awaiting_sync: SyncQueue<LoggedPayment>,
     /// Gateways only: requests that the ledger has not answered.
@@ -113,6 +115,7 @@ impl PaymentNode {
 
     fn append_to_ledger(&mut self, ctx: &mut Ctx<'_>, charge: Charge) {
         self.ledger.push(charge);
+        *self.balances.entry(charge.account).or_default() += u64::from(charge.amount);
         self.digest = extend_digest(self.digest, &charge);
         // Register the charge with the convergence check.
         ctx.report_accepted(charge.payment_id, UpdateId { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
@@ -122,8 +125,7 @@ impl PaymentNode {
         match request {
             Request::Add { key: account, amount } => self.handle_payment(ctx, request_id, account, amount, requester),
             Request::Read(account) => {
-                let charges = self.ledger.iter().filter(|charge| charge.account == account);
-                let balance = charges.map(|charge| u64::from(charge.amount)).sum();
+                let balance = self.balances.get(&account).copied().unwrap_or(0);
                 send_response(ctx, request_id, Response::Sum(balance), requester);
             }
         }
@@ -163,6 +165,7 @@ impl Actor for PaymentNode {
             is_ledger_node: node == LEDGER_NODE,
             ledger: Vec::new(),
             digest: 0,
+            balances: BTreeMap::new(),
             recent_payments: DeduplicationTable::default(),
             awaiting_sync: SyncQueue::default(),
             pending_requests: BTreeMap::new(),

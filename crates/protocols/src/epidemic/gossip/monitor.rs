@@ -21,32 +21,46 @@ pub const NO_LOST_UPDATE: &str = "no-lost-update";
 pub struct OverwriteMonitor {
     /// Maps each write to the write that it overwrote. There are no cycles: a write is reported after its predecessor, and
     /// `record_write` removes the entries of reused ids.
-    predecessors: BTreeMap<UpdateId, UpdateId>,
+    predecessors: BTreeMap<UpdateId, Link>,
     /// The sequence number of each node's latest write. The number decreases when a node loses its disk and reuses ids.
     last_write_numbers: BTreeMap<NodeId, u32>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Link {
+    overwritten: UpdateId,
+    /// The number of writes before this one in its chain, when it was recorded. It exceeds the depth of `overwritten`.
+    depth: u32,
+}
+
 impl OverwriteMonitor {
+    fn depth(&self, update: UpdateId) -> u32 {
+        self.predecessors.get(&update).map_or(0, |link| link.depth)
+    }
+
     /// Whether `descendant` has overwritten `ancestor`, directly or transitively.
     fn has_overwritten(&self, descendant: UpdateId, ancestor: UpdateId) -> bool {
-        std::iter::successors(self.predecessors.get(&descendant), |update| self.predecessors.get(update))
-            .any(|update| *update == ancestor)
+        // A chain is as long as the run, so stop at the depth of `ancestor`.
+        let ancestor_depth = self.depth(ancestor);
+        std::iter::successors(self.predecessors.get(&descendant), |link| self.predecessors.get(&link.overwritten))
+            .take_while(|link| link.depth > ancestor_depth)
+            .any(|link| link.overwritten == ancestor)
     }
 
     /// Records a write and the write that it overwrites, if any.
     fn record_write(&mut self, update: UpdateId, overwritten: Option<UpdateId>) {
         let was_id_seen = self.last_write_numbers.get(&update.origin).is_some_and(|latest| *latest >= update.number);
-        if was_id_seen && self.predecessors.get(&update) == overwritten.as_ref() {
+        if was_id_seen && self.predecessors.get(&update).map(|link| link.overwritten) == overwritten {
             return; // A duplicate, replayed from the log after a restart.
         }
         self.last_write_numbers.insert(update.origin, update.number);
         // A node that lost its disk restarts its sequence numbers at 1, so forget the earlier writes whose ids it will reuse.
         let will_be_reused = |write: &UpdateId| write.origin == update.origin && write.number >= update.number;
         if was_id_seen {
-            self.predecessors.retain(|update, overwritten| !will_be_reused(update) && !will_be_reused(overwritten));
+            self.predecessors.retain(|update, link| !will_be_reused(update) && !will_be_reused(&link.overwritten));
         }
         if let Some(overwritten) = overwritten.filter(|overwritten| !will_be_reused(overwritten)) {
-            self.predecessors.insert(update, overwritten);
+            self.predecessors.insert(update, Link { overwritten, depth: self.depth(overwritten) + 1 });
         }
     }
 }
@@ -73,6 +87,17 @@ mod tests {
 
     fn write(origin: u32, number: u32) -> UpdateId {
         UpdateId { origin: NodeId(origin), number }
+    }
+
+    #[test]
+    fn only_writes_of_the_same_chain_are_ancestors() {
+        // Write n overwrites write n / 2, which makes a binary tree.
+        let mut monitor = OverwriteMonitor::default();
+        (1..32).for_each(|number| monitor.record_write(write(0, number), (number > 1).then(|| write(0, number / 2))));
+        for (descendant, ancestor) in (1..32).flat_map(|descendant| (1..32).map(move |ancestor| (descendant, ancestor))) {
+            let expected = (1..5).any(|steps| descendant >> steps == ancestor);
+            assert_eq!(monitor.has_overwritten(write(0, descendant), write(0, ancestor)), expected, "{descendant} {ancestor}");
+        }
     }
 
     #[test]
