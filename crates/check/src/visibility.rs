@@ -1,12 +1,16 @@
 //! Computes the value that a replicated data type must have, as a function of the visible operations and the visibility relation
 //! between them. The specifications are those of Burckhardt, Gotsman, Yang and Zawirski, "Replicated data types: specification,
-//! verification, optimality" (POPL 2014, §3), implemented directly and without optimisation. Unlike a convergence check, this
-//! also catches replicas that agree on a wrong value.
+//! verification, optimality" (POPL 2014, §3). Unlike a convergence check, this also catches replicas that agree on a wrong
+//! value.
 
+mod evaluator;
+#[cfg(test)]
+mod oracle;
 #[cfg(test)]
 mod tests;
 
 use crate::{Verdict, pluralize};
+use evaluator::Evaluator;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -105,8 +109,7 @@ pub enum TypeValue {
 impl Event {
     /// Whether the other operation was visible to this one.
     pub fn has_seen(&self, other: &Event) -> bool {
-        let count = self.past.binary_search_by_key(&other.origin, |(origin, _)| *origin).map_or(0, |index| self.past[index].1);
-        other.number <= count
+        other.number <= count_of(&self.past, other.origin)
     }
 
     /// Whether this write replaced the other.
@@ -141,115 +144,10 @@ impl Event {
 impl Specification {
     /// Computes the value that a replica must have if exactly these operations are visible.
     pub fn expected_value(self, visible: &[&Event]) -> TypeValue {
-        match self {
-            Self::Sum => TypeValue::Number(added_amounts(visible).sum()),
-            Self::ClearableSum => TypeValue::Number(added_amounts(&additions_not_cleared(visible)).sum()),
-            Self::Sums => TypeValue::Numbers(by_key(visible, sum_additions)),
-            Self::ClearableSums => TypeValue::Numbers(by_key(visible, |events| sum_additions(&additions_not_cleared(events)))),
-            Self::LastWriter => {
-                TypeValue::Values(by_key(visible, |events| stamped_writes(events).max().map(|(_, value)| vec![value])))
-            }
-            Self::FirstWriter => {
-                TypeValue::Values(by_key(visible, |events| stamped_writes(events).min().map(|(_, value)| vec![value])))
-            }
-            Self::LastSum => TypeValue::Number(stamped_writes(visible).max().map_or(0, |(_, sum)| i128::from(sum.cast_signed()))),
-            Self::MultiValue => TypeValue::Values(by_key(visible, concurrent_values)),
-            Self::Tree => TypeValue::Parents(move_nodes(visible)),
-            Self::GrowOnly | Self::TwoPhase | Self::AddWins | Self::RemoveWins => {
-                let present = by_key(visible, |events| self.is_present(events).then_some(()));
-                TypeValue::Elements(present.into_keys().collect())
-            }
-        }
+        let mut evaluator = Evaluator::new(self);
+        visible.iter().for_each(|event| evaluator.add(event));
+        evaluator.value(None)
     }
-
-    /// Whether an element is in the set. All events must concern this element.
-    fn is_present(self, events: &[&Event]) -> bool {
-        let adds: Vec<&Event> = events.iter().copied().filter(|event| event.is_addition()).collect();
-        let is_removal = |event: &&Event| matches!(event.kind, EventKind::Remove { .. });
-        let removes: Vec<&Event> = events.iter().copied().filter(is_removal).collect();
-        match self {
-            Specification::GrowOnly => !adds.is_empty(),
-            Specification::TwoPhase => !adds.is_empty() && removes.is_empty(),
-            Specification::AddWins => adds.iter().any(|add| !removes.iter().any(|remove| remove.has_seen(add))),
-            _ => !adds.is_empty() && removes.iter().all(|remove| adds.iter().any(|add| add.has_seen(remove))),
-        }
-    }
-}
-
-/// Evaluates the operations of each key separately. Keys without a result are omitted.
-fn by_key<T>(visible: &[&Event], evaluate: impl Fn(&[&Event]) -> Option<T>) -> BTreeMap<u32, T> {
-    let mut keys: BTreeMap<u32, Vec<&Event>> = BTreeMap::new();
-    for event in visible {
-        if let Some(key) = event.key() {
-            keys.entry(key).or_default().push(event);
-        }
-    }
-    keys.into_iter().filter_map(|(key, events)| Some((key, evaluate(&events)?))).collect()
-}
-
-/// The amounts of all additions.
-fn added_amounts(events: &[&Event]) -> impl Iterator<Item = i128> {
-    events.iter().filter_map(|event| match event.kind {
-        EventKind::Add { amount, .. } => Some(i128::from(amount)),
-        _ => None,
-    })
-}
-
-/// The sum of all additions; `None` if there are none.
-fn sum_additions(events: &[&Event]) -> Option<i128> {
-    added_amounts(events).reduce(|sum, amount| sum + amount)
-}
-
-/// The additions that no reset had seen.
-fn additions_not_cleared<'a>(events: &[&'a Event]) -> Vec<&'a Event> {
-    let is_cleared =
-        |addition: &Event| events.iter().any(|event| matches!(event.kind, EventKind::Clear { .. }) && event.has_seen(addition));
-    events.iter().copied().filter(|event| event.is_addition() && !is_cleared(event)).collect()
-}
-
-/// A write as ((timestamp, (origin, number)), value), so that tuple order is last-writer-wins order.
-type StampedWrite = ((i64, (u64, u32)), u64);
-
-fn stamped_writes(events: &[&Event]) -> impl Iterator<Item = StampedWrite> {
-    events.iter().filter_map(|event| match event.kind {
-        EventKind::Write { value, stamp, .. } => Some(((stamp, event.id()), value)),
-        _ => None,
-    })
-}
-
-/// The values of the writes that no other write replaced, sorted.
-fn concurrent_values(events: &[&Event]) -> Option<Vec<u64>> {
-    let is_replaced = |write: &Event| events.iter().any(|other| other.id() != write.id() && other.overwrites(write));
-    let mut values: Vec<u64> = Vec::new();
-    for event in events {
-        if let EventKind::Write { value, .. } = event.kind
-            && !is_replaced(event)
-        {
-            values.push(value);
-        }
-    }
-    values.sort_unstable();
-    (!values.is_empty()).then_some(values)
-}
-
-/// The parent of each node after all moves in the order of (timestamp, origin, number).
-fn move_nodes(visible: &[&Event]) -> BTreeMap<u32, u32> {
-    let mut moves: Vec<(i64, (u64, u32), u32, u32)> = visible
-        .iter()
-        .filter_map(|event| match event.kind {
-            EventKind::Move { node, parent, stamp } => Some((stamp, event.id(), node, parent)),
-            _ => None,
-        })
-        .collect();
-    moves.sort_unstable();
-    let mut parents: BTreeMap<u32, u32> = BTreeMap::new();
-    for (_, _, node, parent) in moves {
-        let mut new_ancestors = std::iter::successors(Some(parent), |ancestor| parents.get(ancestor).copied());
-        if !new_ancestors.any(|ancestor| ancestor == node) {
-            parents.insert(node, parent);
-        }
-    }
-    parents
 }
 
 /// A value observed at a replica.
@@ -264,42 +162,76 @@ pub struct Observation {
     pub value: TypeValue,
 }
 
-/// Limits the total work: each distinct version vector costs one evaluation per operation.
+/// Limits the total work. Each replica evaluates an operation once, and again after it has lost operations in a crash.
 const OPERATIONS_EVALUATED_MAX: usize = 20_000_000;
 
 /// Checks that each observed value equals the value that the specification gives for the replica's visible operations.
 pub fn judge(specification: Specification, events: &[Event], observations: &[Observation]) -> Verdict {
+    let events_by_id: BTreeMap<(u64, u32), &Event> = events.iter().map(|event| (event.id(), event)).collect();
     let mut operations_left = OPERATIONS_EVALUATED_MAX;
-    let mut expected_values: BTreeMap<&[(u64, u32)], TypeValue> = BTreeMap::new();
-    for observation in observations {
-        if !expected_values.contains_key(&observation.visible[..]) {
-            let Some(remainder) = operations_left.checked_sub(events.len()) else {
-                let (observation_count, operation_count) = (observations.len(), events.len());
-                return Verdict::Unknown(format!(
-                    "{observation_count} observations of {operation_count} operations are too many to check"
-                ));
-            };
-            operations_left = remainder;
-            let visible: Vec<&Event> = events.iter().filter(|event| is_visible(event, &observation.visible)).collect();
-            expected_values.insert(&observation.visible, specification.expected_value(&visible));
+    let (mut evaluator, mut evaluated) = (Evaluator::new(specification), &[][..]);
+    let mut first_wrong: Option<(usize, TypeValue)> = None;
+    for (visible, indices) in group_by_version_vector(observations) {
+        if evaluated.iter().any(|(origin, count)| count_of(visible, *origin) < *count) {
+            (evaluator, evaluated) = (Evaluator::new(specification), &[]);
         }
-        let whole_value = &expected_values[&observation.visible[..]];
-        let expected = observation.key.map_or_else(|| whole_value.clone(), |key| whole_value.of_key(key));
-        if expected != observation.value {
-            let key_note = observation.key.map_or_else(String::new, |key| format!(" for key {key}"));
-            let operations = pluralize(observation.visible.iter().map(|(_, count)| u64::from(*count)).sum(), "operation");
-            return Verdict::Violation(format!(
-                "n{} had the value {}{key_note}, but the {operations} that it had delivered should give {expected}",
-                observation.replica, observation.value
+        let is_new = |(origin, count): &&(u64, u32)| count_of(evaluated, *origin) < *count;
+        let new_ids =
+            visible.iter().filter(is_new).map(|&(origin, count)| (origin, count_of(evaluated, origin) + 1)..=(origin, count));
+        let new_events: Vec<&Event> = new_ids.flat_map(|ids| events_by_id.range(ids)).map(|(_, event)| *event).collect();
+        let Some(remainder) = operations_left.checked_sub(new_events.len()) else {
+            if first_wrong.is_some() {
+                break;
+            }
+            let (observation_count, operation_count) = (observations.len(), events.len());
+            return Verdict::Unknown(format!(
+                "{observation_count} observations of {operation_count} operations are too many to check"
             ));
+        };
+        new_events.into_iter().for_each(|event| evaluator.add(event));
+        (operations_left, evaluated) = (remainder, visible);
+        for index in indices {
+            let Observation { key, value, .. } = &observations[index];
+            let expected = match *key {
+                Some(key) => evaluator.value(Some(key)).of_key(key),
+                None => evaluator.value(None),
+            };
+            if expected != *value && first_wrong.as_ref().is_none_or(|(first, _)| index < *first) {
+                first_wrong = Some((index, expected));
+            }
         }
     }
-    Verdict::Ok
+    let Some((index, expected)) = first_wrong else { return Verdict::Ok };
+    let observation = &observations[index];
+    let key_note = observation.key.map_or_else(String::new, |key| format!(" for key {key}"));
+    let operations = pluralize(operation_count(&observation.visible), "operation");
+    Verdict::Violation(format!(
+        "n{} had the value {}{key_note}, but the {operations} that it had delivered should give {expected}",
+        observation.replica, observation.value
+    ))
 }
 
-/// Whether the version vector `visible` covers the event.
-fn is_visible(event: &Event, visible: &[(u64, u32)]) -> bool {
-    visible.binary_search_by_key(&event.origin, |(origin, _)| *origin).is_ok_and(|index| event.number <= visible[index].1)
+/// A version vector, and the indices of the observations that have it.
+type ObservationGroup<'a> = (&'a [(u64, u32)], Vec<usize>);
+
+/// Orders the groups by replica and size, so that a version vector usually covers its predecessor.
+fn group_by_version_vector(observations: &[Observation]) -> Vec<ObservationGroup<'_>> {
+    let mut groups: BTreeMap<&[(u64, u32)], Vec<usize>> = BTreeMap::new();
+    for (index, observation) in observations.iter().enumerate() {
+        groups.entry(&observation.visible).or_default().push(index);
+    }
+    let mut groups: Vec<ObservationGroup<'_>> = groups.into_iter().collect();
+    groups.sort_by_cached_key(|(visible, indices)| (observations[indices[0]].replica, operation_count(visible)));
+    groups
+}
+
+/// The number of an origin's operations that a version vector covers.
+fn count_of(vector: &[(u64, u32)], origin: u64) -> u32 {
+    vector.binary_search_by_key(&origin, |(origin, _)| *origin).map_or(0, |index| vector[index].1)
+}
+
+fn operation_count(vector: &[(u64, u32)]) -> u64 {
+    vector.iter().map(|(_, count)| u64::from(*count)).sum()
 }
 
 impl TypeValue {

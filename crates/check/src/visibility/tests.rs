@@ -1,7 +1,7 @@
-//! Tests each specification on small examples.
+//! Tests each specification on small examples, and on random operations against its definition.
 
 use super::*;
-use crate::testing::assert_verdict;
+use crate::testing::{Random, assert_verdict};
 
 /// Parses events: `a:+5` means that origin a adds element 5 (or 1 to key 5), `a:+5*3` that it adds 3 to key 5, `a:-5` that it
 /// removes element 5, `a:w5=7@3` that it writes 7 to key 5 with timestamp 3, and `a:m5<2@3` that it moves node 5 below node
@@ -89,4 +89,50 @@ fn a_replica_with_a_wrong_value_is_a_violation() {
     );
     let absent_key = Observation { key: Some(2), ..observe(&[(a, 1)], &[]) };
     assert_verdict(&judge(Specification::AddWins, &events, &[absent_key]), "ok");
+}
+
+/// A version vector of three origins, each with at most `count_max` operations. It need not be causally closed.
+fn random_vector(random: &mut Random, count_max: u32) -> Vec<(u64, u32)> {
+    (0..3).map(|origin| (origin, random.below(u64::from(count_max) + 1) as u32)).filter(|(_, count)| *count > 0).collect()
+}
+
+fn random_kind(random: &mut Random) -> EventKind {
+    let (key, stamp) = (random.below(3) as u32, random.within(0, 5));
+    match random.below(5) {
+        0 => EventKind::Add { key, amount: random.within(-3, 3) },
+        1 => EventKind::Remove { key },
+        2 => EventKind::Clear { key },
+        3 => {
+            let replaced = random.one_in(2).then(|| vec![random.below(3), random.below(3)]);
+            EventKind::Write { key, value: random.below(3), stamp, replaced }
+        }
+        _ => EventKind::Move { node: key + 1, parent: random.below(4) as u32, stamp },
+    }
+}
+
+#[test]
+fn the_judge_agrees_with_the_definitions() {
+    use Specification::*;
+    const COUNT: u32 = 8;
+    let sums_and_sets = [Sum, ClearableSum, Sums, ClearableSums, GrowOnly, TwoPhase, AddWins, RemoveWins];
+    let specifications = sums_and_sets.into_iter().chain([LastWriter, FirstWriter, LastSum, MultiValue, Tree]);
+    for (specification, seed) in specifications.flat_map(|specification| (0..200).map(move |seed| (specification, seed))) {
+        let random = &mut Random::new(seed);
+        let ids = (0..3).flat_map(|origin| (1..=COUNT).map(move |number| (origin, number)));
+        let events: Vec<Event> = ids
+            .map(|(origin, number)| Event { origin, number, past: random_vector(random, number), kind: random_kind(random) })
+            .collect();
+        let observe = |_| {
+            let (visible, key) = (random_vector(random, COUNT), random.one_in(2).then(|| random.below(3) as u32));
+            let seen: Vec<&Event> = events.iter().filter(|event| event.number <= count_of(&visible, event.origin)).collect();
+            let whole = specification.value_by_definition(&seen);
+            let value = key.map_or_else(|| whole.clone(), |key| whole.of_key(key));
+            Observation { replica: random.below(2) as u32, visible, key, value }
+        };
+        let mut observations: Vec<Observation> = (0..30).map(observe).collect();
+        assert_eq!(judge(specification, &events, &observations), Verdict::Ok, "{specification:?}, seed {seed}");
+        // The first wrong observation is reported, whatever the order of evaluation.
+        (observations[10].value, observations[20].value) = (TypeValue::Number(1_000), TypeValue::Number(2_000));
+        assert!(judge(specification, &events, &observations).evidence().contains("had the value 1000"), "seed {seed}");
+    }
 }

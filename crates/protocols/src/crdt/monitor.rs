@@ -16,10 +16,6 @@ use std::rc::Rc;
 /// The property that replicas with the same operations are in the same state.
 pub const STRONGLY_CONVERGES: &str = "strongly-converges";
 
-// Limits on how many reads and displayed texts the monitor keeps for the checks after the run.
-const READS_KEPT_MAX: usize = 10_000;
-pub(super) const TEXTS_KEPT_MAX: usize = 5_000;
-
 /// Identifies a set of operations: `(hash of the version vector, operation count)`.
 type OperationSetId = (u64, u64);
 
@@ -29,13 +25,10 @@ pub struct CrdtMonitor {
     pub(super) digest_by_operation_set: BTreeMap<OperationSetId, (u64, NodeId)>,
     /// Every operation that took effect, by operation id (dot), with the id of its client request, if any.
     applied_operations: BTreeMap<Dot, (Rc<Envelope>, Option<OpId>)>,
-    /// The first `READS_KEPT_MAX` reads.
     pub(super) reads: Vec<Read>,
     pub(super) refused_count: u64,
     /// Text CRDT only: the edits that replicas made and the texts that they displayed, in chronological order.
     pub(super) text_events: Vec<TextEvent>,
-    /// The number of [`TextEvent::Shown`] events in `text_events`.
-    shown_text_count: usize,
     /// The insertions and deletions of each text edit that is not durable yet. `None` if the text is too long to be checked.
     pending_edits: BTreeMap<Dot, Option<Rc<Vec<Change>>>>,
     /// Counters only: the global sum of all operations so far, excluding any initial value.
@@ -102,7 +95,7 @@ impl Monitor<Replica> for CrdtMonitor {
             Fact::TookEffect(envelope, request_id) | Fact::Replayed(envelope, request_id) => {
                 self.record_applied(node, envelope, *request_id);
             }
-            Fact::Read { key, value, version_vector } if self.reads.len() < READS_KEPT_MAX => {
+            Fact::Read { key, value, version_vector } => {
                 let visible_operations = Rc::clone(version_vector);
                 self.reads.push(Read { node, key: *key, value: value.clone(), visible_operations });
             }
@@ -111,11 +104,10 @@ impl Monitor<Replica> for CrdtMonitor {
             Fact::TextShown { version_vector, has_restarted: true, .. } => {
                 self.text_events.push(TextEvent::Started(node, Rc::clone(version_vector)));
             }
-            Fact::TextShown { version_vector, character_ids: Some(ids), .. } if self.shown_text_count < TEXTS_KEPT_MAX => {
-                self.shown_text_count += 1;
+            Fact::TextShown { version_vector, character_ids: Some(ids), .. } => {
                 self.text_events.push(TextEvent::Shown(node, Rc::clone(version_vector), Rc::clone(ids)));
             }
-            Fact::Read { .. } | Fact::Merged { .. } | Fact::TextShown { .. } => {}
+            Fact::Merged { .. } | Fact::TextShown { .. } => {}
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Checks text CRDTs against the list specification (Attiya et al. 2016), using the edits that users made and the texts that
 //! replicas displayed. A *recorded session* is a real editing trace, with its final text, that the scenario replays.
 
-use super::super::monitor::{TEXTS_KEPT_MAX, TextEvent};
+use super::super::monitor::TextEvent;
 use super::super::replica::Replica;
 use super::super::replica::recording::{Recording, ReplayStep};
 use super::super::replica::texts::{CHECKED_TEXT_LENGTH_MAX, apply_edits, character_ids};
@@ -85,7 +85,6 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
         Some(recording) => checker_for_recording(recording, &run.options.config).ok_or_else(too_long_reason)?,
         None => ListMonitor::default(),
     };
-    let mut text_count = 0;
     let mut delivered_by_replica: BTreeMap<u32, VersionVector> = BTreeMap::new();
     // Records the operations that a replica has received since it last displayed a text.
     let mut record_deliveries = |checker: &mut ListMonitor, replica: u32, version_vector: &VersionVector| {
@@ -109,12 +108,6 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
             TextEvent::Shown(node, version_vector, displayed_ids) => {
                 record_deliveries(&mut checker, node.0, version_vector);
                 checker.record_list(node.0, displayed_ids);
-                text_count += 1;
-                // The monitor stops collecting texts at this limit, so there is a gap before the final texts. Make the checker
-                // forget the earlier texts, so that it does not treat a final text as their direct successor.
-                if text_count == TEXTS_KEPT_MAX {
-                    checker.forget_lists();
-                }
             }
         }
     }
@@ -130,15 +123,14 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
 /// Each replica plays one author, but may receive edits earlier than that author did. So the checker takes the edits from the
 /// recording and then resets every replica. The caller records the simulated run as deliveries only.
 fn checker_for_recording(recording: &Recording, config: &CrdtConfig) -> Option<ListMonitor> {
-    let (mut checker, mut text_count, mut is_checkable) = (ListMonitor::default(), 0, true);
+    let (mut checker, mut is_checkable) = (ListMonitor::default(), true);
     recording.replay_offline(config, &mut |author, step, text| {
         is_checkable &= text.length() <= CHECKED_TEXT_LENGTH_MAX;
         if !is_checkable {
             return;
         }
-        if !matches!(step, ReplayStep::Received(_)) && text_count < TEXTS_KEPT_MAX {
+        if !matches!(step, ReplayStep::Received(_)) {
             checker.record_list(author.0, &character_ids(text));
-            text_count += 1;
         }
         match step {
             ReplayStep::Received(dot) => checker.record_delivery(author.0, dot.to_u64()),
