@@ -267,7 +267,7 @@ pub struct FaultRecord {
     pub times: u32,
     /// The time of the first application.
     pub first: Option<Time>,
-    /// The time of each of the first [`APPLICATIONS_KEPT_MAX`] applications, and its target if that was chosen at run time.
+    /// The time of each application, and its target if that was chosen at run time.
     pub instants: Vec<(Time, Option<NodeId>)>,
     /// If the target is chosen at run time: the fault before any target was filled in.
     pub template: Option<Fault>,
@@ -280,8 +280,12 @@ pub struct FaultRecord {
     pub records_lost: u64,
 }
 
-/// The maximum length of [`FaultRecord::instants`].
-pub const APPLICATIONS_KEPT_MAX: usize = 1_000;
+/// [`FaultRecord::instants`] lists every application, so it never reaches this limit.
+pub const APPLICATIONS_KEPT_MAX: usize = usize::MAX;
+
+/// Limits memory use if a protocol violates a property at every event. Beyond this number of violations, [`Outcome::violations`]
+/// gets only the first one of each further property.
+pub const VIOLATIONS_KEPT_MAX: usize = 1_000;
 
 impl FaultRecord {
     pub(crate) fn new(scheduled_fault: &ScheduledFault) -> FaultRecord {

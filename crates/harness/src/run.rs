@@ -12,7 +12,7 @@ use quorate_check::{Verdict, eventual};
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage, UpdateGuarantee};
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::monitor::UNIQUE_UPDATES;
-use quorate_engine::outcome::{OperationOutcome, Outcome};
+use quorate_engine::outcome::{OperationOutcome, Outcome, VIOLATIONS_KEPT_MAX};
 use quorate_engine::setup::{PlannedOperation, Population, Workload};
 use quorate_engine::simulate::{self, Run};
 use quorate_engine::trace::{Trace, TraceSelection};
@@ -31,7 +31,8 @@ pub struct RunView<'a, A: Actor> {
     pub replicas: &'a [Option<A>],
     /// Indexed by operation: the request, and the response if there was one.
     pub client_calls: &'a [(A::Request, Option<A::Response>)],
-    /// The facts (events) that actors reported, in order, each with its time and node.
+    /// The facts (events) that actors reported, in order, each with its time and node. Only those declared as
+    /// `not_stored` or `monitor_only` are omitted, however long the run is.
     pub facts: &'a [(quorate_engine::Time, NodeId, A::Fact)],
     /// For each fact, the length of the longest chain of messages that led to it.
     pub causal_depths: &'a [u16],
@@ -324,6 +325,7 @@ fn check_property(property: &'static str, report: &Report) -> Check {
         Some(first) => {
             let suffix = match violations.count() {
                 0 => String::new(),
+                count if report.outcome.violations.len() >= VIOLATIONS_KEPT_MAX => format!(" (at least {count} more)"),
                 count => format!(" ({count} more)"),
             };
             Verdict::Violation(format!("at {} on {}: {}{suffix}", first.at, first.node, first.broken.evidence))

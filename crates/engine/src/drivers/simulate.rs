@@ -12,11 +12,13 @@ use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, partition_epoch,
 use crate::setup::{Setup, StopCondition, Workload};
 use crate::time::Time;
 use crate::trace::{OperationTexts, Recorder, Trace, TraceSelection};
-pub use crate::world::FACTS_KEPT_MAX;
 use crate::world::{Envelope, NodeStatus, TimelineEvent, World};
 
 #[doc(hidden)]
 pub use crate::released::simulate::*;
+
+/// A run keeps all facts that [`Fact::is_kept`](crate::Fact::is_kept) selects, so it never reaches this limit.
+pub const FACTS_KEPT_MAX: usize = usize::MAX;
 
 /// Simulates protocol `A` under `setup` until the run ends.
 ///

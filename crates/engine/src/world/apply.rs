@@ -1,8 +1,8 @@
 //! Applies the effects that a handler has requested, such as sends, timers and log appends. No other code interprets effects.
 
+use super::World;
 use super::operations::ReplyBody;
 use super::triggers::NodeAction;
-use super::{FACTS_KEPT_MAX, World};
 use crate::actor::{Actor, Fact, Timer};
 use crate::context::Effect;
 use crate::hint::cold_path;
@@ -10,6 +10,7 @@ use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
 use crate::monitor::{Monitor, PropertyViolation, UNIQUE_UPDATES, Violation};
 use crate::outcome::RunError;
+use crate::outcome::VIOLATIONS_KEPT_MAX;
 use crate::queue::Key;
 use crate::random::Draw;
 use crate::schedule::Schedule;
@@ -203,7 +204,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     fn record_violation(&mut self, id: NodeId, violation: PropertyViolation) {
         self.recorder.record(|trace| trace.add_violation(self.now, id, &violation));
-        if self.violations.len() < VIOLATIONS_KEPT_MAX {
+        let is_first_of_property = || self.violations.iter().rev().all(|kept| kept.broken.property != violation.property);
+        if self.violations.len() < VIOLATIONS_KEPT_MAX || is_first_of_property() {
             self.violations.push(Violation { at: self.now, node: id, broken: violation });
         }
     }
@@ -220,7 +222,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.record_leadership(id, change);
         }
         let kind = fact.kind();
-        if self.facts.len() < FACTS_KEPT_MAX && fact.is_kept() {
+        if fact.is_kept() {
             self.facts.push((self.now, id, fact));
             self.fact_depths.push(depth);
         }
@@ -236,6 +238,3 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 fn take_effect<A: Actor>(effect: &mut Effect<A>) -> Effect<A> {
     std::mem::replace(effect, Effect::Sync)
 }
-
-/// Limits memory use if a protocol violates a property at every event.
-const VIOLATIONS_KEPT_MAX: usize = 1_000;

@@ -11,7 +11,7 @@ use crate::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSele
 use crate::id::{NodeId, NodeSet};
 use crate::ledger::Observer;
 use crate::network::DegradationStats;
-use crate::outcome::{APPLICATIONS_KEPT_MAX, RunError};
+use crate::outcome::RunError;
 use crate::schedule::Schedule;
 use crate::trace::{StateSummary, TraceEventKind};
 use std::collections::VecDeque;
@@ -63,9 +63,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         record.planned.fault = fault;
         record.times += 1;
         record.first.get_or_insert(self.now);
-        if record.instants.len() < APPLICATIONS_KEPT_MAX {
-            record.instants.push((self.now, target));
-        }
+        record.instants.push((self.now, target));
         let changed_count = match effect {
             FaultEffect::Nodes(nodes) => {
                 record.changed_nodes.add(&nodes);

@@ -62,9 +62,6 @@ use std::ops::RangeInclusive;
 pub(crate) use timeline::{Timeline, TimelineEvent};
 use triggers::Triggers;
 
-/// The maximum number of facts kept for reports. The monitor still sees all later facts.
-pub const FACTS_KEPT_MAX: usize = 100_000;
-
 /// A simulated system that runs the protocol `A`, reports to the observer `O` and keeps its pending events in `S`.
 #[derive(Clone)]
 pub(crate) struct World<A: Actor, O: Observer, S> {

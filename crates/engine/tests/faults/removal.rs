@@ -66,7 +66,6 @@ fn run_schedule(mut faults: Vec<ScheduledFault>) -> Facts {
     let hosts = HostGroup { service, ..HostGroup::plain(NodeSet::range(0, 30)) };
     let setup = Setup { hosts: vec![hosts], duration: 4_500 * MILLISECOND, ..cluster_setup(30, faults) };
     let run = run_checked(&setup, CounterOptions { group_size: 2, sends_acks: true });
-    assert!(run.facts.len() < quorate_engine::simulate::FACTS_KEPT_MAX);
     run.facts
 }
 

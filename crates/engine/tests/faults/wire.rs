@@ -189,7 +189,6 @@ fn burst_losses_have_the_expected_rate_and_length() {
     let expected_rate = bad_share * 0.9 + (1.0 - bad_share) * 0.01;
     let sigma = (expected_rate * (1.0 - expected_rate) / total.sent as f64 * (1.0 + 0.7) / (1.0 - 0.7)).sqrt();
     assert!((rate - expected_rate).abs() < 5.0 * sigma, "loss rate {rate}, expected {expected_rate} ± {sigma}");
-    // Only the first `FACTS_KEPT_MAX` facts are kept, which is enough to measure the burst lengths in each direction.
     let mut burst_lengths = Vec::new();
     for to in 0..2 {
         let mut last_received = 0;

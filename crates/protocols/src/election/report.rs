@@ -7,8 +7,7 @@ use super::synchrony::find_synchrony_violation;
 use super::timeline::{self, Election, Overlap, Status, Timeline};
 use quorate::prelude::*;
 use quorate::registry::{Job, ReportDetail};
-use quorate_engine::outcome::{APPLICATIONS_KEPT_MAX, Outcome};
-use quorate_engine::simulate::FACTS_KEPT_MAX;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{format_duration, seconds};
 use serde_json::{Map, Value, json};
 
@@ -64,7 +63,7 @@ pub(super) enum UniqueLeader {
 pub(super) fn report(job: &Job<'_>, facts: &[(Time, NodeId, Fact)], guarantees: &Guarantees, report: &mut Report) {
     let outcome = &report.outcome;
     let guarantees_one_leader = !matches!(guarantees.unique_leader, UniqueLeader::PerEpoch);
-    if let Some(reason) = incompleteness_reason(facts, outcome) {
+    if let Some(reason) = incompleteness_reason(outcome) {
         let names = guarantees_one_leader.then_some(ONE_LEADER.name).into_iter().chain([LEADER_AGREED.name]);
         return report.checks.extend(names.map(|name| Check { name, verdict: Verdict::Unknown(reason.to_string()) }));
     }
@@ -81,10 +80,7 @@ pub(super) fn report(job: &Job<'_>, facts: &[(Time, NodeId, Fact)], guarantees: 
 }
 
 /// Returns the reason why the run's timeline is incomplete, or `None` if the timeline is complete.
-fn incompleteness_reason(facts: &[(Time, NodeId, Fact)], outcome: &Outcome) -> Option<&'static str> {
-    if facts.len() >= FACTS_KEPT_MAX || outcome.strikes.iter().any(|fault| fault.times as usize > APPLICATIONS_KEPT_MAX) {
-        return Some("the run has too many role changes or faults to record; shorten it or use fewer nodes");
-    }
+fn incompleteness_reason(outcome: &Outcome) -> Option<&'static str> {
     (outcome.overflows > 0).then_some("a full inbox crashed a host at an unrecorded time; write overflow = \"shed\"")
 }
 

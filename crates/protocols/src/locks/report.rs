@@ -1,11 +1,10 @@
 //! The report of the lock services: checks, anomalies such as overlapping leases and lost updates, and the cost of a lock.
 
-use super::checks::{add_checks, checks_for};
+use super::checks::add_checks;
 use super::faults::NodeFaults;
 use super::node::{Node, resource_node};
 use super::observations::{KeyHistory, Observations};
 use quorate::prelude::*;
-use quorate_engine::simulate::FACTS_KEPT_MAX;
 use quorate_engine::time::seconds;
 use serde_json::{Map, Value, json};
 
@@ -45,11 +44,6 @@ const LOCK_MESSAGE_KINDS: [&str; 9] =
     ["acquire", "granted", "busy", "not-leader", "release", "replicate", "append", "append-again", "appended"];
 
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
-    if run.facts.len() >= FACTS_KEPT_MAX {
-        let reason = format!("the run reached the limit of {FACTS_KEPT_MAX} recorded facts; make it shorter");
-        let unknown = |info: &CheckInfo| Check { name: info.name, verdict: Verdict::Unknown(reason.clone()) };
-        return report.checks.extend(checks_for(&run.options.service).iter().map(unknown));
-    }
     let faults = NodeFaults::collect(&report.outcome, run.job.setup.nodes);
     let observations = Observations::collect(run, &faults);
     add_checks(run, &observations, &faults, report);

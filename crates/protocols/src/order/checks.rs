@@ -10,7 +10,6 @@
 use crate::order::MessageId;
 use quorate::prelude::*;
 use quorate_check::order::{self, Action, Event, Process, Property, Run, Scope};
-use quorate_engine::simulate::FACTS_KEPT_MAX;
 
 /// An actor that broadcasts and delivers messages. Implementing this trait lets [`DeliveryMonitor`] check the actor.
 pub(crate) trait BroadcastActor: Actor {
@@ -127,29 +126,6 @@ impl DeliveryMonitor {
         self.delivered_ids_by_node.get(&node).is_some_and(|delivered| delivered.contains(&id))
     }
 
-    /// Checks validity and agreement from the monitor's state alone, for runs whose history is incomplete. Agreement is checked
-    /// only for messages that satisfy `is_relevant`.
-    fn check_agreement_without_history(
-        &self,
-        scope: Scope,
-        correct_nodes: &BTreeSet<u32>,
-        is_relevant: impl Fn(MessageId) -> bool,
-        delivers_channel: impl Fn(NodeId, u32) -> bool,
-    ) -> Verdict {
-        let is_in_scope = |node: &NodeId| scope == Scope::All || correct_nodes.contains(&node.0);
-        let is_delivered_in_scope =
-            |id| self.delivered_ids_by_node.keys().any(|node| is_in_scope(node) && self.has_delivered(*node, id));
-        let must_be_delivered =
-            |id: MessageId| correct_nodes.contains(&id.origin.0) || (is_relevant(id) && is_delivered_in_scope(id));
-        for (&id, &(channel, _)) in self.broadcasts.iter().filter(|(id, _)| must_be_delivered(**id)) {
-            let lacks_message = |node: &NodeId| delivers_channel(*node, channel) && !self.has_delivered(*node, id);
-            if let Some(NodeId(node)) = correct_nodes.iter().copied().map(NodeId).find(lacks_message) {
-                return Verdict::Violation(format!("n{node} never delivered {id}, which every correct process must deliver"));
-            }
-        }
-        Verdict::Ok
-    }
-
     fn record_broadcast(&mut self, order: Order, node: NodeId, id: MessageId, channel: u32) {
         // A restarted process may report a broadcast again; keep the first report.
         if self.broadcasts.contains_key(&id) {
@@ -239,7 +215,7 @@ impl<A: BroadcastActor> Monitor<A> for DeliveryMonitor {
 }
 
 /// Adds the check of the whole history, and removes the checks of properties that the protocol does not guarantee.
-pub(crate) fn add_to_report<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(run: &RunView<'_, A>, report: &mut Report) {
+pub(crate) fn add_to_report<A: BroadcastActor>(run: &RunView<'_, A>, report: &mut Report) {
     let guarantees = A::guarantees(run.options);
     if !guarantees.forbids_duplicates {
         let check = report.checks.iter_mut().find(|check| check.name == NO_DUPLICATION);
@@ -258,14 +234,13 @@ pub(crate) fn add_to_report<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
         Order::Causal => properties.push(Property::Causal(Scope::All)),
         Order::Total => properties.extend([Property::Prefix(Scope::All), Property::Numbers(Scope::All)]),
     }
-    report.checks.push(Check { name: AGREEMENT, verdict: check_history(run, scope, &properties, |_, _| true) });
+    report.checks.push(Check { name: AGREEMENT, verdict: check_history(run, &properties, |_, _| true) });
 }
 
-/// Checks `properties` against each channel's history. `scope` is as in [`Guarantees::agreement_scope`]. Considers only the
-/// messages for which `is_relevant(id, correct_nodes)` is true.
-pub(crate) fn check_history<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
+/// Checks `properties` against each channel's history. Considers only the messages
+/// for which `is_relevant(id, correct_nodes)` is true.
+pub(crate) fn check_history<A: BroadcastActor>(
     run: &RunView<'_, A>,
-    scope: Scope,
     properties: &[Property],
     is_relevant: impl Fn(MessageId, &BTreeSet<u32>) -> bool,
 ) -> Verdict {
@@ -273,12 +248,6 @@ pub(crate) fn check_history<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
     let correct_nodes: BTreeSet<u32> = run.live().filter(|(_, process)| !process.has_withdrawn()).map(|(node, _)| node).collect();
     if correct_nodes.is_empty() {
         return Verdict::NotJudged("no process with an intact disk is up at the end".to_string());
-    }
-    if run.facts.len() >= FACTS_KEPT_MAX {
-        // The run stored only its first `FACTS_KEPT_MAX` facts, so fall back to the monitor, which has seen every delivery.
-        let delivers_channel = |node, channel| A::delivers_channel(run.options, node, node_count, channel);
-        let is_relevant = |id| is_relevant(id, &correct_nodes);
-        return run.monitor.as_ref().check_agreement_without_history(scope, &correct_nodes, is_relevant, delivers_channel);
     }
     let mut events_by_channel: BTreeMap<u32, Vec<Event>> = BTreeMap::new();
     let mut seen_deliveries: BTreeSet<(NodeId, MessageId)> = BTreeSet::new();

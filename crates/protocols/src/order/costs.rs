@@ -69,7 +69,7 @@ impl MessageTimelines {
     }
 
     /// Adds the cost metrics to the report. Heartbeats, recovery traffic and the message kinds in `excluded_kinds` are not
-    /// counted. If the run was too long to store all facts, delays and latency cover only the first part of the run.
+    /// counted.
     pub(crate) fn add_metrics<A: BroadcastActor<Monitor = DeliveryMonitor>>(
         &self,
         run: &RunView<'_, A>,

@@ -8,7 +8,6 @@ use crate::harness::RunView;
 use crate::registry::{Check, CheckInfo, Report};
 use crate::replication::machine::{Request, Response};
 use quorate_check::Verdict;
-use quorate_engine::simulate::FACTS_KEPT_MAX;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, Time};
 use std::collections::BTreeMap;
@@ -25,20 +24,16 @@ struct Timeline<'a> {
     stale_elections: Vec<(Time, NodeId)>,
 }
 
-/// Looks for an admin command that was confirmed without being in effect. Needs all the facts (events) that the servers reported.
+/// Looks for an admin command that was confirmed without being in effect.
 pub(super) fn check(run: &RunView<'_, Raft>, report: &Report) -> Check {
-    let verdict = if run.facts.len() >= FACTS_KEPT_MAX {
-        Verdict::NotJudged(format!("the run exceeded the limit of {FACTS_KEPT_MAX} recorded facts"))
-    } else {
-        let timeline = Timeline::new(run);
-        let false_confirmation = report.outcome.operations.iter().zip(run.client_calls).find_map(|(operation, client_call)| {
-            let (Request::Change(command), Some(Response::Done)) = client_call else { return None };
-            let (invoked, completed) = (operation.invoked()?, operation.completed()?);
-            (!timeline.was_in_effect_between(command, invoked, completed))
-                .then(|| format!("{command:?}, requested at {invoked}, is confirmed at {completed}, but had no effect"))
-        });
-        false_confirmation.map_or(Verdict::Ok, Verdict::Violation)
-    };
+    let timeline = Timeline::new(run);
+    let false_confirmation = report.outcome.operations.iter().zip(run.client_calls).find_map(|(operation, client_call)| {
+        let (Request::Change(command), Some(Response::Done)) = client_call else { return None };
+        let (invoked, completed) = (operation.invoked()?, operation.completed()?);
+        (!timeline.was_in_effect_between(command, invoked, completed))
+            .then(|| format!("{command:?}, requested at {invoked}, is confirmed at {completed}, but had no effect"))
+    });
+    let verdict = false_confirmation.map_or(Verdict::Ok, Verdict::Violation);
     Check { name: ADMIN_COMMANDS_EFFECTIVE.name, verdict }
 }
 

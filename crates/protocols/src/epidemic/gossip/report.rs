@@ -89,10 +89,6 @@ fn theoretical_rounds(node_count: u64, growth: u64) -> u32 {
 
 /// Evaluates [`REGISTER_CHECK`]: every final value comes from a write that no acknowledged write has overwritten.
 fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
-    // Only the recorded `Wrote` facts show the overwrites. If the engine dropped facts, the check could miss a violation.
-    if run.facts.len() >= quorate_engine::simulate::FACTS_KEPT_MAX {
-        return Verdict::Unknown(format!("the run reached the limit of {} recorded facts", run.facts.len()));
-    }
     let outcome = &report.outcome;
     let operation_indices: BTreeMap<UpdateId, usize> =
         outcome.convergence.updates.iter().map(|update| (update.update, update.operation.index())).collect();

@@ -10,7 +10,6 @@ use crate::registers::Request;
 use quorate::prelude::*;
 use quorate_check::register;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::simulate::FACTS_KEPT_MAX;
 use serde_json::{Value, json};
 
 /// The maximum number of rumors that the report lists individually.
@@ -39,8 +38,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         spreads.iter().filter(|(update, _)| !replaced.contains(update)).map(|(_, spread)| spread).collect();
     let node_count = f64::from(run.job.setup.nodes);
     let traffic = traffic(report, node_count);
-    // If the engine dropped facts (recorded events), the spreads are incomplete and the metrics would be wrong.
-    if run.facts.len() < FACTS_KEPT_MAX && !not_replaced.is_empty() {
+    if !not_replaced.is_empty() {
         let mean = |measure: fn(&RumorSpread, f64) -> f64| {
             not_replaced.iter().map(|spread| measure(spread, node_count)).sum::<f64>() / not_replaced.len() as f64
         };

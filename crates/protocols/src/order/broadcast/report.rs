@@ -28,7 +28,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     if options.guarantee == Guarantee::BestEffort {
         let has_correct_origin = |id: MessageId, correct: &BTreeSet<u32>| correct.contains(&id.origin.0);
         let properties = [Property::Validity, Property::Agreement(Scope::All)];
-        let verdict = checks::check_history(run, Scope::All, &properties, has_correct_origin);
+        let verdict = checks::check_history(run, &properties, has_correct_origin);
         report.checks.push(Check { name: VALIDITY_CHECK.name, verdict });
     }
     let has_lost_messages = report.outcome.ledger.between_replicas().lost() > 0;

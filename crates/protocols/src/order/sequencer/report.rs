@@ -105,8 +105,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     }));
 }
 
-/// Counts the sequence numbers that each node assigned. For a channel without a takeover, uses the nodes' final state instead of
-/// `assigned_counts`, which is incomplete if the run was too long to store all reported events.
+/// Counts the sequence numbers that each node assigned. For a channel without a takeover, uses the nodes' final state.
 fn count_assigned_numbers(
     run: &RunView<'_, Process>,
     assigned_counts: &BTreeMap<(u32, NodeId), u64>,

@@ -114,7 +114,7 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
         let operation = OpId(operation_index);
         let nodes_without_update: Vec<u32> =
             updates_by_node.iter().filter(|(_, updates)| !updates.contains(&operation)).map(|(node_id, _)| *node_id).collect();
-        // `None` if a live node has no `Stored` fact: the node lacks the update, or the run was too long to keep all facts.
+        // `None` if a live node has no `Stored` fact.
         let receive_times: Option<Vec<Time>> =
             updates_by_node.keys().map(|node| received_at.get(&(operation, NodeId(*node))).copied()).collect();
         Some(UpdateTimeline {
