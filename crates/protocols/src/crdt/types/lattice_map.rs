@@ -29,6 +29,11 @@ pub trait MapSemantics: Copy + Eq + Hash + Debug + 'static {
     /// A hook that runs after each operation is applied. Overridden only to implement deliberate bugs.
     fn after_apply(_map: &mut LatticeMap<Self>, _config: &CrdtConfig, _dot: Dot, _operation: &Self::Operation) {}
 
+    /// What an entry adds to a total that the map maintains, so that a read need not visit all entries.
+    fn summand(_payload: &Self::Payload) -> i128 {
+        0
+    }
+
     fn value(map: &LatticeMap<Self>, config: &CrdtConfig) -> Value;
 
     fn read(map: &LatticeMap<Self>, config: &CrdtConfig, _key: u32) -> Value {
@@ -64,11 +69,14 @@ type Entries<S> = Vec<(<S as MapSemantics>::Key, <S as MapSemantics>::Payload)>;
 #[derive(Clone, PartialEq, Eq, Hash, Wire)]
 pub struct LatticeMap<S: MapSemantics> {
     pub(super) entries: DigestedMap<S::Key, S::Payload>,
+    /// The sum of [`MapSemantics::summand`] over all entries.
+    #[wire(skip)]
+    pub(super) total: i128,
 }
 
 impl<S: MapSemantics> Default for LatticeMap<S> {
     fn default() -> LatticeMap<S> {
-        LatticeMap { entries: DigestedMap::default() }
+        LatticeMap { entries: DigestedMap::default(), total: 0 }
     }
 }
 
@@ -87,13 +95,23 @@ impl<S: MapSemantics> LatticeMap<S> {
         self.entries.is_empty()
     }
 
+    fn with_entries(entries: DigestedMap<S::Key, S::Payload>) -> LatticeMap<S> {
+        LatticeMap { total: entries.iter().map(|(_, payload)| S::summand(payload)).sum(), entries }
+    }
+
     fn join_entry(&mut self, config: &CrdtConfig, key: S::Key, theirs: &S::Payload) {
-        self.entries.join(key, theirs, |ours, theirs| S::join(config, ours, theirs));
+        let mut increase = S::summand(theirs);
+        self.entries.join(key, theirs, |ours, theirs| {
+            let joined = S::join(config, ours, theirs);
+            increase = S::summand(&joined) - S::summand(ours);
+            joined
+        });
+        self.total += increase;
     }
 
     fn filtered(&self, is_wanted: impl Fn(S::Key, &S::Payload) -> bool) -> LatticeMap<S> {
         let wanted = self.entries.iter().filter(|(key, payload)| is_wanted(*key, payload));
-        LatticeMap { entries: wanted.map(|(key, payload)| (key, payload.clone())).collect() }
+        LatticeMap::with_entries(wanted.map(|(key, payload)| (key, payload.clone())).collect())
     }
 }
 
@@ -112,7 +130,7 @@ impl<S: MapSemantics> Crdt for LatticeMap<S> {
     }
 
     fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &S::Operation) -> LatticeMap<S> {
-        LatticeMap { entries: S::updated_entries(self, config, dot, operation).into_iter().collect() }
+        LatticeMap::with_entries(S::updated_entries(self, config, dot, operation).into_iter().collect())
     }
 
     fn merge(&mut self, config: &CrdtConfig, other: &LatticeMap<S>) {

@@ -11,7 +11,7 @@ pub type EventLog = LatticeMap<EventLogSemantics>;
 pub struct EventLogSemantics;
 
 fn balance(log: &EventLog) -> i64 {
-    saturate_to_i64(log.entries.iter().map(|(_, amount)| i128::from(*amount)).sum())
+    saturate_to_i64(log.total)
 }
 
 impl MapSemantics for EventLogSemantics {
@@ -35,6 +35,10 @@ impl MapSemantics for EventLogSemantics {
     /// Events are immutable, so two versions of the same event are always equal.
     fn join(_: &CrdtConfig, ours: &i64, _: &i64) -> i64 {
         *ours
+    }
+
+    fn summand(amount: &i64) -> i128 {
+        i128::from(*amount)
     }
 
     fn value(log: &EventLog, _: &CrdtConfig) -> Value {
