@@ -126,7 +126,7 @@ fn pbft_recovers_with_a_large_state_and_executes_late_retries_once() {
         regions.cluster = "all"
         network = { latency = "1ms", client-latency = "1ms" }
         faults = [
-            { at = "1s", for = "500ms", degrade = { around = "all", loss = 0.3 } },
+            { at = "1s", for = "500ms", degrade = { around = 1, loss = 0.6 } },
             { at = "3s", for = "3s", crash = 3 },
             { at = "7s", for = "10ms", crash = "all" },
             { at = "9s", for = "10ms", crash = 0 },
@@ -142,4 +142,5 @@ fn pbft_recovers_with_a_large_state_and_executes_late_retries_once() {
     for check in ["converges", "agreement", "accountability", "termination", "verified"] {
         assert_eq!(verdict(&report, check), "ok", "{check}");
     }
+    assert!(metric(&report, "ops.unknown") > 0.0, "some retries must find their responses discarded");
 }
