@@ -122,6 +122,11 @@ impl<'a, A: Actor> Context<'a, A> {
         self.options
     }
 
+    /// The value of an option that [`Actor::Options`] has no field for, if the run sets it; see [`crate::setup::Settings`].
+    pub fn added_option(&self, name: &str) -> Option<u64> {
+        self.links.settings.added_options.get(name).copied()
+    }
+
     /// The replicas that currently have a direct link to this one. In a full mesh, these are all other replicas.
     pub fn neighbours(&self) -> Peers<'a> {
         Peers { node: self.node, nodes: self.nodes, neighbours: self.links.neighbours(self.node) }

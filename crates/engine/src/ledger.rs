@@ -7,6 +7,7 @@ use crate::hint::cold_path;
 use crate::histogram::Histogram;
 use crate::queue::Key;
 use crate::random::mix;
+pub use crate::rivals::ContestedAnswer;
 use crate::time::Nanos;
 use std::iter::Sum;
 
@@ -213,9 +214,16 @@ pub struct Ledger {
     pub depth_max: u16,
     /// The number of hops on which a node relayed another replica's message. The other counts include these hops.
     pub relayed: u64,
+    pub(crate) contested_answers: Vec<ContestedAnswer>,
 }
 
 impl Ledger {
+    /// The answers that a leader gave while another running node also led, in order of time. Includes only each leader's first
+    /// answer after a node became leader, or resumed as one.
+    pub fn contested_answers(&self) -> &[ContestedAnswer] {
+        &self.contested_answers
+    }
+
     /// The counts of each kind of message over all links except loopback.
     pub fn by_kind(&self) -> impl Iterator<Item = (MessageKind, MessageCounts)> + '_ {
         self.kinds.iter().enumerate().map(|(index, kind)| {
@@ -316,6 +324,7 @@ impl Observer for Ledger {
             forced_writes: 0,
             depth_max: 0,
             relayed: 0,
+            contested_answers: Vec::new(),
         }
     }
 

@@ -7,13 +7,14 @@ use crate::id::{NodeId, NodeSet};
 use crate::latency::{Distribution, RandomDuration};
 use crate::random::{Probability, Purpose, RandomStreams};
 use crate::script::Script;
+pub use crate::settings::Settings;
 use crate::time::{Nanos, Time};
 use crate::topology::Topology;
 pub use crate::workload::{PlannedOperation, Population, Workload};
 use crate::world::configured_drift;
 use std::sync::Arc;
 
-/// The simulated system and the events planned for it.
+/// The simulated system and the events planned for it. [`Setup::settings`] has further settings.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Setup {
     /// Determines all random choices of the run.
@@ -124,7 +125,8 @@ pub struct Network {
     pub clients_at_sites: bool,
     /// Changes of the topology, in ascending order of time.
     pub changes: Vec<ScheduledChange>,
-    /// A cache of the sampling tables built from `links`, shared by clones. Initialise it with `Default::default()`.
+    /// A cache of the sampling tables built from `links`, shared by clones, and the [`Settings`]. Initialise it with
+    /// `Default::default()`.
     pub prepared: LinkTableCache,
 }
 
@@ -275,7 +277,7 @@ pub struct HostGroup {
     pub inbox: Option<u32>,
     pub overflow: OverflowPolicy,
     /// The outgoing network interface. It carries all messages to other replicas, and responses to clients whose home is another
-    /// replica ([`Network::clients_at_sites`]). Queued messages are still transmitted if the host pauses or crashes.
+    /// replica ([`Network::clients_at_sites`]). A paused host still transmits its queued messages; a crash loses them.
     pub egress: Option<Bandwidth>,
 }
 

@@ -39,6 +39,9 @@ pub trait Declaration: 'static {
     const METRICS: &'static [MetricInfo] = &[];
     /// The options that a scenario can set.
     const OPTIONS: &'static [Field] = OptionsOf::<Self>::FIELDS;
+    /// The entries of [`Declaration::OPTIONS`] that the actor reads with [`Field::added_value`]: integers, durations and flags that
+    /// its options type has no field for, because a new field would break the programs that build that type.
+    const ADDED_OPTIONS: &'static [Field] = &[];
     /// The planted mistakes: variants with a deliberate bug that a check must catch.
     const VARIANTS: &'static [Variant] = OptionsOf::<Self>::VARIANTS;
     /// The scenario files that run the protocol, relative to `scenarios/`.

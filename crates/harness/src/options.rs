@@ -2,6 +2,7 @@
 
 use crate::registry::{Job, Variant};
 use quorate_engine::time::{MICROSECOND, Nanos, SECOND, format_duration};
+use quorate_engine::{Actor, Context};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -30,6 +31,12 @@ impl Field {
 
     pub const fn flag(name: &'static str, default: bool, doc: &'static str) -> Field {
         Field { name, kind: FieldKind::Flag, default: Default::Flag(default), doc }
+    }
+
+    /// The value of one of the [added options](crate::declaration::Declaration::ADDED_OPTIONS) in this run. It is the default if
+    /// the running protocol does not declare the option, as when it embeds the actor.
+    pub fn added_value<A: Actor>(&self, ctx: &Context<'_, A>) -> u64 {
+        ctx.added_option(self.name).unwrap_or_else(|| self.default.value().to_number())
     }
 }
 
@@ -71,6 +78,17 @@ pub enum Value {
     Duration(Nanos),
     Choice(&'static str),
     Flag(bool),
+}
+
+impl Value {
+    /// An integer, a duration in ns, or a flag as 0 or 1.
+    pub(crate) fn to_number(&self) -> u64 {
+        match *self {
+            Value::Integer(number) | Value::Duration(number) => number,
+            Value::Flag(is_set) => is_set.into(),
+            Value::Choice(name) => panic!("an added option cannot be a choice, such as {name:?}"),
+        }
+    }
 }
 
 impl fmt::Display for Value {

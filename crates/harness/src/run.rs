@@ -4,6 +4,7 @@
 //! The compiler builds a generic function again for every protocol, so these leave most of their work to functions that are not.
 
 use crate::declaration::{Declaration, OptionsOf, RequestOf};
+use crate::options::Field;
 pub use crate::options::unknown_variant;
 use crate::registry::{Check, CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
 use crate::{history, judge};
@@ -13,11 +14,12 @@ use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage, UpdateGuar
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
-use quorate_engine::setup::{PlannedOperation, Population, Workload};
+use quorate_engine::setup::{PlannedOperation, Population, Setup, Workload};
 use quorate_engine::simulate::{self, Run};
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{Actor, Monitor, NodeId, NodeSet, erased};
+use std::borrow::Cow;
 use std::fmt::Debug;
 use std::rc::Rc;
 
@@ -77,7 +79,7 @@ pub const DIGESTS_MATCH_STATES: CheckInfo =
 /// Simulates a job on an engine that is monomorphised for the protocol.
 pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     let (options, workload) = prepare::<D>(job)?;
-    let run = simulate::simulate::<D::Actor>(job.setup, &options, workload).map_err(JobError::Run)?;
+    let run = simulate::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
     Ok(report::<D>(job, &options, run))
 }
 
@@ -86,14 +88,15 @@ pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
     let (run, trace) =
-        simulate::trace::<D::Actor>(job.setup, &options, workload, selection, describe_operations).map_err(JobError::Run)?;
+        simulate::trace::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload, selection, describe_operations)
+            .map_err(JobError::Run)?;
     Ok((report::<D>(job, &options, run), trace))
 }
 
 /// Like [`run`], but on the type-erased engine that all protocols share.
 pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     let (options, workload) = prepare::<D>(job)?;
-    let run = erased::simulate::<D::Actor>(job.setup, &options, workload).map_err(JobError::Run)?;
+    let run = erased::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
     Ok(report::<D>(job, &options, run))
 }
 
@@ -102,7 +105,8 @@ pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) ->
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
     let (run, trace) =
-        erased::trace::<D::Actor>(job.setup, &options, workload, selection, &describe_operations).map_err(JobError::Run)?;
+        erased::trace::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload, selection, &describe_operations)
+            .map_err(JobError::Run)?;
     Ok((report::<D>(job, &options, run), trace))
 }
 
@@ -185,13 +189,14 @@ fn attach_history(job: &Job<'_>, report: &mut Report, history: &dyn Fn(&Report) 
 /// Explores all schedules of a job within the bounds.
 pub fn explore<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
     let (options, workload) = prepare::<D>(job)?;
-    Ok(erased::explore::<D::Actor>(job.setup, &options, workload, bounds))
+    Ok(erased::explore::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload, bounds))
 }
 
 /// Simulates a job, replays its schedule, and compares the two executions.
 pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
     let (options, workload) = prepare::<D>(job)?;
-    let (record, difference) = erased::replay::<D::Actor>(job.setup, &options, workload).map_err(JobError::Run)?;
+    let (record, difference) =
+        erased::replay::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
     Ok(Replayed { steps: record.len() as u64, difference })
 }
 
@@ -201,6 +206,17 @@ fn prepare<D: Declaration>(job: &Job<'_>) -> Result<(OptionsOf<D>, Workload<Requ
     let captured_options = options.clone();
     let workload = build_workload(job, Box::new(move |number, operation| D::request(&captured_options, number, operation)))?;
     Ok((options, workload))
+}
+
+/// The job's setup, with the job's values of the `added` options.
+fn setup_with<'a>(job: &Job<'a>, added: &[Field]) -> Cow<'a, Setup> {
+    if added.is_empty() {
+        return Cow::Borrowed(job.setup);
+    }
+    let values = job.options.iter().filter(|(name, _)| added.iter().any(|field| field.name == *name));
+    let settings =
+        values.fold(job.setup.settings().clone(), |settings, (name, value)| settings.with_added_option(name, value.to_number()));
+    Cow::Owned(job.setup.clone().with_settings(settings))
 }
 
 /// [`Declaration::request`] with the options of a run.

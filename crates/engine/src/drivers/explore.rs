@@ -10,12 +10,12 @@ use crate::collections::HashSet;
 use crate::id::{NodeId, OpId};
 use crate::monitor::Violation;
 use crate::random::Hasher64;
-use crate::schedule::Event;
+use crate::schedule::{Event, SentMessage};
 use crate::setup::{Setup, Workload};
 use crate::time::Time;
 use crate::timers::Slots;
 use crate::world::NodeStatus;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -209,7 +209,10 @@ fn possible_actions<A: Actor>(state: &State<A>) -> Vec<Action> {
     let mut actions = Vec::new();
     // Planned operations start in the order of the workload.
     actions.extend(world.operations.next_planned().map(Action::InvokeOperation));
-    for (&(from, number), in_flight) in &world.schedule.messages {
+    for ((from, number), in_flight, position) in positions_on_links(world) {
+        if position > 0 {
+            continue;
+        }
         actions.push(Action::Deliver(from, number));
         if in_flight.to == from {
             continue; // a node's messages to itself cannot be lost or duplicated
@@ -241,6 +244,19 @@ fn possible_actions<A: Actor>(state: &State<A>) -> Vec<Action> {
         }
     }
     actions
+}
+
+/// The messages in flight with their keys, each with the number of messages that must arrive before it because its link is ordered.
+fn positions_on_links<A: Actor>(world: &UntimedWorld<A>) -> impl Iterator<Item = ((NodeId, u32), &SentMessage<A::Message>, u32)> {
+    let mut counts: BTreeMap<(NodeId, NodeId), u32> = BTreeMap::new();
+    world.schedule.messages.iter().map(move |(key, sent)| {
+        if !world.links.order.covers(sent.class) {
+            return (*key, sent, 0);
+        }
+        let count = counts.entry((sent.from, sent.to)).or_default();
+        *count += 1;
+        (*key, sent, *count - 1)
+    })
 }
 
 /// Returns the state after `action`, and the script for the next untried combination of the handler's choices, if any.
@@ -335,9 +351,9 @@ fn fingerprint<A: Actor>(state: &State<A>) -> u128 {
             world.now.hash(&mut hasher);
         }
         // The messages are summed in the same way.
-        let message_hash_sum = world.schedule.messages.values().fold(0u64, |sum, in_flight| {
+        let message_hash_sum = positions_on_links(world).fold(0u64, |sum, (_, in_flight, position)| {
             let mut hasher = hasher_with_seed(seed);
-            (in_flight.from, in_flight.to, &in_flight.message).hash(&mut hasher);
+            (in_flight.from, in_flight.to, position, &in_flight.message).hash(&mut hasher);
             sum.wrapping_add(hasher.finish())
         });
         message_hash_sum.hash(&mut hasher);

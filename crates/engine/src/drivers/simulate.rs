@@ -196,7 +196,10 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     #[inline(never)]
     fn process_other_entry(&mut self, key: Key, to: NodeId, tag: Tag, payload: Payload) {
         let depth = tag.depth();
+        let is_cancelled = self.world.take_cancellation(key);
         match self.world.schedule.unpack(tag, payload) {
+            DueEvent::Message(..) if is_cancelled => {}
+            DueEvent::Event(event) if is_cancelled => self.world.discard_arrival(event),
             DueEvent::Message(class, message) => {
                 let from = NodeId(self.world.ranks.id(key.rank()));
                 self.record_step(|| StepKind::Arrive { from, to, sequence: key.sequence() });
@@ -307,6 +310,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         }
         self.world.check_all_clock_bounds();
         self.world.links.degradation_stats().into_iter().for_each(|stats| self.world.record_degradation(stats));
+        self.world.observer.contested_answers = std::mem::take(&mut self.world.rivals.contested_answers);
         let digest = self.digest();
         // The remaining events will not happen. Free their memory.
         drop(std::mem::replace(&mut self.world.schedule, TimedSchedule::new()));

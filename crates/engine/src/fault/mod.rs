@@ -43,9 +43,10 @@ pub enum Fault {
     Partition(u32, Partition),
     /// Ends the partition with this id.
     Heal(u32),
-    /// Stops the nodes. Volatile state and armed timers are lost; the [`UnsyncedTail`] says what happens to unsynced records.
+    /// Stops the nodes. Volatile state, armed timers and queued messages are lost; the [`UnsyncedTail`] says what happens to
+    /// unsynced records.
     Crash(NodeSet, UnsyncedTail),
-    /// Restarts crashed nodes from the records on their disks. Has no effect on nodes that are not crashed.
+    /// Restarts crashed nodes from the records on their disks. Has no effect on nodes that are not crashed, or that have left.
     Restart(NodeSet),
     /// Suspends the nodes: messages and timers queue up, while the clocks keep running.
     Pause(NodeSet),

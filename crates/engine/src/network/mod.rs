@@ -1,10 +1,12 @@
 //! The links between nodes, which decide whether and when each message arrives. A message passes three stages: the bandwidth
-//! queues, the link's own [`rules`], and the [`degradations`] that faults have added.
+//! queues, the link's own [`rules`], and the [`degradations`] that faults have added. A link that keeps the [`order`] of messages
+//! may then delay it further.
 //!
 //! Each message has one random number, its `draw`. Further independent values are derived from the draw and an index, called
 //! a *lane*. A client's *home* is the replica next to which it is located.
 
 mod degradations;
+mod order;
 mod overlay;
 mod queues;
 mod rules;
@@ -17,11 +19,12 @@ use crate::id::NodeId;
 use crate::latency::{RandomDuration, Sampler};
 use crate::ledger::{DropCause, LinkClass};
 use crate::random::lane;
-use crate::setup::{self, NetworkChange, Packets, Routing, Setup};
+use crate::setup::{self, NetworkChange, Packets, Routing, Settings, Setup};
 use crate::time::{Nanos, Time};
 use crate::topology::{BroadcastTree, Graph, InvalidTopology, Routes, Topology};
 pub(crate) use degradations::DegradationStats;
 use degradations::Degradations;
+use order::LinkOrder;
 use overlay::TopologyOverlay;
 use queues::Queues;
 pub use rules::TransitCorruption;
@@ -50,13 +53,17 @@ pub(crate) struct Links {
     queues: Queues,
     burst_states: BurstStates,
     degradations: Degradations,
+    pub(crate) order: LinkOrder,
+    /// Kept here because every handler's context refers to the links anyway.
+    pub(crate) settings: Arc<Settings>,
 }
 
 /// Caches the links' sampling tables across runs. A cloud latency matrix has many links, and building one table costs as much as
-/// simulating thousands of events.
+/// simulating thousands of events. Also carries the [`Settings`] of its network.
 #[derive(Clone, Default, Debug)]
 pub struct LinkTableCache {
     tables: Arc<OnceLock<CachedTables>>,
+    pub(crate) settings: Arc<Settings>,
 }
 
 /// The links for which the tables were built, and the tables.
@@ -72,10 +79,10 @@ impl LinkTableCache {
     }
 }
 
-/// All caches compare equal, so that the cache does not affect the comparison of setups.
+/// The cached tables do not affect the comparison of setups.
 impl PartialEq for LinkTableCache {
-    fn eq(&self, _: &LinkTableCache) -> bool {
-        true
+    fn eq(&self, other: &LinkTableCache) -> bool {
+        self.settings == other.settings
     }
 }
 
@@ -157,8 +164,9 @@ impl Links {
         }
         let queues = Queues::new(setup);
         let kinds = network.prepared.get_or_build(&network.links);
+        let order = LinkOrder::new(network);
         let fast_path = match &kinds[..] {
-            [only] if graph.is_none() && !queues.has_interfaces() => only.fast_path(),
+            [only] if graph.is_none() && !queues.has_interfaces() && !order.covers(LinkClass::FIRST) => only.fast_path(),
             _ => None,
         };
         Ok(Links {
@@ -174,6 +182,8 @@ impl Links {
             queues,
             burst_states: BurstStates::default(),
             degradations: Degradations::default(),
+            order,
+            settings: network.prepared.settings.clone(),
         })
     }
 
@@ -242,12 +252,12 @@ impl Links {
         self.kind(from, to).packets.map_or(message_bytes, |packets| packets.bytes(message_bytes))
     }
 
-    /// Sends a message of `bytes` bytes to a neighbour.
+    /// Sends a message of `bytes` bytes to a neighbour. Also returns the time until its last byte has left the sender.
     ///
     /// # Errors
     /// Returns the cause if the message is lost or a queue is full.
-    pub(crate) fn transmit(&mut self, now: Time, from: NodeId, to: NodeId, bytes: u64, draw: u64) -> Result<Transit, DropCause> {
-        self.transmit_over(now, (from, to), (from, to), bytes, draw)
+    pub(crate) fn transmit(&mut self, now: Time, link: Endpoints, bytes: u64, draw: u64) -> Result<(Transit, Nanos), DropCause> {
+        self.transmit_over(now, link, link, bytes, draw)
     }
 
     /// Like [`Links::transmit`], but applies the rules and degradations of the link `link_endpoints`. The queue and the
@@ -260,7 +270,7 @@ impl Links {
         link_endpoints: Endpoints,
         bytes: u64,
         draw: u64,
-    ) -> Result<Transit, DropCause> {
+    ) -> Result<(Transit, Nanos), DropCause> {
         let index = self.sites.link(link_endpoints.0, link_endpoints.1);
         let kind = &self.kinds[index];
         let queueing_delay = if self.queues.may_delay(from, kind.bandwidth.as_ref()) {
@@ -278,7 +288,12 @@ impl Links {
             self.degradations.apply((from, to), link_endpoints, draw, &kind.delay, &mut transit)?;
         }
         transit.add_delay(queueing_delay);
-        Ok(transit)
+        Ok((transit, queueing_delay))
+    }
+
+    /// Empties the queues of a node's network interface and of its links.
+    pub(crate) fn clear_queues(&mut self, node: NodeId) {
+        self.queues.clear(node);
     }
 
     /// Determines only whether a message is corrupted. Used by replay, which needs neither delays nor losses.
@@ -296,8 +311,9 @@ impl Links {
         effects.corruption.is_none().then(|| delay.sample(draw).saturating_add(effects.reordering_delay))
     }
 
-    /// The delay of a client's message between its home replica and another replica. In `link_endpoints`, the home replica stands
-    /// in for the client. Each client has its own queues, so a client delays neither other clients nor the replicas.
+    /// The delay of a client's message between its home replica and another replica, and the part of it spent in queues. In
+    /// `link_endpoints`, the home replica stands in for the client. Each client has its own queues, so a client delays neither
+    /// other clients nor the replicas.
     ///
     /// # Errors
     /// See [`Links::transmit`].
@@ -308,9 +324,10 @@ impl Links {
         link_endpoints: Endpoints,
         bytes: u64,
         draw: u64,
-    ) -> Result<Nanos, DropCause> {
-        let transit = self.transmit_over(now, endpoints, link_endpoints, bytes, lane(draw, HOME_TO_REPLICA_LANE))?;
-        if transit.corruption.is_some() { Err(DropCause::Loss) } else { Ok(transit.delay) }
+    ) -> Result<(Nanos, Nanos), DropCause> {
+        let draw = lane(draw, HOME_TO_REPLICA_LANE);
+        let (transit, queueing_delay) = self.transmit_over(now, endpoints, link_endpoints, bytes, draw)?;
+        if transit.corruption.is_some() { Err(DropCause::Loss) } else { Ok((transit.delay, queueing_delay)) }
     }
 
     pub(crate) fn start_degradation(&mut self, now: Time, id: u32, degradation: &Degradation, fault_index: usize) {

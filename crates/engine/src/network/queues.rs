@@ -8,9 +8,9 @@ use crate::time::{Nanos, SECOND, Time};
 
 #[derive(Clone, Debug)]
 pub(super) struct Queues {
-    /// The time at which each link's queue will be empty, keyed by (sender, receiver, link index). If a replica moves to another
-    /// site, the queues of its former links remain. Never iterated, so hash order cannot affect a run.
-    links: HashMap<(NodeId, NodeId, u32), u64>,
+    /// The time at which each link's queue will be empty, by sender and then by (receiver, link index). If a replica moves to
+    /// another site, the queues of its former links remain. Never iterated, so hash order cannot affect a run.
+    links: HashMap<NodeId, HashMap<(NodeId, u32), u64>>,
     /// Each replica's outgoing bandwidth, and the time at which its queue will be empty. Empty if no host has a limit.
     interfaces: Vec<Option<(Bandwidth, u64)>>,
     /// Total time that each message spent in queues.
@@ -53,11 +53,18 @@ impl Queues {
             ready_at = reserve(busy_until, ready_at, rate, bytes, &mut total_wait)?;
         }
         if let (link_index, Some(rate)) = link {
-            let busy_until = self.links.entry((from, to, link_index as u32)).or_insert(0);
+            let busy_until = self.links.entry(from).or_default().entry((to, link_index as u32)).or_insert(0);
             ready_at = reserve(busy_until, ready_at, rate, bytes, &mut total_wait)?;
         }
         self.waits.record(total_wait);
         Some(ready_at - now.0)
+    }
+
+    pub(super) fn clear(&mut self, sender: NodeId) {
+        self.links.remove(&sender);
+        if let Some(Some((_, busy_until))) = self.interfaces.get_mut(sender.index()) {
+            *busy_until = 0;
+        }
     }
 }
 

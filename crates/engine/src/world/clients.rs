@@ -7,6 +7,7 @@
 use super::World;
 use super::byzantine::DelayedSend;
 use super::operations::{ClientReply, ReplyBody};
+use super::unsent::{Departure, UnsentMessage};
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -123,13 +124,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// The delay of the next request or reply, or the cause of its loss. The run's script may override the random draw.
-    fn client_delay(&mut self, path: &ClientPath, bytes: u64) -> Result<Nanos, DropCause> {
+    fn client_delay(&mut self, path: &ClientPath, bytes: u64) -> (Result<Nanos, DropCause>, Departure) {
         let drawn = self.draw_client_delay(path, bytes);
-        self.resolve_fate(path.endpoints, drawn.map(Transit::after)).map(|transit| transit.delay)
+        let queueing_delay = drawn.map_or(0, |(_, queueing_delay)| queueing_delay);
+        // The connection keeps its order if the link that it crosses does, or else if the default link does.
+        let class = path.site_link.map_or(LinkClass::FIRST, |(from, to)| self.links.class(from, to));
+        let (fate, departure) = self.depart(path.endpoints, class, drawn.map(|(delay, _)| Transit::after(delay)), queueing_delay);
+        (fate.map(|transit| transit.delay), departure)
     }
 
-    /// Draws the delay or the loss from the client's random stream.
-    fn draw_client_delay(&mut self, path: &ClientPath, bytes: u64) -> Result<Nanos, DropCause> {
+    /// Draws the delay or the loss from the client's random stream. Also returns the part of the delay that is spent in queues.
+    fn draw_client_delay(&mut self, path: &ClientPath, bytes: u64) -> Result<(Nanos, Nanos), DropCause> {
         let id = self.client_node(path.client);
         let client = &mut self.clients[path.client as usize];
         let draw = match self.populations.get(client.population as usize) {
@@ -142,11 +147,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         // Untimed drivers (exploration, replay) draw neither delays nor losses.
         if !S::TIMED {
-            return Ok(0);
+            return Ok((0, 0));
         }
         let home_delay = self.links.client_delay(id, draw).ok_or(DropCause::Loss)?;
-        let Some(link) = path.site_link else { return Ok(home_delay) };
-        Ok(self.links.transmit_for_client(self.now, path.endpoints, link, bytes, draw)?.saturating_add(home_delay))
+        let Some(link) = path.site_link else { return Ok((home_delay, 0)) };
+        let (delay, queueing_delay) = self.links.transmit_for_client(self.now, path.endpoints, link, bytes, draw)?;
+        Ok((delay.saturating_add(home_delay), queueing_delay))
     }
 
     fn record_client_loss(&mut self, path: &ClientPath, kind: usize, cause: DropCause) {
@@ -168,7 +174,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return self.handle_event(to, depth, Event::RequestArrival(operation, message_number));
         };
         let bytes = self.wire_bytes(&path, self.operations.request(operation, message_number).wire_len());
-        let delay = self.client_delay(&path, bytes);
+        let (delay, _) = self.client_delay(&path, bytes);
         self.observer.on_send(&mut O::Node::default(), self.request_kind(), LinkClass::CLIENT, || bytes, delay.ok());
         self.record_request(operation, to, message_number, delay.map(|delay| self.now + delay));
         match delay {
@@ -278,6 +284,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         } else {
             self.record_first_reply(operation, &body);
         }
+        if matches!(body, ReplyBody::Response(_)) {
+            self.record_answer(id);
+        }
         let depth = depth.max(self.operations.outcomes[operation.index()].depth);
         let reply = ClientReply { operation, from: id, round: self.operations.latest_round_at(operation, id), body };
         if let Some(backlog) = self.signature_backlog(id) {
@@ -308,7 +317,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let rank = node.rank;
         let message_number = self.operations.take_message_number();
         let bytes = self.wire_bytes(&path, reply.body.wire_len());
-        let delay = self.client_delay(&path, bytes);
+        let (delay, departure) = self.client_delay(&path, bytes);
         let kind = self.response_kind();
         self.observer.on_send(&mut self.nodes[id.index()].observer_state, kind, LinkClass::CLIENT, || bytes, delay.ok());
         self.record_reply_sent(MessageKey::Response(message_number), &reply, delay.map(|delay| self.now + delay));
@@ -318,6 +327,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 self.operations.replies_in_flight.insert(message_number, reply);
                 let key = Key::new((self.now + delay).0, rank, sequence);
                 self.schedule.push_event(key, to, depth.saturating_add(1), Event::ReplyArrival(message_number));
+                let trace_key = MessageKey::Response(message_number);
+                self.track_unsent(id, UnsentMessage { departure, to, arrival: key, trace_key, kind, class: LinkClass::CLIENT });
             }
         }
     }

@@ -149,7 +149,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 FaultEffect::EndedCount(u64::from(ended))
             }
             Fault::Crash(nodes, tail) => self.apply_to_each(nodes, |world, node| world.crash_with_tail(node, *tail, Some(index))),
-            Fault::Restart(nodes) => self.apply_to_each(nodes, |world, node| world.restart(node)),
+            Fault::Restart(nodes) => self.apply_to_each(nodes, |world, node| !world.absent.contains(node) && world.restart(node)),
             Fault::Pause(nodes) => self.apply_to_each(nodes, |world, node| {
                 let was_up = world.nodes[node.index()].status == NodeStatus::Up;
                 if was_up {
@@ -168,12 +168,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 was_paused
             }),
             Fault::Leave(nodes) => {
+                let members = nodes.without(&self.absent);
                 self.absent = self.absent.union(nodes);
                 self.update_leader_reachability();
                 self.apply_to_each(nodes, |world, node| {
-                    let was_up = world.crash_with_tail(node, UnsyncedTail::Lost, Some(index));
+                    world.crash_with_tail(node, UnsyncedTail::Lost, Some(index));
                     world.replace_disk(node, Some(index));
-                    was_up
+                    members.contains(node)
                 })
             }
             Fault::Join(nodes) => {
@@ -257,7 +258,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.update_leader_status(id);
     }
 
-    /// Crashes a node: it loses everything that was not forced to disk. Returns whether it was running.
+    /// Crashes a node: it loses everything that was not forced to disk or has not left its queues. Returns whether it was running.
     pub(crate) fn crash(&mut self, id: NodeId) -> bool {
         self.crash_with_tail(id, UnsyncedTail::Lost, None)
     }
@@ -284,6 +285,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.crash_disk(id, tail, fault_index);
         self.drop_deferred(id);
         self.crash_host(id);
+        self.drop_unsent(id, fault_index);
         self.convergence.crash(self.now, id);
         true
     }

@@ -9,14 +9,31 @@ use crate::schedule::Schedule;
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn record_leadership(&mut self, node: NodeId, change: Leadership) {
         match change {
-            Leadership::Begins { term } => self.leaders.record_leader(node, term),
-            Leadership::Ends => self.leaders.record_resignation(node),
+            Leadership::Begins { term } => {
+                self.leaders.record_leader(node, term);
+                self.rivals.add(node, self.nodes[node.index()].status == NodeStatus::Paused);
+            }
+            Leadership::Ends => {
+                self.leaders.record_resignation(node);
+                self.rivals.remove(node);
+            }
         }
         self.record_leader_availability();
     }
 
+    /// Notes that `node` answers a client, in case it does so as one of several leaders.
+    #[inline]
+    pub(super) fn record_answer(&mut self, node: NodeId) {
+        self.rivals.record_answer(self.now, node);
+    }
+
     /// Updates the leader's availability after `node` has crashed, paused or resumed.
     pub(super) fn update_leader_status(&mut self, node: NodeId) {
+        match self.nodes[node.index()].status {
+            NodeStatus::Up => self.rivals.resume(node),
+            NodeStatus::Paused => self.rivals.pause(node),
+            NodeStatus::Down => self.rivals.remove(node),
+        }
         if self.leaders.leader() == Some(node) {
             if self.nodes[node.index()].status == NodeStatus::Down {
                 self.leaders.record_resignation(node);

@@ -21,6 +21,7 @@ mod relay;
 mod send;
 mod timeline;
 mod triggers;
+mod unsent;
 
 use crate::actor::{Actor, Message, Timer};
 use crate::choices::{ChoiceScript, ChoiceSource};
@@ -38,6 +39,7 @@ use crate::outcome::{DigestMismatch, FaultRecord, RunError};
 use crate::partitions::Partitions;
 use crate::queue::Key;
 use crate::random::{Permutation, Purpose, RandomStreams, StreamKey};
+use crate::rivals::RivalLeaders;
 use crate::schedule::{Event, Schedule};
 use crate::script::{ActiveScript, NodeDraw};
 use crate::setup::{Setup, TieBreak};
@@ -61,6 +63,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::RangeInclusive;
 pub(crate) use timeline::{Timeline, TimelineEvent};
 use triggers::Triggers;
+use unsent::UnsentMessages;
 
 /// The maximum number of facts kept for reports. The monitor still sees all later facts.
 pub const FACTS_KEPT_MAX: usize = 100_000;
@@ -99,6 +102,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     /// For each kind of fact, the node that last announced one.
     last_announcers: Vec<Option<NodeId>>,
     pub(crate) leaders: LeaderTracker,
+    pub(crate) rivals: RivalLeaders,
     /// Nodes that have left or have not joined yet.
     absent: NodeSet,
     triggers: Triggers,
@@ -125,6 +129,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) clock_reads: u32,
     pub(crate) clock_bounds: ClockBounds,
     pub(crate) links: Links,
+    unsent: UnsentMessages,
     /// Relayed messages in flight, by hop number.
     hops_in_flight: HashMap<u64, RelayedMessage<A::Message>>,
     /// The number of the next hop. Always even: the following odd number is reserved for a duplicate.
@@ -261,6 +266,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             last_announcers: vec![None; A::fact_kinds(options).len()],
             delivers_on_arrival: setup.hosts.iter().all(|hosts| hosts.service.is_none()) && !triggers.has_receipt_triggers(),
             leaders: LeaderTracker::new(),
+            rivals: RivalLeaders::default(),
             absent: absent_at_start(&setup.faults),
             triggers,
             byzantine: ByzantineNodes::new(streams.stream(Purpose::Byzantine)),
@@ -277,6 +283,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             clock_reads: 0,
             clock_bounds: ClockBounds::new(setup),
             links,
+            unsent: UnsentMessages::default(),
             hops_in_flight: HashMap::default(),
             next_hop_number: 0,
             hosts: HostStates::new(setup, streams.stream(Purpose::Service)),

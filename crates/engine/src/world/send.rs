@@ -4,6 +4,7 @@
 use super::World;
 use super::byzantine::DelayedSend;
 use super::triggers::NodeAction;
+use super::unsent::{Departure, UnsentMessage};
 use crate::actor::{Actor, Message};
 use crate::hint::cold_path;
 use crate::id::NodeId;
@@ -23,6 +24,7 @@ pub(super) struct LinkArrival {
     pub(super) copy_key: Option<Key>,
     pub(super) class: LinkClass,
     corruption: Option<TransitCorruption>,
+    departure: Departure,
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
@@ -107,14 +109,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Some(TransitCorruption::Undetected(choice)) => message.forge(choice),
             Some(TransitCorruption::Detected) => None,
         };
+        let keys = [Some(arrival.key), arrival.copy_key].into_iter().flatten();
         // If the message has no content to falsify, treat the corruption as detected.
         let Some(message) = content else {
-            for key in [Some(arrival.key), arrival.copy_key].into_iter().flatten() {
+            for key in keys {
                 self.observer.on_drop(kind, arrival.class, DropCause::Corrupt);
                 self.recorder.record(|trace| trace.add_loss(self.now, to, key.into(), DropCause::Corrupt));
             }
             return None;
         };
+        let LinkArrival { departure, class, .. } = arrival;
+        for key in keys {
+            self.track_unsent(from, UnsentMessage { departure, to, arrival: key, trace_key: key.into(), kind, class });
+        }
         Some((arrival, message))
     }
 
@@ -131,8 +138,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let class = self.links.class(from, to);
         let bytes = self.links.wire_bytes(from, to, message.wire_len());
         let draw = self.stream_keys.network.draw(from.0, draw_index);
-        let without_delay = |corruption| Ok(Transit { corruption, ..Transit::after(0) });
-        let transit = if self.partitions.blocks(from, to) {
+        let without_delay = |corruption| Ok((Transit { corruption, ..Transit::after(0) }, 0));
+        let drawn = if self.partitions.blocks(from, to) {
             Err(DropCause::Partition)
         } else if self.exploration_script.is_some() {
             without_delay(None)
@@ -140,9 +147,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             // A replay takes the arrivals from the recorded run, but must draw the corruption again.
             without_delay(self.links.draw_corruption(from, to, draw))
         } else {
-            self.links.transmit(self.now, from, to, bytes, draw)
+            self.links.transmit(self.now, (from, to), bytes, draw)
         };
-        let transit = self.resolve_fate((from, to), transit);
+        let queueing_delay = drawn.map_or(0, |(_, queueing_delay)| queueing_delay);
+        let (transit, departure) = self.depart((from, to), class, drawn.map(|(transit, _)| transit), queueing_delay);
         let delay = transit.map(|transit| transit.delay);
         self.observer.on_send(&mut self.nodes[from.index()].observer_state, kind, class, || bytes, delay.ok());
         let message_key = MessageKey::Protocol(rank, sequence);
@@ -158,7 +166,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     self.recorder.record(|trace| trace.add_copy(self.now, from, message_key, copy, self.now + delay));
                     Key::new((self.now + delay).0, rank, sequence | 1)
                 });
-                return Some(LinkArrival { key: Key::new((self.now + delay).0, rank, sequence), copy_key, class, corruption });
+                let key = Key::new((self.now + delay).0, rank, sequence);
+                return Some(LinkArrival { key, copy_key, class, corruption, departure });
             }
         }
         None

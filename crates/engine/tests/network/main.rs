@@ -4,8 +4,10 @@ mod classes;
 mod clocks;
 mod hosts;
 mod messenger;
+mod order;
 mod queues;
 mod routing;
 mod script;
 #[path = "../support/mod.rs"]
 mod support;
+mod unsent;

@@ -72,7 +72,7 @@ pub struct Plan {
     pub regions: Vec<Region>,
     /// `[network]` as written.
     pub network: NetworkPlan,
-    /// The network for the engine. Derived from `network` and `regions`.
+    /// The network for the engine. Derived from `network` and `regions`, except for its [`Network::settings`].
     pub links: Network,
     /// Processing times, inbox limits and egress bandwidths of hosts.
     pub hosts: Vec<HostGroup>,

@@ -107,7 +107,7 @@ impl Plan {
             .with_entries("parameters", self.parameters.iter().map(|(name, value)| (name, parameter_json(*value))))
             .with("protocol", JsonTable::default().with(self.protocol.name, options))
             .with_entries("regions", self.regions.iter().map(|region| (&region.name, nodes_json(&region.nodes))))
-            .with("network", network::network_json(&self.network))
+            .with("network", network::network_json(&self.network, self.links.settings()))
             .with_groups("hosts", &self.hosts, self.nodes, |group| &group.nodes, hosts_json)
             .with_groups("disks", &self.disks, self.nodes, |group| &group.nodes, disks_json)
             .with_groups("clocks", &self.clocks, self.nodes, |group| &group.nodes, clocks_json)

@@ -7,11 +7,11 @@ use crate::plan::{ChangeEntry, ChangeKind, LinkEntry, LinkSelection, Matrix, Net
 use crate::text::schema::words::{ROUTINGS, keyword_for};
 use quorate_engine::fault::{BurstLoss, Corruption};
 use quorate_engine::latency::Distribution;
-use quorate_engine::setup::{Bandwidth, Packets, Reordering};
+use quorate_engine::setup::{Bandwidth, Packets, Reordering, Settings};
 use quorate_engine::time::format_duration;
 use serde_json::{Value, json};
 
-pub(super) fn network_json(network: &NetworkPlan) -> JsonTable {
+pub(super) fn network_json(network: &NetworkPlan, settings: &Settings) -> JsonTable {
     let NetworkPlan { topology, routing, link, client_latency, matrix, links, changes } = network;
     JsonTable::default()
         .with("topology", topology_json(topology))
@@ -24,9 +24,10 @@ pub(super) fn network_json(network: &NetworkPlan) -> JsonTable {
         .with_some("corruption", link.corruption.as_ref().map(corruption_json))
         .with_some("bandwidth", link.bandwidth.as_ref().map(bandwidth_json))
         .with_some("packets", link.packets.as_ref().map(packets_json))
+        .with_some("ordered", settings.ordered_links.then_some(true))
         .with_some("client-latency", client_latency.as_ref().map(random_duration_json))
         .with_some("matrix", matrix.as_ref().map(matrix_json))
-        .with_items("links", links.iter().map(link_entry_json))
+        .with_items("links", links.iter().map(|entry| link_entry_json(entry, settings)))
         .with_items("changes", changes.iter().map(change_json))
 }
 
@@ -68,7 +69,7 @@ fn matrix_json(matrix: &Matrix) -> JsonTable {
         .with("one-way", matrix.one_way.iter().map(row_json).collect::<Vec<_>>())
 }
 
-fn link_entry_json(entry: &LinkEntry) -> JsonTable {
+fn link_entry_json(entry: &LinkEntry, settings: &Settings) -> JsonTable {
     let table = JsonTable::default().with("name", entry.name.as_str());
     let table = match &entry.ends {
         LinkSelection::OneWay(first, second) => table.with("from", selection_json(first)).with("to", selection_json(second)),
@@ -85,6 +86,7 @@ fn link_entry_json(entry: &LinkEntry) -> JsonTable {
         .with_some("corruption", options.corruption.as_ref().map(corruption_json))
         .with_some("bandwidth", options.bandwidth.as_ref().map(bandwidth_json))
         .with_some("packets", options.packets.as_ref().map(packets_json))
+        .with_some("ordered", settings.ordered_classes.get(&entry.name).copied())
 }
 
 /// Serializes the selected regions and node numbers as a list, or as a bare item if there is only one.

@@ -17,9 +17,10 @@ use crate::units::quoted;
 use quorate_engine::fault::{BurstLoss, Corruption};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
-use quorate_engine::setup::{Bandwidth, LINK_CLASSES_MAX, Link, Packets, Reordering, Routing};
+use quorate_engine::setup::{Bandwidth, LINK_CLASSES_MAX, Link, Packets, Reordering, Routing, Settings};
 use quorate_engine::time::{MILLISECOND, Nanos};
 use quorate_engine::topology::Topology;
+use std::collections::BTreeMap;
 
 const DEFAULT_LATENCY: Distribution = Distribution::Constant { ns: MILLISECOND };
 
@@ -66,6 +67,27 @@ pub(crate) fn parse_network(
         network.changes.extend(problems.record(change));
     }
     network
+}
+
+/// Parses the keys of the section that the engine takes as [`Settings`].
+pub(crate) fn parse_settings(section: Option<SpannedValue<'_>>, problems: &mut Problems) -> Settings {
+    let Some(section) = section else { return Settings::default() };
+    let is_ordered = problems.optional(&section, "ordered", SpannedValue::boolean).unwrap_or(false);
+    let mut settings = Settings::default().with_ordered_links(is_ordered);
+    let mut orders_by_name = BTreeMap::new();
+    for entry in section.list_at("links") {
+        let order = problems.optional(&entry, "ordered", SpannedValue::boolean);
+        let Some(name) = entry.get("name").and_then(|name| parse_class_name(&name).ok()) else { continue };
+        if *orders_by_name.entry(name.clone()).or_insert(order) != order {
+            let name = quoted(&name);
+            problems
+                .add(entry.problem(format!("the entries called {name} differ in \"ordered\"; make them agree, or rename one")));
+        }
+        if let Some(is_ordered) = order {
+            settings = settings.with_ordered_class(&name, is_ordered);
+        }
+    }
+    settings
 }
 
 /// Fails if some link has no latency: the matrix has no value for it, and `[network]` has no fallback `latency`.

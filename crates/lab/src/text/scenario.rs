@@ -46,6 +46,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     };
     let cluster = Cluster { count: nodes, regions: &regions, protocol: protocol.as_ref().map(|choice| choice.protocol) };
     let network = network::parse_network(root.get("network"), &cluster, duration, problems);
+    let settings = network::parse_settings(root.get("network"), problems);
     let hosts = parse_node_groups(root.get("hosts"), &cluster, problems, parse_host_group);
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
@@ -88,7 +89,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
         parameters: root.context.parameters.to_list(),
         clients,
         populations,
-        links: engine_network?,
+        links: engine_network?.with_settings(settings),
         regions,
         network,
         hosts,

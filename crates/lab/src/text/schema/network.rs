@@ -10,6 +10,8 @@ pub const NETWORK: &[Key] = &[
         "Whether messages to nodes without a direct link take the shortest path or are lost (\"neighbours\"). Default: \"fewest-hops\"."),
     latency_key("latency", "One-way delay of a message. Default: \"1ms\"."),
     LOSS_KEY, DUPLICATION_KEY, REORDERING_KEY, BURSTS_KEY, CORRUPTION_KEY, BANDWIDTH_KEY, PACKETS_KEY,
+    key("ordered", "true or false",
+        "Whether links deliver messages in the order of sending, as TCP does: a late message holds back the later ones. Default: false."),
     latency_key("client-latency",
         "One-way delay between a client and its home replica. With [regions], the link from the home to another replica adds its own delay. Default: 0."),
     key("matrix", "[network.matrix]",
@@ -79,6 +81,7 @@ const LINKS: &[Key] = &[
         "Bandwidth per link, not shared between links. Default: inherited.").value_or_table(BANDWIDTH),
     key("packets", "{ payload = \"1460B\", header = \"40B\" }",
         "How to split messages into packets. Default: inherited.").table(PACKETS),
+    key("ordered", "true or false", "Whether these links deliver messages in the order of sending. Default: inherited."),
 ];
 
 const CHANGES: &[Key] = &[

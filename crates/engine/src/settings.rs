@@ -1,0 +1,78 @@
+//! The settings of a run that [`Setup`] and a protocol's options have no field for. Programs build those types by listing all
+//! their fields, so they cannot grow; [`Settings`] can.
+
+use crate::setup::{Network, Setup};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Further settings of a run. The default changes nothing.
+///
+/// ```
+/// use quorate_engine::latency::Distribution;
+/// use quorate_engine::setup::{Settings, Setup};
+///
+/// let setup = Setup::plain(1, 3, 1_000_000_000, Distribution::Constant { ns: 1_000 });
+/// let setup = setup.with_settings(Settings::default().with_ordered_links(true).with_ordered_class("radio", false));
+/// assert!(setup.settings().is_ordered("plain") && !setup.settings().is_ordered("radio"));
+/// ```
+#[derive(Clone, PartialEq, Default, Debug)]
+#[non_exhaustive]
+pub struct Settings {
+    /// Whether links deliver messages in the order of sending, as TCP does. A late message holds back all later ones, and a
+    /// duplicate directly follows its original. A lost message is not retransmitted, and holds back nothing.
+    pub ordered_links: bool,
+    /// Overrides `ordered_links` for the link classes with these names; see [`Network::classes`].
+    pub ordered_classes: BTreeMap<String, bool>,
+    /// Values that actors read with [`crate::Context::added_option`].
+    pub added_options: BTreeMap<&'static str, u64>,
+}
+
+impl Settings {
+    #[must_use]
+    pub fn with_ordered_links(mut self, is_ordered: bool) -> Settings {
+        self.ordered_links = is_ordered;
+        self
+    }
+
+    #[must_use]
+    pub fn with_ordered_class(mut self, class: &str, is_ordered: bool) -> Settings {
+        self.ordered_classes.insert(class.to_string(), is_ordered);
+        self
+    }
+
+    #[must_use]
+    pub fn with_added_option(mut self, name: &'static str, value: u64) -> Settings {
+        self.added_options.insert(name, value);
+        self
+    }
+
+    /// Whether the links of this class keep the order of messages.
+    pub fn is_ordered(&self, class: &str) -> bool {
+        self.ordered_classes.get(class).copied().unwrap_or(self.ordered_links)
+    }
+}
+
+/// The settings are stored in [`Network::prepared`], the only part of a setup with private fields.
+impl Network {
+    pub fn settings(&self) -> &Settings {
+        &self.prepared.settings
+    }
+
+    #[must_use]
+    pub fn with_settings(mut self, settings: Settings) -> Network {
+        self.prepared.settings = Arc::new(settings);
+        self
+    }
+}
+
+impl Setup {
+    pub fn settings(&self) -> &Settings {
+        self.network.settings()
+    }
+
+    /// Replaces the settings. They belong to [`Setup::network`], so assign that field first.
+    #[must_use]
+    pub fn with_settings(self, settings: Settings) -> Setup {
+        Setup { network: self.network.with_settings(settings), ..self }
+    }
+}

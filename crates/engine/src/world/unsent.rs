@@ -1,0 +1,110 @@
+//! Messages that still wait in a queue of their sender: that of its network interface, or of a link with limited bandwidth. A
+//! crash loses them, as it loses unforced records. Their arrivals are already scheduled and cannot be removed from the event
+//! queue, so the driver discards them when they are due.
+
+use super::World;
+use crate::actor::Actor;
+use crate::collections::{HashMap, HashSet};
+use crate::id::NodeId;
+use crate::ledger::{DropCause, LinkClass, Observer};
+use crate::network::Endpoints;
+use crate::queue::Key;
+use crate::schedule::{Event, Schedule};
+use crate::script::Fate;
+use crate::time::{Nanos, Time};
+use crate::trace::MessageKey;
+
+/// When a message leaves its sender, and what it waits for on an ordered link.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Departure {
+    /// When the last byte leaves the sender's queues.
+    at: Time,
+    /// On an ordered link: when the previous message arrives.
+    previous_arrival: Option<Time>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct UnsentMessage {
+    pub(super) departure: Departure,
+    pub(super) to: NodeId,
+    /// The key of the scheduled arrival.
+    pub(super) arrival: Key,
+    pub(super) trace_key: MessageKey,
+    pub(super) kind: usize,
+    pub(super) class: LinkClass,
+}
+
+/// Neither collection is iterated, so hash order cannot affect a run.
+#[derive(Clone, Default, Debug)]
+pub(super) struct UnsentMessages {
+    /// In the order of sending. May still include messages that have left.
+    by_sender: HashMap<NodeId, Vec<UnsentMessage>>,
+    /// The scheduled arrivals of messages that were lost in a crash.
+    cancelled: HashSet<Key>,
+}
+
+impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
+    /// Settles the fate of a message that spends `queueing_delay` in its sender's queues. A script may override the `drawn` fate,
+    /// but not the order of a link of an ordered `class`.
+    #[inline]
+    pub(super) fn depart(&mut self, link: Endpoints, class: LinkClass, drawn: Fate, queueing_delay: Nanos) -> (Fate, Departure) {
+        let mut fate = self.resolve_fate(link, drawn);
+        let previous_arrival = match &mut fate {
+            Ok(transit) if S::TIMED && self.links.order.covers(class) => {
+                Some(self.links.order.hold_back(self.now, link, transit))
+            }
+            _ => None,
+        };
+        // A scripted delay may be shorter than the time in the queues.
+        let at = self.now + fate.map_or(0, |transit| transit.delay.min(queueing_delay));
+        (fate, Departure { at, previous_arrival })
+    }
+
+    /// Remembers a message until it has left `from`.
+    #[inline]
+    pub(super) fn track_unsent(&mut self, from: NodeId, message: UnsentMessage) {
+        if message.departure.at <= self.now || message.arrival.time() < message.departure.at.0 {
+            return;
+        }
+        let unsent = self.unsent.by_sender.entry(from).or_default();
+        if unsent.len() == unsent.capacity() {
+            // Leave room for as many messages again, so that pruning takes constant time per message.
+            unsent.retain(|earlier| earlier.departure.at > self.now);
+            unsent.reserve(unsent.len());
+        }
+        unsent.push(message);
+    }
+
+    /// Empties the queues of a crashed node, and attributes the lost messages to `fault_index`, if given.
+    pub(super) fn drop_unsent(&mut self, id: NodeId, fault_index: Option<usize>) {
+        self.links.clear_queues(id);
+        let now = self.now;
+        let unsent = self.unsent.by_sender.remove(&id).unwrap_or_default();
+        for message in unsent.iter().rev().filter(|message| message.departure.at > now) {
+            self.unsent.cancelled.insert(message.arrival);
+            self.observer.on_drop(message.kind, message.class, DropCause::Down);
+            self.recorder.record(|trace| trace.add_loss(now, message.to, message.trace_key, DropCause::Down));
+            if let Some(index) = fault_index {
+                self.fault_records[index].messages_lost += 1;
+            }
+            if let Some(previous) = message.departure.previous_arrival {
+                self.links.order.withdraw((id, message.to), Time(message.arrival.time()), previous);
+            }
+        }
+    }
+
+    /// Whether the due entry with this key is the arrival of a message that was lost in its sender's crash.
+    #[inline]
+    pub(crate) fn take_cancellation(&mut self, key: Key) -> bool {
+        !self.unsent.cancelled.is_empty() && self.unsent.cancelled.remove(&key)
+    }
+
+    /// Frees the message that a cancelled arrival refers to.
+    pub(crate) fn discard_arrival(&mut self, event: Event) {
+        match event {
+            Event::HopArrival(number) => drop(self.hops_in_flight.remove(&number)),
+            Event::ReplyArrival(number) => drop(self.operations.replies_in_flight.remove(&number)),
+            _ => unreachable!("only hops and replies wait in the queues of a replica, not {event:?}"),
+        }
+    }
+}
