@@ -14,6 +14,7 @@ mod measurements;
 pub mod order;
 pub mod patterns;
 pub mod replication;
+mod retransmission;
 pub mod sorted_map;
 
 // The derive macros generate paths that start with `quorate::`.

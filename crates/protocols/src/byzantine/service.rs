@@ -5,7 +5,11 @@ use super::BftActor;
 use super::monitor::{AgreementMonitor, Fact};
 use super::vote::{Batch, SignedRequest, operation_id, verify_request};
 use crate::replication::machine::{Command, Machine, Object, Request, Response, UPDATE_ORIGIN};
+use crate::retransmission::RepeatedRequest;
 use quorate::prelude::*;
+
+/// Larger answers to a status message are state transfers, which may take many status intervals on a slow link.
+const SMALL_ANSWER_BYTES_MAX: u64 = 16 << 10;
 
 /// The interface through which the checks inspect a replica.
 pub trait BftReplica: BftActor + Actor<Monitor = AgreementMonitor> {
@@ -38,6 +42,8 @@ pub struct RequestService<M> {
     has_executed_since_status: bool,
     /// Round-robin index into `ctx.others()`: the peer that gets the next unicast status message.
     next_status_peer: u32,
+    /// For each peer that was sent a state transfer: its progress at that time, and its requests without further progress.
+    transfer_requests: BTreeMap<NodeId, (u64, RepeatedRequest)>,
 }
 
 impl<M: Clone> RequestService<M> {
@@ -50,6 +56,7 @@ impl<M: Clone> RequestService<M> {
             oldest_at_last_status: None,
             has_executed_since_status: false,
             next_status_peer: 0,
+            transfer_requests: BTreeMap::new(),
         }
     }
 
@@ -146,6 +153,19 @@ impl<M: Clone> RequestService<M> {
         if !self.is_recovering {
             self.outbox.reply(ctx, operation, response);
         }
+    }
+
+    /// Whether to send `transfer` to a peer whose status shows this `progress`. The peer repeats its status until the transfer
+    /// arrives, so a large one is repeated with a backoff.
+    pub(super) fn should_transfer(&mut self, to: NodeId, progress: u64, transfer: &[impl Wire]) -> bool {
+        if transfer.iter().map(Wire::wire_len).sum::<u64>() <= SMALL_ANSWER_BYTES_MAX {
+            return true;
+        }
+        let (earlier_progress, requests) = self.transfer_requests.entry(to).or_default();
+        if std::mem::replace(earlier_progress, progress) != progress {
+            *requests = RepeatedRequest::default();
+        }
+        requests.deserves_answer()
     }
 
     /// Asks peers for help if this replica may be stuck:

@@ -30,7 +30,7 @@ pub enum Fact {
     /// A participant's heuristic decision turned out to be wrong.
     #[fact("damaged")]
     HeuristicDamage(TxId),
-    /// The node timed out and suspects that another node has failed. From then on, an abort does not violate AC4.
+    /// The node suspects a failure, usually after a timeout, or refuses as a read-only participant. From then on, an abort does not violate AC4.
     #[fact(monitor_only)]
     TimedOut(TxId),
     /// The node restarted and lost every no vote that was not durable. A `Recovered` fact follows for each logged decision.

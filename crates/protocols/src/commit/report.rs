@@ -6,10 +6,11 @@ use crate::commit::{Access, CommitActor, CommitDeclaration, CommitProtocol, Fact
 use crate::consensus::liveness::count_unanswered;
 use crate::history;
 use crate::measurements::mean;
+use crate::options::Value as OptionValue;
 use crate::replication::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, run_history_check};
 use quorate::prelude::*;
-use quorate_engine::outcome::OperationStatus;
-use quorate_engine::time::seconds;
+use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::time::{format_duration, seconds};
 use serde_json::{Value, json};
 
 pub(super) const MONEY_CONSERVED: CheckInfo =
@@ -24,7 +25,7 @@ pub(super) const CHECKS: [CheckInfo; 8] = [
     CheckInfo::new(UNANIMITY, "a transaction is committed only if every participant voted yes (AC3)"),
     CheckInfo::new(
         NON_TRIVIALITY,
-        "a transaction is committed if every participant voted yes and no node failed or was suspected (AC4)",
+        "a transaction is committed if every participant voted yes and no node failed or was suspected (AC4); not judged if a message is lost, or later than a timeout",
     ),
     MONEY_CONSERVED,
     RESPONSES_MATCH_DECISIONS,
@@ -151,10 +152,10 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
         true => run_history_check(info.name, &history),
         false => Check { name: info.name, verdict: Verdict::NotJudged(skip_reason.to_string()) },
     };
-    if let Some(check) = report.checks.iter_mut().find(|check| check.name == NON_TRIVIALITY && check.verdict == Verdict::Ok)
-        && !common.is_failure_free
+    if let Some(reason) = find_disturbance(run, &report.outcome)
+        && let Some(check) = report.checks.iter_mut().find(|check| check.name == NON_TRIVIALITY)
     {
-        check.verdict = Verdict::NotJudged("it applies only to runs without faults, message loss or forced aborts".to_string());
+        check.verdict = Verdict::NotJudged(reason);
     }
     let costs = Costs::from_facts(run);
     let undecided: Vec<(u32, _)> =
@@ -223,6 +224,20 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
 }
 
 const UNDECIDED_LISTED_MAX: usize = 20;
+
+/// Explains why AC4 does not apply to the run, if it does not. A node cannot tell a late or lost message from a failure.
+fn find_disturbance<A: CommitActor>(run: &RunView<'_, A>, outcome: &Outcome) -> Option<String> {
+    let has_lost_messages = outcome.ledger.between_replicas().lost() > 0;
+    if !A::common(run.options).is_failure_free || has_lost_messages || outcome.overflows > 0 {
+        return Some("it applies only to runs without faults, message loss or forced aborts".to_string());
+    }
+    let values = run.job.options;
+    let has_lock_timeout = values.iter().any(|option| option == ("concurrency", &OptionValue::Choice("timeout")));
+    let names = ["prepare-timeout", "commit-timeout"].into_iter().chain(has_lock_timeout.then_some("lock-timeout"));
+    let (timeout, name) = names.map(|name| (values.duration(name), name)).min()?;
+    let delay_max = outcome.ledger.delays().quantile(1.0)? + outcome.host_waits.longest;
+    (delay_max > timeout).then(|| format!("a message took longer than {name} ({})", format_duration(timeout)))
+}
 
 /// Checks that each client's response agrees with the decision, and that no operation committed twice.
 fn check_responses<A: CommitActor>(run: &RunView<'_, A>, report: &Report) -> Verdict {

@@ -20,7 +20,10 @@ pub(super) const ONE_LEADER_IF_SYNCHRONOUS: CheckInfo = CheckInfo::new(
 pub(super) const LEADER_AGREED: CheckInfo =
     CheckInfo::new("leader-agreed", "after the network has settled, all running nodes agree on a running leader");
 
-const OVERLAP_TIME: MetricInfo = MetricInfo::seconds("election.overlap", "Total time with two or more running leaders");
+const OVERLAP_TIME: MetricInfo = MetricInfo::seconds(
+    "election.overlap",
+    "Total time with two or more running leaders; an instant in which one of them answers counts as 1 ns",
+);
 const LEADERLESS_TIME: MetricInfo =
     MetricInfo::seconds("election.leaderless", "Total time without a running leader, including startup");
 const MESSAGES_PER_ELECTION: MetricInfo =
@@ -69,7 +72,8 @@ pub(super) fn report(job: &Job<'_>, facts: &[(Time, NodeId, Fact)], guarantees: 
         return report.checks.extend(names.map(|name| Check { name, verdict: Verdict::Unknown(reason.to_string()) }));
     }
     let node_count = job.setup.nodes;
-    let timeline = Timeline::new(&timeline::merge_events(facts, &outcome.strikes, node_count), node_count, outcome.ended);
+    let mut timeline = Timeline::new(&timeline::merge_events(facts, &outcome.strikes, node_count), node_count, outcome.ended);
+    timeline.add_answers(outcome.ledger.contested_answers());
     if guarantees_one_leader {
         report.checks.push(Check { name: ONE_LEADER.name, verdict: check_one_leader(job, outcome, &timeline, guarantees) });
     }
@@ -91,8 +95,11 @@ fn incompleteness_reason(facts: &[(Time, NodeId, Fact)], outcome: &Outcome) -> O
 /// Fails on the first period with two leaders, unless the protocol assumes synchrony and the run broke that assumption.
 fn check_one_leader(job: &Job<'_>, outcome: &Outcome, timeline: &Timeline, guarantees: &Guarantees) -> Verdict {
     let Some(first_overlap) = timeline.overlaps.first() else { return Verdict::Ok };
-    let evidence =
-        format!("{} led together from {} to {}", format_nodes(&first_overlap.leaders), first_overlap.from, first_overlap.until);
+    let Overlap { leaders, from, until } = first_overlap;
+    let evidence = match outcome.ledger.contested_answers().iter().find(|answer| answer.at == *from && *until == *from + 1) {
+        Some(answer) => format!("{} answered a client as leader at {from}, while {} led", answer.leader, answer.rival),
+        None => format!("{} led together from {from} to {until}", format_nodes(leaders)),
+    };
     if let UniqueLeader::IfSynchronous { round_trip_max } = guarantees.unique_leader
         && let Some(cause) = find_synchrony_violation(job.setup, outcome, round_trip_max, first_overlap.from)
     {

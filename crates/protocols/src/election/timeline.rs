@@ -2,11 +2,13 @@
 //! pauses of a run.
 //!
 //! Only running nodes count: a paused leader cannot act, so it does not count as a leader until it resumes. States of zero
-//! duration are ignored, because one leader may step down and another take over in the same instant.
+//! duration are ignored, because one leader may step down and another take over in the same instant, unless a leader answers a
+//! client in such a state.
 
 use super::role::Fact;
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
+use quorate_engine::ledger::ContestedAnswer;
 use quorate_engine::outcome::FaultRecord;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -16,6 +18,8 @@ pub(super) enum Event {
     Restart,
     Pause,
     Resume,
+    Leave,
+    Join,
 }
 
 /// Merges role changes (`facts`) and node faults by time. At equal times the facts come first, because facts may trigger faults.
@@ -28,8 +32,10 @@ pub(super) fn merge_events(
     for record in faults {
         for &(at, target) in &record.instants {
             let (nodes, event) = match record.fault_at(target, node_count) {
-                Fault::Crash(nodes, _) | Fault::Leave(nodes) => (nodes, Event::Crash),
-                Fault::Restart(nodes) | Fault::Join(nodes) => (nodes, Event::Restart),
+                Fault::Crash(nodes, _) => (nodes, Event::Crash),
+                Fault::Restart(nodes) => (nodes, Event::Restart),
+                Fault::Leave(nodes) => (nodes, Event::Leave),
+                Fault::Join(nodes) => (nodes, Event::Join),
                 Fault::Pause(nodes) => (nodes, Event::Pause),
                 Fault::Resume(nodes) => (nodes, Event::Resume),
                 _ => continue,
@@ -47,6 +53,8 @@ pub(super) enum Status {
     Down,
     Running,
     Paused,
+    /// The node has left, so only a join can start it.
+    Absent,
 }
 
 #[derive(Clone, Copy, Default, Debug)]
@@ -104,6 +112,23 @@ impl Timeline {
         timeline
     }
 
+    /// Adds an overlap of 1 ns, the shortest time there is, for each answer that no longer overlap covers. A leader that won in the
+    /// instant of its answer does not count, because its predecessor may have stepped down in that instant too.
+    pub(super) fn add_answers(&mut self, answers: &[ContestedAnswer]) {
+        let wins: BTreeSet<_> = self.won_elections.iter().map(|election| (election.won_at, election.winner)).collect();
+        let mut brief_overlaps: Vec<Overlap> = Vec::new();
+        for &ContestedAnswer { at, leader, rival, .. } in answers {
+            let next = self.overlaps.get(self.overlaps.partition_point(|overlap| overlap.until < at));
+            let is_covered = next.is_some_and(|overlap| overlap.from <= at && overlap.leaders.contains(&leader))
+                || brief_overlaps.last().is_some_and(|overlap| overlap.from == at);
+            if !is_covered && !wins.contains(&(at, leader)) {
+                brief_overlaps.push(Overlap { leaders: vec![leader.min(rival), leader.max(rival)], from: at, until: at + 1 });
+            }
+        }
+        self.overlaps.extend(brief_overlaps);
+        self.overlaps.sort_by_key(|overlap| overlap.from);
+    }
+
     /// Advances time to `at`, and accounts for the elapsed interval, in which the state did not change.
     fn advance_to(&mut self, at: Time) {
         if at <= self.now {
@@ -128,13 +153,14 @@ impl Timeline {
     fn apply(&mut self, node: NodeId, event: Event) {
         let before = self.nodes[node.index()];
         let after = match (event, before.status) {
+            (Event::Leave, _) | (Event::Crash, Status::Absent) => NodeState { status: Status::Absent, leader: None },
             (Event::Crash | Event::Reported(Fact::Stopped), _) => NodeState::default(),
-            (Event::Reported(Fact::Started), _) | (Event::Restart, Status::Down) => {
-                NodeState { status: Status::Running, leader: None }
-            }
+            (Event::Reported(Fact::Started), _)
+            | (Event::Restart | Event::Join, Status::Down)
+            | (Event::Join, Status::Absent) => NodeState { status: Status::Running, leader: None },
             (Event::Pause, Status::Running) => NodeState { status: Status::Paused, ..before },
             (Event::Resume, Status::Paused) => NodeState { status: Status::Running, ..before },
-            (Event::Restart | Event::Pause | Event::Resume, _) => before,
+            (Event::Restart | Event::Join | Event::Pause | Event::Resume, _) => before,
             (Event::Reported(Fact::Elected { .. }), _) => NodeState { leader: Some(node), ..before },
             (Event::Reported(Fact::Follows { leader, .. }), _) => NodeState { leader: Some(leader), ..before },
             (Event::Reported(Fact::Candidate | Fact::SteppedDown | Fact::LostLeader), _) => NodeState { leader: None, ..before },
@@ -142,7 +168,9 @@ impl Timeline {
         self.set_state(node, after);
         match event {
             Event::Reported(Fact::Candidate) => _ = self.candidate_since.entry(node).or_insert(self.now),
-            Event::Reported(Fact::Follows { .. } | Fact::Stopped) | Event::Crash => _ = self.candidate_since.remove(&node),
+            Event::Reported(Fact::Follows { .. } | Fact::Stopped) | Event::Crash | Event::Leave => {
+                _ = self.candidate_since.remove(&node)
+            }
             Event::Reported(Fact::Elected { .. }) => {
                 let first_candidacy_at = std::mem::take(&mut self.candidate_since).into_values().min().unwrap_or(self.now);
                 self.won_elections.push(Election { winner: node, won_at: self.now, duration: self.now - first_candidacy_at });

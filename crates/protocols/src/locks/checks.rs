@@ -6,9 +6,10 @@
 use super::fact::Fact;
 use super::faults::NodeFaults;
 use super::message::Access;
-use super::node::{Node, resource_node};
+use super::node::resource_node;
 use super::observations::{Interleaving, KeyHistory, Observations, Tenure};
 use super::options::{Guard, RestartPolicy, Service};
+use super::renewal::RenewingNode;
 use quorate::prelude::*;
 use quorate_check::exclusion::{self, judge_fencing};
 
@@ -36,7 +37,7 @@ pub(super) fn checks_for(service: &Service) -> &'static [CheckInfo] {
     }
 }
 
-pub(super) fn add_checks(run: &RunView<'_, Node>, observations: &Observations, faults: &NodeFaults, report: &mut Report) {
+pub(super) fn add_checks(run: &RunView<'_, RenewingNode>, observations: &Observations, faults: &NodeFaults, report: &mut Report) {
     let options = run.options;
     // For each guarantee, find an excuse for violations: the first event, if any, that broke an assumption of the guarantee.
     let servers_with_disk = if matches!(options.service, Service::Single | Service::Raft(_)) { options.server_count } else { 0 };
@@ -94,7 +95,7 @@ fn earliest<const N: usize>(findings: [Option<Finding>; N]) -> Option<Finding> {
 }
 
 /// Finds the first time that a server's clock ran faster, or a holder's clock slower, than the option `drift-ppm` allows.
-fn first_clock_deviation(run: &RunView<'_, Node>, observations: &Observations) -> Option<Finding> {
+fn first_clock_deviation(run: &RunView<'_, RenewingNode>, observations: &Observations) -> Option<Finding> {
     let (options, clock_readings) = (run.options, &observations.clock_readings);
     let find_fast_clock = |server| clock_readings.find_fast_interval(NodeId(server), options.expiry_clock, options.drift_ppm);
     let find_slow_clock = |tenure: &Tenure| {
@@ -109,13 +110,13 @@ fn first_corruption(faults: &NodeFaults, node: NodeId) -> Option<Finding> {
     faults.first_corruption(node).map(|time| (time, format!("the disk of {node} was corrupted at {time}")))
 }
 
-fn first_failover(run: &RunView<'_, Node>) -> Option<Finding> {
+fn first_failover(run: &RunView<'_, RenewingNode>) -> Option<Finding> {
     let Service::Replicated(_) = run.options.service else { return None };
     let (time, node, _) = run.facts.iter().find(|(_, _, fact)| matches!(fact, Fact::Elected(epoch) if *epoch > 0))?;
     Some((*time, format!("{node} took over at {time} and may have missed grants")))
 }
 
-fn first_immediate_restart(run: &RunView<'_, Node>) -> Option<Finding> {
+fn first_immediate_restart(run: &RunView<'_, RenewingNode>) -> Option<Finding> {
     let Service::Redlock(RestartPolicy::Immediate) = run.options.service else { return None };
     let (time, node, _) =
         run.facts.iter().find(|(_, node, fact)| matches!(fact, Fact::Restarted { .. }) && node.0 < run.options.server_count)?;

@@ -2,10 +2,10 @@
 //! (deliberate bugs). In each, *holders* acquire a lock in order to access a *resource*, which runs on the last node.
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
-use super::node::Node;
 use super::options::{FailoverOptions, Guard, Mistake, Options, RaftOptions, RestartPolicy, Service, limit_server_count};
+use super::renewal::{RENEW, RenewingNode};
 use super::report;
-use crate::options::{Field, OptionError, Options as _, Variants};
+use crate::options::{Field, OptionError, Options as _, Variants, join_fields};
 use crate::registry::{self, Job};
 use quorate::prelude::*;
 
@@ -17,14 +17,15 @@ const fn variant_info(mistake: Mistake) -> registry::Variant {
 /// Expands to the associated items that are identical in all four `Declaration` impls.
 macro_rules! common_declaration_items {
     () => {
-        type Actor = Node;
+        type Actor = RenewingNode;
         type Object = objects::Counter;
 
         const FAMILY: &'static str = "locks";
         const METRICS: &'static [MetricInfo] = report::METRICS;
-        const OPTIONS: &'static [Field] = Self::FIELDS;
+        const OPTIONS: &'static [Field] = &join_fields::<{ Self::FIELDS.len() + 1 }>(&[Self::FIELDS, Self::ADDED_OPTIONS]);
+        const ADDED_OPTIONS: &'static [Field] = &[RENEW];
 
-        fn report(run: &RunView<'_, Node>, report: &mut Report) {
+        fn report(run: &RunView<'_, RenewingNode>, report: &mut Report) {
             report::report(run, report);
         }
     };
@@ -58,6 +59,8 @@ impl Declaration for LeaseLock {
     const SCENARIOS: &'static [&'static str] = &[
         "locks/fencing.toml",
         "locks/no-fencing.toml",
+        "locks/long-work.toml",
+        "locks/renewal.toml",
         "locks/cost.toml",
         "locks/pauses.toml",
         "locks/lease-swarm.toml",

@@ -11,7 +11,7 @@ pub enum Fact {
     Requested { key: u32, elapsed: u64 },
     /// A server granted a lease.
     Granted(Lease),
-    /// A node acquired a lock.
+    /// A node acquired a lock, or renewed its lease.
     Acquired {
         lease: Lease,
         /// The end of the lease on the holder's monotonic clock, in nanoseconds.

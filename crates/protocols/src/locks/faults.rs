@@ -1,6 +1,6 @@
 //! Looks up the injected faults that the checks must know about: crashes, disk corruption and clock drift.
 
-use super::node::Node;
+use super::renewal::RenewingNode;
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::Outcome;
@@ -35,7 +35,7 @@ impl NodeFaults {
     }
 
     /// An upper bound on how fast the node's clock ran: the option `drift-ppm`, or the clock's peak drift if that is higher.
-    pub(super) fn drift_ppm_max(&self, run: &RunView<'_, Node>, node: NodeId) -> u64 {
+    pub(super) fn drift_ppm_max(&self, run: &RunView<'_, RenewingNode>, node: NodeId) -> u64 {
         let injected_drifts_ppb =
             self.affecting(node).filter_map(|(_, fault)| if let Fault::Drift(_, ppb) = fault { Some(*ppb) } else { None });
         let drift_ppb_max = injected_drifts_ppb.fold(run.job.setup.usual_drift(node), i64::max);

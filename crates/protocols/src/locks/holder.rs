@@ -6,6 +6,7 @@ use super::fact::Fact;
 use super::message::{Lease, LeaseId, Message, Timer};
 use super::node::{Ctx, resource_node};
 use super::options::{Mistake, Options, Service};
+use super::renewal::RENEW;
 use quorate::machine::Response;
 use quorate::prelude::*;
 use std::collections::VecDeque;
@@ -24,7 +25,7 @@ pub(super) struct Holder {
     pub(super) pending_updates: VecDeque<Increment>,
     phase: Phase,
     /// The server to ask next: the presumed leader or primary. Redlock asks all servers.
-    target_server: NodeId,
+    pub(super) target_server: NodeId,
     lease_numbers: IdGenerator,
 }
 
@@ -63,7 +64,7 @@ fn is_redlock(options: &Options) -> bool {
 }
 
 /// The number of servers asked in one attempt. The holder needs grants from a majority of them.
-fn servers_per_attempt(options: &Options) -> usize {
+pub(super) fn servers_per_attempt(options: &Options) -> usize {
     if is_redlock(options) { options.server_count as usize } else { 1 }
 }
 
@@ -147,7 +148,8 @@ impl Holder {
         }
     }
 
-    /// Handles the resource's reply to the read, and starts the work if the lease will outlast the work.
+    /// Handles the resource's reply to the read, and starts the work if the lease is valid. Without renewals, the rest of the
+    /// lease must cover the work, unless not even a whole lease would.
     pub(super) fn handle_value(&mut self, ctx: &mut Ctx<'_>, id: LeaseId, value: i64) {
         let Phase::Holding { lease, valid_until, step: step @ SectionStep::Reading } = &mut self.phase else { return };
         if lease.id != id {
@@ -155,7 +157,9 @@ impl Holder {
         }
         // Checking the lease again just before the write would not make the write safe: a pause can follow any check.
         let elapsed = ctx.monotonic_clock();
-        if elapsed + ctx.options().work_duration >= *valid_until {
+        let fits_one_lease = ctx.options().work_duration < ctx.options().usable_lease_duration();
+        let needed_time = if fits_one_lease && RENEW.added_value(ctx) == 0 { ctx.options().work_duration } else { 0 };
+        if elapsed + needed_time >= *valid_until {
             return self.release_and_retry(ctx);
         }
         *step = SectionStep::Working(value.wrapping_add(self.pending_updates[0].amount));
@@ -251,6 +255,21 @@ impl Holder {
         match &mut self.phase {
             Phase::Acquiring(attempt) if attempt.lease.id == id => Some(attempt),
             _ => None,
+        }
+    }
+
+    /// The lease of the current critical section and its end, which may have passed.
+    pub(super) fn held_lease(&self) -> Option<(Lease, u64)> {
+        match self.phase {
+            Phase::Holding { lease, valid_until, .. } => Some((lease, valid_until)),
+            _ => None,
+        }
+    }
+
+    /// Records a renewal. The `server` that confirmed it may have replaced the one that granted the lease.
+    pub(super) fn extend_lease(&mut self, server: NodeId, renewed_until: u64) {
+        if let Phase::Holding { valid_until, .. } = &mut self.phase {
+            (*valid_until, self.target_server) = (renewed_until, server);
         }
     }
 

@@ -10,8 +10,8 @@
 //! | `redlock` | independent, without disks; a majority must grant | random |
 //!
 //! The first nodes are the lock servers (module `servers`), and the last node is the protected resource (`resource`). A node that
-//! receives a client's update runs the steps above as the lock holder (`holder`). The module `checks` verifies the guarantees of
-//! each protocol, and `report` counts anomalies, including those that the protocol allows.
+//! receives a client's update runs the steps above as the lock holder (`holder`), and may renew its lease (`renewal`). The module
+//! `checks` verifies the guarantees of each protocol, and `report` counts anomalies, including those that the protocol allows.
 
 mod checks;
 mod clocks;
@@ -23,6 +23,7 @@ pub mod message;
 pub mod node;
 mod observations;
 pub mod options;
+mod renewal;
 mod report;
 mod resource;
 mod servers;

@@ -5,6 +5,7 @@ use super::fact::Fact;
 use super::holder::{Holder, Increment};
 use super::message::{Message, Record, Timer};
 use super::options::{Options, Service};
+use super::renewal::Renewal;
 use super::resource::Resource;
 use super::servers::{RaftServer, RedlockServer, ReplicatedServer, SingleServer};
 use quorate::lost_disk::detect_lost_disk;
@@ -18,6 +19,8 @@ pub struct Node {
     /// Idle unless clients send updates to this node.
     pub(super) holder: Holder,
     role: Role,
+    /// The renewals that this server has just carried out, and that it has yet to confirm.
+    confirmed_renewals: Vec<Renewal>,
 }
 
 /// The node's role in addition to being a holder. The holder has no durable state, so only this role writes to the log.
@@ -35,6 +38,27 @@ enum Role {
 
 pub(super) fn resource_node(node_count: u32) -> NodeId {
     NodeId(node_count - 1)
+}
+
+impl Node {
+    pub(super) fn handle_renew(&mut self, ctx: &mut Ctx<'_>, renewal: Renewal) {
+        let is_renewed = match &mut self.role {
+            Role::Single(server) => server.renew(ctx, renewal.lease),
+            Role::Replicated(server) => server.renew(ctx, renewal.lease),
+            Role::Redlock(server) => server.renew(ctx, renewal.lease),
+            Role::Raft(server) => return server.propose_renewal(ctx, renewal),
+            Role::HolderOnly | Role::Resource(_) | Role::LostDisk => false,
+        };
+        self.confirmed_renewals.extend(is_renewed.then_some(renewal));
+    }
+
+    /// Returns the renewals that have taken effect since the last call.
+    pub(super) fn take_confirmed_renewals(&mut self) -> Vec<Renewal> {
+        match &mut self.role {
+            Role::Raft(server) => std::mem::take(&mut server.committed_renewals),
+            _ => std::mem::take(&mut self.confirmed_renewals),
+        }
+    }
 }
 
 impl Actor for Node {
@@ -56,7 +80,7 @@ impl Actor for Node {
             Service::Raft(raft) => Role::Raft(Box::new(RaftServer::new(node, node_count, raft))),
             Service::Redlock(_) => Role::Redlock(RedlockServer::default()),
         };
-        Node { holder: Holder::new(), role }
+        Node { holder: Holder::new(), role, confirmed_renewals: Vec::new() }
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {

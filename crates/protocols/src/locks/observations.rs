@@ -5,7 +5,7 @@ use super::clocks::{Clock, ClockReadings};
 use super::fact::Fact;
 use super::faults::NodeFaults;
 use super::message::{Access, Lease, LeaseId};
-use super::node::Node;
+use super::renewal::RenewingNode;
 use quorate::prelude::*;
 use quorate_check::exclusion::{Section, judge_sections};
 
@@ -36,7 +36,7 @@ pub(super) struct Observations {
 }
 
 impl Observations {
-    pub(super) fn collect(run: &RunView<'_, Node>, faults: &NodeFaults) -> Observations {
+    pub(super) fn collect(run: &RunView<'_, RenewingNode>, faults: &NodeFaults) -> Observations {
         let facts = run.facts;
         let mut observations = Observations::default();
         // Collect all clock readings first: converting a lease's expiry to true time needs later readings.
@@ -53,7 +53,7 @@ impl Observations {
             }
         }
         // Per holder: the time of the latest request, and the current tenure as (key, index into that key's `tenures`).
-        let (mut last_request_times, mut current_tenures) = (BTreeMap::new(), BTreeMap::new());
+        let (mut last_request_times, mut current_tenures) = (BTreeMap::new(), BTreeMap::<NodeId, (u32, usize)>::new());
         let mut access_count = 0;
         for &(time, node, fact) in facts {
             match fact {
@@ -64,6 +64,11 @@ impl Observations {
                         observations.clock_readings.to_true_time(node, valid_until.cast_signed(), drift_ppm_max).max(time);
                     let ended_at = faults.next_crash(node, time).map_or(expiry, |crash| crash.min(expiry));
                     let tenures = &mut observations.by_key.entry(lease.key).or_default().tenures;
+                    let current = current_tenures.get(&node).and_then(|&(_, index)| tenures.get_mut(index));
+                    if let Some(renewed) = current.filter(|tenure| tenure.lease == lease) {
+                        renewed.ended_at = ended_at;
+                        continue;
+                    }
                     current_tenures.insert(node, (lease.key, tenures.len()));
                     tenures.push(Tenure { lease, requested_at: last_request_times[&node], acquired_at: time, ended_at });
                 }

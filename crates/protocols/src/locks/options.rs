@@ -7,7 +7,6 @@ use crate::consensus::raft::options as raft;
 use crate::options::{Field, OptionError, Value, Values};
 use crate::registry::Job;
 use quorate::prelude::*;
-use quorate_engine::time::format_duration;
 
 /// The options that all lock services share. Each service's declaration sets the fields marked `computed`.
 #[derive(Clone, Debug, Options)]
@@ -17,6 +16,7 @@ pub struct Options {
     #[option(name = "lease", default = "1s")]
     pub lease_duration: Nanos,
     /// How long a lock holder works between its read and its write. The holder checks its lease before the work, but not after.
+    /// The work may outlast the lease.
     #[option(name = "hold", default = "10ms")]
     pub work_duration: Nanos,
     /// How long a lock holder waits for a reply. It then abandons its attempt to acquire, or resends its read or write.
@@ -147,11 +147,6 @@ impl Options {
         if job.setup.nodes < 2 {
             let message = "the lock server and the resource each need a node; set `nodes` to at least 2".into();
             return Err(OptionError { field: "lease", message });
-        }
-        if self.work_duration >= self.usable_lease_duration() {
-            let validity = format_duration(self.usable_lease_duration());
-            let message = format!("a holder can rely on its lease for only {validity}; shorten `hold` or lengthen `lease`");
-            return Err(OptionError { field: "hold", message });
         }
         Ok(())
     }

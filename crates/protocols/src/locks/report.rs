@@ -2,8 +2,9 @@
 
 use super::checks::{add_checks, checks_for};
 use super::faults::NodeFaults;
-use super::node::{Node, resource_node};
+use super::node::resource_node;
 use super::observations::{KeyHistory, Observations};
+use super::renewal::RenewingNode;
 use quorate::prelude::*;
 use quorate_engine::simulate::FACTS_KEPT_MAX;
 use quorate_engine::time::seconds;
@@ -24,7 +25,7 @@ const MEAN_ACQUIRE_TIME: MetricInfo =
     MetricInfo::seconds("lock.acquire_time", "mean time from request to acquisition, over successful attempts");
 const MESSAGES_PER_ACQUISITION: MetricInfo = MetricInfo::count(
     "lock.messages_per_acquisition",
-    "lock messages per acquisition, including releases and failed attempts, excluding heartbeats and elections",
+    "lock messages per acquisition, including renewals, releases and failed attempts, excluding heartbeats and elections",
 );
 
 pub(super) const METRICS: &[MetricInfo] = &[
@@ -40,11 +41,22 @@ pub(super) const METRICS: &[MetricInfo] = &[
     MESSAGES_PER_ACQUISITION,
 ];
 
-/// The message kinds that acquire, release or replicate a lock. The last three are Raft's AppendEntries, retry and response.
-const LOCK_MESSAGE_KINDS: [&str; 9] =
-    ["acquire", "granted", "busy", "not-leader", "release", "replicate", "append", "append-again", "appended"];
+/// The message kinds that acquire, renew, release or replicate a lock. The last three are Raft's AppendEntries, retry and response.
+const LOCK_MESSAGE_KINDS: [&str; 11] = [
+    "acquire",
+    "granted",
+    "busy",
+    "not-leader",
+    "renew",
+    "renewed",
+    "release",
+    "replicate",
+    "append",
+    "append-again",
+    "appended",
+];
 
-pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
+pub(super) fn report(run: &RunView<'_, RenewingNode>, report: &mut Report) {
     if run.facts.len() >= FACTS_KEPT_MAX {
         let reason = format!("the run reached the limit of {FACTS_KEPT_MAX} recorded facts; make it shorter");
         let unknown = |info: &CheckInfo| Check { name: info.name, verdict: Verdict::Unknown(reason.clone()) };
@@ -71,7 +83,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     });
 }
 
-fn add_metrics(run: &RunView<'_, Node>, observations: &Observations, report: &mut Report) {
+fn add_metrics(run: &RunView<'_, RenewingNode>, observations: &Observations, report: &mut Report) {
     let sum_over_keys = |count: fn(&KeyHistory) -> usize| observations.by_key.values().map(count).sum::<usize>();
     let acquisition_count = observations.tenures().count();
     let counts = [
@@ -82,7 +94,7 @@ fn add_metrics(run: &RunView<'_, Node>, observations: &Observations, report: &mu
         (INTERLEAVINGS, sum_over_keys(|history| history.interleavings().len())),
         (ACQUISITIONS, acquisition_count),
         (TOKEN_REGRESSIONS, sum_over_keys(|history| history.token_regressions().len())),
-        (UNFINISHED_UPDATES, run.live().map(|(_, node)| node.holder.pending_updates.len()).sum()),
+        (UNFINISHED_UPDATES, run.live().map(|(_, actor)| actor.node.holder.pending_updates.len()).sum()),
     ];
     report.metrics.extend(counts.map(|(metric, count)| (metric.name, count as f64)));
     if acquisition_count > 0 {

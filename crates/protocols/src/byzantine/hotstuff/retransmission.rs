@@ -38,6 +38,9 @@ impl Replica {
         let mut replies = Vec::new();
         replies.extend(peer_lacks_decision.then(|| self.chain_message(&self.decision_qc, status.decided_view)));
         replies.extend(peer_lacks_high_qc.then(|| self.chain_message(high_qc, status.decided_view)));
+        if !self.service.should_transfer(from, status.decided_view.into(), &replies) {
+            replies.clear();
+        }
         let is_current_view = |other_view: u32| other_view == view && view >= status.view;
         let proposal = self.last_proposal.clone().filter(|last| is_current_view(last.block.view) && high_qc.view() < view);
         let vote = self.last_vote.clone().filter(|vote| is_current_view(vote.view) && self.vote_collector_of(vote.view) == from);

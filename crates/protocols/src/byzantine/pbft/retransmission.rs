@@ -23,6 +23,9 @@ impl Replica {
         let slots_ahead_of_peer = self.slots.range(status.last_executed.saturating_add(1)..);
         let decisions: Vec<Committed> = slots_ahead_of_peer.filter_map(|(_, slot)| slot.committed.clone()).collect();
         replies.extend((!decisions.is_empty()).then_some(Message::Decisions(decisions)));
+        if !self.service.should_transfer(from, status.last_executed.into(), &replies) {
+            replies.clear();
+        }
         replies.extend(self.missed_messages(status).into_iter().map(|message| Message::Retransmitted(Box::new(message))));
         replies.into_iter().for_each(|reply| self.service.outbox.send(ctx, from, reply));
     }

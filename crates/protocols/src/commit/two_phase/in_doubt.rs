@@ -16,6 +16,7 @@ impl Node {
     pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let (options, me) = (ctx.options(), ctx.node());
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        ctx.fact(Fact::TimedOut(tx));
         match state.stage {
             Stage::Prepared if options.mistake == Some(Mistake::UnilateralAbort) => return self.apply_decision(ctx, tx, false),
             // This node has not voted, so it may abort unilaterally. Report a conflict, so that the operation is retried.

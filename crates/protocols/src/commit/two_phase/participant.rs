@@ -227,6 +227,9 @@ impl Node {
         if must_vote {
             ctx.fact(Fact::Voted { tx, yes: false });
             ctx.fact(Fact::Applied { tx, commit: false });
+        } else {
+            // The monitor ignores the votes of read-only participants, but this one justifies an abort.
+            ctx.fact(Fact::TimedOut(tx));
         }
         self.drop_transaction(ctx, tx);
         // Force the no vote to disk first, except in the central form when aborts are not acknowledged.

@@ -3,12 +3,14 @@
 use super::config::{Configuration, Server};
 use super::followers::Followers;
 use super::log::{Index, Term};
+use super::message::Snapshot;
 use super::transfer::Transfer;
 use crate::consensus::reads::PendingReads;
 use crate::replication::disk_watch::DiskWatch;
 use crate::replication::machine::Request;
+use crate::retransmission::SMALL_TRANSFER_ENTRIES_MAX;
 use quorate_engine::workload::AdminCommand;
-use quorate_engine::{NodeId, OpId};
+use quorate_engine::{NodeId, OpId, SharedContent};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeSet, VecDeque};
 
@@ -62,6 +64,10 @@ pub(super) struct Progress {
     pub(super) send_state: SendState,
     /// The latest heartbeat round (one broadcast of heartbeats) that the follower has acknowledged.
     pub(super) acked_round: u64,
+    /// The first heartbeat round after the messages in flight. If the follower answers this round but not them, they were lost.
+    pub(super) round_after_send: u64,
+    /// Whether the follower is receiving a snapshot or the entries after it. The leader then keeps those entries.
+    pub(super) is_catching_up: bool,
     /// Whether the follower has responded since the last quorum check, and so is already in [`Leader::heard_from`].
     pub(super) is_recently_active: bool,
 }
@@ -75,16 +81,16 @@ pub(super) enum SendState {
     Replicate {
         /// The last index of each unacknowledged append, in ascending order.
         in_flight: VecDeque<Index>,
-        /// Set at a heartbeat if appends are in flight, and cleared by an acknowledgement. If the flag is still set at the next
-        /// heartbeat, the leader retransmits.
+        /// Set at a heartbeat if appends are in flight, and cleared by an acknowledgement. If the flag is still set at a later
+        /// heartbeat, the leader may retransmit.
         is_stalled: bool,
     },
     /// The leader sends its snapshot, one chunk at a time.
     Snapshot {
-        /// The index of the snapshot's last entry.
-        last_index: Index,
+        /// The leader finishes this snapshot even if it takes a newer one, or a long transfer would never end.
+        snapshot: SharedContent<Snapshot>,
         acked_bytes: u64,
-        /// Whether a chunk sent since the last heartbeat is still unacknowledged.
+        /// Whether a chunk is unacknowledged, and not known to be lost.
         is_in_flight: bool,
     },
 }
@@ -143,6 +149,8 @@ impl Progress {
             match_index: 0,
             send_state,
             acked_round: 0,
+            round_after_send: 0,
+            is_catching_up: false,
             is_recently_active: false,
         }
     }
@@ -150,6 +158,18 @@ impl Progress {
     /// Whether the leader is still searching for the point where the logs match.
     pub(super) fn is_probing(&self) -> bool {
         matches!(self.send_state, SendState::Probe { .. })
+    }
+
+    pub(super) fn is_receiving_snapshot(&self) -> bool {
+        matches!(self.send_state, SendState::Snapshot { .. })
+    }
+
+    /// The index after which the follower needs log entries, once any snapshot in transfer has arrived.
+    pub(super) fn needs_entries_after(&self) -> Index {
+        match &self.send_state {
+            SendState::Snapshot { snapshot, .. } => snapshot.last.index,
+            SendState::Probe { .. } | SendState::Replicate { .. } => self.match_index,
+        }
     }
 
     /// Whether flow control allows another append now.
@@ -161,9 +181,10 @@ impl Progress {
         }
     }
 
-    pub(super) fn record_sent(&mut self, entry_count: u64) {
+    /// Records an append that was sent during heartbeat round `round`.
+    pub(super) fn record_sent(&mut self, entry_count: u64, round: u64) {
         match &mut self.send_state {
-            SendState::Probe { is_in_flight } => *is_in_flight = true,
+            SendState::Probe { is_in_flight } => (*is_in_flight, self.round_after_send) = (true, round + 1),
             SendState::Replicate { in_flight, .. } => {
                 self.next_index += entry_count;
                 in_flight.push_back(self.next_index - 1);
@@ -191,7 +212,7 @@ impl Progress {
                 self.start_pipeline();
             }
             // The follower already has every entry that the snapshot covers.
-            SendState::Snapshot { last_index, .. } if self.match_index >= *last_index => self.start_pipeline(),
+            SendState::Snapshot { snapshot, .. } if self.match_index >= snapshot.last.index => self.start_pipeline(),
             SendState::Probe { .. } | SendState::Snapshot { .. } => {}
         }
     }
@@ -204,31 +225,38 @@ impl Progress {
     /// Returns to probing, because the follower lacks the entry at `missing_index`. Returns `false` for an outdated response.
     pub(super) fn record_conflict(&mut self, missing_index: Index) -> bool {
         let is_unacked_index = missing_index > self.match_index && missing_index < self.next_index;
-        let is_current = is_unacked_index && !matches!(self.send_state, SendState::Snapshot { .. });
+        let is_current = is_unacked_index && !self.is_receiving_snapshot();
         if is_current {
             self.send_state = SendState::Probe { is_in_flight: false };
         }
         is_current
     }
 
-    /// Called at each heartbeat. Returns whether to retransmit, and resets the send state if so. A probe is always retransmitted;
-    /// appends and snapshot chunks are retransmitted only after a full heartbeat interval without a response.
-    pub(super) fn prepare_retransmission(&mut self) -> bool {
+    /// Called at the heartbeat that begins `round`. Returns whether to retransmit, and resets the send state if so. The leader
+    /// retransmits once the follower has answered a later heartbeat, so copies cannot pile up on a slow link. It repeats a few
+    /// entries without that evidence: a probe at once, and appends after a full heartbeat interval without a response.
+    pub(super) fn prepare_retransmission(&mut self, round: u64, last_index: Index) -> bool {
+        let is_lost = self.acked_round >= self.round_after_send;
+        let may_resend_after = |index: Index| is_lost || last_index.saturating_sub(index) <= SMALL_TRANSFER_ENTRIES_MAX;
         match &mut self.send_state {
             SendState::Probe { is_in_flight } => {
-                *is_in_flight = false;
-                true
+                *is_in_flight &= !may_resend_after(self.next_index - 1);
+                !*is_in_flight
             }
-            SendState::Replicate { is_stalled: true, .. } => {
+            SendState::Replicate { is_stalled: true, .. } if may_resend_after(self.match_index) => {
                 self.next_index = self.match_index + 1;
                 self.start_pipeline();
                 true
             }
+            SendState::Replicate { is_stalled: true, .. } => false,
             SendState::Replicate { in_flight, is_stalled } => {
-                *is_stalled = !in_flight.is_empty();
+                (*is_stalled, self.round_after_send) = (!in_flight.is_empty(), round);
                 false
             }
-            SendState::Snapshot { is_in_flight, .. } => !std::mem::take(is_in_flight),
+            SendState::Snapshot { is_in_flight, .. } => {
+                *is_in_flight &= !is_lost;
+                !*is_in_flight
+            }
         }
     }
 }

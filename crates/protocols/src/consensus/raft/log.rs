@@ -48,7 +48,7 @@ pub struct Position {
     pub index: Index,
 }
 
-/// The log of one server, without the entries that its snapshot includes.
+/// The log of one server, without the compacted entries.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Log {
     /// The last compacted entry. `entries[0]` directly follows it.
@@ -63,7 +63,7 @@ impl Log {
         Log { base, entries: Vec::new() }
     }
 
-    /// The last compacted entry, which is the last entry that the snapshot includes.
+    /// The last compacted entry. The snapshot may include later entries too.
     pub fn base(&self) -> Position {
         self.base
     }

@@ -38,8 +38,10 @@ mod snapshots;
 mod transfer;
 
 use crate::consensus::liveness::UNANSWERED_OPERATIONS;
+use crate::consensus::log_tail::SNAPSHOT_TAIL;
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
+use crate::options::{Field, Options as _, join_fields};
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use crate::replication::judge::{self, history_adapter};
 use crate::replication::machine::Request;
@@ -107,6 +109,8 @@ impl Declaration for RaftDeclaration {
         judge::FENCING_TOKENS,
         judge::READS_WERE_WRITTEN,
     ];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "elections won"),
         UNANSWERED_OPERATIONS,

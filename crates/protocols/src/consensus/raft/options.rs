@@ -22,7 +22,7 @@ pub struct Options {
     /// Longest election timeout.
     #[option(default = "300ms")]
     pub election_max: Nanos,
-    /// Interval between a leader's heartbeats. Each heartbeat also retransmits entries that may have been lost.
+    /// Interval between a leader's heartbeats. At a heartbeat, the leader also retransmits entries that seem to be lost.
     #[option(name = "heartbeat", default = "50ms")]
     pub heartbeat_interval: Nanos,
     /// If true, a server asks whether it could win an election before it starts a new term.

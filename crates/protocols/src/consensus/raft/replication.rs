@@ -33,7 +33,7 @@ impl Raft {
         self.handle_leader_contact(ctx, from);
         // 2. "Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm." Entries in the
         // snapshot are committed, so the leader has them too.
-        if previous.index > self.log.base().index && self.log.term(previous.index) != Some(previous.term) {
+        if previous.index > self.snapshot_index() && self.log.term(previous.index) != Some(previous.term) {
             let index = self.log.last_with_term_at_most(previous.term, previous.index.saturating_sub(1));
             let hint = Position { term: self.log.term(index).unwrap_or(0), index };
             let result = AppendResult::Conflicts { missing: previous.index, hint };
@@ -58,7 +58,7 @@ impl Raft {
     /// AppendEntries, steps 3 and 4 (figure 2): "If an existing entry conflicts with a new one (same index but different terms),
     /// delete the existing entry and all that follow it. Append any new entries not already in the log."
     fn merge_entries(&mut self, ctx: Ctx<'_, '_>, previous_index: Index, entries: &[SharedContent<Entry>]) {
-        let compacted = self.log.base().index;
+        let compacted = self.snapshot_index();
         if ctx.options().has_mistake(Mistake::TruncateAlways) && (compacted..self.log.last_index()).contains(&previous_index) {
             self.truncate_log(ctx, previous_index + 1);
         }
@@ -167,10 +167,13 @@ impl Raft {
     pub(super) fn send_heartbeats(&mut self, ctx: Ctx<'_, '_>) {
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
         self.begin_round(ctx);
+        self.compact_log(ctx);
         let no_entries = SharedContent::new(Entries::default());
         for follower in ctx.others().iter() {
             let Role::Leader(leader) = &mut self.role else { return };
-            let must_resend = leader.followers.get_mut(follower).is_some_and(Progress::prepare_retransmission);
+            let (round, last_index) = (leader.reads.latest_round(), self.log.last_index());
+            let progress = leader.followers.get_mut(follower);
+            let must_resend = progress.is_some_and(|progress| progress.prepare_retransmission(round, last_index));
             if !(must_resend && self.send_entries(ctx, follower, AppendReason::Retry)) {
                 self.send_heartbeat(ctx, follower, &no_entries);
             }
@@ -204,7 +207,7 @@ impl Raft {
             let last_index =
                 if options.has_mistake(Mistake::StoreBeforeSend) { leader.durable_index } else { self.log.last_index() };
             let Some(follower) = leader.followers.get_mut(to) else { return has_sent };
-            if follower.next_index <= self.log.base().index {
+            if follower.next_index <= self.log.base().index || follower.is_receiving_snapshot() {
                 return self.send_snapshot(ctx, to) || has_sent;
             }
             if !follower.can_send(options.pipeline_max)
@@ -224,7 +227,7 @@ impl Raft {
                 }
             };
             let reason = if follower.is_probing() { AppendReason::Retry } else { reason };
-            follower.record_sent(entries.0.len() as u64);
+            follower.record_sent(entries.0.len() as u64, leader.reads.latest_round());
             let append =
                 Append { term: self.term, previous, entries, commit: self.commit_index, round: leader.reads.latest_round() };
             ctx.send(to, Message::Append(reason, append));

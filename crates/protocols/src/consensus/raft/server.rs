@@ -22,9 +22,9 @@ pub struct Raft {
     pub(super) term: Term,
     /// `votedFor`.
     pub(super) voted_for: Option<NodeId>,
-    /// `log[]`, without the entries that the snapshot includes.
+    /// `log[]`. Of the entries that the snapshot includes, only a tail remains, and only until a restart.
     pub(super) log: Log,
-    /// The latest snapshot, which replaces the log up to `log.base()`.
+    /// The latest snapshot, which ends at or after `log.base()`.
     pub(super) snapshot: Option<SharedContent<Snapshot>>,
     /// The on-disk log of [`Record`]s, which persists the four fields above.
     pub(super) journal: Journal,
@@ -395,7 +395,7 @@ impl Raft {
         let names = |servers: &BTreeSet<Server>| servers.iter().map(Server::to_string).collect::<Vec<_>>().join(" ");
         let mut description = serde_json::json!({
             "role": role, "term": self.term, "last": self.log.last_index(), "committed": self.commit_index,
-            "snapshot": self.log.base().index,
+            "snapshot": self.snapshot_index(),
             "voters": names(&self.configuration.voters), "outgoing": names(&self.configuration.outgoing),
         });
         if let Role::Leader(leader) = &self.role {

@@ -1,18 +1,25 @@
-//! Snapshots and log compaction (Raft paper, §7). Each server takes snapshots independently. The leader sends its snapshot in
-//! chunks to followers that need compacted entries.
+//! Snapshots and log compaction (Raft paper, §7). Each server takes snapshots independently, and keeps a tail of the entries
+//! that they include (thesis §5.1). The leader sends its snapshot in chunks to followers that need compacted entries.
 
 use super::config::Server;
 use super::leader::SendState;
-use super::log::{Log, Position};
+use super::log::{Index, Log, Position};
 use super::message::{AppendReason, Chunk, ChunkResponse, Message, Record, Snapshot};
 use super::monitor::Fact;
 use super::server::{AfterSync, Ctx, Raft, Role};
+use crate::consensus::log_tail::SNAPSHOT_TAIL;
 use quorate_engine::{NodeId, SharedContent, Wire};
 
 impl Raft {
+    /// The index of the last entry that the snapshot includes; 0 without a snapshot.
+    #[inline]
+    pub(super) fn snapshot_index(&self) -> Index {
+        self.snapshot.as_ref().map_or(0, |snapshot| snapshot.last.index)
+    }
+
     /// Takes a snapshot if `snapshot_every` entries were applied since the previous snapshot.
     pub(super) fn take_snapshot_if_due(&mut self, ctx: Ctx<'_, '_>) {
-        if !ctx.options().takes_snapshots || self.last_applied - self.log.base().index < ctx.options().snapshot_every {
+        if !ctx.options().takes_snapshots || self.last_applied - self.snapshot_index() < ctx.options().snapshot_every {
             return;
         }
         let Some(term) = self.log.term(self.last_applied) else { return };
@@ -21,7 +28,31 @@ impl Raft {
         let snapshot = SharedContent::new(Snapshot { last, configuration, configuration_index, machine: self.machine.clone() });
         ctx.fact(Fact::Snapshot { last: last.index, digest: self.machine.digest() });
         self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
-        self.replace_log_prefix(snapshot);
+        self.snapshot = Some(snapshot);
+        self.compact_log(ctx);
+    }
+
+    /// Discards the entries that the snapshot includes, except for the tail. A leader also keeps the entries that a follower needs
+    /// after its snapshot transfer, for as long as they are smaller than another snapshot.
+    pub(super) fn compact_log(&mut self, ctx: Ctx<'_, '_>) {
+        let Some(snapshot) = &self.snapshot else { return };
+        let before_tail = snapshot.last.index.saturating_sub(SNAPSHOT_TAIL.added_value(ctx));
+        let mut upto = before_tail;
+        if let Role::Leader(leader) = &mut self.role {
+            // One entry stands for the size of all.
+            let entry_bytes = self.log.get(snapshot.last.index).map_or(0, Wire::wire_len);
+            for follower in leader.followers.iter_mut().filter(|follower| follower.is_catching_up) {
+                let needed_after = follower.needs_entries_after();
+                let needed_bytes = snapshot.last.index.saturating_sub(needed_after) * entry_bytes;
+                if needed_bytes <= snapshot.wire_len() {
+                    upto = upto.min(needed_after);
+                }
+                follower.is_catching_up = follower.is_receiving_snapshot() || needed_after < before_tail;
+            }
+        }
+        if upto > self.log.base().index {
+            self.log.discard_upto(upto);
+        }
     }
 
     /// Replaces the log up to the snapshot's last entry, or the whole log if the log does not contain that entry.
@@ -36,21 +67,20 @@ impl Raft {
 
     /// Sends a follower the next chunk of the snapshot. Returns whether a chunk was sent.
     pub(super) fn send_snapshot(&mut self, ctx: Ctx<'_, '_>, to: NodeId) -> bool {
-        let (Role::Leader(leader), Some(snapshot)) = (&mut self.role, &self.snapshot) else { return false };
+        let (Role::Leader(leader), Some(latest)) = (&mut self.role, &self.snapshot) else { return false };
         let Some(follower) = leader.followers.get_mut(to) else { return false };
-        let offset = match &follower.send_state {
-            SendState::Snapshot { is_in_flight: true, last_index, .. } if *last_index == snapshot.last.index => {
-                return false;
-            }
-            SendState::Snapshot { acked_bytes, last_index, .. } if *last_index == snapshot.last.index => *acked_bytes,
-            _ => 0,
+        let (snapshot, offset) = match &follower.send_state {
+            SendState::Snapshot { is_in_flight: true, .. } => return false,
+            SendState::Snapshot { snapshot, acked_bytes, .. } if *acked_bytes > 0 => (snapshot.clone(), *acked_bytes),
+            _ => (latest.clone(), 0),
         };
         let total_bytes = snapshot.wire_len();
         let length = ctx.options().chunk_bytes.min(total_bytes - offset);
         let is_last = offset + length == total_bytes;
-        follower.send_state = SendState::Snapshot { last_index: snapshot.last.index, acked_bytes: offset, is_in_flight: true };
+        follower.send_state = SendState::Snapshot { snapshot: snapshot.clone(), acked_bytes: offset, is_in_flight: true };
         let (term, round) = (self.term, leader.reads.latest_round());
-        ctx.send(to, Message::InstallSnapshot(Chunk { term, snapshot: snapshot.clone(), offset, length, is_last, round }));
+        follower.round_after_send = round + 1;
+        ctx.send(to, Message::InstallSnapshot(Chunk { term, snapshot, offset, length, is_last, round }));
         true
     }
 
@@ -118,16 +148,16 @@ impl Raft {
         if !self.record_response(ctx, Server { node, generation }, term, round) {
             return;
         }
-        let (Role::Leader(leader), Some(snapshot)) = (&mut self.role, &self.snapshot) else { return };
+        let Role::Leader(leader) = &mut self.role else { return };
         let Some(follower) = leader.followers.get_mut(node) else { return };
-        if let SendState::Snapshot { last_index, acked_bytes, is_in_flight } = &mut follower.send_state
-            && *last_index == last
+        if let SendState::Snapshot { snapshot, acked_bytes, is_in_flight } = &mut follower.send_state
+            && snapshot.last.index == last
         {
-            *is_in_flight = false;
-            *acked_bytes = bytes;
-            if last != snapshot.last.index {
-                follower.send_state = SendState::Probe { is_in_flight: false }; // start over with the newer snapshot
-            } else if bytes == snapshot.wire_len() {
+            // Only progress releases the next chunk. Otherwise one duplicate would double all the remaining chunks.
+            if bytes > std::mem::replace(acked_bytes, bytes) {
+                (*is_in_flight, follower.is_catching_up) = (false, true);
+            }
+            if bytes == snapshot.wire_len() {
                 follower.start_pipeline();
                 follower.record_match(last);
             }

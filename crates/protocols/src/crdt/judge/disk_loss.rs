@@ -7,11 +7,7 @@ use quorate_engine::outcome::FaultRecord;
 /// Whether a fault wiped, corrupted or replaced the disk of `node`. Crashes do not count: they lose only unsynced records.
 pub(super) fn was_disk_destroyed(faults: &[FaultRecord], node: NodeId) -> bool {
     faults.iter().any(|record| match &record.planned.fault {
-        Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Join(_) => record.changed_nodes.nodes().contains(node),
-        // `Leave` also replaces the disk of a node that is already down. `changed_nodes` omits such a node, so check `nodes`.
-        // A fault with a `template` picks its target anew each time it fires, and `nodes` holds only the latest target.
-        // In that case, assume that any node may have been affected.
-        Fault::Leave(nodes) => record.was_applied() && (nodes.contains(node) || record.template.is_some()),
+        Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Leave(_) | Fault::Join(_) => record.changed_nodes.nodes().contains(node),
         _ => false,
     })
 }
@@ -47,7 +43,7 @@ mod tests {
             (Fault::Wipe(target.clone()), &target, true),
             (Fault::Corrupt(target.clone(), 1), &target, true),
             (Fault::Join(target.clone()), &target, true),
-            (Fault::Leave(target.clone()), &no_nodes, true),
+            (Fault::Leave(target.clone()), &target, true),
             (Fault::Wipe(target.clone()), &no_nodes, false),
             (Fault::Crash(target.clone(), UnsyncedTail::Torn), &target, false),
         ] {

@@ -2,7 +2,8 @@
 //! compare-and-set, so an update based on stale state fails, and fencing tokens increase regardless of clocks.
 //!
 //! The log contains no timestamps. Each server starts timing a lease when it applies the grant. The holder started timing
-//! earlier, when sending the request, so the lease cannot expire at a server before it expires at the holder.
+//! earlier, when sending the request, so the lease cannot expire at a server before it expires at the holder. A renewal
+//! changes the register too, so every server starts timing again, and a competing grant fails.
 
 use super::{has_lease_expired, lease_start_time};
 use crate::consensus::raft::server::Raft;
@@ -11,13 +12,17 @@ use crate::locks::fact::Fact;
 use crate::locks::message::{Lease, LeaseId, Message, Record, Timer};
 use crate::locks::node::{Ctx, Node};
 use crate::locks::options::{Mistake, Options, RaftOptions, Service};
+use crate::locks::renewal::Renewal;
 use quorate::machine::{Request, Response};
 use quorate::prelude::*;
 
 /// A Raft operation id holds the proposal number in this many low bits, and the leader's term in the remaining bits.
 const PROPOSAL_BITS: u32 = 20;
 
-/// Encodes a lock as twice the token of the latest grant, plus 1 while the lock is held.
+/// A [`LockRegister`] counts the renewals of a lease from this bit upwards. Tokens are below 2^32, like operation ids.
+const RENEWAL_SHIFT: u32 = 40;
+
+/// Encodes a lock as twice the token of the latest grant, plus 1 while the lock is held, plus the count of renewals.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct LockRegister(u64);
 
@@ -31,7 +36,11 @@ impl LockRegister {
     }
 
     fn token(self) -> u64 {
-        self.0 / 2
+        self.0 % (1 << RENEWAL_SHIFT) / 2
+    }
+
+    fn renewed(self) -> LockRegister {
+        LockRegister(self.0.wrapping_add(1 << RENEWAL_SHIFT))
     }
 
     fn is_held(self) -> bool {
@@ -48,6 +57,8 @@ pub(in crate::locks) struct RaftServer {
     last_machine_digest: u64,
     /// `None` unless this server is the Raft leader.
     leader_state: Option<LeaderState>,
+    /// The renewals that Raft has applied, and that this server has yet to confirm.
+    pub(in crate::locks) committed_renewals: Vec<Renewal>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
@@ -56,6 +67,8 @@ struct LeaderState {
     proposal_count: u32,
     /// The proposed grants that are not applied yet, in log order.
     proposed_grants: BTreeMap<OpId, Lease>,
+    /// Per key: the proposed renewal that is not applied yet.
+    proposed_renewals: BTreeMap<u32, (OpId, Renewal)>,
     /// Per key: the token of the latest proposed release. Lets the leader propose the next grant before the release is
     /// committed.
     released_tokens: BTreeMap<u32, u64>,
@@ -66,7 +79,13 @@ struct LeaderState {
 impl RaftServer {
     pub(in crate::locks) fn new(node: NodeId, node_count: u32, options: &RaftOptions) -> RaftServer {
         let raft = Raft::new(node, node_count, &options.0);
-        RaftServer { last_machine_digest: raft.machine().digest(), raft, registers: BTreeMap::new(), leader_state: None }
+        RaftServer {
+            last_machine_digest: raft.machine().digest(),
+            raft,
+            registers: BTreeMap::new(),
+            leader_state: None,
+            committed_renewals: Vec::new(),
+        }
     }
 
     pub(in crate::locks) fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
@@ -118,15 +137,34 @@ impl RaftServer {
     }
 
     fn handle_release(&mut self, ctx: &mut Ctx<'_>, Lease { key, token, .. }: Lease) {
-        let held = LockRegister::held(token);
-        if let Some(leader_state) = &mut self.leader_state
-            && self.registers.get(&key).is_some_and(|(register, _)| *register == held)
-            && leader_state.released_tokens.get(&key) != Some(&token)
+        if let Some((held, _)) = self.held_register(key, token)
+            && let Some(leader_state) = &mut self.leader_state
             && let Some(operation) = leader_state.next_operation_id()
         {
             leader_state.released_tokens.insert(key, token);
-            self.propose(ctx, operation, key, Some(held), LockRegister::released(token));
+            let expected = if leader_state.proposed_renewals.contains_key(&key) { held.renewed() } else { held };
+            self.propose(ctx, operation, key, Some(expected), LockRegister::released(token));
         }
+    }
+
+    /// Proposes to start a lease again, unless it has expired or another renewal is under way.
+    pub(in crate::locks) fn propose_renewal(&mut self, ctx: &mut Ctx<'_>, renewal: Renewal) {
+        let Lease { key, token, .. } = renewal.lease;
+        if let Some((held, applied_at)) = self.held_register(key, token)
+            && let Some(leader_state) = &mut self.leader_state
+            && !leader_state.proposed_renewals.contains_key(&key)
+            && !has_lease_expired(ctx, applied_at)
+            && let Some(operation) = leader_state.next_operation_id()
+        {
+            leader_state.proposed_renewals.insert(key, (operation, renewal));
+            self.propose(ctx, operation, key, Some(held), held.renewed());
+        }
+    }
+
+    /// The entry of `registers`, if this server leads, the lease with `token` holds the lock, and no release is proposed.
+    fn held_register(&self, key: u32, token: u64) -> Option<(LockRegister, i64)> {
+        let is_released = self.leader_state.as_ref()?.released_tokens.get(&key) == Some(&token);
+        self.registers.get(&key).copied().filter(|(register, _)| register.is_held() && register.token() == token && !is_released)
     }
 
     fn propose(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, expected: Option<LockRegister>, new: LockRegister) {
@@ -147,6 +185,7 @@ impl RaftServer {
         ctx.embed(|ctx| handler(&mut self.raft, ctx));
         self.update_registers(ctx);
         self.answer_applied_grants(ctx);
+        self.collect_applied_renewals();
         // A deposed leader forgets its proposals. If such a grant is committed later, the lease expires unused.
         let term = self.raft.leading_term();
         if term != self.leader_state.as_ref().map(|leader_state| leader_state.term) {
@@ -162,7 +201,12 @@ impl RaftServer {
         }
         for (key, value) in machine.registers() {
             if self.registers.get(&key).is_none_or(|(register, _)| register.0 != value) {
-                self.registers.insert(key, (LockRegister(value), lease_start_time(ctx)));
+                let register = LockRegister(value);
+                self.registers.insert(key, (register, lease_start_time(ctx)));
+                // A renewal from an earlier term may have made a proposed release fail.
+                if let Some(leader_state) = self.leader_state.as_mut().filter(|_| register.is_held()) {
+                    leader_state.released_tokens.remove(&key);
+                }
             }
         }
     }
@@ -181,6 +225,15 @@ impl RaftServer {
                 ctx.send(lease.id.holder, Message::Busy(lease.id));
             }
         }
+    }
+
+    fn collect_applied_renewals(&mut self) {
+        let Some(leader_state) = &mut self.leader_state else { return };
+        leader_state.proposed_renewals.retain(|_, (operation, renewal)| {
+            let response = self.raft.machine().cached_response(*operation);
+            self.committed_renewals.extend((response == Some(&Response::Swapped)).then_some(*renewal));
+            response.is_none()
+        });
     }
 
     pub(in crate::locks) fn summary(&self) -> StateSummary {

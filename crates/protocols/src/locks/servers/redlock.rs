@@ -2,7 +2,7 @@
 
 use super::table::LockTable;
 use super::{has_lease_expired, lease_start_time};
-use crate::locks::message::Message;
+use crate::locks::message::{Lease, Message};
 use crate::locks::node::Ctx;
 use crate::locks::options::{Mistake, RestartPolicy, Service};
 use quorate_engine::StateSummary;
@@ -33,6 +33,10 @@ impl RedlockServer {
             Message::Release(lease) => _ = self.table.release(ctx, lease),
             _ => {}
         }
+    }
+
+    pub(in crate::locks) fn renew(&mut self, ctx: &mut Ctx<'_>, lease: Lease) -> bool {
+        self.table.renew(ctx, lease)
     }
 
     pub(in crate::locks) fn summary(&self) -> StateSummary {

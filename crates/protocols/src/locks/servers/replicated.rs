@@ -4,7 +4,7 @@
 
 use super::table::{AcquireOutcome, LockTable};
 use crate::locks::fact::Fact;
-use crate::locks::message::{Message, Timer, Version};
+use crate::locks::message::{Lease, Message, Timer, Version};
 use crate::locks::node::Ctx;
 use crate::locks::options::{FailoverOptions, Mistake, Service};
 use quorate::prelude::*;
@@ -62,6 +62,11 @@ impl ReplicatedServer {
             }
             _ => {}
         }
+    }
+
+    /// A backup renews its copy of the lease too, but only the primary confirms.
+    pub(in crate::locks) fn renew(&mut self, ctx: &mut Ctx<'_>, lease: Lease) -> bool {
+        self.table.renew(ctx, lease) && self.is_primary
     }
 
     fn next_version(&self) -> Version {

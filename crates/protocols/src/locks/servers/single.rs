@@ -2,7 +2,7 @@
 //! Releases are not logged, so after a restart the server treats the last lease of each lock as newly granted.
 
 use super::table::{AcquireOutcome, LockTable};
-use crate::locks::message::{Lock, Message, Record};
+use crate::locks::message::{Lease, Lock, Message, Record};
 use crate::locks::node::Ctx;
 use crate::locks::options::Mistake;
 use quorate::machine::Response;
@@ -42,6 +42,11 @@ impl SingleServer {
             Message::Release(lease) => _ = self.table.release(ctx, lease),
             _ => {}
         }
+    }
+
+    /// A renewal needs no record, because a restart renews all leases.
+    pub(in crate::locks) fn renew(&mut self, ctx: &mut Ctx<'_>, lease: Lease) -> bool {
+        self.table.renew(ctx, lease)
     }
 
     pub(in crate::locks) fn handle_synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {

@@ -10,7 +10,7 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct LockTable {
-    /// Each lock, with the time of its last `set`, in ns on the server's clock. Expiry is checked lazily, on the next request.
+    /// Each lock, with the time of its last `set` or `renew`, in ns on the server's clock. Expiry is checked lazily, on the next request.
     by_key: BTreeMap<u32, (Lock, i64)>,
 }
 
@@ -44,6 +44,16 @@ impl LockTable {
         self.set(ctx, key, Lock { owner: Some(id), token: lease.token });
         ctx.fact(Fact::Granted(lease));
         AcquireOutcome::Granted(lease)
+    }
+
+    /// Starts `lease` again if it still owns the lock and has not expired. Returns whether it did.
+    pub(super) fn renew(&mut self, ctx: &mut Ctx<'_>, lease: Lease) -> bool {
+        let Some((lock, changed_at)) = self.by_key.get_mut(&lease.key) else { return false };
+        let is_valid = lock.owner == Some(lease.id) && !has_lease_expired(ctx, *changed_at);
+        if is_valid {
+            *changed_at = lease_start_time(ctx);
+        }
+        is_valid
     }
 
     /// Frees the lock if `lease` still owns it. Returns whether the lock was freed.

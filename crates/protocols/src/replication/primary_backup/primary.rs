@@ -9,6 +9,7 @@ use super::monitor::Fact;
 use super::options::{Mistake, Mode};
 use super::replica::{Replica, Role};
 use crate::replication::machine::{Command, Request};
+use crate::retransmission::SMALL_TRANSFER_ENTRIES_MAX;
 use quorate_engine::{NodeId, OpId, SharedContent};
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -49,6 +50,24 @@ struct BackupProgress {
     /// How often the resend timer has fired since the backup's last reply. Retransmission starts at the second tick, because at
     /// the first tick the reply may still be in flight.
     unanswered_tick_count: u32,
+    /// The latest large catch-up, until the backup has acknowledged it.
+    catch_up: Option<CatchUp>,
+}
+
+/// Every message that was ahead of a catch-up on the link causes another `LogMismatch`. The primary ignores those for a while.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct CatchUp {
+    /// The length of the log at the time of sending.
+    end: u32,
+    /// The length of the wait, in ticks of the resend timer. It doubles with each repetition.
+    wait_ticks: u32,
+    remaining_ticks: u32,
+}
+
+const CATCH_UP_WAIT_TICKS_MAX: u32 = 32;
+
+fn is_large(indices: &Range<u32>) -> bool {
+    indices.len() as u64 > SMALL_TRANSFER_ENTRIES_MAX
 }
 
 impl PrimaryState {
@@ -59,6 +78,7 @@ impl PrimaryState {
             sent_count: view_start,
             read_round: 0,
             unanswered_tick_count: 0,
+            catch_up: None,
         };
         let backups = view.backups.iter().map(initial_progress).collect();
         PrimaryState { view: view.number, view_start, backups, ..PrimaryState::default() }
@@ -286,6 +306,7 @@ impl Replica {
         backup.sent_count = backup.sent_count.max(durable_count);
         backup.read_round = backup.read_round.max(read_round);
         backup.unanswered_tick_count = 0;
+        backup.catch_up.take_if(|catch_up| durable_count >= catch_up.end);
         if primary.is_active {
             self.commit_and_answer(ctx);
             if is_first_ack {
@@ -305,9 +326,16 @@ impl Replica {
             return;
         }
         let Some(index) = primary.backups.iter().position(|backup| backup.node == from) else { return };
-        primary.send_entries(ctx, log, committed, from, AppendReason::CatchUp, log.common_prefix_len(view_ends)..sendable_len);
-        let backup = &mut primary.backups[index];
+        let (backup, missing) = (&mut primary.backups[index], log.common_prefix_len(view_ends)..sendable_len);
+        if is_large(&missing) {
+            if backup.catch_up.is_some_and(|catch_up| catch_up.remaining_ticks > 0) {
+                return;
+            }
+            let wait_ticks = backup.catch_up.map_or(2, |catch_up| (2 * catch_up.wait_ticks).min(CATCH_UP_WAIT_TICKS_MAX));
+            backup.catch_up = Some(CatchUp { end: sendable_len, wait_ticks, remaining_ticks: wait_ticks });
+        }
         (backup.sent_count, backup.unanswered_tick_count) = (sendable_len, 0);
+        primary.send_entries(ctx, log, committed, from, AppendReason::CatchUp, missing);
         primary.set_resend_timer(ctx);
     }
 
@@ -323,16 +351,24 @@ impl Replica {
         }
         let mut awaits_answers = !primary.is_active;
         for index in 0..primary.backups.len() {
+            if let Some(CatchUp { remaining_ticks: ticks @ 1.., .. }) = &mut primary.backups[index].catch_up {
+                *ticks -= 1;
+                awaits_answers = true;
+            }
             let BackupProgress { node, durable_count, sent_count, read_round, .. } = primary.backups[index];
             if durable_count.is_none_or(|durable_count| durable_count < sent_count) || read_round < primary.read_round {
                 primary.backups[index].unanswered_tick_count += 1;
                 awaits_answers = true;
                 if primary.backups[index].unanswered_tick_count > 1 {
-                    let unacknowledged_entries = match durable_count {
+                    let mut unacknowledged_entries = match durable_count {
                         Some(durable_count) => durable_count..sent_count,
                         // The backup's position is unknown, so resend from the start of this view.
                         None => primary.view_start..sendable_len,
                     };
+                    if is_large(&unacknowledged_entries) {
+                        // The entries may still be on a slow link, so only probe. `LogMismatch` shows that they were lost.
+                        unacknowledged_entries.start = unacknowledged_entries.end;
+                    }
                     primary.backups[index].sent_count = unacknowledged_entries.end;
                     primary.send_entries(ctx, log, committed, node, AppendReason::Retry, unacknowledged_entries);
                 }

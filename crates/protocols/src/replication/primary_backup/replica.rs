@@ -12,6 +12,7 @@ use super::primary::PrimaryState;
 use crate::replication::disk_watch::DiskWatch;
 use crate::replication::journal::Journal;
 use crate::replication::machine::{Machine, Object, Request};
+use crate::retransmission::{RepeatedRequest, SMALL_TRANSFER_ENTRIES_MAX};
 use quorate_engine::{NodeId, OpId, SharedContent, StateSummary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -47,6 +48,8 @@ pub struct Replica {
     pub(super) queued_requests: VecDeque<(OpId, Request)>,
     /// Operations that this primary has logged but not yet answered.
     pub(super) operations_awaiting_commit: BTreeSet<OpId>,
+    /// The requests for this replica's log since it last entered a view.
+    log_fetches: RepeatedRequest,
 }
 
 /// What is known about the completeness of a replica's log.
@@ -105,6 +108,7 @@ impl Replica {
             role: Role::Idle,
             queued_requests: VecDeque::new(),
             operations_awaiting_commit: BTreeSet::new(),
+            log_fetches: RepeatedRequest::default(),
         }
     }
 
@@ -233,6 +237,7 @@ impl Replica {
     pub(super) fn enter_view(&mut self, ctx: Ctx<'_, '_>, view: View) {
         self.step_down(ctx);
         self.latest_view = self.latest_view.max(view.number);
+        self.log_fetches = RepeatedRequest::default();
         if view.primary == self.id {
             self.role = Role::Primary(PrimaryState::new(&view, self.log.len()));
             self.append_joined_record(ctx, view.number);
@@ -356,6 +361,8 @@ impl Replica {
             Message::LogMismatch { view, view_ends } => self.handle_log_mismatch(ctx, from, view, &view_ends),
             Message::View(view) => self.handle_view(ctx, from, view),
             Message::Activated(view) => self.handle_activated(ctx, view),
+            Message::FetchLog
+                if u64::from(self.log.len()) > SMALL_TRANSFER_ENTRIES_MAX && !self.log_fetches.deserves_answer() => {}
             Message::FetchLog => {
                 let entries = SharedContent::new(self.log.entries().to_vec());
                 ctx.send(from, Message::FetchedLog { view: self.latest_view, entries });

@@ -14,13 +14,17 @@ impl MultiPaxos {
     }
 
     /// Sends a peer one batch of chosen values, preceded by the snapshot if slot `first_slot` has been compacted.
-    pub(super) fn handle_catch_up_request(&self, ctx: Ctx<'_, '_>, from: NodeId, first_slot: Slot) {
+    pub(super) fn handle_catch_up_request(&mut self, ctx: Ctx<'_, '_>, from: NodeId, first_slot: Slot) {
         if first_slot > self.commit_index {
             return;
         }
-        let snapshot = self.snapshot.clone().filter(|snapshot| first_slot <= snapshot.last);
+        let snapshot = self.snapshot.clone().filter(|_| first_slot <= self.compacted_upto);
+        if snapshot.is_some() && !self.should_send_snapshot(from, first_slot) {
+            return;
+        }
+        let first_slot = snapshot.as_ref().map_or(first_slot, |snapshot| snapshot.last + 1);
         let chosen =
-            self.acceptor.accepted_in_range(first_slot..=self.commit_index, None).take(ctx.options().batch_max).collect();
+            self.acceptor.accepted_in_range(first_slot..self.commit_index + 1, None).take(ctx.options().batch_max).collect();
         ctx.send(from, Message::CatchUpResponse { snapshot, chosen });
     }
 

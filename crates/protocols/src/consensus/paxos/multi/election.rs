@@ -46,7 +46,7 @@ impl MultiPaxos {
         }
         // Proposals covered by the snapshot have been discarded, so the candidate must install the snapshot before it can lead.
         if first_slot <= self.snapshot_last_slot() {
-            return self.send_snapshot(ctx, from, ballot);
+            return self.offer_snapshot(ctx, from, ballot, first_slot);
         }
         let previous_promise = self.acceptor.promised_ballot();
         if !self.acceptor.prepare(ballot) {

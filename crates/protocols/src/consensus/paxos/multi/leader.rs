@@ -5,6 +5,7 @@ use crate::consensus::paxos::ballot::Ballot;
 use crate::consensus::reads::PendingReads;
 use crate::replication::disk_watch::DiskWatch;
 use crate::replication::machine::Request;
+use crate::retransmission::SMALL_TRANSFER_ENTRIES_MAX;
 use quorate_engine::{NodeId, OpId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -24,8 +25,7 @@ pub(super) struct Leader {
     pub(super) stall_detector: DiskWatch,
     /// The last slot of each batch in flight. The `pipeline` option limits the number of such batches.
     pub(super) in_flight_batches: VecDeque<Slot>,
-    /// The last slot proposed before the previous heartbeat. In-flight proposals up to this slot are overdue, and the next
-    /// heartbeat retransmits them.
+    /// The last slot proposed before the previous heartbeat. In-flight proposals up to this slot are overdue.
     pub(super) resend_upto: Slot,
     pub(super) followers: BTreeMap<NodeId, Progress>,
     /// Servers heard from since the last quorum check.
@@ -41,8 +41,19 @@ pub(super) struct Leader {
 pub(super) struct Progress {
     /// The latest heartbeat round (one broadcast of heartbeats) that the follower has acknowledged.
     pub(super) acked_round: u64,
-    /// Catch-up progress: the highest chosen slot sent to the follower. Each heartbeat resets it to 0.
+    /// Catch-up progress: the highest chosen slot sent to the follower.
     pub(super) catch_up_sent_upto: Slot,
+    /// The round of the first heartbeat after that slot was sent. If the follower answers it and still lacks the slot, it was lost.
+    pub(super) round_after_catch_up: Option<u64>,
+    /// The proposals up to `sent_upto` were sent before this heartbeat round began.
+    round_after_send: u64,
+    sent_upto: Slot,
+}
+
+impl Progress {
+    pub(super) fn record_catch_up(&mut self, last_slot: Slot) {
+        (self.catch_up_sent_upto, self.round_after_catch_up) = (last_slot, None);
+    }
 }
 
 impl Leader {
@@ -77,6 +88,27 @@ impl Leader {
             self.followers.values().map(|follower| follower.acked_round).chain([self.reads.latest_round()]).collect();
         rounds.sort_unstable_by(|a, b| b.cmp(a));
         rounds[rounds.len() / 2]
+    }
+
+    /// Called after a periodic heartbeat. Returns the ranges of slots to propose to `server` again. Unless they are few, it must
+    /// have answered a heartbeat that was sent after them, so that copies cannot pile up on a slow link.
+    pub(super) fn prepare_retransmission(&mut self, server: NodeId) -> Vec<(Slot, Slot)> {
+        let mut ranges = self.unaccepted_ranges(server);
+        let Some(progress) = self.followers.get_mut(&server) else { return Vec::new() };
+        let has_answered = progress.acked_round >= progress.round_after_send;
+        if ranges.iter().map(|(first, last)| last + 1 - first).sum::<u64>() > SMALL_TRANSFER_ENTRIES_MAX {
+            let lost_upto = if has_answered { progress.sent_upto } else { 0 };
+            ranges.retain_mut(|(first, last)| {
+                *last = lost_upto.min(*last);
+                first <= last
+            });
+        }
+        if has_answered {
+            // A retransmission follows this round's heartbeat, so only the next round can show that it was lost too.
+            progress.round_after_send = self.reads.latest_round() + u64::from(!ranges.is_empty());
+            progress.sent_upto = self.next_slot - 1;
+        }
+        ranges
     }
 
     /// The overdue slots that `server` has not accepted, as inclusive (first, last) ranges.

@@ -6,9 +6,11 @@ use super::message::{Batch, HeartbeatResponse, Message, Record, SharedSnapshot, 
 use super::monitor::Fact;
 use super::options::ReadMode;
 use super::server::{AfterSync, Ctx, MultiPaxos, Role};
+use crate::consensus::log_tail::SNAPSHOT_TAIL;
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use crate::consensus::paxos::monitor::ProtocolStep;
 use crate::replication::machine::{Command, UPDATE_ORIGIN};
+use crate::retransmission::RepeatedRequest;
 use quorate_engine::{NodeId, SharedContent};
 
 impl MultiPaxos {
@@ -38,6 +40,7 @@ impl MultiPaxos {
     /// Applies values up to slot `upto`, the commit index of the leader of `ballot`. Stops at a value that was accepted in
     /// another ballot, because that value may not be the chosen one.
     pub(super) fn learn_upto(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot, upto: Slot) {
+        self.leader_commit = self.leader_commit.max((ballot, upto));
         let old_commit_index = self.commit_index;
         self.apply_while(ctx, |slot, accepted_ballot| slot <= upto && accepted_ballot == ballot);
         if self.commit_index > old_commit_index {
@@ -72,7 +75,7 @@ impl MultiPaxos {
             let snapshot = SharedContent::new(Snapshot { last: self.commit_index, machine: self.machine.clone() });
             ctx.fact(Fact::Snapshot { slot: self.commit_index, digest: self.machine.digest() });
             self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
-            self.replace_log_prefix(snapshot);
+            self.replace_log_prefix(snapshot, SNAPSHOT_TAIL.added_value(ctx));
         }
     }
 
@@ -97,8 +100,9 @@ impl MultiPaxos {
         leader.heard_from.insert(from);
         let Some(progress) = leader.followers.get_mut(&from) else { return };
         progress.acked_round = progress.acked_round.max(round);
-        // Do not resend values that are still in flight; the next heartbeat resets `catch_up_sent_upto`.
-        if is_behind && commit_index >= progress.catch_up_sent_upto {
+        // Do not resend values that may still be in flight, however long a slow link takes.
+        let is_catch_up_over = progress.round_after_catch_up.is_some_and(|later_round| round >= later_round);
+        if is_behind && (commit_index >= progress.catch_up_sent_upto || is_catch_up_over) {
             self.send_chosen(ctx, from, ballot, commit_index);
         }
         self.answer_reads(ctx);
@@ -107,7 +111,7 @@ impl MultiPaxos {
     /// Sends a lagging follower the next batch of chosen values after its commit index, or the snapshot if those values have been
     /// compacted away.
     fn send_chosen(&mut self, ctx: Ctx<'_, '_>, to: NodeId, ballot: Ballot, follower_commit: Slot) {
-        let last_slot = if follower_commit < self.snapshot_last_slot() {
+        let last_slot = if follower_commit < self.compacted_upto {
             self.send_snapshot(ctx, to, ballot);
             self.snapshot_last_slot()
         } else {
@@ -123,7 +127,7 @@ impl MultiPaxos {
             last_slot
         };
         if let Some(progress) = self.leader_in(ballot).and_then(|leader| leader.followers.get_mut(&to)) {
-            progress.catch_up_sent_upto = last_slot;
+            progress.record_catch_up(last_slot);
         }
     }
 
@@ -133,6 +137,7 @@ impl MultiPaxos {
         if first > self.commit_index + 1 || !self.try_follow_leader(ctx, from, ballot) {
             return;
         }
+        self.leader_commit = self.leader_commit.max((ballot, leader_commit));
         self.learn_chosen(ctx, (first..).zip(values.iter().map(|value| Proposal { ballot, value: value.clone() })));
         ctx.send(from, self.heartbeat_response(ballot, 0, self.commit_index < leader_commit));
     }
@@ -153,8 +158,29 @@ impl MultiPaxos {
         }
     }
 
-    /// Sends the snapshot to a server that needs compacted slots. The receiver may be a follower, a candidate or the leader.
-    pub(super) fn send_snapshot(&self, ctx: Ctx<'_, '_>, to: NodeId, ballot: Ballot) {
+    /// Answers a candidate or a leader whose message shows that it lacks the slots from `first_slot` on.
+    pub(super) fn offer_snapshot(&mut self, ctx: Ctx<'_, '_>, to: NodeId, ballot: Ballot, first_slot: Slot) {
+        if self.should_send_snapshot(to, first_slot) {
+            self.send_snapshot(ctx, to, ballot);
+        }
+    }
+
+    /// Decides whether to send the snapshot to a server that lacks `first_slot`. That server keeps asking during the transfer. A
+    /// leader learns from heartbeats whether the transfer has failed; other servers back off.
+    pub(super) fn should_send_snapshot(&mut self, to: NodeId, first_slot: Slot) -> bool {
+        let last_slot = self.snapshot_last_slot();
+        if let Role::Leader(leader) = &mut self.role {
+            let progress = leader.followers.get_mut(&to).filter(|progress| progress.catch_up_sent_upto < first_slot);
+            return progress.map(|progress| progress.record_catch_up(last_slot)).is_some();
+        }
+        let (sent_upto, requests) = self.snapshot_requests.entry(to).or_default();
+        if first_slot > *sent_upto {
+            (*sent_upto, *requests) = (last_slot, RepeatedRequest::default());
+        }
+        requests.deserves_answer()
+    }
+
+    fn send_snapshot(&self, ctx: Ctx<'_, '_>, to: NodeId, ballot: Ballot) {
         if let Some(snapshot) = &self.snapshot {
             ctx.send(to, Message::InstallSnapshot(ballot, snapshot.clone()));
         }
@@ -184,7 +210,7 @@ impl MultiPaxos {
         self.commit_index = snapshot.last;
         ctx.fact(Fact::Installed { slot: self.commit_index, digest: self.machine.digest() });
         self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
-        self.replace_log_prefix(snapshot);
+        self.replace_log_prefix(snapshot, 0);
         // Tell the simulator's convergence check which updates this replica now has.
         self.machine.report_superseded_updates(ctx, &old_machine);
         self.machine.report_applied_updates(ctx);
@@ -197,9 +223,10 @@ impl MultiPaxos {
         }
     }
 
-    /// Compacts the log by discarding the slots that the snapshot covers.
-    pub(super) fn replace_log_prefix(&mut self, snapshot: SharedSnapshot) {
-        self.acceptor.remove_below(snapshot.last + 1);
+    /// Compacts the log by discarding the slots that the snapshot covers, except for the last `tail_length`.
+    pub(super) fn replace_log_prefix(&mut self, snapshot: SharedSnapshot, tail_length: u64) {
+        self.compacted_upto = self.compacted_upto.max(snapshot.last.saturating_sub(tail_length));
+        self.acceptor.remove_below(self.compacted_upto + 1);
         self.snapshot = Some(snapshot);
     }
 }

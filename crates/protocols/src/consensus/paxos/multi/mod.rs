@@ -25,9 +25,11 @@ mod report;
 pub mod server;
 
 use crate::consensus::liveness::UNANSWERED_OPERATIONS;
+use crate::consensus::log_tail::SNAPSHOT_TAIL;
 use crate::consensus::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
+use crate::options::{Field, Options as _, join_fields};
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use crate::replication::judge::{self, history_adapter};
 use crate::replication::machine::Request;
@@ -72,6 +74,8 @@ impl Declaration for MultiPaxos {
         judge::FENCING_TOKENS,
         judge::READS_WERE_WRITTEN,
     ];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "Elections won"),
         MetricInfo::count(CHOSEN_SLOTS, "Slots whose chosen value is known to a live server"),

@@ -16,7 +16,7 @@ pub struct Options {
     /// Longest election timeout.
     #[option(default = "300ms")]
     pub election_max: Nanos,
-    /// Interval between a leader's heartbeats. Each heartbeat also retransmits unacknowledged proposals.
+    /// Interval between a leader's heartbeats. At a heartbeat, the leader also retransmits proposals that seem to be lost.
     #[option(name = "heartbeat", default = "50ms")]
     pub heartbeat_interval: Nanos,
     /// If true, acceptors ignore other candidates while they hear from a leader, and a leader steps down if no majority responds

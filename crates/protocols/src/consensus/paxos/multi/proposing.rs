@@ -93,18 +93,17 @@ impl MultiPaxos {
         }
     }
 
-    /// Sends a round of heartbeats. Also retransmits overdue proposals, which have been in flight since the previous heartbeat,
-    /// to the followers that have not accepted them.
+    /// Sends a round of heartbeats. Also retransmits the proposals that followers seem to have missed.
     pub(super) fn send_heartbeats(&mut self, ctx: Ctx<'_, '_>) {
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
         self.send_heartbeat_round(ctx);
         let Role::Leader(leader) = &mut self.role else { return };
         for progress in leader.followers.values_mut() {
-            progress.catch_up_sent_upto = 0;
+            progress.round_after_catch_up.get_or_insert(leader.reads.latest_round());
         }
         let followers: Vec<NodeId> = leader.followers.keys().copied().collect();
         for follower in followers {
-            for (first, last) in leader.unaccepted_ranges(follower) {
+            for (first, last) in leader.prepare_retransmission(follower) {
                 let last = last.min(first + ctx.options().batch_max as Slot - 1);
                 let values = leader.in_flight_proposals.range(first..=last).map(|(_, (value, _))| value.clone()).collect();
                 let batch =

@@ -18,7 +18,7 @@ pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
     let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
     let election_count = count_facts(|fact| matches!(fact, Fact::Elected(_)));
     let chosen_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
-    let longest_log_length = run.live().map(|(_, server)| server.commit_index - server.snapshot_last_slot()).max().unwrap_or(0);
+    let longest_log_length = run.live().map(|(_, server)| server.commit_index - server.compacted_upto).max().unwrap_or(0);
     report.metrics.extend([(ELECTIONS, election_count as f64), (CHOSEN_SLOTS, chosen_count as f64)]);
     report.metrics.extend([(RETAINED_LOG_LENGTH, longest_log_length as f64), liveness::unanswered_metric(run, report)]);
     report.evidence = run.details_if_requested(|| {

@@ -12,6 +12,7 @@ use crate::consensus::paxos::options::Mistake;
 use crate::replication::journal::{Journal, SyncQueue};
 use crate::replication::lost_disk::detect_lost_disk;
 use crate::replication::machine::{Machine, Request, Response};
+use crate::retransmission::RepeatedRequest;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -26,6 +27,13 @@ pub struct MultiPaxos {
     pub(super) highest_round: u64,
     /// The latest snapshot, which replaces the compacted prefix of the log.
     pub(super) snapshot: Option<SharedSnapshot>,
+    /// `acceptor` has discarded the slots up to this one. Later slots that the snapshot includes are the tail of the log, which
+    /// only serves lagging servers.
+    pub(super) compacted_upto: Slot,
+    /// For each server that was sent a snapshot because of its own message: the snapshot's last slot, and the requests since.
+    pub(super) snapshot_requests: BTreeMap<NodeId, (Slot, RepeatedRequest)>,
+    /// The highest ballot whose leader has announced a commit index to this server, and the highest such index.
+    pub(super) leader_commit: (Ballot, Slot),
     /// All slots up to this one are chosen and applied. `acceptor` holds their values until they are compacted.
     pub(super) commit_index: Slot,
     pub(super) machine: Machine,
@@ -105,6 +113,9 @@ impl Actor for MultiPaxos {
             acceptor: Acceptor::default(),
             highest_round: 0,
             snapshot: None,
+            compacted_upto: 0,
+            snapshot_requests: BTreeMap::new(),
+            leader_commit: (Ballot::default(), 0),
             commit_index: 0,
             machine: Machine::new(options.object),
             journal: Journal::recovered(0),
@@ -135,7 +146,7 @@ impl Actor for MultiPaxos {
                 }
                 Record::Chosen(slot, proposal) => self.acceptor.force_accept(*slot, proposal.clone()),
                 Record::CommitIndex(slot) => commit_index = commit_index.max(*slot),
-                Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone()),
+                Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone(), 0),
                 Record::DiskLost => unreachable!("a server that lost its disk does not replay its log"),
             }
         }
@@ -229,7 +240,11 @@ impl MultiPaxos {
             return;
         }
         if first <= self.snapshot_last_slot() {
-            return self.send_snapshot(ctx, from, ballot);
+            // The message is merely late if its sender is known to have learned the slot since.
+            if self.leader_commit < (ballot, first) {
+                self.offer_snapshot(ctx, from, ballot, first);
+            }
+            return;
         }
         let accepted_at = self.time_if_proposals_expire(ctx).unwrap_or(0);
         for (value, slot) in values.iter().zip(first..) {

@@ -2,6 +2,7 @@
 //! crashes servers. Servers are numbered from 1, as in the JSON case files.
 
 use super::fields::CaseResult;
+use crate::consensus::log_tail::SNAPSHOT_TAIL;
 use crate::consensus::raft::config::{Configuration, Server};
 use crate::consensus::raft::leader::SendState;
 use crate::consensus::raft::log::{Entries, Entry, Index, Payload, Position, Term};
@@ -14,7 +15,7 @@ use crate::registry::{Job, ReportDetail};
 use crate::replication::machine::Request;
 use quorate_engine::bench::{Bench, InFlight};
 use quorate_engine::latency::Distribution;
-use quorate_engine::setup::Setup;
+use quorate_engine::setup::{Settings, Setup};
 use quorate_engine::time::SECOND;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, NodeSet, SharedContent};
@@ -95,8 +96,9 @@ impl Cluster {
             let term_record = (state.term > 0).then(|| Record::Term(state.term, state.voted_for.map(node_of)));
             term_record.into_iter().chain((1..).zip(&state.log).map(entry)).collect()
         };
+        let without_tail = Settings::default().with_added_option(SNAPSHOT_TAIL.name, 0);
         Cluster {
-            bench: Bench::new(options, states.iter().map(to_records).collect()),
+            bench: Bench::with_settings(options, states.iter().map(to_records).collect(), without_tail),
             server_count: states.len() as u64,
             isolated_servers: BTreeSet::new(),
             delayed_servers: BTreeSet::new(),
