@@ -2,8 +2,8 @@
 
 mod common;
 
-use common::{TestFolder, assert_contains, check, collapse_whitespace, items, words};
-use serde_json::Value;
+use common::{TestFolder, check, items, words};
+use serde_json::{Value, json};
 
 /// A folder with the scenario `s.toml`, which consists of a fixed header and `body`.
 fn folder_with(body: &str) -> TestFolder {
@@ -147,21 +147,18 @@ fn a_crashed_leader_stops_sending_also_in_a_recorded_run() {
 
 #[test]
 fn a_node_that_leaves_while_it_is_down_stays_away() {
-    for protocol in ["raft", "bully"] {
+    // The highest node wins a bully election, and the operator moves Raft's leader there.
+    for protocol in ["protocol.bully = {}", "protocol.raft = {}\nworkload.changes = [{ at = \"1s\", from = 0, lead = 2 }]"] {
         let folder = folder_with(&format!(
             r#"duration = "20s"
             nodes = 3
-            protocol.{protocol} = {{}}
-            faults = [{{ at = "2s", for = "5s", crash = "leader" }}, {{ at = "4s", leave = "leader" }}]"#
+            {protocol}
+            faults = [{{ at = "2s", for = "5s", crash = "leader" }}, {{ at = "4s", leave = 2 }}]"#
         ));
-        // The leader at 4 s is the successor of the crashed one, so name that one instead.
-        let crashed = &folder.json(&words("run s.toml"))["faults"];
-        let node = crashed.to_string().split("crash ").nth(1).unwrap().chars().find(char::is_ascii_digit).unwrap();
-        let output = folder.run(&words(&format!("run s.toml --full --set faults[1].leave={node}"))).success();
-        let text = collapse_whitespace(&output);
-        let (injected, without_effect) = text.split_once("Faults without effect").unwrap();
-        assert_contains(injected, &[&format!("leave n{node}")]);
-        assert!(without_effect.contains("restart") && !without_effect.contains("leave"), "{output}");
+        let report = folder.json(&words("run s.toml"));
+        let effects: Vec<_> = items(&report["faults"]).iter().map(|fault| json!([fault["fault"], fault["nodes"]])).collect();
+        assert_eq!(effects, [json!(["crash", "2"]), json!(["leave", "2"]), json!(["restart", ""])], "{protocol}");
+        assert_eq!(report["verdict"], "held", "{protocol}");
     }
 }
 

@@ -4,6 +4,7 @@ use super::config::{Configuration, Server};
 use super::followers::Followers;
 use super::log::{Index, Term};
 use super::message::Snapshot;
+use super::options::Options;
 use super::transfer::Transfer;
 use crate::consensus::reads::PendingReads;
 use crate::replication::disk_watch::DiskWatch;
@@ -235,15 +236,18 @@ impl Progress {
     /// Called at the heartbeat that begins `round`. Returns whether to retransmit, and resets the send state if so. The leader
     /// retransmits once the follower has answered a later heartbeat, so copies cannot pile up on a slow link. It repeats a few
     /// entries without that evidence: a probe at once, and appends after a full heartbeat interval without a response.
-    pub(super) fn prepare_retransmission(&mut self, round: u64, last_index: Index) -> bool {
+    pub(super) fn prepare_retransmission(&mut self, options: &Options, round: u64, last_index: Index) -> bool {
         let is_lost = self.acked_round >= self.round_after_send;
-        let may_resend_after = |index: Index| is_lost || last_index.saturating_sub(index) <= SMALL_TRANSFER_ENTRIES_MAX;
+        let may_resend = |after: Index, batch_count: usize| {
+            let entry_count = last_index.saturating_sub(after).min(batch_count as u64 * options.batch_max as u64);
+            is_lost || entry_count <= SMALL_TRANSFER_ENTRIES_MAX
+        };
         match &mut self.send_state {
             SendState::Probe { is_in_flight } => {
-                *is_in_flight &= !may_resend_after(self.next_index - 1);
+                *is_in_flight &= !may_resend(self.next_index - 1, 1);
                 !*is_in_flight
             }
-            SendState::Replicate { is_stalled: true, .. } if may_resend_after(self.match_index) => {
+            SendState::Replicate { is_stalled: true, .. } if may_resend(self.match_index, options.pipeline_max) => {
                 self.next_index = self.match_index + 1;
                 self.start_pipeline();
                 true

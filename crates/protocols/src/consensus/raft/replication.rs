@@ -173,7 +173,7 @@ impl Raft {
             let Role::Leader(leader) = &mut self.role else { return };
             let (round, last_index) = (leader.reads.latest_round(), self.log.last_index());
             let progress = leader.followers.get_mut(follower);
-            let must_resend = progress.is_some_and(|progress| progress.prepare_retransmission(round, last_index));
+            let must_resend = progress.is_some_and(|progress| progress.prepare_retransmission(ctx.options(), round, last_index));
             if !(must_resend && self.send_entries(ctx, follower, AppendReason::Retry)) {
                 self.send_heartbeat(ctx, follower, &no_entries);
             }
