@@ -133,6 +133,21 @@ fn check_consistency(object: Object, history: &History, holds: &[LockInterval]) 
     checks
 }
 
+/// The verdict on a property that the protocol does not promise in this run, for the given reason. A violation does not fail the
+/// run, unless the scenario expects the check.
+pub fn not_promised(verdict: &Verdict, reason: &str) -> Verdict {
+    Verdict::NotJudged(match verdict {
+        Verdict::Violation(evidence) => format!("violated, but not promised because {reason}: {evidence}"),
+        _ => reason.to_string(),
+    })
+}
+
+/// Returns the reason and the evidence if the verdict is a violation that [`not_promised`] has excused.
+pub fn unpromised_violation(verdict: &Verdict) -> Option<&str> {
+    let Verdict::NotJudged(reason) = verdict else { return None };
+    reason.strip_prefix("violated, but ")
+}
+
 /// Cuts the history off at `end`: later invocations are dropped, and operations with a later response get an unknown outcome.
 pub fn truncate_history(history: &History, end: Time) -> History {
     let end = history::picoseconds(end);

@@ -90,6 +90,8 @@ pub const COMMON: &[MetricInfo] = &[
     metric("ops.retries", "", "Retries, over all operations"),
     metric("ops.redirects", "", "Redirects that clients followed, over all operations"),
     metric("ops.throughput", "", "Successful operations per second of the run"),
+    metric("ops.goodput", "",
+        "Successful operations per second while clients are active, including the time that a backlog takes afterwards"),
     metric("availability", "ratio", "Share of the requested operations that succeeded"),
     metric("availability.longest_gap", "s", "Longest time during which clients waited and no operation succeeded"),
     metric("availability.recovery", "s",
@@ -148,6 +150,7 @@ pub fn direction(name: &str) -> Direction {
         "convergence.coverage",
         "ops.ok",
         "ops.throughput",
+        "ops.goodput",
         "availability",
         "availability.majority",
         "availability.minority",
@@ -201,7 +204,7 @@ pub fn support(name: &str, unit: Unit) -> Support {
 /// Whether every run has a value for this metric.
 pub fn is_in_every_run(name: &str) -> bool {
     let prefixes = ["messages.", "messages(", "bytes.", "bytes(", "links.", "hosts.", "disk.", "ops.", "events.", "updates."];
-    let sometimes_missing = ["messages.to_convergence", "ops.throughput"];
+    let sometimes_missing = ["messages.to_convergence", "ops.throughput", "ops.goodput"];
     is_common(name)
         && prefixes.iter().any(|prefix| name.starts_with(prefix))
         && !sometimes_missing.contains(&name)

@@ -4,6 +4,7 @@ use super::keys::keys;
 use super::takes::{self, ValueForm};
 use super::topic::{CheckMeaning, Topic};
 use crate::metrics::{COMMON, leader_metrics};
+use crate::run::ANSWERED;
 use crate::text::schema::{FAULT, Key, LATENCY, NEMESIS, NETWORK, TOPOLOGY};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::model::MODELS;
@@ -111,7 +112,8 @@ fn topology_topics() -> Vec<Topic> {
 /// Returns one topic per check name. Protocols may use a name with different meanings, so the topic lists them all.
 fn check_topics(registry: &Registry) -> Vec<Topic> {
     let mut checks: Vec<Topic> = Vec::new();
-    for (check, protocols) in distinct_items(registry, |protocol| protocol.checks, |check| (check.name, check.summary)) {
+    let declared = distinct_items(registry, |protocol| protocol.checks, |check| (check.name, check.summary));
+    for (check, protocols) in declared.chain([(&ANSWERED, registry.names().collect())]) {
         let meaning = CheckMeaning { summary: check.summary, protocols };
         let earlier_meanings = checks.iter_mut().find_map(|topic| match topic {
             Topic::Check(name, meanings) if *name == check.name => Some(meanings),
@@ -167,6 +169,6 @@ mod tests {
         assert_eq!(names.len(), checks.len());
         let listed_protocols: usize =
             checks.iter().map(|check| check.to_json(&builtin())["protocols"].as_array().map_or(0, Vec::len)).sum();
-        assert_eq!(listed_protocols, protocols().iter().map(|protocol| protocol.checks.len()).sum::<usize>());
+        assert_eq!(listed_protocols, protocols().iter().map(|protocol| protocol.checks.len() + [ANSWERED].len()).sum::<usize>());
     }
 }

@@ -44,7 +44,7 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
 }
 
 fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
-    scope.protocol.checks.iter().map(|check| check.name)
+    scope.protocol.checks.iter().chain([&crate::run::ANSWERED]).map(|check| check.name)
 }
 
 fn find_metric(name: &str, scope: &Scope<'_>) -> Option<&'static MetricInfo> {

@@ -1,8 +1,9 @@
 //! Plots a table's claimed values next to the measured ones, with one panel per unit.
 
-use super::{Figure, error_bar, figure, labels, legend_entry, scale_for};
+use super::{Figure, error_bar, figure, labels, latency, legend_entry, scale_for};
 use crate::metrics::Unit;
 use crate::report::text::numbers::format_count;
+use crate::run::Unanswered;
 use crate::table::{Cell, CellVerdict, RowReport, TableReport};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
 
@@ -80,7 +81,15 @@ pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Figure, 
         "Table {}: {agreed} of {compared} cells agree{undecided_text}. Bars: 95 % intervals. Source: {source}.",
         report.name
     );
-    Ok(figure(labels::capitalise(report.summary.trim_end_matches('.')), note, panels))
+    let mut figure = figure(labels::capitalise(report.summary.trim_end_matches('.')), note, panels);
+    let omissions = rows.iter().flat_map(|row| {
+        row.cells.iter().zip(&report.columns).filter_map(|(cell, column)| {
+            let percentage = cell.notes.iter().find_map(|note| Unanswered::percentage_in(note))?;
+            Some(format!("{percentage} in {}, {column}", row.name))
+        })
+    });
+    latency::note_omissions(&mut figure, &omissions.collect::<Vec<_>>());
+    Ok(figure)
 }
 
 /// Returns the points of one table column. Each column is offset vertically within its row, so that marks do not overlap.

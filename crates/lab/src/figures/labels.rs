@@ -21,6 +21,7 @@ pub(super) fn metric_label(name: &str) -> String {
         "op.latency_max" => "maximum latency per run",
         "op.delays" => "message delays per operation",
         "ops.throughput" => "operations per second",
+        "ops.goodput" => "operations per second while clients are active",
         "availability" => "operations answered",
         "availability.longest_gap" => "longest time without service",
         "availability.recovery" => "time until clients are served again",

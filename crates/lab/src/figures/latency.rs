@@ -1,14 +1,19 @@
-//! Plots operation latencies, pooled over the runs, as a cumulative distribution or by percentile.
+//! Plots operation latencies, pooled over the runs, as a cumulative distribution or by percentile. Every figure of a latency
+//! states a large share of unanswered operations.
 
-use super::run_data::RunGroup;
-use super::{Figure, error_bar, figure, format_seed_count, line_name, scale_for};
+use super::run_data::{RunData, RunGroup};
+use super::{Figure, SweepFigure, describe_point, error_bar, figure, format_seed_count, line_name, scale_for};
 use crate::plan::Plan;
 use crate::report::text::numbers::count_with_noun;
+use crate::run::Unanswered;
 use crate::statistics::{PooledLatencies, Quantile};
+use crate::sweep::Manifest;
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, Unit};
 
 /// The maximum number of points in a cumulative distribution. Additional points would not be visible.
 const POINTS_MAX: usize = 400;
+/// A note names at most this many points or cells with unanswered operations.
+const PLACES_LISTED_MAX: usize = 3;
 /// The percentiles to draw if there are enough operations, without their decimal point: "995" means 99.5 %.
 const PERCENTILES: [&str; 16] =
     ["10", "25", "50", "75", "90", "95", "98", "99", "995", "998", "999", "9995", "9999", "99995", "99999", "999999"];
@@ -54,9 +59,51 @@ pub(super) fn draw_percentiles(plan: &Plan, groups: &[RunGroup]) -> Result<Figur
 fn series_by_group(groups: &[RunGroup], mark: Mark, points: impl Fn(&PooledLatencies<'_>) -> Vec<Point>) -> Vec<Series> {
     let line = |((name, runs), style): (&RunGroup, usize)| {
         let pooled = PooledLatencies::of(runs.iter().map(|run| &run.latencies));
-        Series { name: line_name(name), in_legend: true, style, mark, points: points(&pooled) }
+        let omitted =
+            unanswered(runs.iter()).map_or_else(String::new, |omitted| format!(" ({} unanswered)", omitted.percentage()));
+        Series { name: line_name(name) + &omitted, in_legend: true, style, mark, points: points(&pooled) }
     };
     groups.iter().zip(0..).map(line).collect()
+}
+
+fn unanswered<'r>(runs: impl Iterator<Item = &'r RunData> + Clone) -> Option<Unanswered> {
+    let answered: u64 = runs.clone().map(|run| run.latencies.count()).sum();
+    Unanswered::from_counts(runs.map(|run| run.unanswered_count).sum(), answered)
+}
+
+impl SweepFigure {
+    /// If the figure shows a latency, names the points with a large share of unanswered operations in its note. `total_of` sums a
+    /// column of `manifest`, the whole sweep, over the runs of a point.
+    ///
+    /// # Errors
+    /// The first error of `total_of`.
+    pub fn note_unanswered<E>(
+        &self,
+        figure: &mut Figure,
+        manifest: &Manifest,
+        mut total_of: impl FnMut(u64, usize) -> Result<f64, E>,
+    ) -> Result<(), E> {
+        let shows_latency = self.manifest.columns.first().is_some_and(|column| Unanswered::affects(&column.name));
+        let Some(columns) = Unanswered::columns(manifest).filter(|_| shows_latency) else { return Ok(()) };
+        let mut points = Vec::new();
+        for point in &self.points {
+            let [unknown, ok, refused] = columns.map(|column| total_of(*point, column));
+            let unanswered = Unanswered::from_totals([unknown?, ok?, refused?]);
+            points.extend(unanswered.map(|unanswered| (describe_point(&manifest.axes, *point), unanswered)));
+        }
+        points.sort_by(|(_, one), (_, other)| other.share().total_cmp(&one.share()));
+        let points: Vec<String> =
+            points.iter().map(|(point, unanswered)| format!("{} at {point}", unanswered.percentage())).collect();
+        note_omissions(figure, &points);
+        Ok(())
+    }
+}
+
+/// Starts the note of a figure with the places at which latencies omit many operations. A note that is too long loses its end.
+pub(super) fn note_omissions(figure: &mut Figure, places: &[String]) {
+    let Some(listed) = places.chunks(PLACES_LISTED_MAX).next() else { return };
+    let more = if places.len() > listed.len() { format!("; and {} more", places.len() - listed.len()) } else { String::new() };
+    figure.note = format!("Latency excludes unanswered operations: {}{more}. {}", listed.join("; "), figure.note);
 }
 
 /// Wraps the panel in a figure. Fails if no operation was answered.
@@ -66,6 +113,9 @@ fn latency_figure(plan: &Plan, groups: &[RunGroup], panel: Panel) -> Result<Figu
         return Err("no operation was answered, so there are no latencies; try --kind convergence".to_string());
     }
     let seeds = format_seed_count(groups.first().map_or(0, |(_, runs)| runs.len()) as u64);
-    let note = format!("Scenario {}, {seeds}: {} in total.", plan.name, count_with_noun(operations, "operation"));
+    let mut note = format!("Scenario {}, {seeds}: {} in total.", plan.name, count_with_noun(operations, "operation"));
+    if let Some(unanswered) = unanswered(groups.iter().flat_map(|(_, runs)| runs)) {
+        note += &format!(" The figure {unanswered}.");
+    }
     Ok(figure("How long clients wait for answers", note, vec![panel]))
 }

@@ -3,14 +3,12 @@
 use super::availability::Availability;
 use super::{Figure, availability, convergence, latency};
 use crate::plan::Plan;
-use crate::report::fault_totals::ends_another_fault;
+use crate::report::access::OperationCounts;
 use crate::report::text::curve;
-use crate::run::sides::applied_faults;
+use crate::run::fault_periods::{FaultPeriods, fault_periods};
 use crate::run::{RunReport, latencies};
 use crate::statistics::Latencies;
-use quorate_engine::fault::Fault;
-use quorate_engine::id::NodeSet;
-use quorate_engine::outcome::{Digest, Outcome};
+use quorate_engine::outcome::Digest;
 use quorate_engine::time::{Nanos, Time};
 
 #[derive(Clone, PartialEq, Debug)]
@@ -23,15 +21,14 @@ pub struct RunData {
     /// The time from the last update until all replicas agreed and stayed in agreement.
     pub(super) convergence_time: Option<Nanos>,
     pub(super) latencies: Latencies,
+    /// The number of operations that `latencies` omits.
+    pub(super) unanswered_count: u64,
     pub(super) availability: Availability,
     pub(super) faults: FaultPeriods,
 }
 
 /// The name and the runs of one line in a figure. The name is empty if the figure has only one group.
 pub type RunGroup = (String, Vec<RunData>);
-
-/// For each kind of fault, the periods in which it was active.
-pub(super) type FaultPeriods = Vec<(&'static str, Vec<(Time, Time)>)>;
 
 /// The progress of one update through the replicas.
 #[derive(Clone, PartialEq, Debug)]
@@ -71,6 +68,7 @@ impl RunData {
             has_replicated_state: convergence.replicated,
             convergence_time: convergence.time,
             latencies: latencies(outcome),
+            unanswered_count: OperationCounts::of(&outcome.operations).unknown,
             availability: Availability::of(outcome, report.plan.duration),
             faults: fault_periods(outcome, report.plan.nodes),
         }
@@ -111,93 +109,4 @@ pub fn default_kind(plan: &Plan, runs: &[RunData]) -> FigureKind {
         _ => None,
     });
     expected_kind.unwrap_or(if has_gradual_spread || answered_max == 0 { FigureKind::Convergence } else { FigureKind::Latency })
-}
-
-struct ActiveFaults {
-    kind: &'static str,
-    since: Time,
-    /// The affected nodes. This is empty for partitions and degradations, which are tracked by ID in `fault_ids` instead.
-    nodes: NodeSet,
-    fault_ids: Vec<u32>,
-}
-
-/// Returns the active periods of each kind of fault, with the kinds in order of first appearance.
-fn fault_periods(outcome: &Outcome, nodes: u32) -> FaultPeriods {
-    let mut periods = FaultPeriods::new();
-    let mut active: Vec<ActiveFaults> = Vec::new();
-    for (at, fault) in &applied_faults(nodes, outcome, |_| true) {
-        let fault_id = match fault {
-            Fault::Partition(fault_id, _) | Fault::Heal(fault_id) | Fault::Degrade(fault_id, _) | Fault::Mend(fault_id) => {
-                Some(*fault_id)
-            }
-            _ => None,
-        };
-        let affected = fault.affected_nodes().cloned().unwrap_or_default();
-        if let Some(kind) = ended_kind(fault) {
-            let Some(index) = active.iter().position(|faults| faults.kind == kind) else { continue };
-            active[index].nodes = active[index].nodes.without(&affected);
-            active[index].fault_ids.retain(|other| Some(*other) != fault_id);
-            if active[index].nodes.is_empty() && active[index].fault_ids.is_empty() {
-                add_period(&mut periods, kind, active.remove(index).since, *at);
-            }
-            continue;
-        }
-        add_period(&mut periods, fault.name(), *at, *at);
-        if !is_persistent(fault) {
-            continue;
-        }
-        let index = active.iter().position(|faults| faults.kind == fault.name()).unwrap_or_else(|| {
-            active.push(ActiveFaults { kind: fault.name(), since: *at, nodes: NodeSet::default(), fault_ids: Vec::new() });
-            active.len() - 1
-        });
-        active[index].nodes = active[index].nodes.union(&affected);
-        active[index].fault_ids.extend(fault_id);
-    }
-    active.iter().for_each(|faults| add_period(&mut periods, faults.kind, faults.since, outcome.ended));
-    periods
-}
-
-/// Adds a period, merging it into the previous period of the same kind if they overlap.
-fn add_period(periods: &mut FaultPeriods, kind: &'static str, from: Time, to: Time) {
-    let Some((_, existing)) = periods.iter_mut().find(|(name, _)| *name == kind) else {
-        return periods.push((kind, vec![(from, to)]));
-    };
-    match existing.last_mut() {
-        Some(last) if from <= last.1 => last.1 = last.1.max(to),
-        _ => existing.push((from, to)),
-    }
-}
-
-/// Whether the fault stays active until another event ends it.
-fn is_persistent(fault: &Fault) -> bool {
-    matches!(
-        fault,
-        Fault::Partition(..)
-            | Fault::Crash(..)
-            | Fault::Pause(_)
-            | Fault::Leave(_)
-            | Fault::Slow(..)
-            | Fault::Degrade(..)
-            | Fault::SlowDisk(..)
-            | Fault::FullDisk(_)
-            | Fault::Byzantine(..)
-            | Fault::Drift(..)
-    )
-}
-
-/// If `fault` is a repair, such as a restart, returns the name of the kind of fault that it ends.
-fn ended_kind(fault: &Fault) -> Option<&'static str> {
-    Some(match fault {
-        Fault::Join(_) => "leave",
-        fault if !ends_another_fault(fault) => return None,
-        Fault::Heal(_) => "partition",
-        Fault::Restart(_) => "crash",
-        Fault::Resume(_) => "pause",
-        Fault::Mend(_) => "degrade",
-        Fault::RoomOnDisk(_) => "full-disk",
-        Fault::Honest(_) => "byzantine",
-        Fault::UsualDrift(_) => "drift",
-        // The remaining repairs, such as the end of a slowdown, have the same name as the fault that they end.
-        other => other.name(),
-    })
 }

@@ -4,7 +4,7 @@
 use super::check_tally::CheckTallies;
 use super::columns::{Column, ColumnStore, MetricColumn, SpillFile};
 use super::multi_run::{combined_digest_of, overall_verdict, summarise_values};
-use super::{MultiRunReport, OperationLatencies, SeedResult};
+use super::{MultiRunReport, OperationLatencies, SeedResult, add_latency_remarks};
 use crate::expect::{ExpectationTally, StoppingRule};
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
@@ -104,7 +104,7 @@ impl<'p> RunAccumulator<'p> {
         let checks = self.checks.summaries();
         let (verdict, first_failed_seed) = overall_verdict(plan, |index| first_seed + index as u64, &expectations, &checks);
         let mut summaries = self.metrics.iter().map(|(name, unit, column)| summarise_values(column.iter(store), name, *unit));
-        MultiRunReport {
+        let mut report = MultiRunReport {
             plan,
             seeds,
             first_seed,
@@ -116,6 +116,8 @@ impl<'p> RunAccumulator<'p> {
             slices: summaries.collect(),
             operations: OperationLatencies::of(latencies),
             first_failed_seed,
-        }
+        };
+        add_latency_remarks(plan, report.unanswered(), &mut report.expectations);
+        report
     }
 }

@@ -1,5 +1,6 @@
 //! Computes the common metrics of a run from its outcome. A test ensures that every metric in [`crate::metrics`] is computed.
 
+use super::goodput::goodput;
 use super::service::ServiceTimeline;
 use super::sides::Sides;
 use crate::expect::{MetricRef, MetricSource};
@@ -11,17 +12,19 @@ use quorate_engine::actor::MessagePurpose;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::ledger::MessageCounts;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
+use quorate_engine::setup::Setup;
 use quorate_engine::time::{Time, seconds};
 use quorate_engine::workload::Access;
 
 /// Computes every metric, in the order of [`metrics::for_protocol`]. `protocol_metrics` holds the protocol's own values.
 pub(super) fn metrics(
     plan: &Plan,
+    setup: &Setup,
     outcome: &Outcome,
     protocol_metrics: &[(&'static str, f64)],
 ) -> Vec<(&'static str, Option<f64>)> {
     let protocol_metric = |name: &str| protocol_metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value);
-    let inputs = SharedInputs::new(plan, outcome);
+    let inputs = SharedInputs::new(plan, setup, outcome);
     let measure =
         |name| common_metric(name, outcome, &inputs).unwrap_or_else(|| protocol_metric(name)).filter(|value| !value.is_nan());
     metrics::for_protocol(plan.protocol.0).map(|metric| (metric.name, measure(metric.name))).collect()
@@ -36,10 +39,11 @@ struct SharedInputs {
     all_operations: ServiceTimeline,
     reads: ServiceTimeline,
     writes: ServiceTimeline,
+    goodput: Option<f64>,
 }
 
 impl SharedInputs {
-    fn new(plan: &Plan, outcome: &Outcome) -> SharedInputs {
+    fn new(plan: &Plan, setup: &Setup, outcome: &Outcome) -> SharedInputs {
         let service_of = |access| ServiceTimeline::new(operations(plan, outcome, access), outcome.ended);
         SharedInputs {
             messages: outcome.ledger.between_replicas(),
@@ -48,13 +52,14 @@ impl SharedInputs {
             all_operations: ServiceTimeline::new(outcome.operations.iter(), outcome.ended),
             reads: service_of(Access::Read),
             writes: service_of(Access::Write),
+            goodput: goodput(plan, setup, outcome),
         }
     }
 }
 
 /// Computes a common or leader metric. Returns `None` for any other name, and `Some(None)` if this run has no value.
 fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option<Option<f64>> {
-    let SharedInputs { messages, sides, fault_times, all_operations: all, reads, writes } = inputs;
+    let SharedInputs { messages, sides, fault_times, all_operations: all, reads, writes, goodput } = inputs;
     let convergence = &outcome.convergence;
     // Without replicated state, convergence is undefined.
     let replicated = convergence.replicated.then_some(convergence);
@@ -109,6 +114,7 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option
         "ops.throughput" => {
             (outcome.ended.0 > 0).then(|| count_with_status(outcome, OperationStatus::Ok) as f64 / outcome.ended.seconds())
         }
+        "ops.goodput" => *goodput,
         "availability" => all.availability(),
         "reads.availability" => reads.availability(),
         "writes.availability" => writes.availability(),

@@ -8,16 +8,23 @@
 #![warn(missing_docs)]
 
 mod accumulator;
+mod answered;
 mod check_tally;
 mod columns;
+mod expected_checks;
+pub(crate) mod fault_periods;
+mod goodput;
 mod measure;
 mod multi_run;
 mod sequential;
 mod service;
 #[allow(missing_docs, reason = "internal to reports; not public API")]
 pub mod sides;
+mod too_short;
+mod unanswered;
 
 pub use accumulator::RunAccumulator;
+pub(crate) use answered::ANSWERED;
 pub use check_tally::CheckSummary;
 pub(crate) use check_tally::summarise_checks;
 pub use columns::SpillFile;
@@ -25,13 +32,14 @@ pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs};
 pub use sequential::{SequentialRuns, StoppingTest};
+pub(crate) use too_short::is_too_short;
+pub use unanswered::Unanswered;
 
 use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::plan::Plan;
 use crate::statistics::Latencies;
 use quorate_check::Verdict;
 use quorate_check::history::History;
-use quorate_engine::convergence::ConvergenceOutcome;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
 use quorate_engine::setup::Setup;
@@ -169,8 +177,15 @@ pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(
 /// Adds the verdicts on the expectations, and the overall verdict.
 fn add_verdicts<'p>(plan: &'p Plan, mut run: RunReport<'p>) -> RunReport<'p> {
     run.expectations = plan.expectations.iter().map(|expectation| expectation.judge_one(&run)).collect();
+    add_latency_remarks(plan, run.unanswered(), &mut run.expectations);
     run.verdict = run.combined_verdict(run.expectations.iter().map(|result| result.standing));
     run
+}
+
+/// Adds a large share of unanswered operations to the verdict of each expectation on a latency.
+fn add_latency_remarks(plan: &Plan, unanswered: Option<Unanswered>, verdicts: &mut [ExpectationVerdict]) {
+    let Some(unanswered) = unanswered else { return };
+    plan.expectations.iter().zip(verdicts).for_each(|(expectation, verdict)| unanswered.add_remark(&expectation.claim, verdict));
 }
 
 /// Runs one seed and computes its metrics, but does not judge expectations. `run` is the protocol's entry point.
@@ -185,13 +200,10 @@ fn measure_run(
     setup.verify = verify == Verify::Always || has_expectation_on(plan, "verified");
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
-    let report = run_protocol(plan, || run(&job))?;
+    let mut report = run_with_checks(plan, &job, run)?;
+    too_short::withdraw_premature_violations(plan, &job, &mut report);
     let history = report.history.map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
-    let mut checks = report.checks;
-    if has_expectation_on(plan, "converges") && !checks.iter().any(|check| check.name == "converges") {
-        checks.push(Check { name: "converges", verdict: judge_convergence(&report.outcome.convergence) });
-    }
-    let metrics = measure::metrics(plan, &report.outcome, &report.metrics);
+    let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics);
     let message_count = |metric: &MetricRef| (metric.name.clone(), measure::message_count(&report.outcome, metric));
     let slices = plan.slices.iter().map(message_count).collect();
     Ok(RunReport {
@@ -199,13 +211,24 @@ fn measure_run(
         seed,
         verdict: VerdictStatus::Held,
         expectations: Vec::new(),
-        checks,
+        checks: report.checks,
         metrics,
         slices,
         outcome: report.outcome,
         evidence: report.evidence,
         history,
     })
+}
+
+/// Runs a job, and judges the protocol's own checks and those that the scenario expects.
+fn run_with_checks(
+    plan: &Plan,
+    job: &Job<'_>,
+    run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
+) -> Result<Report, RunFailure> {
+    let mut report = run_protocol(plan, || run(job))?;
+    expected_checks::judge(plan, job, &mut report);
+    Ok(report)
 }
 
 /// Runs one seed and returns only the engine's outcome.
@@ -255,6 +278,11 @@ impl RunReport<'_> {
     /// Combines the verdicts on the checks with those on the expectations.
     fn combined_verdict(&self, expectation_statuses: impl Iterator<Item = VerdictStatus>) -> VerdictStatus {
         combine_statuses(expectation_statuses.chain(self.checks.iter().map(|check| status_of_check(&check.verdict))))
+    }
+
+    /// The operations that the latencies omit, if their share is large.
+    pub fn unanswered(&self) -> Option<Unanswered> {
+        Unanswered::of_runs(std::slice::from_ref(self))
     }
 
     /// The checks and expectations that failed, as (name, evidence).
@@ -343,22 +371,6 @@ pub(crate) fn status_of_check(verdict: &Verdict) -> VerdictStatus {
 /// Returns the worst of the statuses, or `Held` if there are none.
 fn combine_statuses(statuses: impl Iterator<Item = VerdictStatus>) -> VerdictStatus {
     statuses.max().unwrap_or(VerdictStatus::Held)
-}
-
-/// Evaluates `converges` for a protocol that does not guarantee convergence and therefore has no such check of its own.
-fn judge_convergence(convergence: &ConvergenceOutcome) -> Verdict {
-    if !convergence.replicated {
-        return Verdict::Unknown("the protocol publishes no replicated state".to_string());
-    }
-    let has_converged = convergence.since.is_some();
-    if has_converged {
-        return Verdict::Ok;
-    }
-    let ConvergenceOutcome { states, live, missing, lost, .. } = convergence;
-    Verdict::Violation(format!(
-        "at the end, {live} live replicas are in {states} different states; {missing} acknowledged updates have not reached \
-         all of them, and {lost} were overwritten by older ones"
-    ))
 }
 
 /// Calls into the protocol and converts a panic to an error, so that the report can name the seed.

@@ -1,6 +1,6 @@
 //! Combines the results of many seeds into one report.
 
-use super::{CheckSummary, RunAccumulator, SeedResult, combine_statuses};
+use super::{CheckSummary, RunAccumulator, SeedResult, Unanswered, combine_statuses};
 use crate::expect::{Claim, ExpectationVerdict, StoppingRule, VerdictStatus};
 use crate::metrics::{self, Unit, is_censored};
 use crate::plan::Plan;
@@ -35,6 +35,16 @@ pub struct MultiRunReport<'p> {
     pub operations: Option<OperationLatencies>,
     /// The lowest seed whose run violates a check or an expectation that failed overall.
     pub first_failed_seed: Option<u64>,
+}
+
+impl MultiRunReport<'_> {
+    /// The operations of all runs that the latencies omit, if their share is large.
+    pub fn unanswered(&self) -> Option<Unanswered> {
+        let summary = |name: &str| self.metrics.iter().find(|(metric, _)| *metric == name)?.1.as_ref();
+        Unanswered::from_totals(
+            Unanswered::METRICS.map(|name| summary(name).map_or(0.0, |summary| summary.mean * summary.count as f64)),
+        )
+    }
 }
 
 /// The latencies of the operations of all runs, pooled, in seconds.

@@ -6,6 +6,7 @@ use super::summary::{MetricSummary, PointSummary};
 use crate::report::json::unit_name;
 use crate::report::text::numbers::{format_count, format_value};
 use crate::report::{escape, html};
+use crate::run::Unanswered;
 use crate::statistics::Interval;
 
 /// Formats one CSV line per point and metric. Missing values and unbounded interval ends become empty cells.
@@ -105,7 +106,14 @@ impl<'m> Table<'m> {
             row.push(format_cell(summary.max));
             row
         };
-        Some(Table::new(manifest, &column.name, &["runs", "mean", "stddev", "min", "p50", "p90", "p99", "max"], points, row))
+        let mut table =
+            Table::new(manifest, &column.name, &["runs", "mean", "stddev", "min", "p50", "p90", "p99", "max"], points, row);
+        let unanswered = |point| Unanswered::of_point(manifest, point).map(Unanswered::percentage);
+        if Unanswered::affects(&column.name) && points.iter().any(|point| unanswered(point).is_some()) {
+            table.header.push("unanswered, not included".to_string());
+            table.rows.iter_mut().zip(points).for_each(|(row, point)| row.push(unanswered(point).unwrap_or_default()));
+        }
+        Some(table)
     }
 
     fn to_markdown(&self) -> String {

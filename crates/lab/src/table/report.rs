@@ -9,7 +9,7 @@ use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKi
 use crate::expect::{VerdictStatus, in_unit};
 use crate::metrics::Unit;
 use crate::report::text::numbers::format_count;
-use crate::run::{CheckSummary, SeedResult, digest_of_runs, summarise_checks};
+use crate::run::{CheckSummary, SeedResult, Unanswered, digest_of_runs, summarise_checks};
 use crate::statistics::Interval;
 use quorate_engine::outcome::Digest;
 
@@ -205,6 +205,9 @@ fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedVa
     let base_cell = provenance_cell(scenario, runs);
     let mut notes = base_cell.notes;
     notes.extend(describe_missing_values(&estimate, runs.len()));
+    notes.extend(
+        Unanswered::of_runs(runs).filter(|_| cell.measure.is_latency()).map(|unanswered| format!("the latency {unanswered}")),
+    );
     let verdict = compare(cell, &estimate);
     if verdict == Some(CellVerdict::Undecided) {
         let (ran, wanted) = (format_count(cell.runs.seeds.into()), format_count(cell.runs.seeds_in_file.into()));

@@ -256,9 +256,16 @@ fn check_money_conserved<A: CommitActor>(run: &RunView<'_, A>, undecided_writer_
         let subject = if undecided_writer_count == 1 { "part of a transaction is" } else { "parts of transactions are" };
         return Verdict::NotJudged(format!("{undecided_writer_count} {subject} undecided and may still change balances"));
     }
-    if costs.wrong_guess_count > 0 {
-        return Verdict::NotJudged(format!("heuristic decisions were wrong ({WRONG_HEURISTICS} = {})", costs.wrong_guess_count));
+    let verdict = check_balances(run);
+    match costs.wrong_guess_count {
+        0 => verdict,
+        count => {
+            quorate::judge::not_promised(&verdict, &format!("heuristic decisions were wrong ({WRONG_HEURISTICS} = {count})"))
+        }
     }
+}
+
+fn check_balances<A: CommitActor>(run: &RunView<'_, A>) -> Verdict {
     let balance_change: i64 = run.replicas.iter().flatten().map(|node| node.store().balance_change()).sum();
     if balance_change == 0 {
         return Verdict::Ok;

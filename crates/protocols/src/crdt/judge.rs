@@ -15,6 +15,7 @@ use super::types::sets::{ElementUpdate, TombstoneOperation, TwoPhaseOperation};
 use super::types::{Clock, Crdt, CrdtConfig, Dot, Origin, Request, Value, VersionVector, Winner};
 use crate::harness::RunView;
 use crate::registry::{CheckInfo, Report};
+use crate::replication::judge::not_promised;
 use disk_loss::was_disk_destroyed;
 use quorate_check::Verdict;
 use quorate_check::visibility::{self, Event, EventKind, Observation, Specification, TypeValue};
@@ -156,13 +157,19 @@ pub(super) const NO_LOST_UPDATE_CHECK: CheckInfo =
 
 pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     let config = &run.options.config;
+    let verdict = find_lost_update(run);
     if config.winner == Winner::First {
-        return Verdict::NotJudged("first-writer-wins keeps the first write, even if a causally later one exists".to_string());
+        return not_promised(&verdict, "first-writer-wins keeps the first write, even if a causally later one exists");
     }
-    // Wall clocks may lose updates, so skip the check. Exception: a planted mistake (any variant but "right") must be caught.
+    // Wall clocks may lose updates, so excuse a violation. Exception: a planted mistake (any variant but "right") must be caught.
     if config.clock == Clock::Wall && run.job.variant == "right" {
-        return Verdict::NotJudged("wall-clock timestamps do not respect causality".to_string());
+        return not_promised(&verdict, "wall-clock timestamps do not respect causality");
     }
+    verdict
+}
+
+fn find_lost_update(run: &RunView<'_, Replica>) -> Verdict {
+    let config = &run.options.config;
     let events = collect_events(run);
     for (node, replica) in run.live() {
         let is_visible = |event: &&Event| {

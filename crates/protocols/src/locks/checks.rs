@@ -83,7 +83,7 @@ fn verdict_for(violation: Option<Finding>, broken_assumption: Option<Finding>) -
     match (violation, broken_assumption) {
         (None, _) => Verdict::Ok,
         (Some((at, evidence)), Some((since, reason))) if since <= at => {
-            Verdict::NotJudged(format!("violated, but not promised because {reason}: {evidence}"))
+            quorate::judge::not_promised(&Verdict::Violation(evidence), &reason)
         }
         (Some((_, evidence)), _) => Verdict::Violation(evidence),
     }

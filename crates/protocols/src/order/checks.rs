@@ -244,7 +244,7 @@ pub(crate) fn add_to_report<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
     if !guarantees.forbids_duplicates {
         let check = report.checks.iter_mut().find(|check| check.name == NO_DUPLICATION);
         let check = check.expect("the monitor always reports no-duplication");
-        check.verdict = Verdict::NotJudged("the protocol may deliver duplicates".to_string());
+        check.verdict = quorate::judge::not_promised(&check.verdict, "the protocol may deliver duplicates");
     }
     if guarantees.order == Order::Any {
         report.checks.retain(|check| check.name != ORDERED);

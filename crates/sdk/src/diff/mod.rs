@@ -8,6 +8,7 @@ use crate::output::{CliError, Status, print_as};
 use quorate_harness::registry::Registry;
 use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
 use quorate_lab::metrics;
+use quorate_lab::run::Unanswered;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use stored_result::{Row, StoredResult};
@@ -26,6 +27,8 @@ struct PointComparison {
     /// The first seed that passed in the old result and failed in the new one.
     first_regressed_seed: Option<u64>,
     metrics: Vec<MetricComparison>,
+    /// The operations that the compared latencies omit, in the old and in the new result.
+    unanswered: [Option<Unanswered>; 2],
 }
 
 /// Compares two results. The command fails if a metric became worse by more than the margin.
@@ -87,7 +90,13 @@ fn compare_point(
     }
     let row_pairs = || pairs.iter().map(|(old_index, new_index)| (&old_rows[*old_index], &new_rows[*new_index]));
     let has_passed = |row: &Row| row.verdict != "failed";
+    let mut unanswered = [None, None];
+    if names.iter().any(|name| Unanswered::affects(name)) {
+        let (old_indices, new_indices): (Vec<usize>, Vec<usize>) = pairs.iter().copied().unzip();
+        unanswered = [before.unanswered(settings, &old_indices)?, after.unanswered(settings, &new_indices)?];
+    }
     Ok(PointComparison {
+        unanswered,
         settings: settings.to_string(),
         pairs: pairs.len() as u64,
         identical: row_pairs().filter(|(old, new)| old.digest == new.digest).count() as u64,
@@ -141,6 +150,9 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         if let Some(seed) = point.first_regressed_seed {
             text += &format!("  seed {seed} is the first that passed before and fails now\n");
         }
+        for (side, unanswered) in ["before", "now"].into_iter().zip(point.unanswered) {
+            text.extend(unanswered.map(|unanswered| format!("  each latency {side} {unanswered}\n")));
+        }
         let is_listed = |finding: &Finding| !matches!(finding, Finding::NotSignificant | Finding::Identical);
         for finding in FINDINGS_BY_SEVERITY.into_iter().filter(is_listed) {
             for metric in point.metrics.iter().filter(|metric| metric.finding == finding) {
@@ -172,6 +184,8 @@ fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
             "pairs": point.pairs,
             "identical": point.identical,
             "first_broken_seed": point.first_regressed_seed,
+            "unanswered_before": point.unanswered[0].map(Unanswered::share),
+            "unanswered_after": point.unanswered[1].map(Unanswered::share),
             "metrics": point.metrics.iter().map(MetricComparison::to_json).collect::<Vec<_>>(),
         })
     };

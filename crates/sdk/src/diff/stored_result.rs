@@ -6,6 +6,7 @@ use crate::sweep::{
     read::{Reader, Results},
     varied_set_args,
 };
+use quorate_lab::run::Unanswered;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -88,6 +89,16 @@ impl StoredResult {
                 Ok(rows)
             }
         }
+    }
+
+    /// The unanswered operations of the runs with these indices, if their share is large.
+    pub(super) fn unanswered(&self, point: &str, indices: &[usize]) -> Result<Option<Unanswered>, CliError> {
+        if !Unanswered::METRICS.iter().all(|name| self.columns().iter().any(|column| column == name)) {
+            return Ok(None);
+        }
+        let total = |name| self.column(point, name).map(|values| indices.iter().filter_map(|index| values[*index]).sum());
+        let [unknown, ok, refused] = Unanswered::METRICS.map(total);
+        Ok(Unanswered::from_totals([unknown?, ok?, refused?]))
     }
 
     /// The values of a metric, in the order of the runs.

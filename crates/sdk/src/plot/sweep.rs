@@ -78,7 +78,19 @@ pub(crate) fn draw_summaries(results: &Results, figure: &SweepFigure) -> Result<
         progress.inc(1);
     }
     progress.finish_and_clear();
-    Ok(figure.figure(&summaries))
+    let mut drawn = figure.figure(&summaries);
+    figure.note_unanswered(&mut drawn, &results.manifest, |point, column| column_total(results, point, column))?;
+    Ok(drawn)
+}
+
+/// Sums a column over the runs of one point.
+fn column_total(results: &Results, point: u64, column: usize) -> Result<f64, CliError> {
+    let (rows, mut reader, mut total) = (results.manifest.rows_of(point), results.reader(vec![column]), 0.0);
+    reader.seek(rows.start);
+    while let Some(block) = reader.values(rows.end)? {
+        total += block.into_iter().flatten().flatten().sum::<f64>();
+    }
+    Ok(total)
 }
 
 /// Summarises the plotted metric at one point.

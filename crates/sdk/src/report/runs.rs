@@ -116,7 +116,11 @@ pub(crate) fn page(
     above += &figures_html(&figures);
     let mut below = String::new();
     if report.seeds > 1 {
-        let reason = if failing_seed.is_some() { "which fails" } else { "the first one" };
+        let reason = match cases.iter().find(|case| case.seed.is_some()).map(|case| case.standing) {
+            Some(VerdictStatus::Failed) => "which fails",
+            Some(VerdictStatus::Undecided) => "the worst for an undecided expectation",
+            _ => "the first one",
+        };
         above +=
             &format!("<section id=\"of\"><p>The sections below describe the run with seed {seed}, {reason}.</p></section>\n");
         below += &Section { heading: "Metrics of all seeds", ..report.metrics() }.to_html();

@@ -126,6 +126,7 @@ impl MultiRunReport<'_> {
         // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
         let mut section = Section { heading: "Metrics", parts: vec![Part::Table(rows), Part::Rows(message_count_rows)] };
         section.parts.extend(self.operations.as_ref().map(latency_paragraph));
+        self.unanswered().into_iter().for_each(|unanswered| section.add_text(format!("each latency {unanswered}")));
         if !footnotes.is_empty() {
             section.add_text(footnotes.join("; "));
         }

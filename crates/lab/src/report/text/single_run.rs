@@ -13,7 +13,7 @@ use crate::report::escape::one_line;
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::{Part, Section};
 use crate::run::sides::Sides;
-use crate::run::{RunReport, answered_operations, status_of_check, summarise_latencies};
+use crate::run::{RunReport, answered_operations, is_too_short, status_of_check, summarise_latencies};
 use quorate_check::Verdict;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::format_duration;
@@ -100,8 +100,8 @@ impl RunReport<'_> {
             ));
         } else {
             section.add_text(format!(
-                "never{}: {live_replicas} ended in {}; {} missing on some replica, {} overwritten by older ones{gone}",
-                self.no_guarantee_note(),
+                "{}: {live_replicas} ended in {}; {} missing on some replica, {} overwritten by older ones{gone}",
+                self.describe_non_convergence(),
                 count_with_noun(convergence.states.into(), "state"),
                 count_updates(convergence.missing),
                 format_count(convergence.lost.into()),
@@ -118,11 +118,12 @@ impl RunReport<'_> {
         section
     }
 
-    /// Returns the clause to append to "never converged" if the protocol does not guarantee convergence.
-    pub(super) fn no_guarantee_note(&self) -> &'static str {
+    /// Answers "when did the replicas converge?" for a run in which they did not.
+    pub(super) fn describe_non_convergence(&self) -> &'static str {
         match self.check("converges") {
-            None | Some(Verdict::NotJudged(_)) => ", which the protocol does not promise",
-            Some(_) => "",
+            None | Some(Verdict::NotJudged(_)) => "never, which the protocol does not promise",
+            Some(verdict) if is_too_short(verdict) => "not yet, because the run is too short",
+            Some(_) => "never",
         }
     }
 
@@ -148,7 +149,8 @@ impl RunReport<'_> {
             let [mean, p50, p99, max] = [latency.mean, latency.p50, latency.p99, latency.max].map(numbers::format_seconds);
             let delays = answered_operations(&self.outcome).map(|operation| u64::from(operation.delays)).max().unwrap_or(0);
             let delays = count_with_noun(delays, "message delay");
-            section.add_text(format!("latency: mean {mean}, p50 {p50}, p99 {p99}, max {max}; at most {delays}"));
+            let omitted = self.unanswered().map_or_else(String::new, |unanswered| format!("; {unanswered}"));
+            section.add_text(format!("latency: mean {mean}, p50 {p50}, p99 {p99}, max {max}; at most {delays}{omitted}"));
         }
         let sides = Sides::of(self.plan.nodes, &self.outcome);
         let had_disruption =
@@ -206,7 +208,9 @@ impl RunReport<'_> {
         // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
         let counts = self.plan.slices.iter().zip(&self.slices);
         let count_rows: Vec<Vec<String>> = counts.map(|(count, (name, value))| row(name, *value, count.unit)).collect();
-        Section { heading: "Metrics", parts: vec![Part::Rows(rows), Part::Rows(count_rows)] }
+        let mut section = Section { heading: "Metrics", parts: vec![Part::Rows(rows), Part::Rows(count_rows)] };
+        self.unanswered().into_iter().for_each(|unanswered| section.add_text(format!("each latency {unanswered}")));
+        section
     }
 }
 

@@ -8,7 +8,7 @@ use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, RunResul
 use crate::plan::Plan;
 use crate::report::access::OperationCounts;
 use crate::report::escape::{escape_hidden, one_line};
-use crate::run::{CheckSummary, MultiRunReport, RunReport, status_of_check};
+use crate::run::{CheckSummary, MultiRunReport, RunReport, Unanswered, status_of_check};
 use crate::statistics::Summary;
 use numbers::{count_with_noun, format_count, format_nanos};
 use quorate_engine::fault::Fault;
@@ -41,7 +41,7 @@ pub struct Overview {
     pub reason: String,
     /// The evidence of the failures, as indented lines. Empty if there is none.
     pub evidence: String,
-    /// One `(label, sentence)` pair each for the protocol, convergence, operations and faults.
+    /// One `(label, sentence)` pair each for the protocol, convergence, operations, omissions from the latency, and faults.
     pub facts: Vec<(&'static str, String)>,
     /// The most informative metrics. For several runs, the values are medians.
     pub metrics: Vec<KeyMetric>,
@@ -71,7 +71,7 @@ impl RunReport<'_> {
     /// Collects the content of the short report without laying it out.
     pub fn overview(&self) -> Overview {
         let findings = self.findings();
-        let reason = describe_findings(&findings)
+        let reason = describe_findings(&findings, self.verdict)
             .unwrap_or_else(|| describe_held(self.plan, 1, &describe_held_counts(&self.expectations, &self.check_results())));
         let mut facts = vec![("Protocol", describe_protocol(self.plan))];
         // If `converges` failed, its evidence already describes the replicas' states in more detail.
@@ -83,9 +83,10 @@ impl RunReport<'_> {
         if counts.total > 1 || counts.ok < counts.total {
             facts.push(("Operations", super::availability::operation_counts(&counts)));
         }
+        facts.extend(self.unanswered().filter(|_| counts.ok + counts.refused > 0).map(latency_fact));
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         let metrics = key_metrics(self.plan, shown_elsewhere, |name| self.metric(name));
-        Overview { reason, evidence: describe_evidence(&findings), facts, metrics }
+        Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
     }
 
     /// Returns the causes of the verdict in this order: checks other than `converges`, then `converges`, then expectations.
@@ -115,11 +116,11 @@ impl RunReport<'_> {
         let last_update = convergence.last_update.filter(|_| convergence.replicated)?;
         let live_replicas = count_with_noun(convergence.live.into(), "live replica");
         let (Some(time), true) = (convergence.time, convergence.since.is_some()) else {
-            let guarantee_note = self.no_guarantee_note();
+            let never = self.describe_non_convergence();
             let missing = count_with_noun(convergence.missing.into(), "acknowledged update");
             return Some(match convergence.states {
-                0 | 1 => format!("never{guarantee_note}: {live_replicas} ended without {missing}"),
-                states => format!("never{guarantee_note}: {live_replicas} ended in {states} different states"),
+                0 | 1 => format!("{never}: {live_replicas} ended without {missing}"),
+                states => format!("{never}: {live_replicas} ended in {states} different states"),
             });
         };
         let mut text = format!("{live_replicas} agreed {} after the last update", format_nanos(time));
@@ -178,7 +179,7 @@ impl MultiRunReport<'_> {
     /// Collects the content of the short report, except for the list of expectations.
     pub fn overview(&self) -> Overview {
         let findings = self.findings();
-        let reason = describe_findings(&findings).unwrap_or_else(|| {
+        let reason = describe_findings(&findings, self.verdict).unwrap_or_else(|| {
             describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results()))
         });
         let mut facts = vec![("Protocol", describe_protocol(self.plan))];
@@ -189,8 +190,9 @@ impl MultiRunReport<'_> {
             let bound = format!("failure probability below {percent}% each (95% confidence)");
             facts.push(("Checks", format!("{never_failed_count} never failed: {bound}")));
         }
+        facts.extend(self.operations.as_ref().and(self.unanswered()).map(latency_fact));
         let metrics = key_metrics(self.plan, &[], |name| self.summary_of(name).map(|summary| summary.p50));
-        Overview { reason, evidence: describe_evidence(&findings), facts, metrics }
+        Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
     }
 
     /// Looks up the statistics of a metric or of a filtered message count by name.
@@ -257,6 +259,10 @@ impl MultiRunReport<'_> {
     }
 }
 
+fn latency_fact(unanswered: Unanswered) -> (&'static str, String) {
+    ("Latency", unanswered.to_string())
+}
+
 /// Returns the verb phrase for a check or expectation that did not hold.
 fn describe_status(verdict: VerdictStatus) -> &'static str {
     match verdict {
@@ -281,16 +287,20 @@ fn expectation_finding(expectation: &Expectation, result: &ExpectationVerdict) -
 }
 
 /// Describes the first finding and counts the rest. Returns `None` if there are no findings.
-fn describe_findings(findings: &[Finding]) -> Option<String> {
+fn describe_findings(findings: &[Finding], verdict: VerdictStatus) -> Option<String> {
     let (first, others) = findings.split_first()?;
     Some(match others.len() {
         0 => first.problem.clone(),
-        count => format!("{}, and {}", first.problem, count_with_noun(count as u64, "more failure")),
+        count => format!("{}, and {}", first.problem, count_further(count, verdict)),
     })
 }
 
+fn count_further(count: usize, verdict: VerdictStatus) -> String {
+    count_with_noun(count as u64, if verdict == VerdictStatus::Undecided { "more undecided result" } else { "more failure" })
+}
+
 /// Formats the evidence: in detail for the first finding, briefly for the next few.
-fn describe_evidence(findings: &[Finding]) -> String {
+fn describe_evidence(findings: &[Finding], verdict: VerdictStatus) -> String {
     let Some((first, further_findings)) = findings.split_first() else { return String::new() };
     let mut text = String::new();
     if !first.evidence.is_empty() {
@@ -320,7 +330,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
     }
     match further_findings.len().saturating_sub(FURTHER_FAILURES_MAX) {
         0 => text,
-        more => text + &format!("  - and {}\n", count_with_noun(more as u64, "more failure")),
+        more => text + &format!("  - and {}\n", count_further(more, verdict)),
     }
 }
 
@@ -357,7 +367,7 @@ mod tests {
             problem: problem.to_string(),
             evidence: evidence.to_string(),
         };
-        assert_eq!(describe_evidence(&findings.iter().map(finding).collect::<Vec<_>>()), expected);
+        assert_eq!(describe_evidence(&findings.iter().map(finding).collect::<Vec<_>>(), VerdictStatus::Failed), expected);
     }
 
     #[test]

@@ -8,6 +8,7 @@ pub(super) use parse::{parse, unit_of};
 use crate::arithmetic;
 use crate::expect::{Expectation, MetricRef, MetricSource, RunResults, Scope, Statistic, VerdictStatus, in_unit};
 use crate::metrics::{self, Unit};
+use crate::run::Unanswered;
 use crate::statistics::{
     Interval, Latencies, Moments, PooledLatencies, Quantile, Support, mean, quantile_interval, sorted, standard_deviation,
     standard_error,
@@ -67,6 +68,11 @@ impl Measure {
             (_, Some(MetricRef { of: MetricSource::Metric(name), .. })) => vec![name],
             _ => Vec::new(),
         }
+    }
+
+    /// Whether the measure times only the operations that were answered.
+    pub(super) fn is_latency(&self) -> bool {
+        matches!(self.per_run, RunValue::PooledLatency(_)) || self.metric_names().into_iter().any(Unanswered::affects)
     }
 
     /// Returns the underlying metric, or `None` if the measure is an expression or a pooled quantile.

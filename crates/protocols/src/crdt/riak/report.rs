@@ -96,7 +96,10 @@ fn find_undecided_reason(run: &RunView<'_, RiakNode>, report: &Report) -> Option
     let vnodes_differ = run.live().any(|(_, node)| node.counters.keys().any(|key| !vnodes_agree(run, *key)));
     let quiet_period = report.outcome.ended.0.saturating_sub(last_activity.0);
     (vnodes_differ && quiet_period < CONVERGENCE_INTERVALS_MAX * run.options.anti_entropy_interval)
-        .then(|| "the vnodes were still converging when the run ended".to_string())
+        .then(|| {
+            let needed = Time(CONVERGENCE_INTERVALS_MAX * run.options.anti_entropy_interval);
+            format!("the run is too short: the vnodes were still converging; set duration at least {needed} beyond the last fault and the clients' \"until\"")
+        })
 }
 
 /// The live nodes in a key's preference list.

@@ -9,6 +9,7 @@ use crate::order::MessageId;
 use crate::order::checks::{self, AGREEMENT};
 use crate::order::costs::{self, MessageTimelines};
 use crate::registry::concat_arrays;
+use crate::replication::judge::not_promised;
 use quorate::prelude::*;
 use quorate_check::order::{Property, Scope};
 use serde_json::{Value, json};
@@ -38,7 +39,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         let liveness_checks = [CONVERGES.name, AGREEMENT, VALIDITY_CHECK.name];
         let reason = "links were configured as lossless, but messages were lost or nodes failed";
         for check in report.checks.iter_mut().filter(|check| liveness_checks.contains(&check.name)) {
-            check.verdict = Verdict::NotJudged(reason.to_string());
+            check.verdict = not_promised(&check.verdict, reason);
         }
     }
     let timelines = MessageTimelines::collect(run);

@@ -7,7 +7,7 @@ use super::options::Mode;
 use super::replica::Replica;
 use super::{FAILOVERS_METRIC, LOST_WRITES_METRIC};
 use crate::harness::RunView;
-use crate::registry::{Check, Report};
+use crate::registry::Report;
 use crate::replication::judge;
 use quorate_check::{Verdict, durable};
 use quorate_engine::{NodeId, OpId, Time};
@@ -54,13 +54,12 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
         let operation_ids: Vec<u32> = operations.iter().map(|operation| operation.0).collect();
         durable::lost_writes(&writes, &operation_ids).len()
     });
-    report.checks.push(match first_failover {
-        Some(end) => {
-            let reason = format!("asynchronous mode may lose writes in a failover; the first failover was at {end}");
-            Check { name: judge::NOTHING_LOST.name, verdict: Verdict::NotJudged(reason) }
-        }
-        None => judge::check_nothing_lost(&writes, surviving_operations.as_deref().map_err(Clone::clone)),
-    });
+    let mut nothing_lost = judge::check_nothing_lost(&writes, surviving_operations.as_deref().map_err(Clone::clone));
+    if let Some(end) = first_failover.filter(|_| nothing_lost.verdict != Verdict::Ok) {
+        let reason = format!("asynchronous mode may lose writes in a failover, and the first was at {end}");
+        nothing_lost.verdict = judge::not_promised(&nothing_lost.verdict, &reason);
+    }
+    report.checks.push(nothing_lost);
     report.metrics.push((FAILOVERS_METRIC, failovers().count() as f64));
     report.metrics.extend(lost_count.map(|count| (LOST_WRITES_METRIC, count as f64)));
     report.evidence = run.details_if_requested(|| evidence(run, report, &active_views, lost_count));
