@@ -103,12 +103,29 @@ fn a_run_that_is_too_short_names_the_settings_that_decide_it() {
         (&["protocol=or-set"], "nothing-lost"),
         (&["protocol=causal-broadcast"], "agreement"),
         (&["protocol=gossip", "duration=20ms", "workload.clients[0].at=0s"], "converges"),
-        (&["protocol=reliable-broadcast", "hosts.service=20ms"], "agreement"),
+        (&["protocol=gossip", "hosts.service=100ms"], "converges"),
         (&backlog, "termination"),
         (&["expect.all=answered"], "answered"),
         (&["expect.all=answered", "workload.clients[0].timeout=3s"], "answered"),
     ] {
         check_too_short(BUSY, settings, name);
+    }
+    // Retransmissions arrive faster than the hosts handle them, so the queues never drain.
+    let collapsed = run(BUSY, &["protocol=reliable-broadcast", "hosts.service=20ms"]);
+    assert_eq!(collapsed["verdict"], "undecided");
+    assert_contains(check(&collapsed, "agreement").1, &["a backlog remains", "lower the load"]);
+}
+
+#[test]
+fn a_bound_on_convergence_is_undecided_only_while_clients_send() {
+    for bound in ["convergence.time <= 1ms", "p50(convergence.time) <= 1ms", "updates.lost == 0"] {
+        for (until, status) in [("2s", 3), ("1990ms", 1)] {
+            let settings = [&format!("expect.soon={bound}"), &format!("workload.clients[0].until={until}"), "protocol=gossip"];
+            for seeds in ["1", "3"] {
+                let output = TestFolder::with("s.toml", BUSY).run(&args(&["run", "s.toml", "--seeds", seeds], &settings));
+                assert_eq!(output.status, status, "{settings:?}, {seeds} seeds: {}", output.stdout);
+            }
+        }
     }
 }
 
@@ -134,7 +151,8 @@ fn answered_covers_the_operations_after_the_last_fault() {
             "unknown",
             "no operation started after the last fault or repair at 5s",
         ),
-        (r#"faults=[{ at = "2s", crash = "all" }]"#, "unknown", "the fault \"crash\" lasts until the end"),
+        (r#"faults=[{ at = "2s", pause = "all" }]"#, "unknown", "the fault \"pause\" lasts until the end"),
+        (r#"faults=[{ at = "2s", crash = "all" }]"#, "unknown", "was refused"),
         ("hosts.service=100ms", "violation", "with a timeout of 1s"),
     ] {
         let report = run(BUSY, &[&stopping[..], &["protocol=gossip", setting]].concat());
@@ -166,10 +184,13 @@ fn an_expected_check_is_judged_even_if_the_protocol_does_not_promise_it() {
         let found = (report["verdict"].as_str().unwrap(), check(&report, "linearizable").0, check(&report, "nothing-lost").0);
         assert_eq!(found, (overall, verdict, verdict), "{settings:?}");
     }
-    for (scenario, name) in [("locks/failover", "mutual-exclusion"), ("crdt/clocks", "no-lost-update")] {
-        let verdict =
-            |settings: &[&str]| check(&common::json(&args(&["run", scenario, "--format", "json"], settings)), name).0.to_string();
-        assert_eq!([verdict(&[]), verdict(&[&format!("expect.it={name}")])], ["not-judged", "violation"], "{scenario}");
+    for (scenario, setting, name) in
+        [("locks/failover", "seed=1", "mutual-exclusion"), ("crdt/clocks", "protocol.lww-register.clock=wall", "no-lost-update")]
+    {
+        let verdict = |expect: &str| {
+            check(&common::json(&args(&["run", scenario, "--format", "json"], &[setting, expect])), name).0.to_string()
+        };
+        assert_eq!([verdict("expect={}"), verdict(&format!("expect.it={name}"))], ["not-judged", "violation"], "{scenario}");
     }
 }
 
@@ -222,12 +243,12 @@ fn a_latency_comes_with_a_large_share_of_unanswered_operations() {
         ("check s.toml --seeds 2 --all", None, two_runs, 1),
         (&format!("run s.toml --set {light} --full --out before"), None, "no answer", 0),
         ("diff before after", None, &format!("each latency now {one_run}"), 1),
-        ("report s.toml --seed 1 -o r.html", Some("r.html"), one_run, 3),
-        (&format!("plot s.toml --vary {loads} --kind latency -o l.svg"), Some("l.svg"), "(95 % unanswered)", 1),
+        ("report s.toml --seed 1 --out r.html", Some("r.html"), one_run, 3),
+        (&format!("plot s.toml --vary {loads} --kind latency --out l.svg"), Some("l.svg"), "(95 % unanswered)", 1),
         (&format!("sweep s.toml --vary {loads} --seeds 2 --out sweep"), Some("sweep/summary.md"), "| 95 % |", 4),
-        ("plot sweep -o s.svg", Some("s.svg"), "Latency excludes unanswered operations: 95 % at", 1),
+        ("plot sweep --out s.svg", Some("s.svg"), "Latency excludes unanswered operations: 95 % at", 1),
         ("table t.toml", None, one_run, 1),
-        ("plot t.toml -o t.svg", Some("t.svg"), "Latency excludes unanswered operations: 95 % in tail", 1),
+        ("plot t.toml --out t.svg", Some("t.svg"), "Latency excludes unanswered operations: 95 % in tail", 1),
     ] {
         let output = folder.run(&common::words(command));
         assert!(output.status <= 1, "{command}: {}", output.stderr);

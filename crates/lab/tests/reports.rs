@@ -199,13 +199,13 @@ fn many_faults_are_summarized_by_kind() {
 #[test]
 fn a_check_that_does_not_apply_is_reported_as_not_judged() {
     let text = include_str!("../../../scenarios/replication/primary-backup.toml");
-    let flags = ["protocol.primary-backup.mode=asynchronous"];
+    let flags = ["protocol.primary-backup.mode=asynchronous", "expect={}"];
     let plan = parse_scenario(text, &flags).unwrap_or_else(|errors| panic!("{errors}"));
     let report = run_seed(&plan, 1, Verify::IfExpected).unwrap();
     let check = |name: &str| report.checks.iter().find(|check| check.name == name).unwrap().verdict.clone();
     assert_eq!((check("linearizable").name(), check("nothing-lost").name()), ("not-judged", "not-judged"));
     let report_text = report.to_text(Style::Plain, "");
-    let not_judged = "  -     nothing-lost\n          not judged: asynchronous mode may lose writes";
+    let not_judged = "  -     nothing-lost\n          not judged: violated, but not promised because asynchronous mode";
     assert!(report_text.contains(not_judged), "{report_text}");
     let summary = summarise(&plan, &[report.brief()], StoppingRule::FixedSample).to_json();
     let nothing_lost = summary["checks"].as_array().unwrap().iter().find(|check| check["name"] == "nothing-lost").unwrap();

@@ -5,7 +5,8 @@
 //! expectation is undecided as long as the interval contains the bound. The statistic of a single run is that run's value.
 //!
 //! A run that lacks the metric counts as infinitely bad; for example, a run that never converges has no `convergence.time`.
-//! Likewise, a run in which the condition of a rate is undecided counts against the rate.
+//! Likewise, a run in which the condition of a rate is undecided counts against the rate. The exception is a run whose
+//! replicas were still converging because clients sent until its end: it leaves a bound on convergence undecided.
 
 use super::format::format_value;
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
@@ -57,8 +58,19 @@ impl Claim {
                 condition.judge_run(run).negated()
             }
             Claim::Compare(Comparison { subject: Subject::Rate(condition), .. }) => condition.judge_run(run),
+            Claim::Compare(_) if self.premature_reason(run).is_some() => VerdictStatus::Undecided,
             Claim::Compare(comparison) => VerdictStatus::from_bool(comparison.accepts(comparison.value_of(run))),
         }
+    }
+
+    /// The reason why a missed bound is no failure: the run ended before the metric had its final value.
+    fn premature_reason<'r>(&self, run: &'r impl RunResults) -> Option<&'r str> {
+        let Claim::Compare(comparison @ Comparison { subject: Subject::EachRun(metric) | Subject::Statistic(_, metric), .. }) =
+            self
+        else {
+            return None;
+        };
+        crate::run::premature_metric_reason(&metric.name, run).filter(|_| !comparison.accepts(comparison.value_of(run)))
     }
 
     /// If a single run cannot decide the claim, returns a noun phrase for the error message, such as "a rate".
@@ -74,6 +86,9 @@ impl Claim {
 
     /// Describes the value or evidence that a run produced for this claim.
     pub(super) fn describe_run(&self, run: &impl RunResults) -> String {
+        if let Some(reason) = self.premature_reason(run) {
+            return reason.to_string();
+        }
         match self {
             Claim::Check(name) => judge_check(name, run).1,
             Claim::Compare(comparison) => match &comparison.subject {

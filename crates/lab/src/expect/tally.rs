@@ -75,6 +75,10 @@ impl<'p> ExpectationTally<'p> {
             Subject::Operations(quantile) => comparison.judge_operations(*quantile, latencies, runs),
             Subject::Statistic(statistic, metric) => comparison.judge_statistic(*statistic, metric, values_of(metric), rule),
         };
+        // A statistic cannot fail only because of runs that were too short to have a value.
+        if estimate.standing == VerdictStatus::Failed && per_run.standing == VerdictStatus::Undecided {
+            return per_run;
+        }
         estimate.with_run_counts(ExpectationVerdict { worst: Some(worst), ..per_run })
     }
 

@@ -35,8 +35,8 @@ impl Unanswered<'_> {
 pub(super) fn judge(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Verdict {
     let last_fault = last_fault_time(job.setup, outcome);
     let period = last_fault.map_or_else(String::new, |time| format!(" after the last fault or repair at {time}"));
-    let started = outcome.operations.iter().filter(|operation| operation.invoked().is_some_and(|at| Some(at) >= last_fault));
-    let started = count_with_noun(started.count() as u64, "operation");
+    let required = || outcome.operations.iter().filter(|operation| operation.invoked().is_some_and(|at| Some(at) >= last_fault));
+    let started = count_with_noun(required().count() as u64, "operation");
     let (cut_off, failed): (Vec<_>, Vec<_>) =
         unanswered(job, outcome).partition(|operation| operation.pending_deadline(outcome).is_some());
     if let Some(Unanswered { number, operation, invoked, deadline }) = failed.iter().min_by_key(|operation| operation.invoked) {
@@ -62,8 +62,12 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Verdict {
             &format!("no answer yet to {} of {started}{period}", format_count(cut_off.len() as u64)),
         );
     }
-    if outcome.operations.iter().all(|operation| operation.invoked().is_none_or(|at| Some(at) < last_fault)) {
+    if required().next().is_none() {
         return Verdict::Unknown(format!("no operation started{period}; add one to [workload], or let the clients run longer"));
+    }
+    // Nodes that are down refuse too, so refusals alone do not show that the service works.
+    if required().all(|operation| operation.status == OperationStatus::Refused) {
+        return Verdict::Unknown(format!("every operation{period} was refused; bound availability to make that a failure"));
     }
     Verdict::Ok
 }

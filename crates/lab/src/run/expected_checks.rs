@@ -21,7 +21,10 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
     let is_unjudged = |check: &&mut Check| matches!(check.verdict, Verdict::NotJudged(_)) && has_expectation_on(plan, check.name);
     for check in checks.iter_mut().filter(is_unjudged) {
         let verdict = match unpromised_violation(&check.verdict) {
-            Some(evidence) => Some(Verdict::Violation(format!("expected by the scenario, although {evidence}"))),
+            Some(evidence) => {
+                let (excuse, evidence) = evidence.split_once(": ").unwrap_or(("not promised", evidence));
+                Some(Verdict::Violation(format!("{evidence}\nthe scenario expects this check, although it is {excuse}")))
+            }
             None if check.name == CONVERGES.name => Some(judge_convergence(&outcome.convergence)),
             None => judge_history(plan, job, check.name),
         };

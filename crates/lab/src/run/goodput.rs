@@ -81,6 +81,6 @@ fn length_s(from: Time, to: Time, successes: &[Success], run_end: Time) -> f64 {
     let mut responses: Vec<Time> = successes.iter().map(|(_, answered)| *answered).collect();
     let Some(last_index) = (successes.len() - hundredth).checked_sub(1) else { return sending_s };
     let last_response = *responses.select_nth_unstable(last_index).1;
-    let paced_ns = last_response.since(from).saturating_sub(first.iter().map(latency).max().unwrap_or(0));
+    let paced_ns = last_response.since(first.iter().map(|(_, answered)| *answered).max().unwrap_or(from));
     sending_s.max(seconds(paced_ns) * successes.len() as f64 / (last_index + 1 - first.len()) as f64)
 }

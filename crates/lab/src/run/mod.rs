@@ -32,7 +32,7 @@ pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs};
 pub use sequential::{SequentialRuns, StoppingTest};
-pub(crate) use too_short::is_too_short;
+pub(crate) use too_short::{is_too_short, premature_metric_reason};
 pub use unanswered::Unanswered;
 
 use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};

@@ -6,6 +6,7 @@
 //! of the protocol or of the check.
 
 use super::{answered, answered_operations, run_with_checks};
+use crate::expect::RunResults;
 use crate::plan::Plan;
 use quorate_check::Verdict;
 use quorate_engine::outcome::{Outcome, StopReason};
@@ -14,7 +15,7 @@ use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::workload::LoadModel;
 use quorate_harness::judge::{LINEARIZABLE, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE};
 use quorate_harness::registry::{Check, CheckInfo, Job, Report, ReportDetail};
-use quorate_harness::run::DIGESTS_MATCH_STATES;
+use quorate_harness::run::{CONVERGES, DIGESTS_MATCH_STATES};
 
 /// No later event undoes a violation of these checks.
 const SAFETY_CHECKS: [CheckInfo; 5] =
@@ -31,10 +32,19 @@ const WORK_FACTOR_MAX: u64 = 16;
 const WORK_BUDGET_MIN: u64 = 1_000_000;
 
 const REASON_PREFIX: &str = "the run is too short";
+const CLIENTS_KEY: &str = "workload.clients";
 
 /// Whether a check is undecided because the run ended too soon.
 pub(crate) fn is_too_short(verdict: &Verdict) -> bool {
     matches!(verdict, Verdict::Unknown(reason) if reason.starts_with(REASON_PREFIX))
+}
+
+/// If a metric describes the replicas' agreement at the end, but they were still converging because clients sent until then,
+/// returns the reason why a bound on the metric is undecided.
+pub(crate) fn premature_metric_reason<'r>(metric: &str, run: &'r impl RunResults) -> Option<&'r str> {
+    let describes_end = metric.starts_with("convergence.") || ["messages.to_convergence", "updates.lost"].contains(&metric);
+    let verdict = describes_end.then(|| run.check(CONVERGES.name)).flatten().filter(|verdict| is_too_short(verdict))?;
+    verdict.evidence().lines().next().filter(|remedy| remedy.contains(CLIENTS_KEY))
 }
 
 /// The verdict for a run that ended too soon. `remedy` names the keys to change, and `state` describes the end of the run.
@@ -55,7 +65,7 @@ pub(super) fn withdraw_premature_violations(plan: &Plan, job: &Job<'_>, report: 
         let later_verdict = |name: &str| longer.checks.iter().find(|check| check.name == name).map(|check| &check.verdict);
         suspects.retain_mut(|check| {
             if later_verdict(check.name) == Some(&Verdict::Ok) {
-                check.verdict = verdict(&format!("this holds with {settings}"), check.verdict.evidence());
+                check.verdict = verdict(&format!("{} holds with {settings}", check.name), check.verdict.evidence());
             }
             !is_too_short(&check.verdict)
         });
@@ -116,7 +126,7 @@ pub(super) fn settings_for_longer_run(plan: &Plan, outcome: &Outcome, quiet: Nan
     for (index, entry) in plan.populations.iter().enumerate() {
         let population = &entry.population;
         if population.until.0 >= plan.duration && !matches!(population.load_model, LoadModel::Listed { .. }) {
-            settings.push(format!("workload.clients[{index}].until={}", format_duration(plan.duration)));
+            settings.push(format!("{CLIENTS_KEY}[{index}].until={}", format_duration(plan.duration)));
         }
     }
     settings.extend(plan.nemesis.iter().map(|nemesis| format!("nemesis.quiet={}", format_duration(duration - nemesis.until.0))));
