@@ -8,9 +8,10 @@ use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
 use crate::arithmetic::{Parameters, Quantity};
 use crate::expect::{Scope, Statistic, dimension_of, in_unit};
 use crate::plan::Plan;
-use crate::run::{RunFailure, SeedResult, Unanswered, run_seed_result};
+use crate::run::{ANSWERED, RunFailure, SeedResult, Unanswered, run_seed_result};
 use crate::text::{Errors, Problem};
 use quorate_harness::options::Values;
+use quorate_harness::run::DIGESTS_MATCH_STATES;
 use std::collections::BTreeSet;
 
 /// A table whose cells were all parsed successfully.
@@ -77,7 +78,13 @@ impl TableScenarios {
         assert_eq!(plans.len(), scenarios.len(), "each scenario needs a plan");
         let mut problems: Vec<Problem> = Vec::new();
         let mut planned_scenarios = Vec::new();
-        for (source, plan) in scenarios.into_iter().zip(plans) {
+        for (source, mut plan) in scenarios.into_iter().zip(plans) {
+            // A cell may set options that give up a promise, so the checks that the scenario expects do not bind it. Museums and
+            // comparisons rely on their expectations.
+            if table.bugs.is_empty() && table.comparison.is_none() {
+                let runs_only_on_request = |check: &str| [DIGESTS_MATCH_STATES.name, ANSWERED.name].contains(&check);
+                plan.expectations.retain(|expectation| expectation.claim.check().is_none_or(runs_only_on_request));
+            }
             if plan.seed.checked_add(u64::from(source.seeds) - 1).is_none() {
                 let reason = "the seeds would exceed the largest possible seed; lower the scenario's seed or run fewer";
                 problems.extend(source.unreadable_error(reason).problems);
