@@ -4,7 +4,7 @@
 use crate::attribute::{UniqueNames, arguments, doc_comment, implement, kebab_case, required_doc_comment, variants};
 use proc_macro2::TokenStream;
 use quote::quote;
-use syn::{DeriveInput, Result};
+use syn::{DeriveInput, Result, Variant};
 
 const EXPECTED_ARGUMENTS: &str = "expected a name in quotes, `becomes_leader` (optionally followed by `term_field = …`), \
     `steps_down`, `no_trigger`, `not_stored` or `monitor_only`";
@@ -65,6 +65,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             }
         }
     });
+    let story_arms = variants(input, "facts")?.map(story_arm).collect::<Result<Vec<_>>>()?;
     let items = quote! {
         const KINDS: &'static [::quorate::derived::FactKind] = &[#(#kinds),*];
 
@@ -76,8 +77,26 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             match self { #summary_arms }
         }
 
+        fn story(&self) -> Option<&'static str> {
+            match self { #(#story_arms)* }
+        }
+
         #is_kept
         #leadership
     };
     Ok(implement(input, "Fact", items))
+}
+
+/// Generates a variant's arm of `Fact::story`.
+fn story_arm(variant: &Variant) -> Result<TokenStream> {
+    let ident = &variant.ident;
+    let Some(argument) = arguments(&variant.attrs, "story")?.into_iter().flatten().next() else {
+        return Ok(quote! { Self::#ident { .. } => None, });
+    };
+    match (argument.text(), argument.name.as_str()) {
+        (Some(text), _) => Ok(quote! { Self::#ident { .. } => Some(#text), }),
+        (None, "skip") => Ok(quote! { Self::#ident { .. } => Some(""), }),
+        (None, "embedded") => Ok(quote! { Self::#ident(inner) => ::quorate::derived::Fact::story(inner), }),
+        _ => Err(argument.error("expected a text in quotes, `skip` or `embedded`")),
+    }
 }

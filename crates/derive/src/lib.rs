@@ -75,7 +75,10 @@ pub fn derive_timer(input: TokenStream) -> TokenStream {
 /// - `no_trigger`: scenarios cannot refer to the fact, for example to trigger a fault.
 /// - `not_stored`: the run does not store the fact for the report. Use this for frequent facts.
 /// - `monitor_only`: both `no_trigger` and `not_stored`.
-#[proc_macro_derive(Fact, attributes(fact))]
+///
+/// `#[story("voted for {candidate} in term {term}")]` words the fact for stories and diagrams; see `Fact::story`. `#[story(skip)]`
+/// leaves it out of them, and `#[story(embedded)]` takes the story of the variant's only field, which is a fact too.
+#[proc_macro_derive(Fact, attributes(fact, story))]
 pub fn derive_fact(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), fact::derive)
 }

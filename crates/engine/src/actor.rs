@@ -128,6 +128,13 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         StateSummary::default()
     }
 
+    /// The replicated state as a client would see it, in words that can follow "the node has": `{0, 3}`, `balance 20`. Stories and
+    /// diagrams show this text for the digest that the node last published, so it must depend only on what the digest covers.
+    /// Without it, diagrams name states by letters. [`crate::trace::list_briefly`] helps to keep the text short.
+    fn describe_state(&self, _options: &Self::Options) -> Option<String> {
+        None
+    }
+
     /// Whether handlers read a clock under these options. If so, exploration includes the clocks in its states. If a handler
     /// reads a clock although this returns `false`, exploration panics.
     fn reads_clocks(_options: &Self::Options) -> bool {
@@ -303,6 +310,15 @@ pub trait Fact: Clone + Eq + Hash + Debug + 'static {
     /// A description for the narration of a run, with the node as its implied subject. If empty, `Debug` is used instead.
     fn summary(&self) -> &'static str {
         self.kind().map_or("", |kind| Self::KINDS[kind].summary)
+    }
+
+    /// The words that follow the node's name in stories and diagrams, such as `voted for {candidate} in term {term}`. They replace
+    /// [`Fact::summary`] and the list of fields. Empty if the fact is too technical to mention.
+    ///
+    /// `{name}` stands for the outermost field of this name in the `Debug` output, `{0}` for the first field, and
+    /// `{name?yes:no}` for `no` if the field is `false` or `None`, and otherwise for `yes`.
+    fn story(&self) -> Option<&'static str> {
+        None
     }
 
     /// Whether to keep the fact for reports. Return `false` for frequent facts that only the monitor needs.

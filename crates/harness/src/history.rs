@@ -2,9 +2,11 @@
 
 use crate::objects::Object;
 use crate::run::RunView;
-use quorate_check::history::{Answer, Call, History, Init, Model, Operation, Outcome, TimeUnit, Value, ValueTable};
+use quorate_check::history::{
+    Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
+};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
-use quorate_engine::trace::OperationTexts;
+use quorate_engine::trace::{OperationTexts, list_briefly, list_entries_briefly};
 use quorate_engine::{Actor, Time};
 use std::fmt::Debug;
 
@@ -148,7 +150,13 @@ fn describe_call(call: &Call, names: &ValueTable) -> String {
         Call::Poll => "poll".to_string(),
         Call::Assign(keys) | Call::Subscribe(keys) => format!("subscribe to {} logs", keys.len()),
         Call::Echo(value) => format!("echo {}", names.describe(*value)),
-        Call::Transaction(accesses) => format!("transaction of size {}", accesses.len()),
+        Call::Transaction(accesses) => {
+            let describe_access = |access: &Access| match access.act {
+                Act::Read => format!("read {}", names.describe(access.key)),
+                Act::Write(value) => format!("write {} at {}", names.describe(value), names.describe(access.key)),
+            };
+            format!("transaction [{}]", list_briefly(accesses.iter().map(describe_access)))
+        }
     }
 }
 
@@ -159,9 +167,15 @@ fn describe_answer(answer: &Answer, names: &ValueTable) -> String {
         Answer::Value(value) => names.describe(*value),
         Answer::Flag(flag) => if *flag { "yes" } else { "no" }.to_string(),
         Answer::Number(number) => number.to_string(),
+        Answer::Values(values) if values.is_empty() => "nothing".to_string(),
         Answer::Values(values) => list(values),
-        Answer::Found(_) => String::new(),
-        Answer::Balances(balances) => format!("{} balances", balances.len()),
+        Answer::Found(results) => list_briefly(results.iter().map(|result| match result {
+            ReadResult::Value(value) => names.describe(*value),
+            ReadResult::List(values) => format!("[{}]", list_briefly(values.iter().map(|value| names.describe(*value)))),
+        })),
+        Answer::Balances(balances) => {
+            list_entries_briefly(balances.iter().map(|(account, balance)| (names.describe(*account), balance)))
+        }
         Answer::Messages(messages) => format!("{} messages", messages.len()),
     }
 }

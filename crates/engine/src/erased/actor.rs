@@ -34,6 +34,7 @@ trait ActorObject: Comparable {
     fn handle(&mut self, ctx: &mut Context<'_, ErasedActor>, input: Input<'_>);
     fn state_digest(&self) -> Option<u64>;
     fn state_summary(&self) -> StateSummary;
+    fn state_text(&self, protocol: &ErasedProtocol) -> Option<String>;
 }
 
 impl<A: Actor> ActorObject for A {
@@ -62,6 +63,10 @@ impl<A: Actor> ActorObject for A {
 
     fn state_summary(&self) -> StateSummary {
         self.summary()
+    }
+
+    fn state_text(&self, protocol: &ErasedProtocol) -> Option<String> {
+        self.describe_state(&protocol.typed::<A>().options)
     }
 }
 
@@ -134,6 +139,10 @@ impl Actor for ErasedActor {
 
     fn summary(&self) -> StateSummary {
         self.0.state_summary()
+    }
+
+    fn describe_state(&self, protocol: &ErasedProtocol) -> Option<String> {
+        self.0.state_text(protocol)
     }
 
     fn keeps_state(protocol: &ErasedProtocol, node: NodeId, nodes: u32) -> bool {

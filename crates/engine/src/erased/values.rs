@@ -193,6 +193,7 @@ macro_rules! encode_by_value {
 trait FactValue: Comparable + Debug {
     fn kind_index(&self) -> Option<usize>;
     fn summary_text(&self) -> &'static str;
+    fn story_text(&self) -> Option<&'static str>;
     fn is_kept_for_reports(&self) -> bool;
     fn leadership_change(&self) -> Option<Leadership>;
 }
@@ -204,6 +205,10 @@ impl<F: Fact> FactValue for F {
 
     fn summary_text(&self) -> &'static str {
         self.summary()
+    }
+
+    fn story_text(&self) -> Option<&'static str> {
+        self.story()
     }
 
     fn is_kept_for_reports(&self) -> bool {
@@ -239,6 +244,10 @@ impl Fact for ErasedFact {
 
     fn summary(&self) -> &'static str {
         self.0.summary_text()
+    }
+
+    fn story(&self) -> Option<&'static str> {
+        self.0.story_text()
     }
 
     fn is_kept(&self) -> bool {

@@ -16,9 +16,10 @@ use crate::time::Time;
 pub(crate) use causes::MessageKey;
 pub use recorder::OperationTexts;
 pub(crate) use recorder::{MessageContent, MessageHeader, Recorder};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use text::LazyTexts;
+pub use text::{list_briefly, list_entries_briefly};
 
 /// Selects the part of a run that a trace records.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -177,8 +178,11 @@ struct EventDetails {
     client_messages: LazyTexts,
     facts: LazyTexts,
     fact_summaries: Vec<&'static str>,
+    fact_stories: Vec<Option<&'static str>>,
     timers: LazyTexts,
     states: Vec<StateSummary>,
+    /// The descriptions of replicated states, by digest.
+    state_texts: BTreeMap<u64, Option<String>>,
     violations: Vec<PropertyViolation>,
 }
 
@@ -250,6 +254,17 @@ impl Trace {
     /// The description of a [`TraceEventKind::Fact`], with the node as its implied subject. May be empty.
     pub fn fact_summary(&self, fact: u32) -> &'static str {
         self.details.fact_summaries[fact as usize]
+    }
+
+    /// The [story](crate::Fact::story) of a [`TraceEventKind::Fact`].
+    pub fn fact_story(&self, fact: u32) -> Option<&'static str> {
+        self.details.fact_stories[fact as usize]
+    }
+
+    /// The [description](crate::Actor::describe_state) of the replicated state that has this digest. `None` if the protocol gives
+    /// none, if the state did not outlast its handler, or if the trace has too many states.
+    pub fn state_text(&self, digest: u64) -> Option<&str> {
+        self.details.state_texts.get(&digest)?.as_deref()
     }
 
     /// The new state of a [`TraceEventKind::State`].

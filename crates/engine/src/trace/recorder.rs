@@ -2,7 +2,7 @@
 //! contents and facts (the events that actors announce) are stored as typed values, and formatted only on demand.
 
 use super::causes::{Cause, MessageKey, PendingCauses};
-use super::text::LazyTexts;
+use super::text::{LazyTexts, truncated_debug_text};
 use super::{
     EVENTS_MAX, EventDetails, InitialState, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, TracedOperation,
 };
@@ -18,6 +18,7 @@ use crate::wire::Wire;
 use crate::world::ReplyBody;
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Formatter};
+use std::ops::Range;
 use std::rc::Rc;
 
 /// The limit on the total encoded size of recorded messages. Beyond the limit, events are counted but not stored.
@@ -25,6 +26,12 @@ const CONTENT_BYTES_MAX: u64 = 256 << 20;
 
 /// The maximum number of injected faults that a trace keeps.
 const FAULTS_MAX: usize = 10_000;
+
+/// The maximum number of replicated states that a trace describes. A description takes time in proportion to the state's size.
+const STATE_TEXTS_MAX: usize = 2_000;
+
+/// The start-up of further nodes counts as their initial state, because its events alone would fill the trace.
+const RECORDED_STARTS_MAX: u32 = 10_000;
 
 /// The content of a message between replicas, of a request or of a response.
 #[derive(Clone)]
@@ -72,10 +79,13 @@ pub(crate) struct Recording<A: Actor> {
     client_messages: Vec<MessageContent<A>>,
     facts: Vec<A::Fact>,
     states: Vec<StateSummary>,
+    state_texts: BTreeMap<u64, Option<String>>,
+    has_described_all_nodes: bool,
     violations: Vec<PropertyViolation>,
     content_bytes: u64,
     omitted_events: u64,
-    initial_states: BTreeMap<NodeId, InitialState>,
+    /// Indexed by node. Missing entries are the default.
+    initial_states: Vec<InitialState>,
     /// The current state of each node. Empty while all states are the default.
     current_states: Vec<StateSummary>,
     faults: Vec<(Time, Fault)>,
@@ -93,10 +103,12 @@ impl<A: Actor> Recorder<A> {
                 client_messages: Vec::new(),
                 facts: Vec::new(),
                 states: Vec::new(),
+                state_texts: BTreeMap::new(),
+                has_described_all_nodes: false,
                 violations: Vec::new(),
                 content_bytes: 0,
                 omitted_events: 0,
-                initial_states: BTreeMap::new(),
+                initial_states: Vec::new(),
                 current_states: Vec::new(),
                 faults: Vec::new(),
                 selection,
@@ -141,6 +153,19 @@ impl<A: Actor> Recording<A> {
         let has_room = self.events.len() < *events_max && self.content_bytes <= CONTENT_BYTES_MAX;
         self.omitted_events += u64::from(!has_room);
         has_room
+    }
+
+    /// Whether what a node reports now precedes the trace, and so belongs to its initial state.
+    fn precedes_trace(&self, at: Time, node: NodeId) -> bool {
+        at < self.selection.from
+            || (at == Time::ZERO && node.0 >= RECORDED_STARTS_MAX && self.causes.handled_event(node, at).is_none())
+    }
+
+    fn initial_state(&mut self, node: NodeId) -> &mut InitialState {
+        if self.initial_states.len() <= node.index() {
+            self.initial_states.resize(node.index() + 1, InitialState::default());
+        }
+        &mut self.initial_states[node.index()]
     }
 
     /// Appends an event. If `operation` is `None`, the event inherits the operation of its cause.
@@ -279,7 +304,7 @@ impl<A: Actor> Recording<A> {
 
     #[cold]
     pub(crate) fn add_fact(&mut self, at: Time, node: NodeId, fact: &A::Fact) {
-        if self.should_store(at, node, node) {
+        if !self.precedes_trace(at, node) && self.should_store(at, node, node) {
             let fact = push_detail(&mut self.facts, fact.clone());
             self.push_effect(at, node, TraceEventKind::Fact(fact));
         }
@@ -312,8 +337,8 @@ impl<A: Actor> Recording<A> {
             return;
         }
         *current_state = state;
-        if at < self.selection.from {
-            self.initial_states.entry(node).or_default().summary = state;
+        if self.precedes_trace(at, node) {
+            self.initial_state(node).summary = state;
         } else if self.should_store(at, node, node) {
             let state = push_detail(&mut self.states, state);
             self.push_effect(at, node, TraceEventKind::State(state));
@@ -323,10 +348,27 @@ impl<A: Actor> Recording<A> {
     /// Records that a replica published a digest of its state.
     #[cold]
     pub(crate) fn add_publication(&mut self, at: Time, node: NodeId, digest: u64) {
-        if at < self.selection.from {
-            self.initial_states.entry(node).or_default().published = Some(digest);
+        if self.precedes_trace(at, node) {
+            self.initial_state(node).published = Some(digest);
         } else if self.should_store(at, node, node) {
             self.push_effect(at, node, TraceEventKind::Publish(digest));
+        }
+    }
+
+    /// The indices of the nodes whose replicated states to describe after a handler of `node`: all when the selection begins, and
+    /// later only that node.
+    pub(crate) fn nodes_to_describe(&mut self, at: Time, node: NodeId, node_count: usize) -> Range<usize> {
+        if !(self.selection.from..self.selection.until).contains(&at) || self.omitted_events > 0 {
+            return 0..0;
+        }
+        if std::mem::replace(&mut self.has_described_all_nodes, true) { node.index()..node.index() + 1 } else { 0..node_count }
+    }
+
+    /// Stores the description of the replicated state that has this digest, unless it is known.
+    pub(crate) fn add_state_text(&mut self, digest: u64, describe: &dyn Fn() -> Option<String>) {
+        if self.state_texts.len() < STATE_TEXTS_MAX {
+            let truncated_text = || describe().map(|text| truncated_debug_text(&format_args!("{text}")));
+            self.state_texts.entry(digest).or_insert_with(truncated_text);
         }
     }
 
@@ -340,7 +382,7 @@ impl<A: Actor> Recording<A> {
     #[cold]
     pub(crate) fn add_status(&mut self, at: Time, node: NodeId, change: TraceEventKind) {
         if at < self.selection.from {
-            let state = self.initial_states.entry(node).or_default();
+            let state = self.initial_state(node);
             match change {
                 TraceEventKind::Crash => state.is_down = true,
                 TraceEventKind::Restart => state.is_down = false,
@@ -355,7 +397,8 @@ impl<A: Actor> Recording<A> {
         }
     }
 
-    fn finish(self, nodes: u32, outcome: &Outcome, texts: Vec<OperationTexts>) -> Trace {
+    fn finish(mut self, nodes: u32, outcome: &Outcome, texts: Vec<OperationTexts>) -> Trace {
+        self.initial_states.resize(nodes as usize, InitialState::default());
         let operations = (0..).zip(&outcome.operations).zip(texts).filter_map(|((id, outcome), (request, response))| {
             Some(TracedOperation {
                 id: OpId(id),
@@ -375,16 +418,18 @@ impl<A: Actor> Recording<A> {
             ended: outcome.ended,
             events: self.events,
             omitted_events: self.omitted_events,
-            initial_states: (0..nodes).map(|node| self.initial_states.get(&NodeId(node)).copied().unwrap_or_default()).collect(),
+            initial_states: self.initial_states,
             faults: self.faults,
             operations: operations.collect(),
             details: Rc::new(EventDetails {
                 messages: LazyTexts::new(self.messages),
                 client_messages: LazyTexts::new(self.client_messages),
                 fact_summaries: self.facts.iter().map(Fact::summary).collect(),
+                fact_stories: self.facts.iter().map(Fact::story).collect(),
                 facts: LazyTexts::new(self.facts),
                 timers: LazyTexts::of_timers::<A::Timer>(),
                 states: self.states,
+                state_texts: self.state_texts,
                 violations: self.violations,
             }),
         }

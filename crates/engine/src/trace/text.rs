@@ -3,7 +3,7 @@
 use crate::actor::Timer;
 use crate::timers;
 use std::cell::OnceCell;
-use std::fmt::{Debug, Formatter, Write};
+use std::fmt::{Debug, Display, Formatter, Write};
 use std::rc::Rc;
 
 /// The maximum length of a text in characters.
@@ -90,4 +90,26 @@ pub(super) fn truncated_debug_text(value: &(impl Debug + ?Sized)) -> String {
     // The only possible error is that the text was truncated.
     let _ = write!(truncated, "{value:?}");
     truncated.text
+}
+
+/// Lists the first items and counts the others, for [`crate::Actor::describe_state`].
+///
+/// ```
+/// # use quorate_engine::trace::list_briefly;
+/// assert_eq!(list_briefly(1..=3), "1, 2, 3");
+/// assert_eq!(list_briefly(1..=100), "1, 2, 3, 4, 5, 6, 7, 8, 9, 10 and 90 more");
+/// ```
+pub fn list_briefly(items: impl IntoIterator<Item = impl Display>) -> String {
+    const ITEMS_MAX: usize = 10;
+    let mut items = items.into_iter();
+    let first_items = items.by_ref().take(ITEMS_MAX).map(|item| item.to_string()).collect::<Vec<_>>().join(", ");
+    match items.count() {
+        0 => first_items,
+        other_count => format!("{first_items} and {other_count} more"),
+    }
+}
+
+/// Like [`list_briefly`], for the entries of a map: `{0: 5, 3: 7}`.
+pub fn list_entries_briefly(entries: impl IntoIterator<Item = (impl Display, impl Display)>) -> String {
+    format!("{{{}}}", list_briefly(entries.into_iter().map(|(key, value)| format!("{key}: {value}"))))
 }

@@ -376,7 +376,16 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     #[inline(never)]
     fn inspect_state(&mut self, id: NodeId) {
-        self.recorder.record(|trace| trace.add_state(self.now, id, self.nodes[id.index()].actor.summary()));
+        self.recorder.record(|trace| {
+            trace.add_state(self.now, id, self.nodes[id.index()].actor.summary());
+            for index in trace.nodes_to_describe(self.now, id, self.nodes.len()) {
+                let node = &self.nodes[index];
+                let published = self.convergence.published_digest(NodeId(index as u32));
+                if let Some(digest) = published.filter(|_| node.status != NodeStatus::Down) {
+                    trace.add_state_text(digest, &|| node.actor.describe_state(&self.options));
+                }
+            }
+        });
         if self.setup.verify && self.events.is_multiple_of(EVENTS_PER_VERIFICATION) {
             self.verify(id);
         }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Counters {
-    by_key: BTreeMap<u32, i64>,
+    pub(super) by_key: BTreeMap<u32, i64>,
     /// The ids of all additions. Not encoded, because [`super::ResponseCache`] lists the same operations.
     #[wire(skip)]
     pub(super) updates: Vec<UpdateId>,

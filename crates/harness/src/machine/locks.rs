@@ -30,6 +30,11 @@ struct Lock {
 }
 
 impl Locks {
+    pub(super) fn describe(&self) -> String {
+        let describe_lock = |lock: &Lock| lock.owner.map_or("free".to_string(), |_| format!("held with token {}", lock.token));
+        quorate_engine::trace::list_entries_briefly(self.by_key.iter().map(|(key, lock)| (key, describe_lock(lock))))
+    }
+
     pub(super) fn apply(&mut self, request: &Request, update: UpdateId, changes: &mut Changes) -> Option<Response> {
         match *request {
             Request::Acquire { key, owner } => {

@@ -17,6 +17,7 @@ use lists::Lists;
 use locks::Locks;
 pub use object::Object;
 use quorate_derive::Wire;
+use quorate_engine::trace::{list_briefly, list_entries_briefly};
 use quorate_engine::{Actor, Context, NodeId, OpId, UpdateId};
 use registers::Registers;
 pub use request::{Access, Request, Response};
@@ -134,6 +135,18 @@ impl Machine {
             _ => None,
         };
         lists.into_iter().flatten()
+    }
+
+    /// The objects by key, for [`Actor::describe_state`].
+    pub fn describe(&self) -> String {
+        match &self.state {
+            State::Registers(registers) => list_entries_briefly(registers.values()),
+            State::Lists(lists) => {
+                list_entries_briefly(lists.entries().map(|(key, values)| (key, format!("[{}]", list_briefly(values)))))
+            }
+            State::Counters(counters) => list_entries_briefly(&counters.by_key),
+            State::Locks(locks) => locks.describe(),
+        }
     }
 
     /// Applies a command and reports its changes to the simulator. `origin` is the node that first logged the command.

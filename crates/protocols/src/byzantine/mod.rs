@@ -158,6 +158,10 @@ macro_rules! shared_actor_methods {
             self.service.outbox.synced(ctx, upto);
         }
 
+        fn describe_state(&self, _: &Options) -> Option<String> {
+            Some(self.service.machine.describe())
+        }
+
         fn replica_digest(&self) -> Option<u64> {
             Some(self.service.machine.compute_digest())
         }

@@ -15,13 +15,17 @@ pub const ACCOUNTABILITY: &str = "accountability";
 pub enum Fact {
     /// A replica became the leader of a view.
     #[fact(becomes_leader, term_field = view)]
+    #[story("became the leader of view {view}")]
     Leads { view: u32 },
     /// A replica suspected its leader and asked for a later view.
+    #[story("suspected its leader and asked for view {view}")]
     Suspects { view: u32 },
     /// A replica entered a view because a quorum had asked for that view.
+    #[story("entered view {view}")]
     ViewChanged { view: u32 },
     /// A replica decided the batch of requests for a sequence number.
     #[fact(not_stored)]
+    #[story("decided {batch} for sequence {sequence}")]
     Decided { sequence: u32, digest: Digest, batch: Batch },
     /// A replica made a checkpoint stable and discarded the log up to that checkpoint (PBFT only).
     Checkpoint { sequence: u32 },
@@ -29,9 +33,11 @@ pub enum Fact {
     Transferred { sequence: u32 },
     /// A replica verified a vote.
     #[fact(monitor_only)]
+    #[story("verified a {phase} vote of view {view}")]
     Verified(Signed<Vote>),
     /// A replica restarted from a new or damaged disk and could read `readable_count` records.
     #[fact(monitor_only)]
+    #[story("could read {readable_count} records of its disk")]
     DiskDamaged { readable_count: usize },
 }
 

@@ -8,36 +8,47 @@ use quorate_engine::NodeSet;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node began a transaction.
+    #[story("began attempt {attempt} of {operation}")]
     Began {
         tx: TxId,
         /// The nodes that must vote.
         participants: NodeSet,
     },
     /// A participant acquired its locks for a transaction.
+    #[story("took its locks for {operation}")]
     Locked(TxId),
     /// A participant voted on a transaction.
+    #[story("voted {yes?yes:no} on {operation}")]
     Voted { tx: TxId, yes: bool },
     /// A participant learned that all participants voted yes (three-phase commit only).
+    #[story("precommitted {operation}")]
     Precommitted(TxId),
     /// A node decided to commit or abort a transaction.
+    #[story("decided to {commit?commit:abort} attempt {attempt} of {operation}")]
     Decided { tx: TxId, commit: bool },
     /// A participant applied a decision and released its locks.
     #[fact("ended")]
+    #[story("{commit?committed:aborted} {operation}")]
     Applied { tx: TxId, commit: bool },
     /// A participant timed out waiting for a decision and guessed it (a heuristic decision).
     #[fact("guessed")]
+    #[story("guessed {commit?commit:abort} for {operation}")]
     HeuristicDecision { tx: TxId, commit: bool },
     /// A participant's heuristic decision turned out to be wrong.
     #[fact("damaged")]
+    #[story("learned that its guess for {operation} was wrong")]
     HeuristicDamage(TxId),
     /// The node timed out and suspects that another node has failed. From then on, an abort does not violate AC4.
     #[fact(monitor_only)]
+    #[story("timed out on {operation}")]
     TimedOut(TxId),
     /// The node restarted and lost every no vote that was not durable. A `Recovered` fact follows for each logged decision.
     #[fact(monitor_only)]
+    #[story(skip)]
     Restarted,
     /// The node recovered this decision from its log after a restart. It must match the decisions from before the restart.
     #[fact(monitor_only)]
+    #[story("recovered the decision to {commit?commit:abort} {operation}")]
     Recovered { tx: TxId, commit: bool },
 }
 

@@ -9,6 +9,7 @@ use quorate::prelude::*;
 pub enum Fact {
     /// A node started or restarted, and knows no leader yet.
     #[fact(no_trigger)]
+    #[story(skip)]
     Started,
     /// A node halted itself, without an injected fault.
     #[fact(no_trigger)]
@@ -22,6 +23,7 @@ pub enum Fact {
     #[fact(steps_down)]
     SteppedDown,
     /// A node started to follow a leader.
+    #[story("started to follow {leader} in term {term}")]
     Follows { leader: NodeId, term: u64 },
     /// A follower no longer knows a leader.
     #[fact(no_trigger)]

@@ -9,6 +9,7 @@ use crate::sorted_map::SortedMap;
 use quorate_check::{Verdict, register};
 use quorate_derive::Wire;
 use quorate_engine::outcome::OperationStatus;
+use quorate_engine::trace::list_entries_briefly;
 use quorate_engine::{Actor, Context, NoMessage, NoTimer, NodeId, OpId, StateSummary, Time, UpdateId, Wire};
 use quorate_harness::declaration::Declaration;
 use std::collections::VecDeque;
@@ -153,6 +154,10 @@ impl Actor for Replica {
             ctx.report_digest(self.values.wire_digest());
             ctx.reply(request_id, Response::Done);
         }
+    }
+
+    fn describe_state(&self, _: &Self::Options) -> Option<String> {
+        Some(list_entries_briefly(self.values.iter().map(|(key, (value, _))| (key, value))))
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -4,6 +4,7 @@
 use super::ballot::Ballot;
 use super::is_majority;
 use crate::consensus::{CheckResult, ensure};
+use quorate_derive::Fact;
 use quorate_engine::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,17 +12,22 @@ use std::collections::{BTreeMap, BTreeSet};
 pub type Digest = Option<u64>;
 
 /// A protocol step that a server reports to the monitor.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum ProtocolStep {
     /// A client submits a value, identified by its hash.
+    #[story(skip)]
     Requested(u64),
     /// An acceptor sends a durable promise. `scope` identifies the instances that the promise covers: one key, or the whole log.
+    #[story("promised {ballot}")]
     Promised { scope: u64, ballot: Ballot },
     /// A proposer asks the acceptors to accept a value.
+    #[story("proposed {value?a command:a no-op} in instance {instance} with {ballot}")]
     Proposed { instance: u64, ballot: Ballot, value: Digest },
     /// An acceptor reports a durable acceptance. Accepting a ballot also promises that ballot for `scope`.
+    #[story("accepted {ballot} in instance {instance}")]
     Accepted { scope: u64, instance: u64, ballot: Ballot, value: Digest },
     /// A learner considers the value chosen.
+    #[story("learned the value of instance {instance}")]
     Learned { instance: u64, value: Digest },
 }
 

@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 pub enum Fact {
     /// The server starts with this term and snapshot. [`Fact::Stored`] follows for each log entry after the snapshot.
     #[fact(monitor_only)]
+    #[story("started in term {term}")]
     Started {
         /// Identifies the server's disk. A changed [`generation`](super::config::Server::generation) means a new server.
         generation: u64,
@@ -26,24 +27,31 @@ pub enum Fact {
         last_included: Index,
     },
     /// A server started an election in a new term.
+    #[story("started an election in term {0}")]
     Candidate(Term),
     /// A server became the leader of a term.
     #[fact(becomes_leader, term_field = 0)]
+    #[story("became the leader of term {0}")]
     Elected(Term),
     /// A leader stepped down: it learned of a later term, lost contact with a majority, or found its disk hung.
     #[fact(steps_down)]
+    #[story("stepped down as the leader of term {0}")]
     Deposed(Term),
     /// A server voted in a term.
     #[fact(not_stored)]
+    #[story("voted for {candidate} in term {term}")]
     Voted { term: Term, candidate: NodeId },
     /// The server appended this entry to its log, or recovered the entry from disk. `digest` hashes the entry.
     #[fact(monitor_only)]
+    #[story("stored entry {index} of term {term}")]
     Stored { index: Index, term: Term, digest: u64, previous_term: Term },
     /// The server removed the entries from index `from` on, from its log. `term` is the server's current term.
     #[fact(monitor_only)]
+    #[story("truncated its log from entry {from} in term {term}")]
     Truncated { from: Index, term: Term },
     /// The server learned in `commit_term` that an entry is committed, and applied it. `digest` hashes the new state.
     #[fact(monitor_only)]
+    #[story("applied entry {index} of term {term}")]
     Applied { index: Index, term: Term, commit_term: Term, digest: u64 },
     /// A server compacted its log into a snapshot.
     Snapshot {
@@ -68,9 +76,11 @@ pub enum Fact {
     #[fact(monitor_only)]
     Configured(Box<Configuration>),
     /// A leader committed a new cluster configuration.
+    #[story("committed the configuration in entry {0}")]
     Reconfigured(Index),
     /// A leader began handing over leadership by telling another server to start an election.
     #[fact("hands-over")]
+    #[story("told {0} to start an election")]
     TimeoutNowSent(NodeId),
 }
 

@@ -229,6 +229,10 @@ impl Actor for Raft {
         }
     }
 
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(self.machine.describe())
+    }
+
     fn replica_digest(&self) -> Option<u64> {
         self.is_member.then(|| self.machine.compute_digest())
     }

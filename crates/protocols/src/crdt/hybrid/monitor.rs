@@ -13,12 +13,15 @@ use quorate_engine::{Monitor, NodeId, PropertyViolation};
 pub enum Fact {
     /// A replica added an increment to its local total.
     #[fact("counted", not_stored)]
+    #[story("counted {1} locally")]
     Incremented(Origin, u32),
     /// A replica proposed its local total to Raft.
     #[fact("proposes")]
+    #[story("proposed its local total {0}")]
     Proposed(u64),
     /// A replica learned that its proposal was committed.
     #[fact("agreed")]
+    #[story("learned that its {proposed} was committed")]
     ProposalCommitted {
         origin: Origin,
         proposed: u64,
@@ -27,12 +30,15 @@ pub enum Fact {
     },
     /// A replica learned of newly committed totals.
     #[fact(not_stored)]
+    #[story(skip)]
     Learned(Tallies),
     /// A replica restarted and recovered its local total from disk.
     #[fact("started")]
+    #[story("recovered the local total {1}")]
     Restarted(Origin, u64),
     /// A replica was elected as the Raft leader.
     #[fact(becomes_leader, term_field = 0)]
+    #[story("became the leader of term {0}")]
     Elected(u64),
     /// A replica stepped down as the Raft leader.
     #[fact(no_trigger, steps_down)]

@@ -366,6 +366,10 @@ impl Actor for HybridReplica {
         UpdateGuarantee::IfAnyCopySurvives
     }
 
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(format!("agreed total {}", self.committed.sum()))
+    }
+
     fn replica_digest(&self) -> Option<u64> {
         Some(self.committed.wire_digest())
     }

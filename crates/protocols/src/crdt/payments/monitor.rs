@@ -10,12 +10,15 @@ use std::collections::BTreeMap;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// The ledger node wrote a charge to disk.
+    #[story("charged {amount} to account {account} for {payment_id}")]
     Charged(Charge),
     /// The ledger node recognised a duplicate payment by its id and did not charge it.
     #[fact("turned-away")]
+    #[story("recognised a duplicate of {0}")]
     Duplicate(OpId),
     /// The ledger node loaded the ledger from disk and started to serve requests.
     #[fact("opened", becomes_leader)]
+    #[story("loaded the ledger from disk")]
     Recovered(Vec<Charge>),
 }
 

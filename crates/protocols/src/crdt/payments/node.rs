@@ -6,6 +6,7 @@ use super::options::Options;
 use crate::patterns::sums::{Request, Response};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate_engine::time::Nanos;
+use quorate_engine::trace::list_briefly;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, UpdateId, Wire};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -229,6 +230,10 @@ impl Actor for PaymentNode {
         self.journal.synced(durable_count);
         self.apply_durable_charges(ctx);
         self.journal.sync_if_idle(ctx);
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(format!("charges [{}]", list_briefly(self.ledger.iter().map(|charge| charge.amount))))
     }
 
     fn replica_digest(&self) -> Option<u64> {

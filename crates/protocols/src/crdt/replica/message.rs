@@ -149,16 +149,20 @@ pub enum Response {
 pub enum Fact {
     /// A replica applied a local operation after it became durable.
     #[fact("did")]
+    #[story("applied its update {dot}")]
     TookEffect(Rc<Envelope>, Option<OpId>),
     /// A restarted replica replayed one of its own operations from the log. If the replica crashed before it reported
     /// [`Fact::TookEffect`], this is the first report of the operation.
     #[fact(monitor_only)]
+    #[story("replayed its update {dot}")]
     Replayed(Rc<Envelope>, Option<OpId>),
     /// A replica's state changed. The hash and the count identify the set of operations that the state includes.
     #[fact(monitor_only)]
+    #[story(skip)]
     StateChanged { version_vector_hash: u64, operation_count: u64, digest: u64 },
     /// A replica answered a read.
     #[fact(not_stored)]
+    #[story("answered a read of key {key}: {value}")]
     Read {
         key: u32,
         value: types::Value,
@@ -166,6 +170,7 @@ pub enum Fact {
         version_vector: Rc<VersionVector>,
     },
     /// A replica's counter changed because the replica merged a peer's state or delta.
+    #[story(skip)]
     Merged {
         from: NodeId,
         /// The first few changed entries of the counter, as `(origin, old value, new value)`.
@@ -176,9 +181,11 @@ pub enum Fact {
     Refused(&'static str),
     /// A replica prepared a text edit, which is not durable yet. The list of changes is `None` if the text is too long to check.
     #[fact(monitor_only)]
+    #[story(skip)]
     EditPrepared(Dot, Option<Rc<Vec<Change>>>),
     /// The text that a replica displays after a change or a restart.
     #[fact(monitor_only)]
+    #[story(skip)]
     TextShown {
         /// The operations that the text includes.
         version_vector: Rc<VersionVector>,

@@ -14,6 +14,7 @@ use super::writes::PendingWrite;
 use crate::epidemic::gossip::message::Tick;
 use crate::epidemic::gossip::options::{Mode, Reply};
 use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::trace::{list_briefly, list_entries_briefly};
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -308,6 +309,16 @@ impl Actor for Replica {
     /// Replication is asynchronous, so an acknowledged operation can be lost together with its replica's disk.
     fn update_guarantee(_: &Options) -> UpdateGuarantee {
         UpdateGuarantee::IfAnyCopySurvives
+    }
+
+    fn describe_state(&self, options: &Options) -> Option<String> {
+        Some(match self.state.value(&options.config) {
+            Value::Number(number) if options.kind == CrdtKind::Log => format!("balance {number}"),
+            Value::Number(number) => format!("value {number}"),
+            Value::Elements(elements) => format!("{{{}}}", list_briefly(elements)),
+            Value::Entries(entries) => list_entries_briefly(entries),
+            value => value.to_string(),
+        })
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 pub enum Fact {
     /// A vnode durably applied a client's increment.
     #[fact("counted")]
+    #[story("added {amount} to counter {key} as actor {actor}")]
     Incremented {
         request_id: OpId,
         key: u32,
@@ -24,8 +25,10 @@ pub enum Fact {
     /// A vnode merged the counts of other vnodes.
     Merged { key: u32, changed_entries: Vec<(Origin, Tally)> },
     /// A read detected a stale vnode and repaired it.
+    #[story("repaired counter {key} at {vnode}")]
     Repaired { key: u32, vnode: NodeId },
     /// A node restarted after losing its disk.
+    #[story("found its disk lost")]
     LostDisk,
 }
 

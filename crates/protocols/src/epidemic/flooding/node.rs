@@ -5,6 +5,7 @@ use super::options::{Mistake, Options};
 use quorate::journal::{Journal, SyncQueue};
 use quorate::objects::broadcast::{Request, Response};
 use quorate::prelude::*;
+use quorate_engine::trace::list_briefly;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Node {
@@ -155,6 +156,10 @@ impl Actor for Node {
         self.journal.synced(upto);
         self.journal.sync_if_idle(ctx);
         self.deliver_durable_entries(ctx);
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(format!("{{{}}}", list_briefly(self.delivered.values().map(|entry| entry.payload))))
     }
 
     fn replica_digest(&self) -> Option<u64> {

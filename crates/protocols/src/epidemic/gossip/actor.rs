@@ -8,6 +8,7 @@ use super::store::{Store, Write};
 use super::{ClockKind, Mistake, Options};
 use crate::registers::{Request, Response};
 use crate::sorted_map::Merged;
+use quorate_engine::trace::list_entries_briefly;
 use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary, UpdateId, Wire};
 use std::collections::VecDeque;
 
@@ -195,6 +196,10 @@ impl Actor for Replica {
         if let Some(request) = queued.pop_front() {
             self.start_write(ctx, request, queued);
         }
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(list_entries_briefly(self.store().entries().map(|(key, entry)| (key, entry.value))))
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -8,8 +8,10 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A local write took effect. `overwritten` is the write that the key held on this replica before.
+    #[story("applied its write {update}")]
     Wrote { update: UpdateId, overwritten: Option<UpdateId> },
     /// A replica resolved a conflict between two writes to one key, and discarded the losing write.
+    #[story("discarded the write {old} in favour of {new}")]
     Replaced { old: UpdateId, new: UpdateId },
 }
 

@@ -9,11 +9,14 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node heard a new rumor and started to spread it.
+    #[story("heard the rumor {write_id} with Lamport time {lamport_time}")]
     Heard(Entry),
     /// A node stopped spreading a rumor.
     #[fact("removed")]
+    #[story("stopped spreading {0}")]
     StoppedSpreading(UpdateId),
     /// A node restarted and recovered the rumors in its log.
+    #[story(skip)]
     Restarted {
         /// The newest rumor of each key, sorted by key.
         known_rumors: Vec<Entry>,

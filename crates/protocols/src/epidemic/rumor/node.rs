@@ -8,6 +8,7 @@ use super::options::{Mistake, Mode, NecessityTest, Options, Removal, Start};
 use crate::epidemic::newest::{self, Entry, NewestEntryMonitor};
 use crate::registers::{Request, Response};
 use crate::sorted_map::SortedMap;
+use quorate_engine::trace::list_entries_briefly;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, UpdateId, Wire};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -295,6 +296,10 @@ impl Actor for Node {
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.accept_durable(ctx, upto);
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(list_entries_briefly(self.known.iter().map(|(key, entry)| (key, entry.value))))
     }
 
     fn replica_digest(&self) -> Option<u64> {

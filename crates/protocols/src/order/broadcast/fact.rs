@@ -11,16 +11,21 @@ use quorate_check::order::Scope;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A process broadcast a message.
+    #[story("broadcast {id}")]
     Broadcast { id: MessageId, channel: u32 },
     /// A process delivered a message.
+    #[story("delivered {id}")]
     Delivered { id: MessageId, channel: u32 },
     /// A restarted process found this delivery in its log.
     #[fact(no_trigger)]
+    #[story("found the delivery of {id} in its log")]
     RecoveredDelivery { id: MessageId, channel: u32 },
     /// A process received a message that it cannot deliver yet.
     #[fact("held")]
+    #[story("held back {0}")]
     HeldBack(MessageId),
     /// A process began to suspect that another process has crashed.
+    #[story("began to suspect {0}")]
     Suspected(NodeId),
 }
 

@@ -14,6 +14,7 @@ use crate::order::log::{Log, detect_lost_disk};
 use crate::order::request::{Request, Response};
 use quorate::prelude::*;
 use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::trace::list_briefly;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
@@ -254,6 +255,14 @@ impl Actor for Process {
             // the convergence metrics count every lost message.
             Guarantee::BestEffort => UpdateGuarantee::All,
         }
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        // The digest covers the order of deliveries only under total order.
+        Some(match self.delivered.iter().any(|id| self.logged_messages[id].timestamp > 0) {
+            true => format!("deliveries [{}]", list_briefly(&self.delivered)),
+            false => format!("deliveries {{{}}}", list_briefly(BTreeSet::from_iter(&self.delivered))),
+        })
     }
 
     fn replica_digest(&self) -> Option<u64> {

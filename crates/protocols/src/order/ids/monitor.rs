@@ -9,11 +9,14 @@ pub enum Fact {
     /// A node issued an id.
     // The report reads the ids from the monitor.
     #[fact("gave", not_stored)]
+    #[story("issued the id {0}")]
     Issued(u64),
     /// The allocator reserved this many more ids on disk.
     #[fact("set-aside")]
+    #[story("reserved {0} more ids on disk")]
     Reserved(u64),
     /// A node finished waiting for its clock to catch up, after this long.
+    #[story("waited {0} ns for its clock to catch up")]
     Waited(Nanos),
     /// A node lost its disk, and with it the record of its ids, so it stops issuing ids.
     #[fact("stays-out")]

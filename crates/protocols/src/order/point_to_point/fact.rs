@@ -11,17 +11,22 @@ use quorate::prelude::*;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node sent a client's message.
+    #[story("sent {id} to {to}")]
     Sent { id: MessageId, to: NodeId },
     /// A node delivered a message.
+    #[story("delivered {id}")]
     Delivered { id: MessageId, to: NodeId },
     /// A restarted node found this delivery in its log.
     #[fact(no_trigger)]
+    #[story("found the delivery of {id} in its log")]
     RecoveredDelivery { id: MessageId, to: NodeId },
     /// A node recognised a duplicate and dropped it.
     #[fact("turned-away")]
+    #[story("dropped a duplicate of {0}")]
     DuplicateDropped(MessageId),
     /// A sender received the acknowledgement of its message.
     #[fact("confirmed")]
+    #[story("learned that {0} has arrived")]
     Acknowledged(MessageId),
 }
 

@@ -11,26 +11,34 @@ use quorate::prelude::*;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A process logged its own message, which now waits for a sequence number.
+    #[story("broadcast {0}")]
     Broadcast(MessageId),
     /// The token holder assigned a sequence number to a message and logged the assignment.
     #[fact("numbered")]
+    #[story("gave {id} the number {number} in {epoch}")]
     Sequenced { epoch: Epoch, number: u64, id: MessageId },
     /// A process delivered a message.
+    #[story("delivered {id} as number {number}")]
     Delivered { number: u64, id: MessageId },
     /// A restarted process found this delivery in its log.
     #[fact(no_trigger)]
+    #[story("found {id} as number {number} in its log")]
     RecoveredDelivery { number: u64, id: MessageId },
     /// A process received the token.
     // The token holder counts as the leader, and the epoch as its term.
     #[fact("took-token", becomes_leader, term_field = 0, not_stored)]
+    #[story("took the token of {0}")]
     TokenReceived(Epoch),
     /// The next process did not acknowledge the token, so the token may be lost.
     #[fact(monitor_only, steps_down)]
+    #[story("got no acknowledgement for the token")]
     TokenUnacknowledged,
     /// The token reached the first member of the ring for the `rotation_count`th time. Only some rotations are reported.
     #[fact(no_trigger)]
+    #[story(skip)]
     Rotated { epoch: Epoch, rotation_count: u64 },
     /// A process created a new token to replace a lost one.
+    #[story("created a new token in {epoch}, starting at number {first_number}")]
     Regenerated {
         epoch: Epoch,
         /// The first number that the token assigns.

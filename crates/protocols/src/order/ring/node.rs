@@ -14,6 +14,7 @@ use crate::order::log::{Log, is_disk_lost};
 use crate::order::request::{Request, Response};
 use crate::order::sequencer::epoch::Epoch;
 use quorate::prelude::*;
+use quorate_engine::trace::list_briefly;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
@@ -269,6 +270,10 @@ impl Actor for Process {
                 }
             }
         }
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(format!("deliveries [{}]", list_briefly(self.delivered.iter().map(|envelope| envelope.id))))
     }
 
     fn replica_digest(&self) -> Option<u64> {

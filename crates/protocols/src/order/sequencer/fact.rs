@@ -13,17 +13,22 @@ pub enum Fact {
     /// A process became the sequencer of a channel.
     // `leads`: the simulator has only one leader, so it picks the sequencer with the latest epoch across all channels.
     #[fact("sequences", becomes_leader, term_field = epoch)]
+    #[story("became the sequencer of channel {channel} in {epoch}")]
     BecameSequencer { channel: u32, epoch: Epoch },
     /// A process promised to reject messages from a channel's earlier sequencers.
     #[fact("seals")]
+    #[story("sealed channel {channel} for {epoch}")]
     SealedEpoch { channel: u32, epoch: Epoch },
     /// A process delivered a message.
+    #[story("delivered {id} as number {number}")]
     Delivered { number: u64, envelope: Envelope },
     /// A process is about to send one of its own messages for the first time.
     #[fact(no_trigger)]
+    #[story("broadcast {id}")]
     Broadcast(Envelope),
     /// A restarted process found this delivery in its log.
     #[fact(no_trigger)]
+    #[story("found {id} as number {number} in its log")]
     RecoveredDelivery { number: u64, envelope: Envelope },
 }
 

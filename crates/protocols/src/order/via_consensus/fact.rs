@@ -9,14 +9,18 @@ use quorate::prelude::*;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A process proposed one of its own messages.
+    #[story("proposed {id}")]
     Broadcast { id: MessageId, channel: u32 },
     /// A process delivered a message.
+    #[story("delivered {id} as number {number}")]
     Delivered { id: MessageId, channel: u32, number: u64 },
     /// A restarted process found this delivery in its log.
     #[fact(no_trigger)]
+    #[story("found {id} as number {number} in its log")]
     RecoveredDelivery { id: MessageId, channel: u32, number: u64 },
     /// A process became the Raft leader, whose log determines the delivery order.
     #[fact(becomes_leader, term_field = 0)]
+    #[story("became the leader of term {0}")]
     Elected(u64),
     /// A process is no longer the leader.
     #[fact(no_trigger, steps_down)]

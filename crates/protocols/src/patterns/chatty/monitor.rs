@@ -10,12 +10,15 @@ pub enum Fact {
     /// The worker processed an item and has it on disk.
     // The report reads the counts from the monitor.
     #[fact(not_stored)]
+    #[story("processed item {index} of {job}")]
     Processed(ItemId),
     /// The worker has started or restarted, and has read its log.
     // Lists the items in the log. `leads` lets scenarios target the worker as "leader".
     #[fact("opened", becomes_leader)]
+    #[story("read its log and started to work")]
     WorkerStarted(Vec<ItemId>),
     /// A coordinator learned that a job is finished.
+    #[story("learned that {job} is finished")]
     Finished { job: OpId, item_count: u32 },
 }
 

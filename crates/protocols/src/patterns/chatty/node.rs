@@ -8,6 +8,7 @@ use super::options::Options;
 use super::worker::Worker;
 use crate::patterns::sums::{Request, Response};
 use quorate::prelude::*;
+use quorate_engine::trace::list_entries_briefly;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
 
@@ -74,6 +75,10 @@ impl Actor for Node {
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.worker.handle_synced(ctx, upto);
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(format!("sums {}", list_entries_briefly(&self.worker.sums)))
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -24,7 +24,7 @@ pub(super) struct Worker {
     /// The number of durable items of each job.
     durable_count_by_job: BTreeMap<OpId, u32>,
     /// The sum of the durable items' amounts, by key.
-    sums: BTreeMap<u32, u64>,
+    pub(super) sums: BTreeMap<u32, u64>,
     /// A running hash of `durable_items`, which the simulator uses to detect convergence.
     digest: u64,
     /// (receiver, reply) pairs that are deferred until the log is durable.

@@ -10,14 +10,18 @@ use quorate::prelude::*;
 pub enum Fact {
     /// A node stored an update on disk.
     #[fact("has")]
+    #[story("stored {0} on disk")]
     Stored(OpId),
     /// A node learned that the given nodes have an update. This fact is frequent, so it is not stored for the report.
     #[fact(monitor_only)]
+    #[story("learned that {1} have {0}")]
     LearnedHolders(OpId, NodeBitSet),
     /// A node learned that all nodes have an update.
     #[fact("knows-all")]
+    #[story("learned that all nodes have {0}")]
     ConfirmedAll(OpId),
     /// A node told a client which nodes have the update.
+    #[story("told the client that {1} have {0}")]
     Answered(OpId, NodeBitSet),
 }
 

@@ -9,6 +9,7 @@ use super::update_state::UpdateState;
 use crate::patterns::sums::{Request, Response};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
+use quorate_engine::trace::list_briefly;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
 
@@ -231,6 +232,10 @@ impl Actor for Node {
         if !self.unsynced_updates.is_empty() {
             self.journal.sync_if_idle(ctx);
         }
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(format!("updates {{{}}}", list_briefly(self.durable_updates().map(|update| update.operation.0))))
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -2,11 +2,17 @@
 
 use quorate::prelude::*;
 
-#[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Wire)]
 pub struct NodeBitSet {
     /// Node `i` is bit `i % 64` of word `i / 64`. Invariant: the last word is nonzero, so that equal sets have equal
     /// representations.
     words: Vec<u64>,
+}
+
+impl std::fmt::Debug for NodeBitSet {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.debug_list().entries(self.iter()).finish()
+    }
 }
 
 impl NodeBitSet {

@@ -9,8 +9,10 @@ use quorate::prelude::*;
 pub enum Fact {
     /// A node stored a newer value for a key.
     #[fact("has")]
+    #[story("stored update {write_id} with Lamport time {lamport_time}")]
     Stored(Entry),
     /// A node restarted and restored its registers from its log.
+    #[story(skip)]
     Restarted {
         /// The restored entries, sorted by key.
         entries: Vec<Entry>,

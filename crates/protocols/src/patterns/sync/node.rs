@@ -9,6 +9,7 @@ use crate::patterns::coordination::tree::Tree;
 use crate::registers::{Request, Response};
 use quorate::prelude::*;
 use quorate_engine::SharedContent;
+use quorate_engine::trace::list_entries_briefly;
 use std::collections::VecDeque;
 
 type Ctx<'a> = Context<'a, Node>;
@@ -249,6 +250,10 @@ impl Actor for Node {
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.apply_durable_entries(ctx, upto);
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(list_entries_briefly(self.registers.iter().map(|(key, entry)| (key, entry.value))))
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -79,6 +79,11 @@ impl Actor for PrimaryBackupNode {
         }
     }
 
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        let PrimaryBackupNode::Replica(replica) = self else { return None };
+        Some(replica.machine().describe())
+    }
+
     fn replica_digest(&self) -> Option<u64> {
         match self {
             PrimaryBackupNode::Replica(replica) => Some(replica.machine().compute_digest()),

@@ -12,20 +12,24 @@ use std::collections::BTreeMap;
 pub enum Fact {
     /// A node became the primary of a view and serves clients.
     #[fact(becomes_leader, term_field = view)]
+    #[story("became the primary of view {view} with log length {entry_count}")]
     Primary {
         view: u32,
         /// Number of entries in the primary's log when the view began.
         entry_count: u32,
     },
     /// A node became a backup in a view.
+    #[story("became a backup in view {0}")]
     Backup(u32),
     /// The log of a backup caught up with the primary's.
     #[fact("synced-up")]
+    #[story("caught up with the primary of view {0}")]
     CaughtUp(u32),
     /// A primary learned of a later view.
     #[fact(steps_down)]
     Deposed(u32),
     /// The view server started a new view.
+    #[story("started view {0}")]
     ViewChanged(u32),
     /// A node found an unreadable record in its log during recovery.
     Damaged,
@@ -33,6 +37,7 @@ pub enum Fact {
     ViewsLost,
     /// The primary of a view has acknowledged the first `entry_count` entries to clients.
     #[fact(monitor_only)]
+    #[story("acknowledged up to entry {entry_count} in view {view}")]
     Acknowledged { view: u32, entry_count: u32 },
 }
 

@@ -58,11 +58,13 @@ pub enum Record {
 pub enum Fact {
     /// The node has replayed its log and is serving clients.
     #[fact(becomes_leader)]
+    #[story("began to serve with write count {write_count}")]
     Serving { write_count: u32 },
     /// The node found a corrupt record in its log during recovery, and refuses all requests.
     Damaged,
     /// The node has acknowledged this many writes to clients in total.
     #[fact(monitor_only)]
+    #[story("acknowledged write number {write_count}")]
     Acknowledged { write_count: u32 },
 }
 
@@ -203,6 +205,10 @@ impl Actor for RegisterNode {
             self.journal.request_sync(ctx, ctx.options().group_commit);
             self.apply_durable_commands(ctx);
         }
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(self.state_machine.describe())
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -20,16 +20,21 @@ pub(super) const WHOLE_LOG: u64 = 0;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     #[fact(monitor_only)]
+    #[story(embedded)]
     Step(ProtocolStep),
     /// A server started an election: it requested promises for a new ballot.
+    #[story("started an election with {0}")]
     Candidate(Ballot),
     /// A server became leader: a majority promised its ballot.
     #[fact(becomes_leader, term_field = 0)]
+    #[story("became the leader with {0}")]
     Elected(Ballot),
     /// A leader stepped down: it learned of a higher ballot, lost contact with a majority, or found its disk hung.
     #[fact(steps_down)]
+    #[story("stepped down as the leader of {0}")]
     Deposed(Ballot),
     #[fact(monitor_only)]
+    #[story("applied slot {slot}")]
     Applied { slot: Slot, digest: u64 },
     /// A server compacted its log into a snapshot.
     Snapshot { slot: Slot, digest: u64 },

@@ -208,6 +208,10 @@ impl Actor for MultiPaxos {
         }
     }
 
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(self.machine.describe())
+    }
+
     fn replica_digest(&self) -> Option<u64> {
         (!self.has_lost_disk).then(|| self.machine.compute_digest())
     }

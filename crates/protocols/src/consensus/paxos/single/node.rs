@@ -62,11 +62,14 @@ pub(super) enum AfterSync {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     #[fact(monitor_only)]
+    #[story(embedded)]
     Step(ProtocolStep),
     /// A proposer started a ballot.
     #[fact("began")]
+    #[story("started {0}")]
     BallotStarted(Ballot),
     /// A proposer abandoned its ballot because of a higher ballot.
+    #[story("abandoned its ballot because of a higher one")]
     Preempted(Ballot),
     /// A proposer learned that its value was chosen.
     Decided { key: u32 },
@@ -97,9 +100,11 @@ impl Actor for Paxos {
     type Monitor = ConsensusMonitor;
 
     fn summary(&self) -> StateSummary {
-        let is_proposing = !self.proposers.is_empty();
-        let values = [("chosen", self.chosen_values.len() as u64)];
-        StateSummary::new(if is_proposing { "proposer" } else { "" }, values).highlighted_if(is_proposing)
+        let chosen = ("chosen", self.chosen_values.len() as u64);
+        match self.proposers.values().map(|proposer| proposer.ballot.round).max() {
+            Some(round) => StateSummary::new("proposer", [("ballot", round), chosen]).highlighted_if(true),
+            None => StateSummary::without_role([chosen]),
+        }
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> Paxos {
@@ -197,6 +202,10 @@ impl Actor for Paxos {
             waiting_clients.push((operation, request));
         }
         self.propose(ctx, key);
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(self.machine.describe())
     }
 
     fn replica_digest(&self) -> Option<u64> {

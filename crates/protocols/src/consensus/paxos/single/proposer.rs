@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 pub(super) struct Proposer {
     /// The index of this proposer's timer. A node has `PROPOSERS_MAX` such timer slots.
     pub(super) timer_slot: u8,
-    ballot: Ballot,
+    pub(super) ballot: Ballot,
     /// The highest `Ballot::round` that the proposer has seen for this key.
     highest_round: u64,
     phase: Phase,
