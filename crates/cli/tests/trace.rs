@@ -75,15 +75,18 @@ fn events_have_their_causes() {
 
 /// Checks the rules of ShiViz (<https://github.com/DistributedClocks/shiviz>). Its `regexp.js` replaces named groups with plain
 /// groups, and `parser.js` matches one event at a time. `modelGraph.js` requires that each host numbers its own events from 1,
-/// and that no vector clock names a host without events.
+/// and that no vector clock names a host without events. On upload, `shiviz.js` takes the first line as the expression, puts it
+/// between `^` and `$`, and takes the second line as the delimiter of executions.
 #[test]
 fn shiviz_reads_the_log() {
     let log = run_successfully(&["trace", "crdt/alice-and-bob"], &["--to", "shiviz"]);
     assert!(include_str!("../../../docs/traces.md").contains(EXPRESSION));
-    let expression = regex_lite::Regex::new(&EXPRESSION.replace("{.*}", r"\{.*\}")).unwrap();
+    let (first_line, log) = log.split_once("\n\n").unwrap();
+    assert_eq!(first_line, EXPRESSION);
+    let expression = regex_lite::Regex::new(&format!("(?m)^{}$", first_line.replace("{.*}", r"\{.*\}"))).unwrap();
     let mut clocks: BTreeMap<String, BTreeMap<String, u64>> = BTreeMap::new();
     let mut event_count = 0;
-    for entry in expression.captures_iter(&log) {
+    for entry in expression.captures_iter(log) {
         let clock: BTreeMap<String, u64> = serde_json::from_str(&entry["clock"]).unwrap();
         let previous_clock = clocks.insert(entry["host"].to_string(), clock.clone()).unwrap_or_default();
         assert_eq!(clock[&entry["host"]], previous_clock.get(&entry["host"]).copied().unwrap_or(0) + 1);
@@ -170,7 +173,7 @@ fn a_diagram_shows_what_happened() {
 fn the_diagram_shows_only_the_causes_of_a_violation() {
     let svg = run_successfully(&["trace", "raft/swarm", "--set", "variant=truncate-always", "--seed", "7"], &[]);
     for label in [
-        ">truncated: from 10, term 1<",
+        ">truncated its log from entry 10 in term 1<",
         ">leader, term 1<",
         ">committed-kept is violated here<",
         "5 of 117 messages that led to it",

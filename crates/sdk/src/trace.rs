@@ -2,7 +2,7 @@
 
 use crate::files::write_file;
 use crate::flags::{TraceFlags, TraceFormat};
-use crate::output::{CliError, Status, print_raw};
+use crate::output::{CliError, Status, print_raw, print_to_stderr};
 use crate::run::run_error;
 use crate::scenario_file;
 use quorate_engine::trace::TraceSelection;
@@ -28,6 +28,14 @@ pub(crate) fn write_trace(registry: &Registry, flags: &TraceFlags) -> Result<Sta
             highest_node.0, last_node.0
         )));
     }
+    let node_count = flags.nodes.as_ref().map_or(u64::from(plan.nodes), NodeSet::len);
+    if matches!(output_format(flags), TraceFormat::Shiviz) && node_count > shiviz::HOSTS_MAX as u64 {
+        return Err(CliError::Input(format!(
+            "a log for ShiViz can have at most {} nodes, not {node_count}, because each event has a vector clock of all nodes; \
+             choose some with --nodes, such as --nodes 0..20",
+            shiviz::HOSTS_MAX
+        )));
+    }
     let selection = if from.is_none() && until.is_none() {
         let outcome = run_seed(&plan, seed, Verify::IfExpected).map_err(run_error)?.outcome;
         selection_for(&outcome, flags.nodes.clone())
@@ -46,9 +54,17 @@ pub(crate) fn write_trace(registry: &Registry, flags: &TraceFlags) -> Result<Sta
     let text = match output_format(flags) {
         TraceFormat::Svg => diagram::svg(&trace, &run_info),
         TraceFormat::Html => html::page(&trace, &run_info),
-        TraceFormat::Shiviz => shiviz::export(&trace, &run_info),
+        TraceFormat::Shiviz => {
+            if shiviz::has_too_many_hosts(&trace) {
+                let limit = shiviz::HOSTS_MAX;
+                print_to_stderr(&format!(
+                    "note: the log has only the selected nodes and no clients, to stay within {limit} hosts\n"
+                ));
+            }
+            shiviz::export(&trace, &run_info)
+        }
         TraceFormat::Chrome => chrome::export(&trace, &run_info),
-        TraceFormat::Jsonl => jsonl::export(&trace, &run_info),
+        TraceFormat::Jsonl => jsonl::export(&trace, &RunInfo { failures: report.failures(), ..run_info }),
     };
     match &flags.out {
         Some(path) => write_file(path, &text)?,
@@ -72,6 +88,6 @@ pub(crate) fn describe_run(plan: &Plan, report: &RunReport<'_>) -> RunInfo {
         summary: plan.summary.clone(),
         protocol: plan.protocol.name.to_string(),
         seed: report.seed,
-        failures: report.failures(),
+        failures: report.explained_failures(),
     }
 }

@@ -1,7 +1,8 @@
 //! Pairs the send and receive events of each message into an arrow.
 
+use crate::excerpt::handler_of;
 use quorate_engine::ledger::DropCause;
-use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
+use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, Time};
 use std::collections::BTreeMap;
 
@@ -76,7 +77,8 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
                     TraceEventKind::Fact(_) => !publishes_states,
                     _ => true,
                 };
-                if let Some(message) = causing_message(trace, event)
+                if let Some(TraceEventKind::Receive { message, .. }) =
+                    handler_of(trace, index).map(|handler| trace.events[handler].kind)
                     && let Some(arrow_index) = arrow_index_by_message.get(&message)
                 {
                     arrows[*arrow_index].had_effect |= is_change;
@@ -86,17 +88,4 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
         }
     }
     arrows
-}
-
-/// The message whose handler caused the event, either directly or through a forced write (fsync). Many protocols change their
-/// replicated state only when the write is complete.
-fn causing_message(trace: &Trace, event: &TraceEvent) -> Option<u32> {
-    let mut cause = &trace.events[event.cause? as usize];
-    while matches!(cause.kind, TraceEventKind::Sync(_) | TraceEventKind::Synced(_)) {
-        cause = &trace.events[cause.cause? as usize];
-    }
-    match cause.kind {
-        TraceEventKind::Receive { message, .. } => Some(message),
-        _ => None,
-    }
 }

@@ -2,6 +2,7 @@
 //! event a slice, and each message a flow arrow.
 
 use crate::describe::{describe_event, describe_state};
+use crate::lanes::LANES_MAX;
 use crate::{RunInfo, node_name};
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use quorate_engine::{NodeId, Time};
@@ -21,12 +22,12 @@ const SLICE_NS_MAX: u64 = 10_000;
 
 /// Exports the trace as a JSON document.
 pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
-    let mut events = vec![
-        metadata("process_name", NODES_PROCESS, NODES_PROCESS, &run_info.name),
-        metadata("process_name", RUN_PROCESS, RUN_PROCESS, "run"),
-    ];
+    let mut events = EventList::default();
+    events.push(metadata("process_name", NODES_PROCESS, NODES_PROCESS, &run_info.name));
+    events.push(metadata("process_name", RUN_PROCESS, RUN_PROCESS, "run"));
+    // Among many nodes, only those with events get a track.
     let nodes: std::collections::BTreeSet<NodeId> =
-        (0..trace.nodes).map(NodeId).chain(trace.events.iter().map(|event| event.node)).collect();
+        (0..trace.nodes.min(LANES_MAX as u32)).map(NodeId).chain(trace.events.iter().map(|event| event.node)).collect();
     for node in nodes {
         events.push(metadata("thread_name", NODES_PROCESS, thread_of(node), &node_name(trace, node)));
         events.push(
@@ -57,11 +58,24 @@ pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
         add_phase("e", end);
     }
     let run_fields = json!({ "scenario": run_info.name, "protocol": run_info.protocol, "seed": run_info.seed.to_string(), "left_out": trace.omitted_events });
-    json!({ "traceEvents": events, "displayTimeUnit": "ns", "otherData": run_fields }).to_string()
+    format!(r#"{{"traceEvents":[{}],"displayTimeUnit":"ns","otherData":{run_fields}}}"#, events.0)
+}
+
+/// The elements of a JSON array as text, which takes far less memory than their values.
+#[derive(Default)]
+struct EventList(String);
+
+impl EventList {
+    fn push(&mut self, event: Value) {
+        if !self.0.is_empty() {
+            self.0.push(',');
+        }
+        self.0 += &event.to_string();
+    }
 }
 
 /// Adds one slice per node and instant, and the flow arrows between slices.
-fn add_slices(trace: &Trace, events: &mut Vec<Value>) {
+fn add_slices(trace: &Trace, events: &mut EventList) {
     let mut events_by_step: BTreeMap<(NodeId, Time), Vec<usize>> = BTreeMap::new();
     for (index, event) in trace.events.iter().enumerate() {
         events_by_step.entry((event.node, event.at)).or_default().push(index);

@@ -1,6 +1,7 @@
 //! Formats events, states and times as text for diagrams and exported files.
 
 use crate::node_name;
+use crate::words::{describe_fields, describe_value};
 use quorate_check::visible::one_line;
 use quorate_engine::PropertyViolation;
 use quorate_engine::time::{Nanos, format_duration};
@@ -65,24 +66,6 @@ pub(crate) fn describe_state(state: &StateSummary) -> String {
     role.into_iter().chain(values).collect::<Vec<_>>().join(", ")
 }
 
-/// Makes debug output readable: `Update { key: 0, amount: 3 }` becomes `update key 0, amount 3`.
-pub(crate) fn humanize_debug(text: &str) -> String {
-    let mut output = String::with_capacity(text.len());
-    let text =
-        one_line(text).replace("Some(", "(").replace("None", "none").replace(" { ", " ").replace(" }", "").replace(": ", " ");
-    let mut previous = ' ';
-    for character in text.chars() {
-        match character {
-            '(' | '[' | '{' if previous != ' ' => output.push(' '),
-            '(' | ')' | '[' | ']' | '{' | '}' | '"' => continue,
-            _ if !previous.is_alphanumeric() => output.extend(character.to_lowercase()),
-            _ => output.push(character),
-        }
-        previous = character;
-    }
-    output.trim().to_string()
-}
-
 /// Splits the `Debug` output of a fact (a node's statement about itself) into its variant name and its top-level fields.
 /// `Voted { term: 10, granted: true }` yields `Voted` and the fields `term: 10` and `granted: true`.
 pub(crate) fn parse_fact(fact: &str) -> (&str, Vec<&str>) {
@@ -103,30 +86,27 @@ pub(crate) fn parse_fact(fact: &str) -> (&str, Vec<&str>) {
     (fact[..kind_end].trim(), fields)
 }
 
-/// Describes a fact briefly for diagrams, without structured fields: `voted: term 10, candidate n1`.
-pub(crate) fn describe_fact(fact: &str) -> String {
-    let (kind, fields) = parse_fact(fact);
-    let descriptions = fields.iter().filter_map(|field| {
-        let (name, value) = field.split_once(": ").unwrap_or(("", *field));
-        let node = value.strip_prefix("NodeId(").and_then(|value| value.strip_suffix(')'));
-        match (node, value) {
-            (Some(node), _) => Some(format!("{name} n{node}")),
-            (_, "true") => Some(name.to_string()),
-            (_, "false") => Some(format!("not {name}")),
-            // Omit nested values and digests, which are too long for a label.
-            _ if value.contains(['{', '(', '[']) || value.len() > 12 => None,
-            _ => Some(format!("{name} {value}")),
-        }
-    });
-    let descriptions: Vec<String> = descriptions.map(|words| words.trim().to_string()).collect();
-    let kind = humanize_debug(kind);
-    if descriptions.is_empty() { kind } else { format!("{kind}: {}", descriptions.join(", ")) }
+/// Describes the content of a message in at most `length_max` characters, without the flags that its kind already names.
+pub(crate) fn describe_content(trace: &Trace, send: &TraceEvent, length_max: usize) -> String {
+    let TraceEventKind::Send { kind, .. } = send.kind else { return String::new() };
+    let kind = trace.kinds[usize::from(kind)].name.replace('-', " ");
+    let fields = describe_fields(trace.text(send), length_max);
+    let is_in_kind = |field: &str| field.contains(char::is_alphabetic) && kind.contains(field);
+    fields.split(", ").filter(|field| !is_in_kind(field)).collect::<Vec<_>>().join(", ")
 }
 
-/// Describes an operation's request. A long request is cut to its first word.
+/// Describes an operation's request, such as `write 5`.
 pub(crate) fn describe_request(operation: &TracedOperation) -> String {
-    let request = humanize_debug(&operation.request);
-    if request.chars().count() > 30 { request.split(' ').next().unwrap_or("").to_string() } else { request }
+    match operation.request.starts_with(char::is_uppercase) {
+        true => describe_value(&operation.request),
+        false => one_line(&operation.request).into_owned(),
+    }
+}
+
+/// Describes the value that an operation returned, if any.
+pub(crate) fn describe_answer(operation: &TracedOperation) -> Option<String> {
+    let answer = operation.response.as_deref().filter(|answer| !answer.is_empty())?;
+    Some(if answer.starts_with(char::is_uppercase) { describe_value(answer) } else { one_line(answer).into_owned() })
 }
 
 /// Shortens a text to at most `length_max` characters.
@@ -146,30 +126,19 @@ pub(crate) fn format_rounded_duration(nanos: Nanos) -> String {
     separate_unit(&format_duration((nanos + precision / 2) / precision * precision))
 }
 
+/// Formats a period with three significant digits, or with as many as it takes to tell its ends apart.
+pub(crate) fn format_period(from: Nanos, until: Nanos) -> String {
+    let [rounded_from, rounded_until] = [from, until].map(format_rounded_duration);
+    if rounded_from != rounded_until || from >= until {
+        return format!("{rounded_from} to {rounded_until}");
+    }
+    let precision = 10u64.pow((until - from).ilog10().saturating_sub(1));
+    let [from, until] = [from, until].map(|nanos| separate_unit(&format_duration(nanos / precision * precision)));
+    format!("{from} to {until}")
+}
+
 /// Adds a space before the unit, and spells "us" with µ: `12.5us` becomes `12.5 µs`.
 pub(crate) fn separate_unit(text: &str) -> String {
     let unit_start = text.find(|letter: char| letter.is_alphabetic()).unwrap_or(text.len());
     format!("{} {}", &text[..unit_start], text[unit_start..].replace("us", "µs"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{describe_fact, parse_fact};
-
-    #[test]
-    fn facts_are_described_briefly() {
-        for (fact, first_field, description) in [
-            ("Voted { term: 10, candidate: NodeId(1) }", Some("term: 10"), "voted: term 10, candidate n1"),
-            ("Elected(7)", Some("7"), "elected: 7"),
-            (
-                "Ended { tx: Tx { operation: OpId(20), attempt: 4 }, commit: false }",
-                Some("tx: Tx { operation: OpId(20), attempt: 4 }"),
-                "ended: not commit",
-            ),
-            ("Delivered(Update { node: 1, number: 2 }, 0)", Some("Update { node: 1, number: 2 }"), "delivered: 0"),
-            ("Deposed", None, "deposed"),
-        ] {
-            assert_eq!((parse_fact(fact).1.first().copied(), &*describe_fact(fact)), (first_field, description));
-        }
-    }
 }

@@ -4,7 +4,7 @@
 
 use crate::arrows::Arrow;
 use crate::describe::parse_fact;
-use crate::excerpt::{CausalHistory, role_changes};
+use crate::excerpt::{CausalHistory, end_of_handler, role_changes};
 use crate::states;
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;
@@ -101,8 +101,11 @@ pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow]) -> Option<Evidenc
     // A crash can end a role, so roles are shown only if crashes are. Roles are also omitted if the violation concerns a single
     // transaction or message, because a node's role depends on all other transactions too.
     let shows_roles = shows_status && role_changes.len() <= CHANGES_MAX && subject.is_none();
+    // A crash also ends a replicated state.
+    let shows_states = shows_status && !states::highlights_roles(trace);
     let mut initial_states = vec![InitialState::default(); trace.initial_states.len()];
-    for (shown, actual) in initial_states.iter_mut().zip(states_before(trace, first_selected)) {
+    for ((node, shown), actual) in (0..).zip(&mut initial_states).zip(states_before(trace, first_selected)) {
+        shown.published = actual.published.filter(|_| shows_states && nodes.contains(&NodeId(node)));
         if shows_status {
             (shown.is_down, shown.is_paused) = (actual.is_down, actual.is_paused);
         }
@@ -115,6 +118,11 @@ pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow]) -> Option<Evidenc
     }
     if shows_roles {
         selected_events.extend(role_changes);
+    }
+    if shows_states {
+        let is_change = |event: &TraceEvent| matches!(event.kind, TraceEventKind::Publish(_)) && nodes.contains(&event.node);
+        selected_events
+            .extend((first_selected..end_of_handler(trace, violation)).filter(|index| is_change(&trace.events[*index])));
     }
     let mut evidence_trace = trace.clone();
     evidence_trace.selection.nodes =
@@ -143,6 +151,7 @@ fn states_before(trace: &Trace, event_index: usize) -> Vec<InitialState> {
         match &event.kind {
             TraceEventKind::State(summary) => state.summary = *trace.state(*summary),
             TraceEventKind::Crash => *state = InitialState { is_down: true, ..InitialState::default() },
+            TraceEventKind::Publish(digest) => state.published = Some(*digest),
             TraceEventKind::Restart => state.is_down = false,
             TraceEventKind::Pause => state.is_paused = true,
             TraceEventKind::Resume => state.is_paused = false,

@@ -2,18 +2,21 @@
 //! it that had an effect.
 
 use crate::arrows::Arrow;
-use crate::lanes::partition_bars;
-use crate::states::is_status_change;
+use crate::lanes::{LANES_MAX, partition_bars};
+use crate::states::{count_states, is_status_change};
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::Nanos;
-use quorate_engine::trace::{EVENTS_MAX, StateSummary, Trace, TraceEventKind, TraceSelection};
+use quorate_engine::trace::{EVENTS_MAX, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection};
 use quorate_engine::{NodeId, NodeSet, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The usual maximum number of messages in a diagram. Diagrams of many replicas may have more.
 const ARROWS_MAX: usize = 140;
+
+/// The number of messages in a diagram of a period in which nothing remarkable happens.
+const STEADY_ARROWS: usize = 60;
 
 /// The typical number of milestones in a diagram, which determines the length of the interval. A milestone is a significant
 /// event, such as a fault, a role change or a violation.
@@ -49,6 +52,17 @@ pub(crate) struct Excerpt {
     pub(crate) arrow_indices: Vec<usize>,
     /// The focus of the interval, such as "the violation". `None` if the excerpt is the whole trace.
     pub(crate) focus_name: Option<&'static str>,
+    pub(crate) choice: ArrowChoice,
+}
+
+/// Which messages of its period an excerpt has.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum ArrowChoice {
+    All,
+    /// Those that led to a change.
+    Causes,
+    /// Those nearest to the focus, besides any causes.
+    Nearest,
 }
 
 /// Returns the indices of the events at which a node gained or lost a highlighted role.
@@ -97,15 +111,21 @@ fn find_milestones(trace: &Trace, role_changes: &[usize]) -> Vec<Time> {
 /// Returns the first time at or after `after` at which all running replicas have the same state. Falls back to `after`.
 fn time_of_agreement(trace: &Trace, after: Time) -> Time {
     let mut states: Vec<Option<u64>> = trace.initial_states.iter().map(|initial_state| initial_state.published).collect();
+    let mut replica_counts = count_states(&states);
     for event in &trace.events {
-        match event.kind {
-            TraceEventKind::Publish(digest) => states[event.node.index()] = Some(digest),
-            TraceEventKind::Crash => states[event.node.index()] = None,
+        let state = match event.kind {
+            TraceEventKind::Publish(digest) => Some(digest),
+            TraceEventKind::Crash => None,
             _ => continue,
+        };
+        if let Some(previous) = std::mem::replace(&mut states[event.node.index()], state) {
+            let count = replica_counts.remove(&previous).unwrap_or(0);
+            replica_counts.extend((count > 1).then(|| (previous, count - 1)));
         }
-        let mut running_states = states.iter().flatten();
-        let first_state = running_states.next();
-        if event.at >= after && running_states.all(|state| Some(state) == first_state) {
+        if let Some(state) = state {
+            *replica_counts.entry(state).or_default() += 1;
+        }
+        if event.at >= after && replica_counts.len() <= 1 {
             return event.at;
         }
     }
@@ -117,22 +137,30 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
     let first_event = trace.events.iter().find(|event| is_activity(&event.kind)).map(|event| event.at);
     let first_activity = first_event.into_iter().chain(trace.operations.first().map(|operation| operation.invoked)).min();
     let start = trace.selection.from.max(first_activity.unwrap_or(Time::ZERO).min(trace.ended));
-    let last_time = trace.events.last().map_or(start, |event| event.at);
+    let last_time = trace.events.last().map_or(start, |event| event.at.max(start));
     let role_changes = role_changes(trace);
     let milestones = find_milestones(trace, &role_changes);
     let violation_time = trace.first_violation().map(|index| trace.events[index].at);
+    let recorded = start..=if trace.omitted_events > 0 { last_time } else { trace.ended };
     let is_harmful = |fault: &Fault| !matches!(fault, Fault::Heal(_) | Fault::Mend(_) | Fault::Restart(_) | Fault::Resume(_));
-    let fault_time = trace.faults.iter().find(|(at, fault)| is_harmful(fault) && *at >= start).map(|(at, _)| *at);
-    let operation_time = trace.operations.iter().map(|operation| operation.invoked).find(|at| *at >= start);
+    let fault_time = trace.faults.iter().find(|(at, fault)| is_harmful(fault) && recorded.contains(at)).map(|(at, _)| *at);
+    let operation_time = trace.operations.iter().map(|operation| operation.invoked).filter(|at| recorded.contains(at)).min();
     // Returns the time of the milestone that comes `count` places after the first milestone at or after `at`.
     let milestone_after = |at: Time, count: usize| {
         let first = milestones.partition_point(|milestone| *milestone < at);
-        milestones[(first + count).min(milestones.len() - 1)]
+        milestones.get(first + count).or(milestones.last()).map_or(at, |milestone| at.max(*milestone))
     };
     let milestone_count = MILESTONES_MAX.max(3 * trace.nodes as usize);
     let shows_all = trace.selection.until != Time::NEVER || arrows.len() <= ARROWS_MAX;
     let (from, until, focus_name) = match (violation_time, fault_time, operation_time) {
-        (Some(at), _, _) if shows_all && trace.selection.until == Time::NEVER => (start, at, Some("the violation")),
+        (Some(at), _, _) if shows_all && trace.selection.until == Time::NEVER => (
+            end_of_idle_start(trace, arrows, &role_changes).map_or(start, |end| end.clamp(start.min(at), at)),
+            at,
+            Some("the violation"),
+        ),
+        _ if shows_all && trace.selection.until == Time::NEVER && trace.omitted_events > 0 => {
+            (start, last_time, Some("the start of the recording"))
+        }
         _ if shows_all => (start, last_time, None),
         (Some(at), _, _) => {
             let milestones_before = milestones.partition_point(|milestone| *milestone <= at);
@@ -152,25 +180,46 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
                 Some("the first fault"),
             )
         }
-        // A run with many operations and many changes of state, but without faults, may have no milestones.
-        (None, None, Some(at)) if !milestones.is_empty() => {
-            (at, milestone_after(at, milestone_count), Some("the first operations"))
-        }
+        (None, None, Some(at)) => (at, milestone_after(at, milestone_count), Some("the first operations")),
         (None, None, _) => (start, arrows.get(ARROWS_MAX).map_or(last_time, |arrow| arrow.sent_at), Some("the start")),
     };
-    let selected = select_arrows(trace, arrows, from, until, &role_changes);
+    let until = until.min(*recorded.end());
+    let (from, until) =
+        if shows_all || violation_time.is_some() { (from, until) } else { widen_quiet_period(arrows, from, until) };
+    let (selected, choice) = select_arrows(trace, arrows, from, until, &role_changes);
     // Extend the interval to contain the selected messages entirely.
     let from = selected.iter().map(|index| arrows[*index].sent_at).min().map_or(from, |first| first.min(from));
     let until = match violation_time.filter(|at| *at == until) {
         Some(at) => at,
         None => selected.iter().map(|index| arrows[*index].ended_at).max().map_or(until, |last| last.max(until)).min(trace.ended),
     };
-    Excerpt { from, until, arrow_indices: selected, focus_name }
+    Excerpt { from, until: until.max(from), arrow_indices: selected, focus_name, choice }
+}
+
+/// The time of the first operation, fault, role change or message with an effect. Earlier messages are idle background traffic.
+/// Returns `None` if the effects of messages are unknown.
+fn end_of_idle_start(trace: &Trace, arrows: &[Arrow], role_changes: &[usize]) -> Option<Time> {
+    let first_effect = arrows.iter().find(|arrow| arrow.had_effect)?.sent_at;
+    let first_operation = trace.operations.iter().map(|operation| operation.invoked).min()?;
+    let first_role_change = role_changes.first().map(|index| trace.events[*index].at);
+    [first_effect, first_operation].into_iter().chain(first_role_change).chain(trace.faults.first().map(|(at, _)| *at)).min()
+}
+
+/// Widens a period with hardly any messages to the next ones, or to the last ones if none follow. A run that is steady after its
+/// first operation or fault has no milestones that could end the period.
+fn widen_quiet_period(arrows: &[Arrow], from: Time, until: Time) -> (Time, Time) {
+    let first = arrows.partition_point(|arrow| arrow.sent_at < from);
+    if arrows.partition_point(|arrow| arrow.sent_at <= until) >= first + ARROWS_MIN {
+        return (from, until);
+    }
+    let end = arrows.len().min(first + STEADY_ARROWS);
+    let shown = &arrows[end.saturating_sub(STEADY_ARROWS)..end];
+    shown.iter().fold((from, until), |(from, until), arrow| (from.min(arrow.sent_at), until.max(arrow.sent_at)))
 }
 
 /// Selects the messages to draw. If too many are in the interval, prefers those that affected their receivers. If roles changed,
 /// prefers those that led to a role change or to the violation, and those that a partition dropped.
-fn select_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: Time, role_changes: &[usize]) -> Vec<usize> {
+fn select_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: Time, role_changes: &[usize]) -> (Vec<usize>, ArrowChoice) {
     // Messages after a violation did not cause it.
     let last_event = trace.first_violation().filter(|index| trace.events[*index].at == until).unwrap_or(trace.events.len());
     let arrows = &arrows[..arrows.partition_point(|arrow| arrow.event < last_event)];
@@ -178,12 +227,12 @@ fn select_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: Time, role_
         (0..arrows.len()).filter(|index| arrows[*index].ended_at >= from && arrows[*index].sent_at <= until).collect();
     // Use a lower limit if there is a violation, because unrelated messages obscure its causes.
     if in_interval.len() <= if trace.first_violation().is_some() { 5 * ARROWS_MIN } else { ARROWS_MAX } {
-        return in_interval;
+        return (in_interval, ArrowChoice::All);
     }
-    let limit = ARROWS_MAX.max(trace.nodes as usize * 3 / 2);
+    let limit = ARROWS_MAX.max(LANES_MAX.min(trace.nodes as usize) * 3 / 2);
     let with_effect: Vec<usize> = in_interval.iter().copied().filter(|index| arrows[*index].had_effect).collect();
     if role_changes.is_empty() && (3..=limit).contains(&with_effect.len()) {
-        return with_effect;
+        return (with_effect, ArrowChoice::Causes);
     }
     let mut selected = select_partition_arrows(trace, arrows, from, until);
     let focus_events = trace.first_violation().into_iter().chain(role_changes.iter().copied());
@@ -193,14 +242,15 @@ fn select_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: Time, role_
             selected.extend(history.messages_leading_to(event));
         }
     }
-    if selected.len() < ARROWS_MIN {
+    let has_enough_causes = selected.len() >= ARROWS_MIN;
+    if !has_enough_causes {
         let focus = trace.first_violation().map_or(from, |index| trace.events[index].at);
         // Add the messages nearest in time to the violation or to the start of the interval.
         let mut nearest = in_interval;
         nearest.sort_by_key(|index| (arrows[*index].sent_at.since(focus).max(focus.since(arrows[*index].sent_at)), *index));
         selected.extend(nearest.into_iter().take(3 * ARROWS_MIN));
     }
-    selected.into_iter().collect()
+    (selected.into_iter().collect(), if has_enough_causes { ArrowChoice::Causes } else { ArrowChoice::Nearest })
 }
 
 /// If fewer messages than this are selected, nearby unrelated messages are added as context.
@@ -257,27 +307,18 @@ impl<'a> CausalHistory<'a> {
             }
         }
         for (index, arrow) in arrows.iter().enumerate().filter(|(_, arrow)| !arrow.is_duplicate) {
-            if let Some(handler) = history.handler_of(arrow.event) {
+            if let Some(handler) = handler_of(trace, arrow.event) {
                 history.sent_by_handler.entry(handler).or_default().push(index);
             }
         }
         history
     }
 
-    /// Returns the index of the event whose handler produced `event`, looking through disk writes.
-    fn handler_of(&self, event: usize) -> Option<usize> {
-        let mut cause = self.trace.events[event].cause? as usize;
-        while let TraceEventKind::Sync(_) | TraceEventKind::Synced(_) = self.trace.events[cause].kind {
-            cause = self.trace.events[cause].cause? as usize;
-        }
-        Some(cause)
-    }
-
     /// Returns the indices of the arrows that led to an event, following the causal chain back at most five handlers.
     pub(crate) fn messages_leading_to(&self, event: usize) -> BTreeSet<usize> {
         const HANDLERS_MAX: usize = 5;
         let mut messages = BTreeSet::new();
-        let mut next_handler = self.handler_of(event);
+        let mut next_handler = handler_of(self.trace, event);
         for _ in 0..HANDLERS_MAX {
             let Some(handler) = next_handler else { break };
             for index in self.sent_by_handler.get(&handler).into_iter().flatten() {
@@ -292,8 +333,26 @@ impl<'a> CausalHistory<'a> {
             let Some(send_event) = self.trace.events[handler].cause else { break };
             let index = self.arrows.partition_point(|arrow| arrow.event < send_event as usize);
             messages.extend(self.arrows.get(index).filter(|arrow| arrow.event == send_event as usize).map(|_| index));
-            next_handler = self.handler_of(send_event as usize);
+            next_handler = handler_of(self.trace, send_event as usize);
         }
         messages
     }
+}
+
+/// Returns the index of the event whose handler produced `event`, looking through disk writes. Many protocols act only when the
+/// write is complete. For a duplicate of a message, looks through the original.
+pub(crate) fn handler_of(trace: &Trace, event: usize) -> Option<usize> {
+    let mut cause = trace.events[event].cause? as usize;
+    while let TraceEventKind::Sync(_) | TraceEventKind::Synced(_) | TraceEventKind::Send { .. } = trace.events[cause].kind {
+        cause = trace.events[cause].cause? as usize;
+    }
+    Some(cause)
+}
+
+/// Returns the index after the last effect of the handler that produced `event`.
+pub(crate) fn end_of_handler(trace: &Trace, event: usize) -> usize {
+    let handler = |event: &TraceEvent| (event.node, event.at, event.cause);
+    let is_effect =
+        |next: &&TraceEvent| handler(next) == handler(&trace.events[event]) || matches!(next.kind, TraceEventKind::Copy { .. });
+    event + trace.events[event..].iter().take_while(is_effect).count()
 }

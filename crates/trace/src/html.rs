@@ -2,13 +2,15 @@
 
 use crate::arrows::{Arrow, collect_arrows};
 use crate::colours::{ArrowHead, arrow_styles, outcome_style};
-use crate::describe::{describe_fact, describe_request, describe_state, event_name, humanize_debug};
+use crate::describe::{describe_answer, describe_request, describe_state, event_name};
 use crate::diagram::{CLIENT_LANES_MAX, drawn_times, has_local_clients, is_drawn_elsewhere};
 use crate::evidence::{select_evidence, violating_facts};
 use crate::excerpt::choose_excerpt;
-use crate::lanes::{bar_lanes, order_lanes, partition_bars};
+use crate::facts::fact_label;
+use crate::lanes::{ShownReplicas, bar_lanes, choose_replicas, order_lanes, partition_bars};
 use crate::states::{highlighted_roles, role_label, state_intervals, state_labels};
 use crate::svg::escape;
+use crate::words::without_debug_text;
 use crate::{RunInfo, diagram, node_name};
 use quorate_check::visible::is_hidden;
 use quorate_engine::trace::{Trace, TraceEventKind};
@@ -36,12 +38,12 @@ pub struct Report {
 
 /// Renders a page with the interactive diagram of a run.
 pub fn page(trace: &Trace, run_info: &RunInfo) -> String {
-    let (title, subtitle) = diagram::describe_run(trace, run_info);
+    let PageContent { title, subtitle, data } = page_content(trace, run_info, None);
     let value_of = |placeholder: &str| match placeholder {
         "title" => escape(&title),
         "about" => escape(&subtitle),
         "style" => STYLE.to_string(),
-        "data" => escape_script_json(&page_data(trace, run_info, &title).to_string()),
+        "data" => data.clone(),
         "class" => "trace".to_string(),
         "script" => SCRIPT.to_string(),
         _ => String::new(),
@@ -51,22 +53,22 @@ pub fn page(trace: &Trace, run_info: &RunInfo) -> String {
 
 /// Renders a report as a page, with the diagram of `run` if given.
 pub fn report(report: &Report, run: Option<(&Trace, &RunInfo)>) -> String {
-    let value_of = |placeholder: &str| match (placeholder, run) {
+    let contents = run.map(|(trace, run_info)| (trace, run_info, page_content(trace, run_info, Some(&report.title))));
+    let value_of = |placeholder: &str| match (placeholder, &contents) {
         ("title", _) => escape(&report.title),
         ("about", _) => escape(&report.subtitle),
         ("style", _) => format!("{STYLE}{}", report.style),
         ("class", _) => "report".to_string(),
         ("head", None) => report.above.clone(),
-        ("head", Some((trace, run_info))) => {
-            let (title, subtitle) = diagram::describe_run(trace, run_info);
-            format!("{}<section id=\"run\"><h2>{}</h2>\n<p>{}</p></section>\n", report.above, escape(&title), escape(&subtitle))
+        ("head", Some((_, _, PageContent { title, subtitle, .. }))) => {
+            format!("{}<section id=\"run\"><h2>{}</h2>\n<p>{}</p></section>\n", report.above, escape(title), escape(subtitle))
         }
         ("body", None) => report.below.clone(),
         // Include a static SVG diagram, which replaces the interactive one when the page is printed.
-        ("body", Some((trace, run_info))) => {
+        ("body", Some((trace, run_info, _))) => {
             format!("<figure id=\"print\">{}</figure>\n{}", diagram::svg(trace, run_info), report.below)
         }
-        ("data", Some((trace, run_info))) => escape_script_json(&page_data(trace, run_info, &report.title).to_string()),
+        ("data", Some((_, _, content))) => content.data.clone(),
         ("script", Some(_)) => SCRIPT.to_string(),
         _ => String::new(),
     };
@@ -74,6 +76,23 @@ pub fn report(report: &Report, run: Option<(&Trace, &RunInfo)>) -> String {
         Some(_) => fill_template(PAGE, value_of),
         None => fill_template(&without_diagram(PAGE), value_of),
     }
+}
+
+/// What a page says about a run.
+struct PageContent {
+    title: String,
+    subtitle: String,
+    /// The JSON that `page.js` reads, escaped.
+    data: String,
+}
+
+fn page_content(trace: &Trace, run_info: &RunInfo, page_title: Option<&str>) -> PageContent {
+    let (title, mut subtitle) = diagram::describe_run(trace, run_info);
+    let arrows = collect_arrows(trace);
+    let replicas = choose_replicas(trace, &arrows);
+    subtitle.extend(replicas.note.as_ref().map(|note| format!(" {note}.")));
+    let data = page_data(trace, arrows, &replicas, run_info, page_title.unwrap_or(&title));
+    PageContent { title, subtitle, data: escape_script_json(&data.to_string()) }
 }
 
 /// Removes the diagram and its script from the template.
@@ -114,9 +133,10 @@ struct InitialView {
 }
 
 impl InitialView {
-    fn new(trace: &Trace, all_arrows: &[Arrow], hides_clients: bool) -> InitialView {
+    fn new(trace: &Trace, all_arrows: &[Arrow], replicas: &ShownReplicas, hides_clients: bool) -> InitialView {
         let evidence = select_evidence(trace, all_arrows);
-        let is_shown = |arrow: &&Arrow| !hides_clients || (arrow.from.0 < trace.nodes && arrow.to.0 < trace.nodes);
+        let has_lane = |node: &NodeId| if node.0 < trace.nodes { replicas.nodes.contains(node) } else { !hides_clients };
+        let is_shown = |arrow: &&Arrow| has_lane(&arrow.from) && has_lane(&arrow.to);
         let (shown_trace, arrows) = match &evidence {
             Some(evidence) => (&evidence.trace, collect_arrows(&evidence.trace)),
             None => (trace, all_arrows.iter().filter(is_shown).cloned().collect()),
@@ -151,8 +171,7 @@ impl TextTable {
 }
 
 /// Builds the JSON object that `page.js` reads.
-fn page_data(trace: &Trace, run_info: &RunInfo, title: &str) -> Value {
-    let mut arrows = collect_arrows(trace);
+fn page_data(trace: &Trace, mut arrows: Vec<Arrow>, replicas: &ShownReplicas, run_info: &RunInfo, title: &str) -> Value {
     let has_local_clients = has_local_clients(trace, &arrows);
     let mut clients: BTreeSet<NodeId> = trace.operations.iter().map(|operation| NodeId(trace.nodes + operation.client)).collect();
     if has_local_clients {
@@ -161,7 +180,7 @@ fn page_data(trace: &Trace, run_info: &RunInfo, title: &str) -> Value {
     let has_shared_line = clients.len() > CLIENT_LANES_MAX;
     let lane_clients = if has_shared_line { BTreeSet::new() } else { clients.clone() };
     let partitions = partition_bars(trace, Time::ZERO, Time::NEVER);
-    let lane_nodes = order_lanes(trace, &lane_clients, partitions.first(), trace.nodes > 30, Time::ZERO);
+    let lane_nodes = order_lanes(trace, &lane_clients, &replicas.nodes, partitions.first(), Time::ZERO);
     let mut names: Vec<String> = lane_nodes.iter().map(|node| node_name(trace, *node)).collect();
     // Maps each node id to its lane.
     let mut lanes: BTreeMap<u32, usize> =
@@ -170,7 +189,7 @@ fn page_data(trace: &Trace, run_info: &RunInfo, title: &str) -> Value {
         names.insert(0, "clients".to_string());
         lanes.extend(clients.iter().map(|client| (client.0, 0)));
     }
-    let initial_view = InitialView::new(trace, &arrows, has_local_clients || has_shared_line);
+    let initial_view = InitialView::new(trace, &arrows, replicas, has_local_clients || has_shared_line);
     if has_local_clients || has_shared_line {
         arrows.retain(|arrow| arrow.from.0 < trace.nodes && arrow.to.0 < trace.nodes);
     }
@@ -188,7 +207,7 @@ fn page_data(trace: &Trace, run_info: &RunInfo, title: &str) -> Value {
     let faults = trace.faults.iter().filter(|(_, fault)| !is_drawn_elsewhere(fault));
     let operations = trace.operations.iter().map(|operation| {
         let (colour, outcome) = outcome_style(operation.status);
-        let answer = operation.response.as_deref().map_or(String::new(), |answer| format!(" → {}", humanize_debug(answer)));
+        let answer = describe_answer(operation).map_or(String::new(), |answer| format!(" → {answer}"));
         let text = format!("{}{answer}: {outcome}", describe_request(operation));
         let end = operation.completed.map_or(ended, |at| at.0);
         json!([
@@ -200,19 +219,22 @@ fn page_data(trace: &Trace, run_info: &RunInfo, title: &str) -> Value {
             text
         ])
     });
-    let bands = highlighted_roles(trace, Time::ZERO, trace.ended);
+    let mut bands = highlighted_roles(trace, Time::ZERO, trace.ended);
+    bands.retain(|(node, ..)| replicas.nodes.contains(node));
     let states = state_labels(trace, trace.ended);
-    let node_intervals = |node: u32| {
-        let states = &states;
-        let intervals = state_intervals(trace, NodeId(node), Time::ZERO, trace.ended).into_iter();
-        intervals.filter_map(move |interval| {
-            let (letter, colour) = states.get(&interval.state?)?;
-            Some(json!([node, interval.from.0, interval.until.0, letter, colour]))
-        })
+    let mut state_lines: Vec<Value> = Vec::new();
+    for (node, intervals) in state_intervals(trace, &lane_nodes, Time::ZERO, trace.ended) {
+        state_lines.extend(intervals.iter().filter_map(|interval| {
+            let (label, colour) = states.get(&interval.state?)?;
+            Some(json!([node.0, interval.from.0, interval.until.0, label, colour]))
+        }));
+    }
+    let initial_state = |node: &NodeId| {
+        let before = &trace.initial_states[node.index()];
+        json!([node.0, [describe_state(&before.summary), before.is_down, before.is_paused]])
     };
-    let state_lines: Vec<Value> =
-        if states.is_empty() { Vec::new() } else { (0..trace.nodes).flat_map(node_intervals).collect() };
-    let facts = violating_facts(trace).into_iter().map(|index| json!([index, describe_fact(trace.text(&trace.events[index]))]));
+    let facts =
+        violating_facts(trace).into_iter().filter_map(|index| Some(json!([index, fact_label(trace, &trace.events[index])?])));
     let kinds = trace.kinds.iter().zip(&styles).map(|(kind, style)| {
         let head = [ArrowHead::Filled, ArrowHead::Hollow, ArrowHead::Open].iter().position(|head| *head == style.head);
         json!([kind.name, style.colour, parse_numbers(style.dashes), head])
@@ -236,7 +258,7 @@ fn page_data(trace: &Trace, run_info: &RunInfo, title: &str) -> Value {
         "leftOut": trace.omitted_events,
         "events": event_columns,
         "texts": texts.texts,
-        "before": trace.initial_states.iter().map(|before| json!([describe_state(&before.summary), before.is_down, before.is_paused])).collect::<Vec<_>>(),
+        "before": replicas.nodes.iter().map(initial_state).collect::<Vec<_>>(),
         "bands": bands.iter().map(|(node, state, from, until)| json!([node.0, from.0, until.0, role_label(state), state.role])).collect::<Vec<_>>(),
         "partitions": bars.collect::<Vec<_>>(),
         "faults": faults.map(|(at, fault)| json!([at.0, fault.to_string()])).collect::<Vec<_>>(),
@@ -268,10 +290,12 @@ fn event_columns(trace: &Trace, event_types: &[&str], texts: &mut TextTable) -> 
             TraceEventKind::Lose { message: id, cause } => (message, text) = (i64::from(*id), texts.index_of(cause.name())),
             TraceEventKind::Timer(_) | TraceEventKind::Fact(_) => text = texts.index_of(trace.text(event)),
             TraceEventKind::State(state) => text = texts.index_of(&describe_state(trace.state(*state))),
-            TraceEventKind::Publish(digest) => text = texts.index_of(&format!("{digest:016x}")),
+            TraceEventKind::Publish(digest) => {
+                text = texts.index_of(&trace.state_text(*digest).map_or_else(|| format!("{:06x}", digest >> 40), str::to_string));
+            }
             TraceEventKind::Violation(violation) => {
                 let PropertyViolation { property, evidence } = trace.violation(*violation);
-                text = texts.index_of(&format!("{property} is violated: {evidence}"))
+                text = texts.index_of(&format!("{property} is violated: {}", without_debug_text(evidence)))
             }
             TraceEventKind::Sync(count) | TraceEventKind::Synced(count) => text = texts.index_of(&format!("{count} records")),
             TraceEventKind::Crash | TraceEventKind::Restart | TraceEventKind::Pause | TraceEventKind::Resume => {}

@@ -1,9 +1,51 @@
 //! Determines which nodes have a line (a lane) in the diagram, and in which order.
 
+use crate::arrows::Arrow;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::trace::{Trace, TraceEventKind};
-use quorate_engine::{NodeId, Time};
+use quorate_engine::{NodeId, NodeSet, Time};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The maximum number of replicas that have a lane. More lines could not be told apart.
+pub(crate) const LANES_MAX: usize = 300;
+
+/// The replicas that have a lane.
+pub(crate) struct ShownReplicas {
+    pub(crate) nodes: BTreeSet<NodeId>,
+    /// Says so if [`LANES_MAX`] left replicas out.
+    pub(crate) note: Option<String>,
+}
+
+/// Chooses the replicas that have a lane. If too many are selected, prefers those of the first violation, crashes and operations,
+/// then the ends of the first messages that had an effect, and then the ends of any messages.
+pub(crate) fn choose_replicas(trace: &Trace, arrows: &[Arrow]) -> ShownReplicas {
+    let selected = trace.selection.nodes.clone().unwrap_or_else(|| NodeSet::range(0, trace.nodes));
+    let is_selected = |node: &NodeId| node.0 < trace.nodes && selected.contains(*node);
+    if selected.len() <= LANES_MAX as u64 {
+        return ShownReplicas { nodes: selected.iter().filter(is_selected).collect(), note: None };
+    }
+    let ends = |arrow: &Arrow| [arrow.from, arrow.to];
+    let violating_node = trace.first_violation().map(|index| trace.events[index].node);
+    let to_violating_node = arrows.iter().rev().filter(|arrow| Some(arrow.to) == violating_node).flat_map(ends);
+    let crashed = trace.events.iter().filter(|event| event.kind == TraceEventKind::Crash).map(|event| event.node);
+    let candidates = (violating_node.into_iter().chain(to_violating_node.take(LANES_MAX / 10)))
+        .chain(crashed.take(LANES_MAX / 10))
+        .chain(trace.operations.iter().map(|operation| operation.to).take(LANES_MAX / 10))
+        .chain(arrows.iter().filter(|arrow| arrow.had_effect).flat_map(ends))
+        .chain(arrows.iter().flat_map(ends))
+        .chain(selected.iter());
+    let mut nodes = BTreeSet::new();
+    for node in candidates.filter(is_selected) {
+        if nodes.insert(node) && nodes.len() == LANES_MAX {
+            break;
+        }
+    }
+    let note = format!(
+        "A diagram has at most {LANES_MAX} nodes, so it shows {LANES_MAX} of {} and the messages among them; --nodes chooses others",
+        selected.len()
+    );
+    ShownReplicas { nodes, note: Some(note) }
+}
 
 /// A partition, drawn as a bar between the lines of its sides.
 #[derive(Clone, PartialEq, Debug)]
@@ -32,18 +74,18 @@ pub(crate) fn partition_bars(trace: &Trace, from: Time, until: Time) -> Vec<Part
 }
 
 /// Orders the lanes: clients first, then replicas. Replicas are grouped by their side of the first partition, so that a bar can
-/// separate the sides. With `has_many_nodes`, each group is sorted by the time of the first state change.
+/// separate the sides. With many nodes, each group is sorted by the time of the first state change.
 pub(crate) fn order_lanes(
     trace: &Trace,
     clients: &BTreeSet<NodeId>,
+    replicas: &BTreeSet<NodeId>,
     first_partition: Option<&PartitionBar>,
-    has_many_nodes: bool,
     from: Time,
 ) -> Vec<NodeId> {
     let mut first_changes: BTreeMap<NodeId, usize> = BTreeMap::new();
-    if has_many_nodes {
+    if trace.nodes > 30 {
         for (index, event) in trace.events.iter().enumerate().filter(|(_, event)| event.at >= from) {
-            if matches!(event.kind, TraceEventKind::Publish(_)) {
+            if matches!(event.kind, TraceEventKind::Publish(_)) && event.cause.is_some() {
                 first_changes.entry(event.node).or_insert(index);
             }
         }
@@ -53,9 +95,7 @@ pub(crate) fn order_lanes(
         Some(Partition::OneWay(from, _)) => usize::from(!from.contains(node)),
         None => 0,
     };
-    let selected = trace.selection.nodes.as_ref();
-    let mut replicas: Vec<NodeId> = (0..trace.nodes).map(NodeId).collect();
-    replicas.retain(|node| selected.is_none_or(|nodes| nodes.contains(*node)));
+    let mut replicas: Vec<NodeId> = replicas.iter().copied().collect();
     replicas.sort_by_key(|node| (side(*node), first_changes.get(node).copied().unwrap_or(usize::MAX), *node));
     clients.iter().copied().chain(replicas).collect()
 }

@@ -11,6 +11,7 @@ pub mod diagram;
 pub mod divergence;
 mod evidence;
 mod excerpt;
+mod facts;
 pub mod html;
 pub mod jsonl;
 mod lanes;
@@ -19,9 +20,11 @@ mod states;
 pub mod story;
 mod svg;
 pub mod violation;
+mod words;
 
 pub use excerpt::selection_for;
-use quorate_engine::trace::Trace;
+use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
+use std::borrow::Cow;
 
 /// Identifies the run that a trace belongs to, for titles and headers.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -42,4 +45,28 @@ pub(crate) fn node_name(trace: &Trace, node: quorate_engine::NodeId) -> String {
         None => node.to_string(),
         Some(client) => format!("client-{client}"),
     }
+}
+
+/// Removes the violations that are not among the run's failures, if it has any. A shrunk run may violate other checks before the one
+/// that its story and diagram must explain.
+pub(crate) fn with_reported_violations<'a>(trace: &'a Trace, run_info: &RunInfo) -> Cow<'a, Trace> {
+    let is_kept = |event: &TraceEvent| {
+        let TraceEventKind::Violation(violation) = event.kind else { return true };
+        let violation = trace.violation(violation);
+        run_info.failures.iter().any(|(name, evidence)| name == violation.property || evidence.contains(&violation.evidence))
+    };
+    if run_info.failures.is_empty() || trace.events.iter().all(is_kept) {
+        return Cow::Borrowed(trace);
+    }
+    let mut kept = trace.clone();
+    kept.events.clear();
+    // A violation causes no event, so every cause has a new index.
+    let mut new_indices = Vec::with_capacity(trace.events.len());
+    for event in &trace.events {
+        new_indices.push(kept.events.len() as u32);
+        if is_kept(event) {
+            kept.events.push(TraceEvent { cause: event.cause.map(|cause| new_indices[cause as usize]), ..*event });
+        }
+    }
+    Cow::Owned(kept)
 }

@@ -8,6 +8,7 @@ const count = steps.length;
 const at = new Float64Array(count);
 for (let i = 0, now = 0; i < count; i++) at[i] = now += steps[i];
 const lanes = new Map(data.lanes);
+const initialStates = new Map(data.before); // of the replicas that have a lane
 const names = data.names;
 const TYPES = data.types;
 const [SEND, COPY, RECEIVE, LOSE] = [0, 1, 2, 3];
@@ -164,27 +165,25 @@ function drawRoles(from, to) {
     if (rows.gap > 30 && b - a > paint.measureText(label).width) { paint.fillStyle = colours.soft; paint.fillText(label, a + 4, y(n) - high / 2 - 4); }
   }
 }
-// Replicated states: replicas in the same state have the same colour and letter.
+// Replicated states: replicas in the same state have the same colour and label.
 function drawStates(from, to) {
   paint.textAlign = "center"; paint.font = "600 11px sans-serif";
-  let last = -99, before = -1;
-  for (const [n, begin, end, letter, colour] of data.states) {
+  for (const [n, begin, end, label, colour] of data.states) {
     if (end < from || begin > to || y(n) === undefined) continue;
     const [a, b] = [Math.max(x(begin), LEFT), Math.min(x(end), width)];
     drawLine(a, y(n), b, y(n), colour, Math.min(6, Math.max(1.5, rows.gap / 8)));
-    if (n !== before) last = -99;
-    before = n;
-    if (rows.gap < 24 || b - a < 14 || a < last + 18) continue;
-    last = a;
-    paint.fillStyle = colours.paper; paint.beginPath(); paint.arc(a + 9, y(n), 8, 0, 7); paint.fill();
-    drawCircle(a + 9, y(n), 8, colour, 2); paint.fillStyle = colours.ink; paint.fillText(letter, a + 9, y(n) + 4);
+    const wide = Math.max(16, paint.measureText(label).width + 10);
+    if (rows.gap < 24 || !label || b - a < wide + 2) continue;
+    paint.fillStyle = colours.paper; paint.strokeStyle = colour; paint.lineWidth = 2;
+    paint.beginPath(); paint.roundRect(a + 1, y(n) - 8, wide, 16, 8); paint.fill(); paint.stroke();
+    paint.fillStyle = colours.ink; paint.fillText(label, a + 1 + wide / 2, y(n) + 4);
   }
 }
 // The periods in which each node was down.
 const down = [];
 {
   const since = new Map();
-  data.before.forEach(([, isDown], n) => { if (isDown) since.set(n, start); });
+  initialStates.forEach(([, isDown], n) => { if (isDown) since.set(n, start); });
   for (let i = 0; i < count; i++) {
     if (is(i, "crash")) since.set(node[i], at[i]);
     if (is(i, "restart") && since.has(node[i])) { down.push([node[i], since.get(node[i]), at[i]]); since.delete(node[i]); }
@@ -343,18 +342,18 @@ function describe(i) {
     default: return `${subject}: ${name}`;
   }
 }
-const changes = Array.from({ length: data.replicas }, () => []);
-for (let i = 0; i < count; i++) if (node[i] < data.replicas && ["state", "publish", "crash", "restart", "pause", "resume"].includes(TYPES[type[i] % 100])) changes[node[i]].push(i);
+const changes = new Map([...initialStates.keys()].map((n) => [n, []]));
+for (let i = 0; i < count; i++) if (changes.has(node[i]) && ["state", "publish", "crash", "restart", "pause", "resume"].includes(TYPES[type[i] % 100])) changes.get(node[i]).push(i);
 function showStates(selected) {
   const body = $("states");
   body.replaceChildren();
-  const shown = data.replicas > 60 ? [node[selected], peer[selected]].filter((n, i, all) => n >= 0 && n < data.replicas && all.indexOf(n) === i) : [...changes.keys()];
+  const shown = changes.size > 60 ? [node[selected], peer[selected]].filter((n, i, all) => changes.has(n) && all.indexOf(n) === i) : [...changes.keys()];
   for (const n of shown) {
-    let [state, isDown, isPaused] = data.before[n], digest = "";
-    for (const i of changes[n]) {
+    let [state, isDown, isPaused] = initialStates.get(n), digest = "";
+    for (const i of changes.get(n)) {
       if (i > selected) break;
       const name = TYPES[type[i] % 100], value = data.texts[text[i]];
-      if (name === "state") state = value; else if (name === "publish") digest = value.slice(0, 6);
+      if (name === "state") state = value; else if (name === "publish") digest = value;
       else if (name === "crash") [isDown, state, digest] = [true, "", ""]; else if (name === "restart") isDown = false; else isPaused = name === "pause";
     }
     const row = body.insertRow();

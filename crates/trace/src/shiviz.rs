@@ -1,28 +1,41 @@
 //! Exports a trace as a log for ShiViz (<https://bestchai.bitbucket.io/shiviz>). Each event takes two lines: the host with its
 //! vector clock, then the description. ShiViz requires the host's own entry to start at 1 and grow by one per event.
+//! The first line of an uploaded file must be the regular expression, and the second the delimiter of executions.
 
 use crate::describe::describe_event;
 use crate::{RunInfo, node_name};
 use quorate_engine::NodeId;
 use quorate_engine::trace::{Trace, TraceEventKind};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The regular expression to enter in ShiViz for this log.
 pub const EXPRESSION: &str = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)";
 
-/// Formats the whole trace as a log, computing vector clocks from the send and receive events.
+/// The maximum number of hosts that a log should have. Each event has a vector clock, so the log grows with events times hosts.
+pub const HOSTS_MAX: usize = 128;
+
+/// Whether more than [`HOSTS_MAX`] nodes and clients have events. If so, the log has only the selected nodes.
+pub fn has_too_many_hosts(trace: &Trace) -> bool {
+    let mut hosts = BTreeSet::new();
+    trace.events.iter().any(|event| hosts.insert(event.node) && hosts.len() > HOSTS_MAX)
+}
+
+/// Formats the trace as a log, computing vector clocks from the send and receive events.
 pub fn export(trace: &Trace, _: &RunInfo) -> String {
     let mut clocks: BTreeMap<NodeId, BTreeMap<NodeId, u32>> = BTreeMap::new();
-    // The vector clock of each message when it was sent.
+    // The vector clock of each message in flight when it was sent.
     let mut sent_clocks: BTreeMap<u32, BTreeMap<NodeId, u32>> = BTreeMap::new();
-    let mut log = String::new();
-    for event in &trace.events {
+    let mut log = format!("{EXPRESSION}\n\n");
+    let has_all_hosts = !has_too_many_hosts(trace);
+    let is_selected =
+        |node: NodeId| node.0 < trace.nodes && trace.selection.nodes.as_ref().is_none_or(|nodes| nodes.contains(node));
+    for event in trace.events.iter().filter(|event| has_all_hosts || is_selected(event.node)) {
         let clock = clocks.entry(event.node).or_default();
         match &event.kind {
             TraceEventKind::Receive { message, .. } => {
-                for (node, count) in sent_clocks.get(message).into_iter().flatten() {
-                    let entry = clock.entry(*node).or_insert(0);
-                    *entry = (*entry).max(*count);
+                for (node, count) in sent_clocks.remove(message).into_iter().flatten() {
+                    let entry = clock.entry(node).or_insert(0);
+                    *entry = (*entry).max(count);
                 }
             }
             // These events are invisible to the node, so they do not advance its clock. A duplicate inherits the clock of the

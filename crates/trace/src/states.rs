@@ -1,5 +1,6 @@
 //! Computes the intervals in which a node keeps its role, its replicated state, or its status (running, paused or down).
 
+use crate::describe::shorten;
 use quorate_engine::trace::{InitialState, StateSummary, Trace, TraceEventKind};
 use quorate_engine::{NodeId, Time};
 use std::collections::BTreeMap;
@@ -22,7 +23,8 @@ pub(crate) fn highlighted_roles(trace: &Trace, start: Time, end: Time) -> Vec<(N
             TraceEventKind::Crash => StateSummary::default(),
             _ => continue,
         };
-        if (next_state.role, next_state.is_highlighted) != (current_roles[index].0.role, current_roles[index].0.is_highlighted) {
+        let band = |state: &StateSummary| (state.role, state.is_highlighted, has_epoch(state).then_some(state.values[0].1));
+        if band(&next_state) != band(&current_roles[index].0) {
             end_interval(index, current_roles[index], event.at);
             current_roles[index] = (next_state, event.at);
         }
@@ -43,39 +45,36 @@ pub(crate) fn role_label(state: &StateSummary) -> String {
 
 /// Whether the role has an epoch number, such as a leader's term or a primary's view.
 pub(crate) fn has_epoch(state: &StateSummary) -> bool {
-    matches!(state.values[0].0, "term" | "round" | "view" | "epoch")
+    matches!(state.values[0].0, "term" | "round" | "view" | "epoch" | "ballot")
 }
 
-/// Maps the digest of each replicated state to a letter and a colour. The map is empty if there are too many states to
+/// Maps the digest of each replicated state to a label and a colour. The label is the state's description, or a letter if the
+/// protocol describes no state. The map is empty if there are too many states to
 /// distinguish, or if the diagram highlights roles instead.
 pub(crate) fn state_labels(trace: &Trace, until: Time) -> BTreeMap<u64, (String, &'static str)> {
+    const LABEL_LENGTH_MAX: usize = 36;
     const COLOURS: [&str; 6] = ["#56b4e9", "#e69f00", "#cc79a7", "#0072b2", "#d55e00", "#b8a900"];
-    let mut final_states: BTreeMap<NodeId, u64> = BTreeMap::new();
-    let mut digests: Vec<u64> = Vec::new();
-    for (node, initial_state) in (0..).zip(&trace.initial_states) {
-        final_states.extend(initial_state.published.map(|digest| (NodeId(node), digest)));
+    if highlights_roles(trace) {
+        return BTreeMap::new();
     }
+    let mut final_states: Vec<Option<u64>> = trace.initial_states.iter().map(|initial_state| initial_state.published).collect();
+    let mut digests: Vec<u64> = Vec::new();
     let mut add_digest = |digest: u64| {
         if !digests.contains(&digest) && digests.len() < 40 {
             digests.push(digest);
         }
     };
-    final_states.values().for_each(|digest| add_digest(*digest));
+    final_states.iter().flatten().for_each(|digest| add_digest(*digest));
     for event in trace.events.iter().filter(|event| event.at <= until) {
         if let TraceEventKind::Publish(digest) = event.kind {
             add_digest(digest);
-            final_states.insert(event.node, digest);
+            final_states[event.node.index()] = Some(digest);
         }
     }
-    let is_highlighted =
-        |kind: &TraceEventKind| matches!(kind, TraceEventKind::State(state) if trace.state(*state).is_highlighted);
-    let highlights_roles = trace.events.iter().any(|event| is_highlighted(&event.kind));
-    if highlights_roles || digests.len() < 2 || digests.len() > if trace.nodes > 12 { 8 } else { 20 } {
+    if digests.len() < 2 || digests.len() > if trace.nodes > 12 { 8 } else { 20 } {
         return BTreeMap::new();
     }
-    let mut final_counts: BTreeMap<u64, usize> = BTreeMap::new();
-    final_states.values().for_each(|digest| *final_counts.entry(*digest).or_default() += 1);
-    let shared_states = final_counts.into_iter().filter(|(_, count)| *count > 1);
+    let shared_states = count_states(&final_states).into_iter().filter(|(_, count)| *count > 1);
     let most_common = shared_states.max_by_key(|(_, count)| *count).map(|(digest, _)| digest);
     // Use grey for the first state, and green for the state that most replicas have at the end.
     let colour = |index: usize, digest: u64| match index {
@@ -83,8 +82,28 @@ pub(crate) fn state_labels(trace: &Trace, until: Time) -> BTreeMap<u64, (String,
         _ if Some(digest) == most_common => "#007a5a",
         _ => COLOURS[(index - 1) % COLOURS.len()],
     };
-    let letter = |index: usize| char::from(b'A' + index as u8).to_string();
-    digests.into_iter().enumerate().map(|(index, digest)| (digest, (letter(index), colour(index, digest)))).collect()
+    let has_descriptions = digests.iter().any(|digest| trace.state_text(*digest).is_some());
+    let label = |index: usize, digest: u64| match has_descriptions {
+        true => shorten(trace.state_text(digest).unwrap_or(""), LABEL_LENGTH_MAX),
+        false => char::from(b'A' + index as u8).to_string(),
+    };
+    digests.into_iter().enumerate().map(|(index, digest)| (digest, (label(index, digest), colour(index, digest)))).collect()
+}
+
+/// Counts the replicas in each state.
+pub(crate) fn count_states(states: &[Option<u64>]) -> BTreeMap<u64, usize> {
+    let mut counts = BTreeMap::new();
+    states.iter().flatten().for_each(|digest| *counts.entry(*digest).or_default() += 1);
+    counts
+}
+
+/// Whether a node has a highlighted role during the trace.
+pub(crate) fn highlights_roles(trace: &Trace) -> bool {
+    trace.initial_states.iter().any(|state| state.summary.is_highlighted)
+        || trace
+            .events
+            .iter()
+            .any(|event| matches!(event.kind, TraceEventKind::State(state) if trace.state(state).is_highlighted))
 }
 
 /// Whether the event is a crash, restart, pause or resume.
@@ -103,27 +122,29 @@ pub(crate) struct StateInterval {
     pub(crate) state: Option<u64>,
 }
 
-/// Splits the time from `start` to `end` at each change of the node's status or replicated state.
-pub(crate) fn state_intervals(trace: &Trace, node: NodeId, start: Time, end: Time) -> Vec<StateInterval> {
-    let initial_state = trace.initial_states.get(node.index()).copied().unwrap_or_default();
-    let InitialState { is_down, is_paused, published: state, .. } = initial_state;
-    let mut current = StateInterval { from: start, until: end, is_down, is_paused, state };
-    let mut intervals = Vec::new();
-    for event in trace.events.iter().filter(|event| event.node == node) {
-        let mut next = StateInterval { from: event.at.max(start).min(end), ..current };
+/// Splits the time from `start` to `end` at each change of a node's status or replicated state.
+pub(crate) fn state_intervals(trace: &Trace, nodes: &[NodeId], start: Time, end: Time) -> BTreeMap<NodeId, Vec<StateInterval>> {
+    let first_interval = |node: NodeId| {
+        let initial_state = trace.initial_states.get(node.index()).copied().unwrap_or_default();
+        let InitialState { is_down, is_paused, published: state, .. } = initial_state;
+        StateInterval { from: start, until: end, is_down, is_paused, state }
+    };
+    let mut intervals_by_node: BTreeMap<NodeId, _> = nodes.iter().map(|node| (*node, vec![first_interval(*node)])).collect();
+    let is_change = |kind: &TraceEventKind| is_status_change(kind) || matches!(kind, TraceEventKind::Publish(_));
+    for event in trace.events.iter().filter(|event| is_change(&event.kind) && event.at <= end) {
+        let Some(intervals) = intervals_by_node.get_mut(&event.node) else { continue };
+        let current = intervals.pop().expect("each node has an interval");
+        let mut next = StateInterval { from: event.at.max(start), ..current };
         match event.kind {
             TraceEventKind::Crash => (next.is_down, next.is_paused, next.state) = (true, false, None),
             TraceEventKind::Restart => next.is_down = false,
-            TraceEventKind::Pause => next.is_paused = true,
-            TraceEventKind::Resume => next.is_paused = false,
             TraceEventKind::Publish(digest) => next.state = Some(digest),
-            _ => continue,
+            kind => next.is_paused = kind == TraceEventKind::Pause,
         }
         if next.from > current.from {
             intervals.push(StateInterval { until: next.from, ..current });
         }
-        current = next;
+        intervals.push(next);
     }
-    intervals.push(current);
-    intervals
+    intervals_by_node
 }

@@ -97,7 +97,7 @@ fn draw_diagram(scenario: &Scenario<'_>, report: &RunReport<'_>) -> Result<Value
         summary: plan.summary.clone(),
         protocol: plan.protocol.name.to_string(),
         seed,
-        failures: report.failures(),
+        failures: report.explained_failures(),
     };
     Ok(json!({ "kind": "diagram", "svg": diagram::svg(&trace, &run_info), "command": command + " --out diagram.svg" }))
 }

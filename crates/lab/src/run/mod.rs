@@ -10,6 +10,7 @@
 mod accumulator;
 mod check_tally;
 mod columns;
+mod explanation;
 mod measure;
 mod multi_run;
 mod sequential;

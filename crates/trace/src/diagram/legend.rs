@@ -51,10 +51,12 @@ impl Diagram<'_> {
             }
         }
         if self.shows_states {
-            let explanation = if self.spacing >= 26.0 {
-                "Replicas in the same state have the same letter and colour. Faint messages changed no replica's state."
-            } else {
-                "Replicas in the same state have lines of the same colour."
+            let explanation = match (self.spacing >= 26.0, self.fades_messages) {
+                (true, true) => {
+                    "Replicas in the same state have the same label and colour. Faint messages changed no replica's state."
+                }
+                (true, false) => "Replicas in the same state have the same label and colour.",
+                (false, _) => "Replicas in the same state have lines of the same colour.",
             };
             y += 20.0;
             self.svg.text((MARGIN, y + 4.0), explanation, MUTED_COLOUR, 12, Anchor::Start, "");

@@ -3,10 +3,9 @@
 use super::Diagram;
 use crate::arrows::Arrow;
 use crate::colours::{ArrowHead, ArrowStyle, arrow_styles};
-use crate::describe::describe_event;
+use crate::describe::describe_content;
 use crate::lanes::{PartitionBar, bar_lanes};
 use crate::node_name;
-use quorate_engine::NodeId;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::time::Nanos;
 
@@ -34,11 +33,10 @@ impl Diagram<'_> {
                 let fraction = self.fraction_before_partition(partitions, &arrow, y1, y2).unwrap_or(0.6);
                 end = (x1 + (end.0 - x1) * fraction, y1 + (y2 - y1) * fraction);
             }
-            let description = describe_event(self.trace, &self.trace.events[arrow.event]);
-            self.svg.begin_tooltip_group(&format!("{} {description}", node_name(self.trace, arrow.from)));
+            self.svg.begin_tooltip_group(&self.describe_arrow(&arrow));
             self.drawn_lines.push(((x1, y1), end));
-            self.lines_by_kind.push((arrow.kind, ((x1, y1), end)));
-            let is_faint = self.shows_states && !arrow.had_effect && arrow.loss.is_none();
+            self.arrow_lines.push((index, ((x1, y1), end)));
+            let is_faint = self.fades_messages && !arrow.had_effect && arrow.loss.is_none();
             let (dx, dy) = (end.0 - x1, end.1 - y1);
             let length = (dx * dx + dy * dy).sqrt().max(1.0);
             let (ux, uy) = (dx / length, dy / length);
@@ -63,6 +61,15 @@ impl Diagram<'_> {
             }
             self.svg.end_tooltip_group();
         }
+    }
+
+    fn describe_arrow(&self, arrow: &Arrow) -> String {
+        let [from, to] = [arrow.from, arrow.to].map(|node| node_name(self.trace, node));
+        let mut text = format!("{from} sends {} to {to}", self.trace.kinds[arrow.kind].name);
+        text.extend(arrow.is_duplicate.then_some(", duplicated by the network"));
+        text.extend(arrow.loss.map(|cause| format!(", lost: {}", cause.name())));
+        let content = describe_content(self.trace, &self.trace.events[arrow.event], 160);
+        if content.is_empty() { text } else { format!("{text}: {content}") }
     }
 
     pub(super) fn styles(&self) -> Vec<ArrowStyle> {
@@ -103,8 +110,7 @@ impl Diagram<'_> {
         if arrow.loss != Some(DropCause::Partition) {
             return None;
         }
-        let lane_of = |node: NodeId| self.lanes.iter().position(|lane| *lane == node);
-        let (from, to) = (lane_of(arrow.from)?, lane_of(arrow.to)?);
+        let (from, to) = (*self.lane_indices.get(&arrow.from)?, *self.lane_indices.get(&arrow.to)?);
         let partition = partitions.iter().find(|bar| bar.from <= arrow.ended_at && arrow.sent_at < bar.until)?;
         let lanes = bar_lanes(partition, &self.lanes, self.trace.nodes)?;
         let is_crossed = |bar_lane: &&usize| (from.min(to) + 1..=from.max(to)).contains(*bar_lane);

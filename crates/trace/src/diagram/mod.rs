@@ -12,15 +12,17 @@ mod time;
 use crate::arrows::{Arrow, collect_arrows};
 use crate::axis::Axis;
 use crate::colours::{MUTED_COLOUR, TEXT_COLOUR};
-use crate::describe::{format_rounded_duration, shorten};
+use crate::describe::{format_period, format_rounded_duration, shorten};
 use crate::evidence::{Evidence, select_evidence};
-use crate::excerpt::{Excerpt, choose_excerpt};
-use crate::lanes::{order_lanes, partition_bars};
+use crate::excerpt::{ArrowChoice, Excerpt, choose_excerpt};
+use crate::lanes::{choose_replicas, order_lanes, partition_bars};
 use crate::states::{has_epoch, highlighted_roles, is_status_change, state_labels};
 use crate::svg::{Anchor, Svg, text_width};
-use crate::{RunInfo, node_name};
+use crate::words::without_debug_text;
+use crate::{RunInfo, node_name, with_reported_violations};
 pub(crate) use faults::is_drawn_elsewhere;
 use labels::Label;
+use nodes::StateTag;
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, PropertyViolation, Time};
@@ -43,6 +45,8 @@ struct Diagram<'a> {
     arrows: Vec<Arrow>,
     /// The nodes that have a lane, from top to bottom.
     lanes: Vec<NodeId>,
+    /// The index of each node in `lanes`.
+    lane_indices: BTreeMap<NodeId, usize>,
     /// Whether clients run on the same machines as their replicas, so that their messages take no time.
     has_local_clients: bool,
     axis: Axis,
@@ -53,22 +57,27 @@ struct Diagram<'a> {
     /// The x coordinate at which the lanes begin.
     left: f64,
     svg: Svg,
-    /// Whether lanes are coloured by replicated state. If so, messages that had no effect are faded.
+    /// Whether lanes are coloured by replicated state.
     shows_states: bool,
+    /// Whether messages that had no effect are faint.
+    fades_messages: bool,
     /// The queued labels, which are drawn after everything else.
     labels: Vec<Label>,
+    /// The queued states, which are drawn after the messages.
+    state_tags: Vec<StateTag>,
     /// The labels of compressed periods, as (centre x, baseline y, text). They are dropped if they overlap another label.
     idle_labels: Vec<(f64, f64, String)>,
     /// The message lines drawn so far, which label placement avoids.
     drawn_lines: Vec<Line>,
-    /// The message lines with the index of their kind, for placing the name of each kind.
-    lines_by_kind: Vec<(usize, Line)>,
+    /// The message lines with the index of their arrow, for placing the labels of messages.
+    arrow_lines: Vec<(usize, Line)>,
 }
 
 type Line = ((f64, f64), (f64, f64));
 
 /// Draws the diagram of a trace as SVG.
 pub fn svg(trace: &Trace, run_info: &RunInfo) -> String {
+    let trace = &*with_reported_violations(trace, run_info);
     let arrows = collect_arrows(trace);
     match select_evidence(trace, &arrows) {
         Some(evidence) => draw(&evidence.trace, collect_arrows(&evidence.trace), run_info, Some(&evidence)),
@@ -85,13 +94,11 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
         clients.clear();
         arrows.retain(|arrow| !is_client(arrow.from) && !is_client(arrow.to));
     }
-    if let Some(nodes) = &trace.selection.nodes {
-        arrows.retain(|arrow| [arrow.from, arrow.to].into_iter().all(|node| is_client(node) || nodes.contains(node)));
-    }
+    let replicas = choose_replicas(trace, &arrows);
+    arrows.retain(|arrow| [arrow.from, arrow.to].iter().all(|node| is_client(*node) || replicas.nodes.contains(node)));
     let excerpt = choose_excerpt(trace, &arrows);
     let partitions = partition_bars(trace, excerpt.from, excerpt.until);
-    let has_many_nodes = trace.nodes > 30;
-    let lanes = order_lanes(trace, &clients, partitions.first(), has_many_nodes, excerpt.from);
+    let lanes = order_lanes(trace, &clients, &replicas.nodes, partitions.first(), excerpt.from);
     let spacing = match lanes.len() {
         0..=8 => 66.0,
         9..=14 => 46.0,
@@ -102,28 +109,33 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
     let left = MARGIN + name_width + 16.0;
     // With many clients, one line above the replicas shows all operations.
     let shared_line_height = if has_local_clients || !clients.is_empty() || trace.operations.is_empty() { 0.0 } else { 56.0 };
+    let shows_states = !state_labels(trace, excerpt.until).is_empty();
     let mut diagram = Diagram {
         trace,
         axis: Axis::new(drawn_times(trace, &excerpt, &arrows, shared_line_height > 0.0), left + 10.0, WIDTH - MARGIN - 10.0),
         excerpt,
         arrows,
+        lane_indices: lanes.iter().enumerate().map(|(lane, node)| (*node, lane)).collect(),
         lanes,
         has_local_clients,
         top: 112.0 + shared_line_height,
         spacing,
         left,
         svg: Svg::default(),
-        shows_states: false,
+        shows_states,
+        fades_messages: shows_states && evidence.is_none(),
         labels: Vec::new(),
+        state_tags: Vec::new(),
         idle_labels: Vec::new(),
         drawn_lines: Vec::new(),
-        lines_by_kind: Vec::new(),
+        arrow_lines: Vec::new(),
     };
-    diagram.shows_states = !state_labels(trace, diagram.excerpt.until).is_empty();
     let (mut title, mut subtitle) = diagram.describe(run_info, evidence);
+    subtitle.extend(replicas.note.map(|note| format!(" {note}.")));
     // Long evidence moves to the subtitle, which wraps.
+    let first_part = title.split_once("; ").filter(|(headline, _)| headline.chars().count() <= TITLE_LENGTH_MAX);
     if title.chars().count() > TITLE_LENGTH_MAX
-        && let Some((headline, details)) = title.split_once(": ")
+        && let Some((headline, details)) = first_part.or(title.split_once(": "))
     {
         (title, subtitle) = (headline.to_string(), format!("{}. {subtitle}", shorten(details, 3 * TITLE_LENGTH_MAX)));
     }
@@ -144,11 +156,12 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
     }
     diagram.draw_partitions(&partitions);
     diagram.draw_messages(&partitions);
+    diagram.draw_state_tags();
     diagram.draw_operations();
     diagram.draw_faults();
     diagram.draw_events(bottom);
     diagram.mark_facts();
-    diagram.label_message_kinds();
+    diagram.label_messages();
     diagram.draw_labels();
     let height = diagram.draw_legend(bottom + if diagram.shows_agreement() { 76.0 } else { 62.0 });
     diagram.svg.finish(WIDTH, height, &title, &subtitle)
@@ -161,8 +174,10 @@ pub(crate) fn describe_run(trace: &Trace, run_info: &RunInfo) -> (String, String
         _ => None,
     });
     let title = match (first_violation, run_info.failures.first()) {
-        (Some(PropertyViolation { property, evidence }), _) => format!("{property} is violated: {evidence}"),
-        (_, Some((check, evidence))) => format!("{check} fails: {evidence}"),
+        (Some(PropertyViolation { property, evidence }), _) => {
+            format!("{property} is violated: {}", without_debug_text(evidence))
+        }
+        (_, Some((check, evidence))) => format!("{check} fails: {}", without_debug_text(evidence)),
         _ if run_info.summary.is_empty() => run_info.name.clone(),
         _ => run_info.summary.trim_end_matches('.').to_string(),
     };
@@ -200,8 +215,7 @@ impl Diagram<'_> {
 
     /// The vertical position of a node's line, if it has one.
     fn y(&self, node: NodeId) -> Option<f64> {
-        let lane = self.lanes.iter().position(|lane| *lane == node)?;
-        Some(self.top + self.spacing * lane as f64)
+        Some(self.top + self.spacing * *self.lane_indices.get(&node)? as f64)
     }
 
     fn is_in_excerpt(&self, at: Time) -> bool {
@@ -225,29 +239,30 @@ impl Diagram<'_> {
             sentences.push(format!("{}: {role} for up to {}", nodes.join(", "), format_rounded_duration(longest)));
         }
         let (from, until) = (self.excerpt.from, self.excerpt.until);
-        let mut scope = self.excerpt.focus_name.map_or(String::new(), |focus_name| {
-            let [from, until, ended] = [from, until, self.trace.ended].map(|at| format_rounded_duration(at.0));
-            format!("{from} to {until} of {ended}, around {focus_name}")
-        });
+        let ended = format_rounded_duration(self.trace.ended.0);
+        let period = self.excerpt.focus_name.map(|name| format!("{} of {ended}, around {name}", format_period(from.0, until.0)));
+        let mut scope: Vec<String> = period.into_iter().collect();
         let message_count = self.arrows.iter().filter(|arrow| arrow.ended_at >= from && arrow.sent_at <= until).count();
+        let shown_count = self.excerpt.arrow_indices.len();
         if let Some(evidence) = evidence {
             let shown_count = self.arrows.iter().filter(|arrow| !arrow.is_duplicate).count();
-            scope.push_str(&format!("; the {shown_count} of {} messages that led to it", evidence.message_count));
+            scope.push(format!("the {shown_count} of {} messages that led to it", evidence.message_count));
             if !evidence.uninvolved_nodes.is_empty() {
                 let node_names: Vec<String> =
                     evidence.uninvolved_nodes.iter().take(6).map(|node| node_name(self.trace, *node)).collect();
                 let suffix = if evidence.uninvolved_nodes.len() > node_names.len() { " and others" } else { "" };
-                scope.push_str(&format!("; without {}{suffix}", node_names.join(", ")));
+                scope.push(format!("without {}{suffix}", node_names.join(", ")));
             }
-        } else if self.excerpt.arrow_indices.len() < message_count {
-            let selection = format!("the {} of {message_count} messages that led to a change", self.excerpt.arrow_indices.len());
-            scope = if scope.is_empty() { selection } else { format!("{scope}; {selection}") };
-        }
-        if self.trace.omitted_events > 0 {
-            scope.push_str(&format!("; {} events were not recorded", self.trace.omitted_events));
+        } else if shown_count < message_count && self.excerpt.choice == ArrowChoice::Causes {
+            scope.push(format!("the {shown_count} of {message_count} messages that led to a change"));
+        } else if shown_count < message_count && self.excerpt.choice == ArrowChoice::Nearest {
+            scope.push(format!("{shown_count} of {message_count} messages"));
         }
         if !scope.is_empty() {
-            sentences.push(format!("Shown: {scope}"));
+            sentences.push(format!("Shown: {}", scope.join("; ")));
+        }
+        if self.trace.omitted_events > 0 {
+            sentences.push(format!("{} events were not recorded", self.trace.omitted_events));
         }
         (title, format!("{}.", sentences.join(". ")))
     }

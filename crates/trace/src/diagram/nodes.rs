@@ -4,20 +4,30 @@
 use super::labels::label_xs_along;
 use super::{Diagram, MARGIN, WIDTH};
 use crate::colours::{DOWN_COLOUR, FAULT_COLOUR, MUTED_COLOUR, ROLE_COLOURS, TEXT_COLOUR};
-use crate::describe::describe_fact;
 use crate::evidence::violating_facts;
+use crate::facts::fact_label;
 use crate::node_name;
-use crate::states::{StateInterval, highlighted_roles, role_label, state_intervals, state_labels};
+use crate::states::{StateInterval, has_epoch, highlighted_roles, is_status_change, role_label, state_intervals, state_labels};
 use crate::svg::{Anchor, text_width};
 use quorate_engine::trace::TraceEventKind;
 use std::collections::BTreeSet;
+
+/// The description of a replicated state, written on the line of a node.
+pub(super) struct StateTag {
+    left: f64,
+    y: f64,
+    width: f64,
+    label: String,
+    colour: &'static str,
+}
 
 impl Diagram<'_> {
     /// Draws a band for each period in which a node has a highlighted role, such as leader.
     pub(super) fn draw_roles(&mut self) {
         let height = (self.spacing * 0.3).min(18.0);
         let mut role_names: Vec<&str> = Vec::new();
-        let mut drawn_labels: BTreeSet<String> = BTreeSet::new();
+        let mut drawn_labels = BTreeSet::new();
+        let has_operations = self.has_local_clients && !self.trace.operations.is_empty();
         for (node, state, from, until) in highlighted_roles(self.trace, self.excerpt.from, self.excerpt.until) {
             let Some(y) = self.y(node) else { continue };
             let role_index = role_names.iter().position(|role| *role == state.role).unwrap_or(role_names.len());
@@ -31,9 +41,11 @@ impl Diagram<'_> {
                 format!(" fill-opacity=\"0.4\" rx=\"4\" stroke=\"{outline_colour}\" stroke-width=\"0.6\" stroke-opacity=\"0.7\"");
             self.svg.rect((left, y - height / 2.0), (right - left, height), fill, &outline);
             let label = role_label(&state);
-            if drawn_labels.insert(label.clone()) && self.spacing >= 26.0 {
-                let positions = label_xs_along(left + 4.0, right - left)
-                    .flat_map(|x| [-height / 2.0 - 5.0, height / 2.0 + 13.0].map(|offset| (x, y + offset)));
+            if drawn_labels.insert((has_epoch(&state).then_some(node), label.clone())) && self.spacing >= 26.0 {
+                // The operations of local clients are drawn above the line.
+                let (above, below) = (-height / 2.0 - 5.0, height / 2.0 + 13.0);
+                let offsets = if has_operations { [below, above - 8.0] } else { [above, below] };
+                let positions = label_xs_along(left + 4.0, right - left).flat_map(|x| offsets.map(|offset| (x, y + offset)));
                 self.add_label(&positions.collect::<Vec<_>>(), &label, outline_colour);
             }
         }
@@ -43,6 +55,7 @@ impl Diagram<'_> {
     /// are few states.
     pub(super) fn draw_node_lines(&mut self) {
         let states = state_labels(self.trace, self.excerpt.until);
+        let mut intervals_by_node = state_intervals(self.trace, &self.lanes, self.excerpt.from, self.excerpt.until);
         for lane in 0..self.lanes.len() {
             let (node, y) = (self.lanes[lane], self.top + self.spacing * lane as f64);
             // A name is 15 pixels high, so only every n-th lane is named when lanes are dense.
@@ -52,14 +65,15 @@ impl Diagram<'_> {
                 let size = if self.spacing < 20.0 { 10 } else { 13 };
                 self.svg.text((MARGIN, y + 4.5), &name, TEXT_COLOUR, size, Anchor::Start, " font-weight=\"600\"");
             }
-            let intervals = state_intervals(self.trace, node, self.excerpt.from, self.excerpt.until);
+            let intervals = intervals_by_node.remove(&node).unwrap_or_default();
             let line_ends = (self.left, WIDTH - MARGIN);
             let interval_count = intervals.len();
-            let mut previous_letter_right = 0.0;
+            let mut previous_label = "";
             for (interval_index, StateInterval { from, until, is_down, is_paused, state }) in intervals.into_iter().enumerate() {
                 let left = if interval_index == 0 { line_ends.0 } else { self.x(from) };
                 let right = if interval_index + 1 == interval_count { line_ends.1 } else { self.x(until) };
                 if is_down {
+                    previous_label = "";
                     self.svg.line((left, y), (right, y), DOWN_COLOUR, 1.6, " stroke-dasharray=\"2 5\"");
                     continue;
                 }
@@ -68,22 +82,35 @@ impl Diagram<'_> {
                 }
                 match state.and_then(|state| states.get(&state)) {
                     None => self.svg.line((left, y), (right, y), TEXT_COLOUR, (self.spacing / 12.0).clamp(0.6, 1.6), ""),
-                    Some((letter, colour)) => {
+                    Some((label, colour)) => {
                         let stroke_width = (self.spacing / 8.0).clamp(1.6, 7.0);
                         self.svg.line((left, y), (right, y), colour, stroke_width, "");
-                        if self.spacing >= 26.0 && right - left > 14.0 && left > previous_letter_right {
-                            let letter_x = (left + 9.0).max(line_ends.0 + 9.0);
-                            self.svg.circle(
-                                (letter_x, y),
-                                8.0,
-                                &format!(" fill=\"#ffffff\" stroke=\"{colour}\" stroke-width=\"2\""),
-                            );
-                            self.svg.text((letter_x, y + 4.0), letter, TEXT_COLOUR, 11, Anchor::Middle, " font-weight=\"600\"");
-                            previous_letter_right = letter_x + 9.0;
+                        if self.spacing >= 26.0 && !label.is_empty() && std::mem::replace(&mut previous_label, label) != label {
+                            self.label_state((left, right), y, label, colour);
                         }
                     }
                 }
             }
+        }
+    }
+
+    /// Writes a state onto its stretch of a node's line, or beside the stretch if that is too short.
+    fn label_state(&mut self, (left, right): (f64, f64), y: f64, label: &str, colour: &'static str) {
+        let width = (text_width(label, 11) + 10.0).max(16.0);
+        if right - left < width + 8.0 {
+            let starts = [left - 4.0, right - text_width(label, 12)];
+            let positions: Vec<_> = [22.0, -12.0, 35.0].iter().flat_map(|offset| starts.map(|x| (x, y + offset))).collect();
+            return self.add_label(&positions, label, TEXT_COLOUR);
+        }
+        self.state_tags.push(StateTag { left: left + 8.0, y, width, label: label.to_string(), colour });
+    }
+
+    /// Draws the states on the lines of nodes, above the messages that cross them.
+    pub(super) fn draw_state_tags(&mut self) {
+        for StateTag { left, y, width, label, colour } in std::mem::take(&mut self.state_tags) {
+            let outline = format!(" fill-opacity=\"0.9\" rx=\"8\" stroke=\"{colour}\" stroke-width=\"2\"");
+            self.svg.rect((left, y - 8.0), (width, 16.0), "#ffffff", &outline);
+            self.svg.text((left + width / 2.0, y + 4.0), &label, TEXT_COLOUR, 11, Anchor::Middle, " font-weight=\"600\"");
         }
     }
 
@@ -113,7 +140,7 @@ impl Diagram<'_> {
             let event = &self.trace.events[index];
             let y = self.y(event.node)?;
             let is_visible = self.is_in_excerpt(event.at) && self.spacing >= 26.0;
-            is_visible.then(|| (self.x(event.at), y, describe_fact(self.trace.text(event))))
+            is_visible.then_some((self.x(event.at), y, fact_label(self.trace, event)?))
         };
         violating_facts(self.trace).into_iter().filter_map(visible_fact).collect()
     }
@@ -122,7 +149,8 @@ impl Diagram<'_> {
     pub(super) fn draw_events(&mut self, bottom: f64) {
         let mut has_drawn_violation = false;
         let trace = self.trace;
-        for event in &trace.events {
+        let is_drawn = |kind: &TraceEventKind| is_status_change(kind) || matches!(kind, TraceEventKind::Violation(_));
+        for event in trace.events.iter().filter(|event| is_drawn(&event.kind)) {
             let Some(y) = self.y(event.node).filter(|_| self.is_in_excerpt(event.at)) else { continue };
             let x = self.x(event.at);
             let size = (self.spacing / 10.0).clamp(2.0, 6.0);

@@ -3,7 +3,7 @@
 use super::labels::label_xs_along;
 use super::{Diagram, MARGIN};
 use crate::colours::{TEXT_COLOUR, outcome_style};
-use crate::describe::{describe_request, format_rounded_duration, humanize_debug};
+use crate::describe::{describe_answer, describe_request, format_rounded_duration, shorten};
 use crate::svg::{Anchor, text_width};
 use quorate_engine::NodeId;
 use quorate_engine::outcome::OperationStatus;
@@ -40,6 +40,9 @@ impl Diagram<'_> {
         let trace = self.trace;
         // Identical operations on the same lane share one label.
         let mut drawn_labels = BTreeSet::new();
+        // Thousands of operations would cover each other, so of those that begin and end near each other only the first is drawn.
+        let is_crowded = trace.operations.len() > 1_000;
+        let mut drawn_places = BTreeSet::new();
         for operation in &trace.operations {
             let until = operation.completed.unwrap_or(self.trace.ended);
             let client = NodeId(self.trace.nodes + operation.client);
@@ -50,17 +53,19 @@ impl Diagram<'_> {
             }
             let (left, right) = (self.x(operation.invoked), self.x(until.min(self.excerpt.until)));
             let (fill, outcome_name) = outcome_style(operation.status);
+            if is_crowded && !drawn_places.insert((lane, left as i64 / 4, right as i64 / 4, fill)) {
+                continue;
+            }
             let text_colour = if operation.status == OperationStatus::Ok { "#22543d" } else { "#7a4100" };
             let duration = until.since(operation.invoked);
-            let answer = operation.response.as_deref().map(humanize_debug);
-            let answer = answer.filter(|answer| !answer.is_empty() && answer.len() < 24 && answer != "done");
-            let result = answer.map_or(String::new(), |answer| format!(" → {answer}"));
+            let answer = describe_answer(operation).filter(|answer| answer != "done");
+            let result = answer.map_or(String::new(), |answer| format!(" → {}", shorten(&answer, 24)));
             let outcome = match (operation.completed, duration) {
                 (None, _) => "never answered".to_string(),
                 (_, 0) => outcome_name.to_string(),
                 _ => format!("{outcome_name} after {}", format_rounded_duration(duration)),
             };
-            let request = describe_request(operation);
+            let request = shorten(&describe_request(operation), 48);
             let label = if outcome_name == "ok" && duration == 0 {
                 format!("{request}{result}")
             } else {

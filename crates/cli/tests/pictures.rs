@@ -1,0 +1,173 @@
+//! Tests what stories and diagrams tell a reader: real values, no debug text, and never an empty picture.
+
+mod common;
+
+use common::{TestFolder, assert_contains, check, run};
+use regex_lite::Regex;
+use serde_json::Value;
+
+/// These take most of a minute or more. `gossip/bench` and `crdt/ten-thousand` are their smaller siblings.
+const TOO_LARGE: [&str; 2] = ["crdt/million.toml", "gossip/million.toml"];
+
+/// The number of messages that a diagram draws.
+fn arrow_count(svg: &str) -> usize {
+    svg.lines().filter(|line| line.starts_with("<g><title>") && line.contains(" sends ")).count()
+}
+
+/// The period that a diagram says it shows, in seconds.
+fn shown_period(svg: &str) -> Option<(f64, f64)> {
+    let seconds = |time: &str| {
+        let (number, unit) = time.split_once(' ').unwrap();
+        let units = [("ns", 1e-9), ("µs", 1e-6), ("ms", 1e-3), ("s", 1.0)];
+        number.parse::<f64>().unwrap() * units.iter().find(|(name, _)| *name == unit).unwrap_or_else(|| panic!("{time}")).1
+    };
+    let (from, rest) = svg.lines().nth(2)?.split_once("Shown: ")?.1.split_once(", around ")?.0.split_once(" to ")?;
+    Some((seconds(from), seconds(rest.split_once(" of ")?.0)))
+}
+
+/// Checks every second scenario, so that two tests share the work.
+fn check_default_diagrams(first: usize) {
+    for name in common::scenarios().iter().filter(|name| !TOO_LARGE.contains(&name.as_str())).skip(first).step_by(2) {
+        let svg = run(&["trace", &common::scenario(name)]).success();
+        assert!(shown_period(&svg).is_none_or(|(from, until)| from < until), "{name}: {:?}", svg.lines().nth(2));
+        if arrow_count(&svg) == 0 {
+            // Only a run without messages between replicas may have no arrows, and its diagram must show operations.
+            let events = run(&["trace", &common::scenario(name), "--to", "jsonl"]).success();
+            let is_between_replicas = |line: &&str| line.contains("\"event\":\"send\"") && !line.contains("\"client-");
+            let is_to_peer = |line: &str| serde_json::from_str::<Value>(line).is_ok_and(|event| event["node"] != event["to"]);
+            assert!(!events.lines().skip(1).filter(is_between_replicas).any(is_to_peer), "{name} has an empty diagram");
+            assert!(svg.contains("fill=\"#2f855a\""), "{name} shows no answered operation");
+        }
+    }
+}
+
+#[test]
+fn no_default_diagram_is_empty_or_reversed_in_even_scenarios() {
+    check_default_diagrams(0);
+}
+
+#[test]
+fn no_default_diagram_is_empty_or_reversed_in_odd_scenarios() {
+    check_default_diagrams(1);
+}
+
+#[test]
+fn a_steady_run_shows_its_first_operations_in_the_report_too() {
+    let svg = run(&["trace", "raft/steady"]).success();
+    let (from, until) = shown_period(&svg).unwrap();
+    assert!((1.0..1.02).contains(&from) && from < until && until < 1.2, "{from} to {until}");
+    assert!(arrow_count(&svg) >= 60 && svg.contains("around the first operations"), "{svg}");
+    let folder = TestFolder::new();
+    folder.run(&["report", "raft/steady", "--seed", "1", "--seeds", "1", "--out", "report.html"]);
+    assert!(folder.read("report.html").contains(&svg));
+}
+
+#[test]
+fn diagrams_of_many_nodes_have_a_limit() {
+    let trace = |flags: &[&str]| run(&[&["trace", "gossip/bench", "--set", "nodes=12000"], flags].concat());
+    let (svg, page) = (trace(&[]).success(), trace(&["--to", "html"]).success());
+    for text in [&svg, &page] {
+        assert_contains(text, &["at most 300 nodes, so it shows 300 of 12000", "--nodes"]);
+    }
+    assert!(svg.len() < 400_000 && arrow_count(&svg) >= 30, "{} bytes, {} arrows", svg.len(), arrow_count(&svg));
+    assert!(!trace(&["--nodes", "0..300"]).success().contains("at most 300 nodes"));
+}
+
+#[test]
+fn logs_for_shiviz_have_a_limit() {
+    let trace = |flags: &[&str]| run(&[&["trace", "gossip/bench", "--set", "nodes=300", "--to", "shiviz"], flags].concat());
+    check(&trace(&[]), 2, &["at most 128 nodes, not 300", "--nodes"]);
+    check(&trace(&["--nodes", "0..129"]), 2, &["at most 128 nodes, not 129"]);
+    let selected = trace(&["--nodes", "0..20"]);
+    check(&selected, 0, &["only the selected nodes"]);
+    let hosts: std::collections::BTreeSet<_> =
+        selected.stdout.lines().skip(2).step_by(2).map(|line| line.split(' ').next()).collect();
+    assert_eq!(hosts.len(), 20);
+}
+
+/// Shrinks a run, and returns its story and its diagram.
+fn shrink(folder: &TestFolder, args: &[&str]) -> (String, String) {
+    let result = folder.json(&[&["shrink", "--out", "small.toml"], args].concat());
+    let sentences: Vec<&str> =
+        common::items(&result["story"]).iter().map(|sentence| sentence["text"].as_str().unwrap()).collect();
+    (sentences.join(" "), folder.read("small.svg"))
+}
+
+#[test]
+fn the_story_says_that_a_removed_element_came_back() {
+    let scenario = r#"
+        schema = 1
+        name = "returns"
+        duration = "5s"
+        nodes = 2
+        variant = "orset-no-tombstone"
+        protocol.or-set = { spread = "anti-entropy", interval = "500ms" }
+        network.latency = "5ms"
+        workload.updates = [{ at = "1s", from = 1, key = 7 }]
+        workload.removes = [{ at = "2s", from = 1, key = 7 }]
+        expect.same = "strongly-converges"
+    "#;
+    let folder = TestFolder::with("returns.toml", scenario);
+    // The first merge after the removal shows the mistake, and the seed decides at which replica it happens.
+    let stories = ["1", "2", "3", "4", "5", "6"].map(|seed| {
+        let (story, svg) = shrink(&folder, &["returns.toml", "--seed", seed, "--runs", "1"]);
+        assert_contains(&story, &["now has {7}.", "now has {}."]);
+        assert_contains(&svg, &[">{7}<", ">{}<"]);
+        story
+    });
+    let endings = ["n1 now has {7}: element 7 came back.", "Element 7, which n1 removed, survives at n0."];
+    assert!(stories.iter().all(|story| endings.iter().any(|ending| story.contains(ending))), "{stories:#?}");
+    assert_contains(&stories.concat(), &endings);
+}
+
+#[test]
+fn a_missed_bound_is_explained_in_a_sentence() {
+    let duel = ["course/duel", "--set", "protocol.paxos.backoff-max=10ms"];
+    let sentence = "there are no keys whose chosen value is known to a live node";
+    let (story, svg) = shrink(&TestFolder::new(), &[&duel[..], &["--runs", "20"]].concat());
+    assert_contains(&story, &[sentence, "expected paxos.decided == 1"]);
+    assert_contains(&svg, &[sentence]);
+    let svg = run(&[&["trace"], &duel[..], &["--until", "1650ms"]].concat()).success();
+    assert_contains(&svg, &[sentence, ">proposer, ballot 1<", ">proposer, ballot 3<"]);
+    let costly = run(&["trace", "crdt/alice-and-bob", "--set", "expect.cheap=messages.total < 5"]).success();
+    assert_contains(
+        &costly,
+        &["messages.total is ", "measures messages sent between replicas", "expected messages.total &lt; 5"],
+    );
+}
+
+#[test]
+fn stories_and_diagrams_of_planted_mistakes_have_values_and_no_debug_text() {
+    // Names of types, fields, hashes, unfilled placeholders and letters for states.
+    let debug_text = Regex::new(r"[a-z][A-Z]|[A-Z]\w*(\(| \{)|[a-z]_[a-z]|\d{12}|hash|[ (]…[ .,;)]|^[A-T]$").unwrap();
+    let svg_text = Regex::new(r">([^<>]+)</(text|title)>").unwrap();
+    let planted = std::fs::read_to_string(common::scenario("planted.tsv")).unwrap();
+    for (protocol, variant, words) in [
+        ("gossip", "wall-clock", "now has {0: "),
+        ("flooding-broadcast", "no-resend", "broadcast "),
+        ("event-log", "actor-id-reuse", "now has balance "),
+        ("mv-register", "vv-per-server", "write key "),
+        ("shopping-cart", "cart-id", "now has {"),
+        ("payments", "without-ids", "charged "),
+        ("riak-counter", "actor-id-reuse", " as actor "),
+        ("primary-backup", "answer-before-sync", "became the primary of view "),
+        ("two-phase-commit", "unilateral-abort", "voted yes on operation "),
+        ("paxos", "accept-no-promise", "accepted ballot "),
+        ("raft", "commit-earlier-term", "became the leader of term "),
+        ("pbft", "three-f", " for sequence "),
+        ("bully", "no-halt", "became leader"),
+        ("lease-lock", "no-fencing", " with token "),
+        ("causal-broadcast", "causal-no-wait", "now has deliveries {n"),
+        ("ricart-agrawala", "answers-always", "After reply (number "),
+        ("coordination-pattern", "ack-early", "learned that [n"),
+    ] {
+        let line = planted.lines().find(|line| line.starts_with(&format!("{protocol}\t{variant}\t"))).unwrap();
+        let [_, _, scenario, seed, _] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
+        let args = [scenario, "--set", &format!("variant={variant}"), "--seed", seed, "--runs", "100"];
+        let (story, svg) = shrink(&TestFolder::new(), &args);
+        assert!(story.contains(words) && !debug_text.is_match(&story), "{protocol}: {story}");
+        for text in svg_text.captures_iter(&svg) {
+            assert!(!debug_text.is_match(&text[1]), "{protocol}: {}", &text[1]);
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! Builds the clauses about the events of a trace: requests, changes of status and state, facts and messages.
+
+use super::states::StateHistory;
+use super::{Clause, join_names};
+use crate::describe::{describe_content, describe_request, format_rounded_duration};
+use crate::evidence::violating_facts;
+use crate::excerpt::{end_of_handler, handler_of};
+use crate::facts::fact_statement;
+use crate::node_name;
+use quorate_engine::ledger::DropCause;
+use quorate_engine::time::Nanos;
+use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
+use quorate_engine::{NodeId, OpId, Time};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A message is late if its delay exceeds the median delay by this factor.
+const LATE_FACTOR: Nanos = 3;
+
+/// The number of messages that the story follows back from a violation or an answer.
+const CHAIN_LENGTH_MAX: usize = 4;
+
+/// The number of characters for the content of a message.
+const CONTENT_LENGTH_MAX: usize = 56;
+
+/// If there is a violation, the events of replicas are limited to its causal past.
+pub(super) fn event_clauses(trace: &Trace, violation: Option<usize>) -> Vec<Clause> {
+    let causal_past = violation.map(|violation| trace.causal_past(violation));
+    let evidence: Vec<usize> = violating_facts(trace).into_iter().chain(violation).collect();
+    let mut narrator = Narrator {
+        trace,
+        end: violation.map_or(trace.ended, |violation| trace.events[violation].at),
+        late_threshold: median_delay(trace).saturating_mul(LATE_FACTOR),
+        states: BTreeMap::new(),
+        requested_operations: BTreeSet::new(),
+        told_handlers: BTreeSet::new(),
+    };
+    let mut clauses = Vec::new();
+    for index in 0..violation.unwrap_or(trace.events.len()) {
+        let event = &trace.events[index];
+        // Keep client events even if they are not in the causal past of the violation.
+        if causal_past.as_ref().is_none_or(|past| past.contains(&index)) || event.node.0 >= trace.nodes {
+            let clause = narrator.clause(index);
+            clauses.extend(clause.map(|clause| Clause { is_routine: clause.is_routine && !evidence.contains(&index), ..clause }));
+        }
+    }
+    // The handler of the violation may report its new state last.
+    let rest_of_handler = violation.map_or(0..0, |violation| violation..end_of_handler(trace, violation));
+    for index in rest_of_handler.filter(|index| matches!(trace.events[*index].kind, TraceEventKind::Publish(_))) {
+        clauses.extend(narrator.clause(index).map(|clause| Clause { is_routine: false, ..clause }));
+    }
+    // A check that runs after the end judges the answers, so those take the place of the evidence.
+    let is_answer = |index: &usize| matches!(trace.events[*index].kind, TraceEventKind::Send { to, .. } if to.0 >= trace.nodes);
+    let outcomes = if violation.is_some() { evidence } else { (0..trace.events.len()).filter(is_answer).collect() };
+    let receives: BTreeSet<usize> = outcomes.into_iter().flat_map(|outcome| receives_before(trace, outcome)).collect();
+    let untold_receives = receives.difference(&narrator.told_handlers);
+    let message_clauses = untold_receives.filter_map(|receive| narrator.receive_clause(*receive));
+    clauses.extend(message_clauses.map(|clause| Clause { is_routine: violation.is_none(), ..clause }));
+    clauses
+}
+
+/// The receive events of the chain of messages that led to an event, latest first.
+fn receives_before(trace: &Trace, event: usize) -> impl Iterator<Item = usize> + '_ {
+    let previous = |receive: &usize| handler_of(trace, trace.events[*receive].cause? as usize);
+    let is_receive = |index: &usize| matches!(trace.events[*index].kind, TraceEventKind::Receive { .. });
+    std::iter::successors(handler_of(trace, event), previous).take_while(is_receive).take(CHAIN_LENGTH_MAX)
+}
+
+/// Remembers what the story has told so far.
+struct Narrator<'a> {
+    trace: &'a Trace,
+    end: Time,
+    late_threshold: Nanos,
+    states: BTreeMap<NodeId, StateHistory<'a>>,
+    requested_operations: BTreeSet<OpId>,
+    /// The events whose handlers the story has mentioned.
+    told_handlers: BTreeSet<usize>,
+}
+
+impl Narrator<'_> {
+    fn clause(&mut self, index: usize) -> Option<Clause> {
+        let (trace, event) = (self.trace, &self.trace.events[index]);
+        let standalone = |sentence: String| Clause::standalone(event.at, index + 1, sentence);
+        let about_node =
+            |statement: &str| Clause { subjects: vec![node_name(trace, event.node)], ..standalone(statement.to_string()) };
+        let about_message = |to: NodeId, fate: String| {
+            let (message, from, to) = (describe_message(trace, event), node_name(trace, event.node), node_name(trace, to));
+            Clause { is_routine: true, ..standalone(format!("The message {message} from {from} to {to} is {fate}")) }
+        };
+        Some(match &event.kind {
+            TraceEventKind::Crash => {
+                self.states.entry(event.node).or_default().forget_elements();
+                about_node(" crashes")
+            }
+            TraceEventKind::Restart => about_node(" restarts"),
+            TraceEventKind::Pause => about_node(" pauses"),
+            TraceEventKind::Resume => about_node(" resumes"),
+            TraceEventKind::Send { to, fate, .. } if event.node.0 >= trace.nodes => {
+                let is_lost = matches!(fate, Err(cause) if is_loss_on_link(*cause));
+                standalone(self.request_sentence(event, *to) + if is_lost { ", but the request is lost" } else { "" })
+            }
+            TraceEventKind::Send { to, fate: Err(cause), .. } if is_loss_on_link(*cause) => {
+                about_message(*to, "lost".to_string())
+            }
+            TraceEventKind::Send { to, fate: Ok(arrives), .. }
+                if to.0 < trace.nodes && *arrives >= self.end && arrives.since(event.at) > self.late_threshold =>
+            {
+                about_message(*to, format!("late: it takes {}", format_rounded_duration(arrives.since(event.at))))
+            }
+            // Skip the facts that nodes state at startup.
+            TraceEventKind::Fact(_) if event.at == Time::ZERO && event.cause.is_none() => return None,
+            TraceEventKind::Fact(fact) => {
+                let clause = about_node(&fact_statement(trace, event, *fact)?);
+                Clause { cause: self.describe_cause(index), is_routine: true, ..clause }
+            }
+            TraceEventKind::Publish(digest) => {
+                let clause = about_node(&self.state_statement(index, *digest)?);
+                Clause { cause: self.describe_cause(index), is_routine: true, ..clause }
+            }
+            _ => return None,
+        })
+    }
+
+    /// Tells of a node's new state, if it is the last state in its handler.
+    fn state_statement(&mut self, index: usize, digest: u64) -> Option<String> {
+        let (trace, event) = (self.trace, &self.trace.events[index]);
+        if trace.events[index + 1..end_of_handler(trace, index)]
+            .iter()
+            .any(|next| matches!(next.kind, TraceEventKind::Publish(_)))
+        {
+            return None;
+        }
+        let is_from_peer = handler_of(trace, index).is_some_and(|handler| sender_of(trace, handler).is_some());
+        self.states.entry(event.node).or_default().change_to(trace.state_text(digest)?, is_from_peer)
+    }
+
+    /// Returns an opening phrase that names the peer message which triggered an event. The phrase is empty if there was no such
+    /// message, or if the story has just named it.
+    fn describe_cause(&mut self, index: usize) -> String {
+        let handler = handler_of(self.trace, index);
+        let Some((receive, message)) = handler.and_then(|handler| Some((handler, self.describe_receipt(handler)?))) else {
+            return String::new();
+        };
+        if self.told_handlers.insert(receive) { format!("After {message}, ") } else { String::new() }
+    }
+
+    fn receive_clause(&self, receive: usize) -> Option<Clause> {
+        let event = &self.trace.events[receive];
+        let sentence = format!("{} receives {}", node_name(self.trace, event.node), self.describe_receipt(receive)?);
+        Some(Clause::standalone(event.at, receive + 1, sentence))
+    }
+
+    /// Describes the message of another replica that an event receives: `vote (term 2) from n1, sent 5 ms earlier`.
+    fn describe_receipt(&self, receive: usize) -> Option<String> {
+        let trace = self.trace;
+        let (from, event) = (sender_of(trace, receive)?, &trace.events[receive]);
+        let mut send = &trace.events[event.cause? as usize];
+        let mut remarks = Vec::new();
+        if let TraceEventKind::Copy { .. } = send.kind {
+            send = &trace.events[send.cause? as usize];
+            remarks.push("duplicated by the network".to_string());
+        }
+        let age = event.at.since(send.at);
+        remarks.extend((age > self.late_threshold).then(|| format!("sent {} earlier", format_rounded_duration(age))));
+        let remarks = if remarks.is_empty() { String::new() } else { format!(", {}", join_names(remarks.into_iter())) };
+        Some(format!("{} from {from}{remarks}", describe_message(trace, send)))
+    }
+
+    fn request_sentence(&mut self, event: &TraceEvent, to: NodeId) -> String {
+        let (client, to) = (node_name(self.trace, event.node), node_name(self.trace, to));
+        let operations = &self.trace.operations;
+        let Some(Ok(index)) = event.operation.map(|id| operations.binary_search_by_key(&id, |operation| operation.id)) else {
+            return format!("{client} asks {to}");
+        };
+        let id = operations[index].id;
+        match self.requested_operations.insert(id) {
+            true => format!("{client} asks {to}: {} (operation {})", describe_request(&operations[index]), id.0),
+            false => format!("{client} retries operation {} at {to}", id.0),
+        }
+    }
+}
+
+/// If the event receives a message of another replica, returns that replica.
+fn sender_of(trace: &Trace, event: usize) -> Option<NodeId> {
+    let TraceEventKind::Receive { from, .. } = trace.events[event].kind else { return None };
+    (from.0 < trace.nodes && from != trace.events[event].node).then_some(from)
+}
+
+/// Describes a message by its kind and content: `prepare (ballot 3 of n1)`.
+fn describe_message(trace: &Trace, send: &TraceEvent) -> String {
+    let TraceEventKind::Send { kind, .. } = send.kind else { return "a message".to_string() };
+    let (kind, content) = (trace.kinds[usize::from(kind)].name, describe_content(trace, send, CONTENT_LENGTH_MAX));
+    if content.is_empty() { kind.to_string() } else { format!("{kind} ({content})") }
+}
+
+/// The median delay of the delivered messages between replicas.
+fn median_delay(trace: &Trace) -> Nanos {
+    let delay = |event: &TraceEvent| match &event.kind {
+        TraceEventKind::Send { to, fate: Ok(arrives), .. } if to.0.max(event.node.0) < trace.nodes && event.node != *to => {
+            Some(arrives.since(event.at))
+        }
+        _ => None,
+    };
+    let mut delays: Vec<Nanos> = trace.events.iter().filter_map(delay).collect();
+    delays.sort_unstable();
+    delays.get(delays.len() / 2).copied().unwrap_or(0)
+}
+
+/// Whether the link itself dropped the message. Drops caused by partitions and crashes are not narrated, because those faults
+/// already are.
+fn is_loss_on_link(cause: DropCause) -> bool {
+    matches!(cause, DropCause::Loss | DropCause::Queue | DropCause::Corrupt)
+}

@@ -1,0 +1,211 @@
+//! Narrates a small run in plain sentences: faults, operations, the messages that mattered, changes of state, and facts. A fact is
+//! a node's statement about itself.
+
+mod events;
+mod faults;
+mod states;
+
+use crate::describe::{describe_answer, describe_request};
+use crate::words::{HASH_DIGITS_MIN, without_debug_text};
+use crate::{RunInfo, node_name, with_reported_violations};
+use events::event_clauses;
+use faults::fault_sentence;
+use quorate_engine::outcome::OperationStatus;
+use quorate_engine::time::format_duration;
+use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
+use quorate_engine::{NodeId, Time};
+
+/// A sentence of the story, and when it happens.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Sentence {
+    pub at: Time,
+    pub text: String,
+}
+
+/// The numbers of routine sentences that a long story keeps at its start and at its end.
+const ROUTINE_SENTENCES_MAX: (usize, usize) = (12, 28);
+
+/// Narrates a run up to the first violation that is among its failures, or else to its end.
+pub fn narrate(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
+    let trace = &*with_reported_violations(trace, run_info);
+    let violation = trace.first_violation();
+    let end = violation.map_or(trace.ended, |index| trace.events[index].at);
+    let mut clauses = event_clauses(trace, violation);
+    clauses.extend(
+        trace.faults.iter().filter_map(|(at, fault)| Some(Clause::standalone(*at, 0, fault_sentence(fault, trace.nodes)?))),
+    );
+    clauses.extend(trace.operations.iter().filter_map(|operation| result_clause(trace, operation)));
+    clauses.retain(|clause| clause.at <= end);
+    clauses.sort_by_key(|clause| (clause.at, clause.order));
+    let mut sentences: Vec<Sentence> = without_middle(merge_clauses(clauses)).iter().map(Clause::to_sentence).collect();
+    let mut conclusions: Vec<String> = states::describe_disagreement(trace, violation).into_iter().collect();
+    conclusions.extend(describe_unanswered(trace).filter(|_| violation.is_none()));
+    let recorded_violation = violation.and_then(|index| match trace.events[index].kind {
+        TraceEventKind::Violation(violation) => Some(trace.violation(violation)),
+        _ => None,
+    });
+    for (property, evidence) in &run_info.failures {
+        // The recorded evidence lacks the time and the node, which the story has already told.
+        let recorded = recorded_violation.map(|violation| &violation.evidence).filter(|recorded| evidence.contains(*recorded));
+        let evidence = without_debug_text(recorded.unwrap_or(evidence));
+        conclusions.push(format!("{property} is violated: {}", evidence.trim_start_matches(&format!("{property}: "))));
+    }
+    conclusions.dedup();
+    sentences.extend(conclusions.into_iter().map(|text| Sentence { at: end, text: text + "." }));
+    abbreviate_long_numbers(&mut sentences);
+    sentences
+}
+
+/// A statement in the story. Clauses are merged before they become sentences.
+struct Clause {
+    at: Time,
+    /// Breaks ties within an instant: faults come first, then events by index, then the results of operations.
+    order: usize,
+    /// An opening phrase that names the triggering message, such as `After vote from n1, `. May be empty.
+    cause: String,
+    /// The nodes that the statement is about. Empty if the statement is already a whole sentence.
+    subjects: Vec<String>,
+    /// The text that follows the subjects. It begins with a space, `:` or `'s`.
+    statement: String,
+    /// Whether a long story may leave the statement out.
+    is_routine: bool,
+}
+
+impl Clause {
+    fn standalone(at: Time, order: usize, sentence: String) -> Clause {
+        Clause { at, order, cause: String::new(), subjects: Vec::new(), statement: sentence, is_routine: false }
+    }
+
+    fn to_sentence(&self) -> Sentence {
+        const PLURALS: [(&str, &str); 5] = [
+            (" crashes", " crash"),
+            (" restarts", " restart"),
+            (" pauses", " pause"),
+            (" resumes", " resume"),
+            (" now has", " now have"),
+        ];
+        let plurals = PLURALS.iter().filter(|_| self.subjects.len() > 1);
+        // One handler may take dozens of steps, such as applying a whole log.
+        let statement = match &self.statement.split("; ").collect::<Vec<_>>()[..] {
+            [first, second, third, middle @ .., before_last, last] if middle.len() > 2 => {
+                format!("{first}; {second}; {third}; took {} more steps; {before_last}; {last}", middle.len())
+            }
+            _ => self.statement.clone(),
+        };
+        let statement = plurals.fold(statement, |text, (singular, plural)| text.replace(singular, plural));
+        Sentence { at: self.at, text: format!("{}{}{statement}.", self.cause, join_names(self.subjects.iter().cloned())) }
+    }
+}
+
+/// Merges simultaneous clauses: consecutive statements by one node, and then identical statements by several nodes.
+fn merge_clauses(mut clauses: Vec<Clause>) -> Vec<Clause> {
+    clauses.dedup_by(|next, last| {
+        let continues =
+            !next.subjects.is_empty() && next.cause.is_empty() && (last.at, &last.subjects) == (next.at, &next.subjects);
+        if continues {
+            last.statement += &as_continuation(&next.statement);
+            last.is_routine &= next.is_routine;
+        }
+        continues
+    });
+    let mut merged: Vec<Clause> = Vec::new();
+    for clause in clauses {
+        let has_same_statement = |other: &&mut Clause| {
+            !clause.subjects.is_empty()
+                && (&other.cause, &other.statement) == (&clause.cause, &clause.statement)
+                && other.subjects.last() != clause.subjects.last()
+        };
+        let mut simultaneous = merged.iter_mut().rev().take_while(|other| other.at == clause.at);
+        match simultaneous.find(has_same_statement) {
+            Some(other) => {
+                other.subjects.extend(clause.subjects);
+                other.is_routine &= clause.is_routine;
+            }
+            None => merged.push(clause),
+        }
+    }
+    merged
+}
+
+/// Replaces the routine clauses in the middle of a long story by a sentence that counts them.
+fn without_middle(clauses: Vec<Clause>) -> Vec<Clause> {
+    let routine: Vec<usize> = (0..clauses.len()).filter(|index| clauses[*index].is_routine).collect();
+    let (first_count, last_count) = ROUTINE_SENTENCES_MAX;
+    let Some(middle @ &[first, .., last]) = routine.get(first_count..routine.len().saturating_sub(last_count)) else {
+        return clauses;
+    };
+    let until = format_duration(clauses[last].at.0 / 1_000 * 1_000);
+    let note = format!("({} sentences about messages and the steps of nodes are left out, from here to {until})", middle.len());
+    let note = Clause::standalone(clauses[first].at, 0, note);
+    let is_kept = |(index, clause): &(usize, Clause)| !clause.is_routine || !(first..=last).contains(index);
+    let mut kept: Vec<Clause> = clauses.into_iter().enumerate().filter(is_kept).map(|(_, clause)| clause).collect();
+    kept.insert(first, note);
+    kept
+}
+
+/// Rewrites a statement so that it can be appended to another statement about the same node.
+fn as_continuation(statement: &str) -> String {
+    match statement.strip_prefix("'s") {
+        Some(property) => format!("; its{property}"),
+        None => format!(";{}", statement.trim_start_matches(':')),
+    }
+}
+
+/// Joins names as an English list: `n1`, `n1 and n2`, `n1, n2 and n3`. Counts the rest of a long list.
+fn join_names(names: impl Iterator<Item = String>) -> String {
+    const NAMES_MAX: usize = 8;
+    let mut names: Vec<String> = names.collect();
+    if names.len() > NAMES_MAX {
+        let other_count = names.drain(NAMES_MAX - 1..).count();
+        names.push(format!("{other_count} others"));
+    }
+    match &names[..] {
+        [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        names => names.concat(),
+    }
+}
+
+/// Replaces long numeric ids by `#1`, `#2` and so on, in order of first appearance.
+fn abbreviate_long_numbers(sentences: &mut [Sentence]) {
+    let mut seen_numbers: Vec<String> = Vec::new();
+    for sentence in sentences {
+        let mut text = String::new();
+        let mut rest = sentence.text.as_str();
+        while let Some(start) = rest.find(|letter: char| letter.is_ascii_digit()) {
+            let length = rest[start..].find(|letter: char| !letter.is_ascii_digit()).unwrap_or(rest.len() - start);
+            let (before, number, after) = (&rest[..start], &rest[start..start + length], &rest[start + length..]);
+            text += before;
+            if length < HASH_DIGITS_MIN {
+                text += number;
+            } else {
+                let index = seen_numbers.iter().position(|other| other == number).unwrap_or(seen_numbers.len());
+                if index == seen_numbers.len() {
+                    seen_numbers.push(number.to_string());
+                }
+                text += &format!("#{}", index + 1);
+            }
+            rest = after;
+        }
+        sentence.text = text + rest;
+    }
+}
+
+/// Describes the result that the client received, or returns `None` if it received none.
+fn result_clause(trace: &Trace, operation: &TracedOperation) -> Option<Clause> {
+    let client = node_name(trace, NodeId(trace.nodes + operation.client));
+    let result = match (operation.status, describe_answer(operation)) {
+        (OperationStatus::Ok, Some(response)) => format!("returns {response}"),
+        (OperationStatus::Ok, _) => "is done".to_string(),
+        (OperationStatus::Refused, _) => "is refused".to_string(),
+        _ => return None,
+    };
+    let sentence = format!("{client} learns that operation {} {result}", operation.id.0);
+    Some(Clause::standalone(operation.completed?, usize::MAX, sentence))
+}
+
+/// Names the operations that have no answer at the end of the run.
+fn describe_unanswered(trace: &Trace) -> Option<String> {
+    let unanswered = trace.operations.iter().filter(|operation| operation.completed.is_none());
+    let names = join_names(unanswered.map(|operation| format!("operation {} ({})", operation.id.0, describe_request(operation))));
+    (!names.is_empty()).then(|| format!("The run ends without an answer to {names}"))
+}

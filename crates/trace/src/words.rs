@@ -1,0 +1,266 @@
+//! Turns `Debug` text into words. Traces know messages and facts only by that text, and nobody should have to read it:
+//! `Prepare(0, Ballot { round: 3, proposer: 1 })` becomes `ballot 3 of n1`.
+
+mod parse;
+
+use parse::{Field, Value, parse};
+use quorate_check::visible::one_line;
+
+/// A number with at least this many digits is taken for a hash.
+pub(crate) const HASH_DIGITS_MIN: usize = 12;
+
+/// A list that needs more characters is cut to its first element.
+const LIST_LENGTH_MAX: usize = 32;
+
+/// Describes the fields of a message or fact in at most `length_max` characters, without its name. Leaves out hashes, maps, empty
+/// values and the fields that do not fit.
+pub(crate) fn describe_fields(text: &str, length_max: usize) -> String {
+    let value = parse(text);
+    let mut description = String::new();
+    for phrase in field_phrases(value.unwrapped().fields()).iter().filter(|phrase| !phrase.contains('{')) {
+        let separator = if description.is_empty() { "" } else { ", " };
+        if description.chars().count() + separator.len() + phrase.chars().count() <= length_max {
+            description = format!("{description}{separator}{phrase}");
+        }
+    }
+    description
+}
+
+/// Describes a value by its name and fields, without hashes: `write key 1, value 2`.
+pub(crate) fn describe_value(text: &str) -> String {
+    name_and_fields(parse(text).unwrapped())
+}
+
+/// The name of a value, such as `state changed`.
+pub(crate) fn describe_name(text: &str) -> String {
+    lower_case_words(parse(text).unwrapped().name())
+}
+
+/// Replaces each piece of `Debug` text in a sentence, such as `Write(0, 3)`, by words.
+pub(crate) fn without_debug_text(sentence: &str) -> String {
+    let mut result = String::new();
+    let mut rest = sentence;
+    while let Some(start) = rest.find(char::is_alphabetic) {
+        result += &rest[..start];
+        rest = &rest[start..];
+        let mut length = rest.find(|letter: char| !letter.is_alphanumeric()).unwrap_or(rest.len());
+        if parse::starts_named_group(&rest[..length], &rest[length..]) {
+            let (value, after) = parse::first_term(rest);
+            length = rest.len() - after.len();
+            result += &name_and_fields(value.unwrapped());
+        } else {
+            result += &rest[..length];
+        }
+        rest = &rest[length..];
+    }
+    one_line(&(result + rest)).into_owned()
+}
+
+/// Fills the placeholders of a [story](quorate_engine::Fact::story) with the fields of a fact. `…` stands for a missing field.
+pub(crate) fn fill_story(story: &str, fact: &str) -> String {
+    let fact = parse(fact);
+    let mut parts = story.split('{');
+    let mut text = parts.next().unwrap_or("").to_string();
+    for part in parts {
+        let (placeholder, after) = part.split_once('}').unwrap_or((part, ""));
+        let (name, choices) =
+            placeholder.split_once('?').map_or((placeholder, None), |(name, rest)| (name, rest.split_once(':')));
+        text += &match (fact.find_field(name), choices) {
+            (None, _) => "…".to_string(),
+            (Some(Value::Word("false" | "None")), Some((_, no))) => no.to_string(),
+            (Some(_), Some((yes, _))) => yes.to_string(),
+            (Some(value), None) => placeholder_text(value),
+        };
+        text += after;
+    }
+    text
+}
+
+/// Describes a value without the names of its wrappers: `Register(Some(5))` becomes `5`.
+fn placeholder_text(value: &Value<'_>) -> String {
+    if let Some(identifier) = identifier(value) {
+        return identifier;
+    }
+    match value {
+        Value::Word("None") => "nothing".to_string(),
+        Value::Word(word) => lower_case_words(word),
+        Value::Group { name, fields, .. } if !name.is_empty() && fields.len() == 1 => placeholder_text(&fields[0].value),
+        _ => Some(phrases(value).join(", ")).filter(|text| !text.is_empty()).unwrap_or_else(|| "nothing".to_string()),
+    }
+}
+
+fn name_and_fields(value: &Value<'_>) -> String {
+    match value {
+        Value::Group { name, open: '{', fields } if !name.is_empty() && identifier(value).is_none() => {
+            format!("{} {}", lower_case_words(name), field_phrases(fields).join(", ")).trim_end().to_string()
+        }
+        Value::Group { name, fields, .. } if !name.is_empty() && !fields.iter().all(Field::is_word) => {
+            identifier(value).unwrap_or_else(|| format!("{} {}", lower_case_words(name), phrases(value).join(", ")))
+        }
+        _ => phrases(value).join(", "),
+    }
+}
+
+/// The usual way to write an id of the engine, or a round that belongs to a node, such as a ballot.
+fn identifier(value: &Value<'_>) -> Option<String> {
+    let Value::Group { name, fields, .. } = value else { return None };
+    let word = |field: &Field<'_>| if let Value::Word(word) = field.value { Some(word.to_string()) } else { None };
+    let node = |field: &Field<'_>| identifier(&field.value).or_else(|| Some(format!("n{}", word(field)?)));
+    match (*name, &fields[..]) {
+        ("NodeId", [number]) => Some(format!("n{}", word(number)?)),
+        ("OpId", [number]) => Some(format!("operation {}", word(number)?)),
+        ("Update", [origin, number]) if origin.name() == "origin" => Some(format!("{}#{}", node(origin)?, word(number)?)),
+        (_, [round, owner]) if round.name() == "round" && matches!(owner.name(), "proposer" | "node") => {
+            Some(format!("{} {} of {}", lower_case_words(name), word(round)?, node(owner)?))
+        }
+        _ => None,
+    }
+}
+
+/// Describes a value as a list of phrases, such as `term 2` and `entry 5`. The list is empty if the value says nothing to a reader.
+fn phrases(value: &Value<'_>) -> Vec<String> {
+    if let Some(identifier) = identifier(value) {
+        return vec![identifier];
+    }
+    match value {
+        Value::Word(word) if *word == "None" || is_hash(word) => Vec::new(),
+        Value::Word(word) => vec![lower_case_words(word)],
+        // A value followed by a remark, as in `Vote { … } signed by n0`.
+        Value::Sequence(terms) => {
+            let mut phrases_of_terms = terms.iter().map(phrases);
+            let mut result = phrases_of_terms.next().unwrap_or_default();
+            result.extend(Some(phrases_of_terms.flatten().collect::<Vec<_>>().join(" ")).filter(|remark| !remark.is_empty()));
+            result
+        }
+        Value::Group { name: "", open: '[' | '{', fields } => describe_collection(fields).into_iter().collect(),
+        Value::Group { name, open: '(', fields } if !["", "Some"].contains(name) && fields.iter().all(Field::is_word) => {
+            match &field_phrases(fields)[..] {
+                [] => Vec::new(),
+                [only] => vec![format!("{} {only}", lower_case_words(name))],
+                several => vec![format!("{} ({})", lower_case_words(name), several.join(", "))],
+            }
+        }
+        Value::Group { fields, .. } if fields.len() == 1 && !fields[0].is_word() => phrases(&fields[0].value),
+        Value::Group { fields, .. } => field_phrases(fields),
+    }
+}
+
+fn field_phrases(fields: &[Field<'_>]) -> Vec<String> {
+    // Beside a value that has a name, a bare number would be a riddle.
+    let keeps_bare_words = fields.iter().all(Field::is_word);
+    let is_kept = |field: &&Field<'_>| keeps_bare_words || field.key.is_some() || !field.is_word();
+    fields.iter().filter(is_kept).flat_map(phrases_of_field).collect()
+}
+
+fn phrases_of_field(field: &Field<'_>) -> Vec<String> {
+    let name = field.name();
+    if name.is_empty() {
+        return phrases(&field.value);
+    }
+    let label = ["is_", "has_", "was_"].iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or(name).replace('_', " ");
+    // The name adds nothing to the type in `lease: Lease { … }`. The fields of a plural, such as `sessions`, need it.
+    let repeats_type = !field.is_word() && field.value.name().to_lowercase().contains(name) && !name.ends_with('s');
+    match (&field.value, phrases(&field.value)) {
+        _ if name.contains("digest") || name.contains("hash") => Vec::new(),
+        (Value::Word("true"), _) => vec![label],
+        // Only an outcome, such as `is_granted`, is worth mentioning when it is false.
+        (Value::Word("false"), _) => label.ends_with("ed").then(|| format!("not {label}")).into_iter().collect(),
+        (Value::Group { open: '{', .. }, _) if name.ends_with("request") => vec![name_and_fields(&field.value)],
+        (Value::Group { .. }, phrases) if name.ends_with("request") || name.ends_with("id") => phrases,
+        (_, phrases) if phrases.is_empty() || repeats_type || phrases[0].starts_with(&label) => phrases,
+        (_, phrases) if phrases.len() == 1 => vec![format!("{label} {}", phrases[0])],
+        (_, phrases) => vec![format!("{label} ({})", phrases.join(", "))],
+    }
+}
+
+/// Describes a list, set or map. Returns `None` if no element says anything.
+fn describe_collection(elements: &[Field<'_>]) -> Option<String> {
+    let describe = |value: &Value<'_>| match &phrases(value)[..] {
+        [] => None,
+        [only] => Some(only.clone()),
+        several => Some(format!("({})", several.join(", "))),
+    };
+    let entries: Vec<_> = elements.iter().map(Field::as_entry).collect();
+    let texts: Vec<String> = (entries.iter())
+        .filter_map(|(key, value)| match key {
+            Some(key) => Some(format!("{}: {}", describe(key)?, describe(value).unwrap_or_else(|| "none".to_string()))),
+            None => describe(value),
+        })
+        .collect();
+    let mut list = texts.join(", ");
+    if list.chars().count() > LIST_LENGTH_MAX && texts.len() > 1 {
+        list = format!("{} and more", texts[0]);
+    }
+    let is_map = entries.iter().any(|(key, _)| key.is_some());
+    (!texts.is_empty()).then(|| if is_map { format!("{{{list}}}") } else { format!("[{list}]") })
+}
+
+fn is_hash(word: &str) -> bool {
+    word.starts_with('#') || (word.len() >= HASH_DIGITS_MIN && word.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
+/// `StateChanged` becomes `state changed`. Numbers and quoted texts stay as they are.
+fn lower_case_words(name: &str) -> String {
+    if !name.starts_with(char::is_uppercase) {
+        return name.to_string();
+    }
+    let mut words = String::new();
+    for letter in name.chars() {
+        if letter.is_uppercase() && !words.is_empty() {
+            words.push(' ');
+        }
+        words.extend(letter.to_lowercase());
+    }
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fields_become_words() {
+        for (text, expected) in [
+            ("Prepare(0, Ballot { round: 3, proposer: 1 })", "ballot 3 of n1"),
+            ("Ack(Update { origin: NodeId(1), number: 2 })", "n1#2"),
+            ("Raft(Vote(Vote { term: 1, is_granted: false, is_pre_vote: false, leader: None }))", "term 1, not granted"),
+            ("RequestVote { term: 2, last: Position { term: 1, index: 4 } }", "term 2, last (term 1, index 4)"),
+            ("Chosen(31, Command { operation: OpId(1), request: Write(0, 5) })", "operation 1, write (0, 5)"),
+            ("Vote(Vote { phase: Prepare, view: 1, digest: #83ab50 } signed by n0)", "phase prepare, view 1, signed by n0"),
+            ("Version { sum: 18074232595581438432, time: 0 }", "time 0"),
+            ("Push(State { counts: SortedMap { entries: [(n0, 1)] } })", ""),
+            ("Batch { size: 2, items: [Item { key: 4 }, Item { ke…", "size 2, items [key 4, ke…]"),
+            ("Heartbeat", ""),
+        ] {
+            assert_eq!(describe_fields(text, 60), expected);
+        }
+    }
+
+    #[test]
+    fn sentences_lose_their_debug_text() {
+        for (sentence, expected) in [
+            ("n2#2 (operation 1 Broadcast(2)) is missing", "n2#2 (operation 1 broadcast 2) is missing"),
+            ("Request { data_request: Write { key: 1, value: 2, replaced: [] }, seen: None }", "write key 1, value 2"),
+            ("n0 had {1: [2]} in ballot (3, n4)", "n0 had {1: [2]} in ballot (3, n4)"),
+        ] {
+            assert_eq!(without_debug_text(sentence), expected);
+        }
+    }
+
+    #[test]
+    fn stories_are_filled_with_fields() {
+        let fact = "Decided { tx: TxId { operation: OpId(27), origin: NodeId(3) }, commit: false, value: Register(Some(5)) }";
+        let story = "{commit?commits:aborts} {operation} of {origin}: {2}, {unknown}";
+        assert_eq!(fill_story(story, fact), "aborts operation 27 of n3: 5, …");
+    }
+
+    /// Texts are cut at any character, and a `Debug` implementation may write anything.
+    #[test]
+    fn every_prefix_of_a_text_is_read() {
+        let text = r#"A { b: [(1, "é\", ]")], c: {n0#1: D(E)} of {}, f: ) ] } : , G(H { "#;
+        for (end, _) in text.char_indices().skip(1) {
+            assert!(describe_name(&text[..end]).len() <= 1 && describe_fields(&text[..end], 20).chars().count() <= 20);
+        }
+        assert!(without_debug_text(&"A(".repeat(100_000)).len() <= 200_000);
+    }
+}
