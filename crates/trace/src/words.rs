@@ -261,6 +261,7 @@ mod tests {
         for (end, _) in text.char_indices().skip(1) {
             assert!(describe_name(&text[..end]).len() <= 1 && describe_fields(&text[..end], 20).chars().count() <= 20);
         }
-        assert!(without_debug_text(&"A(".repeat(100_000)).len() <= 200_000);
+        // Deep brackets must not overflow the stack.
+        assert!(!without_debug_text(&"A(".repeat(100_000)).contains("A("));
     }
 }
