@@ -12,6 +12,7 @@ mod answered;
 mod check_tally;
 mod columns;
 mod expected_checks;
+mod explanation;
 pub(crate) mod fault_periods;
 mod goodput;
 mod measure;
