@@ -15,7 +15,7 @@ mod typing;
 
 use crate::Verdict;
 use crate::budget::Budget;
-use crate::traces::bits::shortest_path;
+use crate::traces::graph::shortest_path;
 use std::collections::{BTreeMap, BTreeSet};
 pub use typing::Interleaving;
 use typing::TypingRuns;

@@ -9,7 +9,7 @@ use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::history::{Act, Answer, Call, History, Model, Operation, ReadResult, Scalar, Value, read_results};
-use crate::traces::bits::{Graph, shortest_path};
+use crate::traces::graph::{Graph, shortest_path};
 use std::collections::BTreeMap;
 
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::RwRegister];

@@ -14,7 +14,8 @@
 //!   reads order the writes in its past, and that order extends the causal order to the session's happens-before order (HB).
 //!
 //! Causal consistency forbids the first four patterns. Causal convergence also forbids CyclicCF, and causal memory also forbids
-//! the last two. Real time does not matter. One step of the budget corresponds to about one 64-bit word of a bit matrix.
+//! the last two. Real time does not matter. Each event has a vector clock, so time and memory grow with events × sessions. One
+//! step of the budget corresponds to about one 64-bit word of a clock.
 
 mod session;
 #[cfg(test)]
@@ -22,10 +23,10 @@ pub(crate) mod tests;
 
 use crate::budget::{Budget, Exhausted};
 use crate::checks::Judgement;
-use crate::history::{History, Model, Value};
-use crate::traces::bits::{BitMatrix, reachable, shortest_path};
+use crate::history::{History, Model};
+use crate::traces::graph::{CompactGraph, Graph, shortest_path};
+use crate::traces::visible_writes::{Link, VisibleWrites};
 use crate::traces::{AccessTrace, Source};
-use std::collections::BTreeMap;
 
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::Kv, Model::RwRegister];
 
@@ -93,29 +94,32 @@ fn find_bad_pattern(
 struct CausalOrder<'a> {
     trace: &'a AccessTrace<'a>,
     /// The direct predecessors of each event: the previous event of its session and, for a read, the write that it read from.
-    predecessors: Vec<Vec<u32>>,
-    /// For each event, all events that causally precede it.
-    past: BitMatrix,
-    writes_by_key: BTreeMap<Value, Vec<usize>>,
+    predecessors: CompactGraph,
+    /// The writes that causally precede each event. The writes of each session form a chain.
+    past: VisibleWrites<'a>,
 }
 
 impl<'a> CausalOrder<'a> {
     fn new(trace: &'a AccessTrace<'a>, budget: &mut Budget<'_>) -> Result<CausalOrder<'a>, Exhausted> {
-        let event_count = trace.events.len();
-        let mut predecessors: Vec<Vec<u32>> = vec![Vec::new(); event_count];
-        for (event, predecessors) in predecessors.iter_mut().enumerate() {
-            predecessors.extend(trace.previous(event).map(|previous| previous as u32));
-            if let Some(Source::Write(write)) = trace.source(event) {
-                predecessors.push(*write as u32);
-            }
+        let mut predecessors = CompactGraph::default();
+        for event in 0..trace.events.len() {
+            predecessors.add_node(trace.previous(event).into_iter().chain(trace.writes_returned(event).iter().copied()));
         }
-        let past = reachable(&predecessors, Some, event_count, budget)?;
-        Ok(CausalOrder { trace, predecessors, past, writes_by_key: trace.writes_by_key() })
+        let chains = trace
+            .sessions()
+            .map(|events| events.filter(|event| trace.is_write(*event)).map(|event| Link { node: event, event }).collect());
+        let past = VisibleWrites::new(trace, &predecessors, &chains.collect::<Vec<_>>(), budget)?;
+        Ok(CausalOrder { trace, predecessors, past })
+    }
+
+    /// Whether session order or reads-from directly orders `predecessor` before `event`.
+    fn is_step(&self, event: usize, predecessor: usize) -> bool {
+        self.predecessors.successors(event).contains(&(predecessor as u32))
     }
 
     /// Finds CyclicCO.
     fn find_cycle(&self, budget: &mut Budget<'_>) -> Result<Option<BadPattern>, Exhausted> {
-        let Some(event) = (0..self.trace.events.len()).find(|event| self.past.contains(*event, *event)) else { return Ok(None) };
+        let Some(event) = self.past.first_on_cycle(|_| true) else { return Ok(None) };
         let mut events =
             shortest_path(&self.predecessors, event, event, budget)?.expect("an event in its own past lies on a cycle");
         let text = self.describe_path(&events);
@@ -126,33 +130,32 @@ impl<'a> CausalOrder<'a> {
     /// Finds WriteCOInitRead and WriteCORead.
     fn find_stale_read(&self, budget: &mut Budget<'_>) -> Result<Option<BadPattern>, Exhausted> {
         for read in 0..self.trace.events.len() {
-            let writes = self.writes_by_key.get(&self.trace.events[read].key).map_or(&[][..], |writes| writes);
-            budget.spend(1 + writes.len() as u64)?;
-            let is_in_past = |write: &&usize| self.past.contains(read, **write);
             match self.trace.source(read) {
                 Some(Source::Initial) => {
-                    if let Some(write) = writes.iter().find(is_in_past) {
+                    if let Some(write) = self.past.seen_by(read, budget)?.min() {
                         let text = format!(
                             "{} saw the initial value, although {} causally precedes that read: {}",
                             self.trace.describe(read),
-                            self.trace.describe(*write),
-                            self.describe_cause(read, *write, budget)?
+                            self.trace.describe(write),
+                            self.describe_cause(read, write, budget)?
                         );
-                        return Ok(Some(BadPattern { name: "WriteCOInitRead", events: vec![read, *write], text }));
+                        return Ok(Some(BadPattern { name: "WriteCOInitRead", events: vec![read, write], text }));
                     }
                 }
                 Some(Source::Write(source)) => {
-                    let write_between = writes.iter().filter(is_in_past).find(|write| self.past.contains(**write, *source));
-                    if let Some(write) = write_between {
+                    // If a write follows the source, so do the later writes of its session.
+                    let follows_source = |write: &usize| self.past.reaches(*write, *source);
+                    if self.past.latest_seen_by(read, budget)?.any(|write| follows_source(&write)) {
+                        let write = self.past.seen_by(read, budget)?.filter(follows_source).min().expect("one was just found");
                         let text = format!(
                             "{} saw {}, although {} causally follows that write and precedes the read: {}. {}",
                             self.trace.describe(read),
                             self.trace.describe(*source),
-                            self.trace.describe(*write),
-                            self.describe_cause(*write, *source, budget)?,
-                            self.describe_cause(read, *write, budget)?
+                            self.trace.describe(write),
+                            self.describe_cause(write, *source, budget)?,
+                            self.describe_cause(read, write, budget)?
                         );
-                        return Ok(Some(BadPattern { name: "WriteCORead", events: vec![read, *source, *write], text }));
+                        return Ok(Some(BadPattern { name: "WriteCORead", events: vec![read, *source, write], text }));
                     }
                 }
                 _ => {}
@@ -163,29 +166,16 @@ impl<'a> CausalOrder<'a> {
 
     /// Finds CyclicCF.
     fn find_conflict_cycle(&self, budget: &mut Budget<'_>) -> Result<Option<BadPattern>, Exhausted> {
-        let event_count = self.trace.events.len();
-        // For each event, the events that must precede it in the common order.
-        let mut must_follow = BitMatrix::new(event_count, event_count, budget)?;
-        for (event, predecessors) in self.predecessors.iter().enumerate() {
-            predecessors.iter().for_each(|predecessor| must_follow.set(event, *predecessor as usize));
-        }
-        for read in 0..event_count {
-            let Some(Source::Write(source)) = self.trace.source(read) else { continue };
-            let writes = &self.writes_by_key[&self.trace.events[read].key];
-            budget.spend(1 + writes.len() as u64)?;
-            for write in writes.iter().filter(|write| *write != source && self.past.contains(read, **write)) {
-                must_follow.set(*source, *write);
-            }
-        }
-        let Some(mut cycle) = must_follow.find_cycle(budget)? else { return Ok(None) };
-        cycle.reverse();
+        let Some(mut cycle) = self.past.find_order_cycle(&self.predecessors, budget)? else { return Ok(None) };
+        cycle.rotate_left(1);
         let mut sentences = Vec::new();
         for (&later, &earlier) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
             // Each edge of the cycle comes from session order or reads-from, or else from a read of `later` that `earlier`
             // causally precedes.
-            if self.predecessors[later].contains(&(earlier as u32)) {
+            if self.is_step(later, earlier) {
                 sentences.push(self.describe_step(later, earlier));
             } else {
+                budget.spend(self.trace.events.len() as u64)?;
                 let read = self.find_reader(later, earlier).expect("every other edge comes from a read");
                 sentences.push(format!(
                     "{} saw {}, although {} causally precedes that read ({}), so operation {} comes before operation {}",
@@ -202,10 +192,10 @@ impl<'a> CausalOrder<'a> {
         Ok(Some(BadPattern { name: "CyclicCF", events: cycle, text }))
     }
 
-    /// Finds a read that returned the value of the write `source` and causally follows the event `cause`.
+    /// Finds a read that returned the value of the write `source` and causally follows the write `cause`.
     fn find_reader(&self, source: usize, cause: usize) -> Option<usize> {
         let reads_source = |read: &usize| self.trace.source(*read) == Some(&Source::Write(source));
-        (0..self.trace.events.len()).filter(reads_source).find(|read| self.past.contains(*read, cause))
+        (0..self.trace.events.len()).filter(reads_source).find(|read| self.past.reaches(*read, cause))
     }
 
     /// Explains why `cause` causally precedes `effect`, with a reason for each step.

@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::Verdict;
-use crate::history::{Answer, Call, Operation, Outcome};
+use crate::history::{Answer, Call, Operation, Outcome, Value};
 use crate::testing::{
     HistoryBuilder, Random, Step, assert_verdict, format_steps, parse_sessions, random_steps, unlimited_budget,
 };
@@ -384,5 +384,21 @@ fn large_replicated_histories_are_checked() {
             let verdict = judge(&history, causal_model, &mut budget).verdict;
             println!("{rule:?}, {causal_model:?}: {}, {} steps", verdict.name(), budget.steps());
         }
+    }
+}
+
+/// Ten times the operations may take at most twenty times the steps, and memory that a bit matrix would exceed.
+#[test]
+fn the_causal_and_session_checks_grow_linearly() {
+    const BYTES_PER_OPERATION: u64 = 1_000;
+    let names = ["read-your-writes", "monotonic-reads", "monotonic-writes", "writes-follow-reads", "session-guarantees"];
+    let histories = [3_000, 30_000].map(|operations| single_store_history(1, operations, 20));
+    for name in names.into_iter().chain(["causal", "causal-convergence", "causal-memory"]) {
+        let [few_steps, many_steps] = histories.each_ref().map(|history| {
+            let mut budget = Budget::new(u64::MAX, BYTES_PER_OPERATION * history.operations.len() as u64);
+            assert_eq!((crate::checks::find_check(name).expect(name).judge)(history, &mut budget).verdict, Verdict::Ok, "{name}");
+            budget.steps()
+        });
+        assert!(many_steps < 20 * few_steps, "{name}: {few_steps} and {many_steps} steps");
     }
 }

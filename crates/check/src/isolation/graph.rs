@@ -3,6 +3,7 @@
 use super::edges::Edge;
 use super::groups::Groups;
 use super::read::NONE;
+use crate::traces::graph::{self, Components};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
@@ -78,85 +79,23 @@ impl Graph {
         (order.len() == self.node_count() as usize).then_some(order)
     }
 
-    /// Returns the strongly connected component of each node, or [`NONE`] if the node is on no cycle (Tarjan 1972). The
-    /// implementations in `petgraph` do not fit: they either recurse, which overflows the stack on long histories, or double the
-    /// time to check a history with a violation.
+    /// Returns the strongly connected component of each node, or [`NONE`] if the node is on no cycle. A component of one node is
+    /// not a cycle, because the graph has no self-loops.
     pub(super) fn components(&self) -> Vec<u32> {
-        let mut search = ComponentSearch {
-            discovery_index: vec![NONE; self.node_count() as usize],
-            low_link: vec![0; self.node_count() as usize],
-            component: vec![NONE; self.node_count() as usize],
-            is_on_stack: vec![false; self.node_count() as usize],
-            stack: Vec::new(),
-            discovered_count: 0,
-        };
-        let mut path: Vec<(u32, u32)> = Vec::new();
-        for root in 0..self.node_count() {
-            if search.discovery_index[root as usize] == NONE {
-                search.enter(root, &mut path);
-                search.run(self, &mut path);
-            }
+        let mut component_of = vec![NONE; self.node_count() as usize];
+        for nodes in Components::new(self).iter().filter(|nodes| nodes.len() > 1) {
+            nodes.iter().for_each(|node| component_of[*node as usize] = nodes[0]);
         }
-        search.component
+        component_of
     }
 }
 
-/// Tarjan's algorithm with an explicit stack, because long histories would overflow the call stack.
-struct ComponentSearch {
-    /// The discovery index of each node; [`NONE`] if the node is not visited yet.
-    discovery_index: Vec<u32>,
-    /// The low-link of each node: the smallest discovery index of any node on the stack that it is known to reach.
-    low_link: Vec<u32>,
-    component: Vec<u32>,
-    is_on_stack: Vec<bool>,
-    /// The visited nodes that are not yet assigned to a component.
-    stack: Vec<u32>,
-    discovered_count: u32,
-}
-
-impl ComponentSearch {
-    fn enter(&mut self, node: u32, path: &mut Vec<(u32, u32)>) {
-        (self.discovery_index[node as usize], self.low_link[node as usize]) = (self.discovered_count, self.discovered_count);
-        self.is_on_stack[node as usize] = true;
-        self.stack.push(node);
-        self.discovered_count += 1;
-        path.push((node, 0));
+impl graph::Graph for Graph {
+    fn node_count(&self) -> usize {
+        self.edges.count() as usize
     }
 
-    /// Runs the depth-first search until `path` is empty. Each entry of `path` is (node, number of its edges already visited).
-    fn run(&mut self, graph: &Graph, path: &mut Vec<(u32, u32)>) {
-        while let Some((node, next_edge)) = path.last_mut() {
-            let node = *node;
-            if let Some(target) = graph.targets(node).get(*next_edge as usize) {
-                *next_edge += 1;
-                if self.discovery_index[*target as usize] == NONE {
-                    self.enter(*target, path);
-                } else if self.is_on_stack[*target as usize] {
-                    self.low_link[node as usize] = self.low_link[node as usize].min(self.discovery_index[*target as usize]);
-                }
-                continue;
-            }
-            path.pop();
-            if let Some((parent, _)) = path.last() {
-                self.low_link[*parent as usize] = self.low_link[*parent as usize].min(self.low_link[node as usize]);
-            }
-            if self.low_link[node as usize] == self.discovery_index[node as usize] {
-                self.finish_component(node);
-            }
-        }
-    }
-
-    /// Pops a complete component off the stack. A component of one node is not a cycle, because the graph has no self-loops.
-    fn finish_component(&mut self, root: u32) {
-        let is_singleton = self.stack.last() == Some(&root);
-        while let Some(node) = self.stack.pop() {
-            self.is_on_stack[node as usize] = false;
-            if !is_singleton {
-                self.component[node as usize] = root;
-            }
-            if node == root {
-                return;
-            }
-        }
+    fn successors(&self, node: usize) -> &[u32] {
+        self.targets(node as u32)
     }
 }

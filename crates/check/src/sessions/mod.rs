@@ -20,7 +20,8 @@
 //! The checker computes the smallest *sees* relation that the guarantees require, by graph reachability. If a read of `w` must
 //! also see a write `w'` to the same key, then `w'` precedes `w`. The history satisfies the guarantees if and only if this order
 //! of the writes has no cycle and no read misses a write that it must see. A read misses a write if it returns the initial value,
-//! or a list without that write. One step of the budget corresponds to about one 64-bit word of a bit matrix.
+//! or a list without that write. The relation is held in vector clocks, so time and memory grow with events × sessions. One
+//! step of the budget corresponds to about one 64-bit word of a clock.
 
 #[cfg(test)]
 mod tests;
@@ -28,8 +29,9 @@ mod tests;
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
 use crate::checks::Judgement;
-use crate::history::{History, Model, Operation, Value};
-use crate::traces::bits::{BitMatrix, CompactGraph, reachable, shortest_path};
+use crate::history::{History, Model, Operation};
+use crate::traces::graph::{CompactGraph, Graph, shortest_path};
+use crate::traces::visible_writes::{Link, VisibleWrites};
 use crate::traces::{AccessTrace, Source, has_only_unique_writes};
 use std::collections::BTreeMap;
 
@@ -100,45 +102,31 @@ struct SessionViolation {
     text: String,
 }
 
-/// The smallest visibility relation that the guarantees require. Writes are numbered densely, to serve as bit matrix columns.
+/// The smallest visibility relation that the guarantees require.
 struct Visibility<'a> {
     trace: &'a AccessTrace<'a>,
     /// A graph in which each event reaches the writes that it must see. Each event has three nodes: the event itself, and two
     /// auxiliary nodes that stand for all writes and for all reads of its session up to that event.
     requirements: CompactGraph,
-    /// For each event, the writes that it must see, by write number.
-    sees: BitMatrix,
-    /// The event of each write number.
-    writes: Vec<usize>,
-    /// The write number of each event.
-    write_numbers: Vec<Option<usize>>,
-    write_numbers_by_key: BTreeMap<Value, Vec<usize>>,
+    sees: VisibleWrites<'a>,
 }
 
 impl<'a> Visibility<'a> {
     fn new(trace: &'a AccessTrace<'a>, guarantees: &[Guarantee], budget: &mut Budget<'_>) -> Result<Visibility<'a>, Exhausted> {
         let requirements = build_requirements(trace, guarantees);
-        let writes: Vec<usize> = (0..trace.events.len()).filter(|event| trace.is_write(*event)).collect();
-        let mut write_numbers = vec![None; trace.events.len()];
-        let mut write_numbers_by_key: BTreeMap<Value, Vec<usize>> = BTreeMap::new();
-        for (number, event) in writes.iter().enumerate() {
-            write_numbers[*event] = Some(number);
-            write_numbers_by_key.entry(trace.events[*event].key).or_default().push(number);
-        }
-        let column = |node: usize| write_numbers.get(node).copied().flatten();
-        let sees = reachable(&requirements, column, writes.len(), budget)?;
-        Ok(Visibility { trace, requirements, sees, writes, write_numbers, write_numbers_by_key })
+        let sees = VisibleWrites::new(trace, &requirements, &build_chains(trace, guarantees), budget)?;
+        Ok(Visibility { trace, requirements, sees })
     }
 
     /// Finds a read that missed a write, or else a cycle in the order of the writes.
     fn find_violation(&self, budget: &mut Budget<'_>) -> Result<Option<SessionViolation>, Exhausted> {
         for read in 0..self.trace.events.len() {
             let missed_write = match self.trace.source(read) {
-                Some(Source::Initial) => self.must_see(read, budget)?.next(),
+                Some(Source::Initial) => self.sees.seen_by(read, budget)?.min(),
                 Some(Source::List(list)) => {
                     let mut list = list.clone();
                     list.sort_unstable();
-                    self.must_see(read, budget)?.find(|event| list.binary_search(event).is_err())
+                    self.sees.seen_by(read, budget)?.filter(|event| list.binary_search(event).is_err()).min()
                 }
                 _ => None,
             };
@@ -148,47 +136,26 @@ impl<'a> Visibility<'a> {
                 return Ok(Some(SessionViolation { events: vec![read, write], text }));
             }
         }
-        let Some(cycle) = self.write_order(budget)?.find_cycle(budget)? else { return Ok(None) };
-        let cycle: Vec<usize> = cycle.iter().map(|number| self.writes[*number]).collect();
-        self.describe_cycle(&cycle, budget).map(Some)
+        if let Some(write) = self.sees.first_on_cycle(|event| self.trace.is_write(event)) {
+            let reasons = self.describe_reasons(write, write, budget)?;
+            let text = format!("{} would have to precede itself: {reasons}", self.trace.describe(write));
+            return Ok(Some(SessionViolation { events: vec![write], text }));
+        }
+        let Some(cycle) = self.sees.find_order_cycle(&self.requirements, budget)? else { return Ok(None) };
+        self.describe_cycle(&self.writes_ordered_by_reads(&cycle), budget).map(Some)
     }
 
-    /// Returns the write events on the read's key that the read must see.
-    fn must_see(&self, read: usize, budget: &mut Budget<'_>) -> Result<impl Iterator<Item = usize> + '_, Exhausted> {
-        let numbers = self.write_numbers_by_key.get(&self.trace.events[read].key).map_or(&[][..], Vec::as_slice);
-        budget.spend(1 + numbers.len() as u64)?;
-        Ok(numbers.iter().filter(move |number| self.sees.contains(read, **number)).map(|number| self.writes[*number]))
-    }
-
-    /// For each write, the writes that must precede it in the total order.
-    fn write_order(&self, budget: &mut Budget<'_>) -> Result<BitMatrix, Exhausted> {
-        let mut order = BitMatrix::new(self.writes.len(), self.writes.len(), budget)?;
-        for (number, event) in self.writes.iter().enumerate() {
-            budget.spend(1 + order.words_per_row())?;
-            order.merge_bits(number, self.sees.row(*event));
-        }
-        let number_of = |event: usize| self.write_numbers[event].expect("the event is a write");
-        for read in 0..self.trace.events.len() {
-            match self.trace.source(read) {
-                Some(Source::Write(write)) => {
-                    for earlier_write in self.must_see(read, budget)?.filter(|before| before != write) {
-                        order.set(number_of(*write), number_of(earlier_write));
-                    }
-                }
-                Some(Source::List(list)) => list.windows(2).for_each(|pair| order.set(number_of(pair[1]), number_of(pair[0]))),
-                _ => {}
-            }
-        }
-        Ok(order)
+    /// Reduces a cycle to the writes that a read orders, the earlier ones first. The guarantees alone lead from each such pair to
+    /// the next.
+    fn writes_ordered_by_reads(&self, cycle: &[usize]) -> Vec<usize> {
+        let node = |position: usize| cycle[position % cycle.len()];
+        let is_required = |position: usize| self.requirements.successors(node(position)).contains(&(node(position + 1) as u32));
+        let positions = (1..=cycle.len()).rev().filter(|position| !is_required(position - 1) || !is_required(*position));
+        positions.map(node).collect()
     }
 
     /// Explains why the writes on a cycle cannot be ordered.
     fn describe_cycle(&self, cycle: &[usize], budget: &mut Budget<'_>) -> Result<SessionViolation, Exhausted> {
-        if let [write] = cycle {
-            let reasons = self.describe_reasons(*write, *write, budget)?;
-            let text = format!("{} would have to precede itself: {reasons}", self.trace.describe(*write));
-            return Ok(SessionViolation { events: vec![*write], text });
-        }
         let (mut events, mut sentences) = (Vec::new(), Vec::new());
         for (earlier, later) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
             let (read, sentence) = self.describe_order(*earlier, *later, budget)?;
@@ -207,13 +174,12 @@ impl<'a> Visibility<'a> {
         later: usize,
         budget: &mut Budget<'_>,
     ) -> Result<(Option<usize>, String), Exhausted> {
-        let earlier_number = self.write_numbers[earlier].expect("the event is a write");
+        budget.spend(self.trace.events.len() as u64)?;
         let (first, second) = (self.trace.describe(earlier), self.trace.describe(later));
         for read in 0..self.trace.events.len() {
             let id = self.trace.id(read);
-            let has_same_key = self.trace.events[read].key == self.trace.events[earlier].key;
             let sentence = match self.trace.source(read) {
-                Some(Source::Write(write)) if *write == later && has_same_key && self.sees.contains(read, earlier_number) => {
+                Some(Source::Write(write)) if *write == later && self.sees.seen_by(read, budget)?.any(|seen| seen == earlier) => {
                     let reasons = self.describe_reasons(read, earlier, budget)?;
                     format!(
                         "{first} comes before {second}, because operation {id} must see both and returned the second: {reasons}"
@@ -237,7 +203,9 @@ impl<'a> Visibility<'a> {
             let (event, required_event) = (pair[0], pair[1]);
             let (id, required_id) = (self.trace.id(event), self.trace.id(required_event));
             match (self.trace.is_write(event), self.trace.is_write(required_event)) {
-                (false, true) if self.has_seen(event, required_event) => format!("operation {id} saw operation {required_id}"),
+                (false, true) if self.trace.writes_returned(event).contains(&required_event) => {
+                    format!("operation {id} saw operation {required_id}")
+                }
                 (false, true) => format!("operation {id} must see its session's operation {required_id} (read your writes)"),
                 (false, false) => format!("operation {id} must see all that operation {required_id} saw (monotonic reads)"),
                 (true, true) => format!("a read that sees operation {id} must see operation {required_id} (monotonic writes)"),
@@ -248,45 +216,61 @@ impl<'a> Visibility<'a> {
         };
         Ok(events.windows(2).map(reason).collect::<Vec<_>>().join("; "))
     }
+}
 
-    /// Whether the read returned the value of this write.
-    fn has_seen(&self, read: usize, write: usize) -> bool {
-        match self.trace.source(read) {
-            Some(Source::Write(source)) => *source == write,
-            Some(Source::List(list)) => list.contains(&write),
-            _ => false,
+fn earlier_writes_node(trace: &AccessTrace<'_>, event: usize) -> usize {
+    trace.events.len() + event
+}
+
+fn earlier_reads_node(trace: &AccessTrace<'_>, event: usize) -> usize {
+    2 * trace.events.len() + event
+}
+
+/// Lists chains in [`Visibility::requirements`] through which a read reaches every write that it must see, except for the writes
+/// that it returned.
+fn build_chains(trace: &AccessTrace<'_>, guarantees: &[Guarantee]) -> Vec<Vec<Link>> {
+    let mut chains = Vec::new();
+    for session in trace.sessions() {
+        let (writes, reads): (Vec<usize>, Vec<usize>) = session.partition(|event| trace.is_write(*event));
+        let mut add_chain = |events: &[usize], node: fn(&AccessTrace<'_>, usize) -> usize| {
+            chains.push(events.iter().map(|event| Link { node: node(trace, *event), event: *event }).collect());
+        };
+        if guarantees.contains(&Guarantee::MonotonicWrites) {
+            add_chain(&writes, |_, write| write);
+            continue;
+        }
+        if guarantees.contains(&Guarantee::ReadYourWrites) {
+            add_chain(&writes, earlier_writes_node);
+        }
+        if guarantees.contains(&Guarantee::MonotonicReads) || guarantees.contains(&Guarantee::WritesFollowReads) {
+            add_chain(&reads, earlier_reads_node);
         }
     }
+    chains
 }
 
 /// Builds the edges of [`Visibility::requirements`] for the guarantees.
 fn build_requirements(trace: &AccessTrace<'_>, guarantees: &[Guarantee]) -> CompactGraph {
     let event_count = trace.events.len();
-    let (earlier_writes_node, earlier_reads_node) = (|event: usize| event_count + event, |event: usize| 2 * event_count + event);
     let mut graph = CompactGraph::default();
     for event in 0..event_count {
-        let writes_seen = match trace.source(event) {
-            Some(Source::Write(write)) => std::slice::from_ref(write),
-            Some(Source::List(list)) => list,
-            _ => &[],
-        };
         // Select the guarantees that tie this event to the earlier writes and to the earlier reads of its session.
         let (for_writes, for_reads) = match trace.is_write(event) {
             true => (Guarantee::MonotonicWrites, Guarantee::WritesFollowReads),
             false => (Guarantee::ReadYourWrites, Guarantee::MonotonicReads),
         };
         let previous_event = trace.previous(event);
-        let writes = previous_event.filter(|_| guarantees.contains(&for_writes)).map(earlier_writes_node);
-        let reads = previous_event.filter(|_| guarantees.contains(&for_reads)).map(earlier_reads_node);
-        graph.add_node(writes_seen.iter().copied().chain(writes).chain(reads));
+        let writes = previous_event.filter(|_| guarantees.contains(&for_writes)).map(|event| earlier_writes_node(trace, event));
+        let reads = previous_event.filter(|_| guarantees.contains(&for_reads)).map(|event| earlier_reads_node(trace, event));
+        graph.add_node(trace.writes_returned(event).iter().copied().chain(writes).chain(reads));
     }
     for event in 0..event_count {
         let own_event = Some(event).filter(|event| trace.is_write(*event));
-        graph.add_node(own_event.into_iter().chain(trace.previous(event).map(earlier_writes_node)));
+        graph.add_node(own_event.into_iter().chain(trace.previous(event).map(|event| earlier_writes_node(trace, event))));
     }
     for event in 0..event_count {
         let own_event = Some(event).filter(|event| !trace.is_write(*event));
-        graph.add_node(own_event.into_iter().chain(trace.previous(event).map(earlier_reads_node)));
+        graph.add_node(own_event.into_iter().chain(trace.previous(event).map(|event| earlier_reads_node(trace, event))));
     }
     graph
 }

@@ -6,15 +6,18 @@
 //! if its value was read, and is ignored otherwise. If several writes could be the source of a read, the read is
 //! [`Source::Ambiguous`]. A checker that ignores such reads finds only real violations, but cannot conclude that there are none.
 
-pub(crate) mod bits;
+pub(crate) mod graph;
+mod pasts;
 #[cfg(test)]
 mod tests;
+pub(crate) mod visible_writes;
 
 use crate::Verdict;
 use crate::checks::Judgement;
 use crate::history::{Access, Act, Answer, Call, History, Init, Model, Operation, ReadResult, ScalarRef, Value, read_results};
 use crate::linearizable::for_each_written;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// The reads and writes of a history.
 pub(crate) struct AccessTrace<'a> {
@@ -264,6 +267,21 @@ impl<'a> AccessTrace<'a> {
             writes.entry(self.events[event].key).or_default().push(event);
         }
         writes
+    }
+
+    /// The writes whose values a read returned. Empty for other events.
+    pub(crate) fn writes_returned(&self, event: usize) -> &[usize] {
+        match self.source(event) {
+            Some(Source::Write(write)) => std::slice::from_ref(write),
+            Some(Source::List(list)) => list,
+            _ => &[],
+        }
+    }
+
+    /// The events of each session.
+    pub(crate) fn sessions(&self) -> impl Iterator<Item = Range<usize>> {
+        let sessions = self.events.chunk_by(|event, next| event.session == next.session);
+        sessions.scan(0, |end, events| Some(std::mem::replace(end, *end + events.len())..*end))
     }
 
     /// Describes an event: `operation 5 (process 1 wrote 3 to x)`.
