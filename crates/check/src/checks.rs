@@ -4,11 +4,12 @@ use crate::Verdict;
 use crate::bank::Overdraft;
 use crate::budget::{Budget, Exhausted};
 use crate::causal::{self, CausalModel};
-use crate::history::{History, Model};
+use crate::history::{FinalMarks, History, Model};
 use crate::isolation::{self, Level};
 use crate::sessions::{self, Guarantee};
 use crate::{
-    bank, counter_bounds, echo, exclusion, final_reads, linearizable, log, membership, monotonic, queues, snapshots, unique,
+    add_wins, bank, convergence, counter_bounds, echo, exclusion, final_reads, linearizable, log, membership, monotonic, queues,
+    snapshots, unique,
 };
 use serde_json::{Map, Value as Json};
 
@@ -183,6 +184,15 @@ pub const CHECKS: &[Check] = &[
         final_reads::judge,
     ),
     check(
+        "convergence",
+        "the final reads of all processes return the same state, whichever updates won",
+        convergence::MODELS,
+        |history, budget| convergence::judge(history, &FinalMarks::new(), budget),
+    ),
+    check("add-wins", "a removal cancels the additions that it has seen, and no others", &[Model::Set], |history, budget| {
+        add_wins::judge(history, &FinalMarks::new(), budget)
+    }),
+    check(
         "unordered-queue",
         "each element is dequeued at most as often as it was enqueued, in any order",
         queues::MODELS,
@@ -219,6 +229,39 @@ pub const CHECKS: &[Check] = &[
 pub fn find_check(name: &str) -> Option<&'static Check> {
     CHECKS.iter().find(|check| check.name == name)
 }
+
+/// Another name under which Elle knows a check.
+#[non_exhaustive]
+pub struct Alias {
+    pub name: &'static str,
+    /// The name in [`CHECKS`].
+    pub check: &'static str,
+    /// What the user should know if the check tests less than the name says.
+    pub caveat: Option<&'static str>,
+}
+
+const fn alias(name: &'static str, level: Level) -> Alias {
+    Alias { name, check: level.name(), caveat: None }
+}
+
+pub const ALIASES: &[Alias] = &[
+    alias("PL-1", Level::ReadUncommitted),
+    alias("PL-2", Level::ReadCommitted),
+    alias("PL-CS", Level::CursorStability),
+    alias("PL-2.99", Level::RepeatableRead),
+    alias("PL-SI", Level::SnapshotIsolation),
+    alias("PL-3", Level::Serializable),
+    alias("conflict-serializable", Level::Serializable),
+    alias("PL-SS", Level::StrictSerializable),
+    alias("strong-serializable", Level::StrictSerializable),
+    Alias {
+        caveat: Some(
+            "like Elle, quorate checks monotonic-atomic-view only for the anomalies of read-committed; read-atomic, which is \
+             stronger, also checks that the writes of a transaction become visible together",
+        ),
+        ..alias("monotonic-atomic-view", Level::ReadCommitted)
+    },
+];
 
 // Aliases for compatibility with version 0.1.
 #[doc(hidden)]

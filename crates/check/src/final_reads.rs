@@ -1,16 +1,19 @@
 //! Checks eventually consistent sets, broadcasts and counters by their final reads, like Jepsen's set checker and Maelstrom's
 //! counter workloads.
 //!
-//! A read is final if it is the last read of its process and began after every acknowledged change had returned. It must reflect
-//! all of those changes. A change with an unknown outcome may or may not be included, and replicas may disagree about it. If an
-//! addition and a removal are concurrent, either may win. Earlier reads are not checked.
+//! A final read (see the module `select`) must reflect all acknowledged changes. A change with an unknown outcome may or may not
+//! be included, and replicas may disagree about it. If an addition and a removal are concurrent, either may win. Earlier reads are
+//! not checked.
+
+pub(crate) mod select;
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::counter::SubsetSums;
-use crate::history::{Answer, Call, History, Init, Model, Operation, Value};
+use crate::history::{Answer, Call, FinalMarks, History, Init, Model, Operation, Value};
 use crate::keys::check_each_key;
+use select::FinalReads;
 use std::collections::BTreeMap;
 
 pub const MODELS: &[Model] = &[Model::Set, Model::Broadcast, Model::Counter];
@@ -18,37 +21,27 @@ pub const MODELS: &[Model] = &[Model::Set, Model::Broadcast, Model::Counter];
 /// Checks that every final read reflects all acknowledged changes. Reports the fact `final_reads` (their number). A violation
 /// also reports `operations`: the read and, for a set, the change that it contradicts.
 pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
+    judge_with_marks(history, &FinalMarks::new(), budget)
+}
+
+pub(crate) fn judge_with_marks(history: &History, marks: &FinalMarks, budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
         return Judgement::unsupported_model("final reads", history.model);
     }
-    check_each_key(history, budget, check_final_reads)
+    check_each_key(history, budget, |history, budget| check_final_reads(history, marks, budget))
 }
 
-fn check_final_reads(history: &History, budget: &mut Budget<'_>) -> Result<Judgement, Exhausted> {
+fn check_final_reads(history: &History, marks: &FinalMarks, budget: &mut Budget<'_>) -> Result<Judgement, Exhausted> {
     budget.spend(sorting_steps(history.operations.len()))?;
-    let reads = find_final_reads(history);
-    if reads.is_empty() && !history.operations.is_empty() {
-        let reason = "there is no final read: no read began after all acknowledged updates had completed";
-        return Ok(Verdict::Unknown(reason.to_string()).into());
+    let final_reads = FinalReads::new(history, marks, select::last_update_end(history));
+    if final_reads.reads.is_empty() && !history.operations.is_empty() {
+        return Ok(Verdict::Unknown(final_reads.describe_absence()).into());
     }
     let judgement = match history.model {
-        Model::Counter => check_sums(history, &reads, budget)?,
-        _ => check_elements(history, &reads, budget)?,
+        Model::Counter => check_sums(history, &final_reads.reads, budget)?,
+        _ => check_elements(history, &final_reads.reads, budget)?,
     };
-    Ok(judgement.with_fact("final_reads", reads.len()))
-}
-
-/// Returns the final read of each process that has one, sorted by process.
-fn find_final_reads(history: &History) -> Vec<&Operation> {
-    let changes = history.operations.iter().filter(|operation| operation.call != Call::Read && operation.is_ok());
-    let last_change_end = changes.filter_map(|change| change.response).max().unwrap_or(i64::MIN);
-    let mut reads: BTreeMap<i64, &Operation> = BTreeMap::new();
-    for read in history.operations.iter().filter(|operation| operation.call == Call::Read && operation.is_ok()) {
-        if read.invoke > last_change_end {
-            reads.insert(read.process, read);
-        }
-    }
-    reads.into_values().collect()
+    Ok(final_reads.qualify(judgement).with_fact("final_reads", final_reads.reads.len()))
 }
 
 /// Checks the final reads of a counter.
@@ -194,21 +187,10 @@ fn check_elements(history: &History, reads: &[&Operation], budget: &mut Budget<'
 mod tests {
     use super::*;
     use crate::history::Outcome;
-    use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_timed, random_slots, unlimited_budget};
+    use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_set_or_counter, random_slots, unlimited_budget};
 
-    /// Asserts the verdict of a history with the actions `add 3`, `remove 3`, `read 1,2` and, for counters, `read 5`.
     fn check(model: Model, lines: &[&str], expected: &str) {
-        let history = parse_timed(model, lines, |builder, action| {
-            let (name, argument) = action.split_once(' ').unwrap_or((action, ""));
-            let numbers: Vec<i64> = argument.split(',').filter_map(|number| number.parse().ok()).collect();
-            match (name, model) {
-                ("add", Model::Counter) => (Call::Increment(numbers[0]), Answer::Done),
-                ("read", Model::Counter) => (Call::Read, Answer::Number(numbers[0])),
-                ("add", _) => (Call::Add(builder.int(numbers[0])), Answer::Done),
-                ("remove", _) => (Call::Remove(builder.int(numbers[0])), Answer::Done),
-                _ => (Call::Read, Answer::Values(numbers.iter().map(|number| builder.int(*number)).collect())),
-            }
-        });
+        let history = parse_set_or_counter(model, lines);
         assert_verdict(&judge(&history, &mut unlimited_budget()).verdict, expected);
     }
 
@@ -222,6 +204,11 @@ mod tests {
             &["0 1-2 add 1", "1 3-4 read 1", "1 5-6 read"],
             "violation: the final read of process 1 (operation 2) did not return 1",
         );
+        // The client of process 1 tried to read again, so its first read was not meant to be final.
+        for retry in ["1 5-? read", "1 5-6! read"] {
+            check(Model::Set, &["0 1-2 add 1", "1 3-4 read", retry, "2 7-8 read 1"], "ok");
+            check(Model::Set, &["0 1-2 add 1", "1 3-4 read", retry], "unknown: there is no final read");
+        }
         check(Model::Set, &["0 1-? add 1", "1 3-4 read 1", "2 5-6 read"], "ok");
         check(
             Model::Set,

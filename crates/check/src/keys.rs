@@ -21,7 +21,15 @@ pub(crate) fn check_each_key(
         by_key.entry(operation.key).or_default().push(Operation { key: Value::NULL, ..operation.clone() });
     }
     let key_count = by_key.len();
-    let mut key_history = History { operations: Vec::new(), ..history.clone() };
+    let History { model, init, time, names, .. } = history;
+    let mut key_history = History {
+        model: *model,
+        init: init.clone(),
+        source: String::new(),
+        time: *time,
+        operations: Vec::new(),
+        names: names.clone(),
+    };
     let mut undecided = None;
     for (key, operations) in by_key {
         key_history.operations = operations;

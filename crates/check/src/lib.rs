@@ -3,15 +3,17 @@
 //!
 //! | input | checkers |
 //! |---|---|
-//! | histories of client operations, from runs or files ([`history`]); selected by name ([`checks`]) | [`linearizable`], [`isolation`], [`sessions`], [`causal`], [`membership`], [`counter_bounds`], [`exclusion`], [`unique`], [`echo`], [`queues`], [`final_reads`], [`bank`], [`log`], [`snapshots`], [`monotonic`]; with a bound: [`staleness`] |
+//! | histories of client operations, from runs or files ([`history`]); selected by name ([`checks`]) and, for files, judged by [`recorded`] | [`linearizable`], [`isolation`], [`sessions`], [`causal`], [`membership`], [`counter_bounds`], [`exclusion`], [`unique`], [`echo`], [`queues`], [`final_reads`], [`bank`], [`log`], [`snapshots`], [`monotonic`]; with a bound: [`staleness`] |
 //! | observations of replicas: deliveries, votes and decisions, terms and leases, critical sections and fencing tokens, states after every step, values of data types and lists | [`order`], [`commit`], [`leader`], [`exclusion`], [`strong_eventual`], [`visibility`], [`list`] |
 //! | final states of a run: replicas, registers, counters and logs | [`eventual`], [`register`], [`counter`], [`durable`] |
 
+mod add_wins;
 pub mod bank;
 pub mod budget;
 pub mod causal;
 pub mod checks;
 pub mod commit;
+mod convergence;
 pub mod counter;
 pub mod counter_bounds;
 pub mod describe;
@@ -33,6 +35,7 @@ pub mod membership;
 pub mod monotonic;
 pub mod order;
 pub mod queues;
+pub mod recorded;
 pub mod register;
 mod released;
 pub mod sessions;

@@ -11,15 +11,17 @@
 //! - **lost**: an acknowledged message was never polled, although a later message was, or a consumer assigned to the log later
 //!   received an empty poll.
 //!
+//! An acknowledged message that no poll returned, and that is not provably lost, makes the verdict *unknown*.
+//!
 //! The check runs in O(n log n) time. The budget is charged for sorting the operations and messages.
 
 #[cfg(test)]
 mod tests;
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Message, Model, Operation, Value};
+use crate::{Verdict, list_first, pluralize};
 use std::collections::BTreeMap;
 
 pub const MODELS: &[Model] = &[Model::Log];
@@ -41,18 +43,26 @@ fn check_logs(history: &History, budget: &mut Budget<'_>) -> Result<Judgement, E
         .or_else(|| logs.find_reordered_send())
         .or_else(|| logs.find_repeated_or_skipped_poll())
         .or_else(|| logs.find_lost_message());
+    let acknowledged = || logs.messages.iter().filter(|(_, message)| message.acknowledged.is_some());
+    let unseen: Vec<_> = acknowledged().filter(|(_, message)| message.first_poll.is_none()).map(|(id, _)| *id).collect();
     let judgement = match anomaly {
-        None => Judgement::from(Verdict::Ok),
+        None if unseen.is_empty() => Judgement::from(Verdict::Ok),
+        None => Judgement::from(Verdict::Unknown(format!(
+            "unseen: no poll returned {} of {}: {}; a message may be lost or only late, so end the history with polls that reach \
+             the end of each log",
+            unseen.len(),
+            pluralize(acknowledged().count() as u64, "acknowledged message"),
+            list_first(&unseen, |(key, value)| format!("{} in log {}", logs.describe(*value), logs.describe(*key)))
+        ))),
         Some(Anomaly { name, text, operations }) => {
             let ids: Vec<i64> = operations.iter().map(|operation| operation.id).collect();
             Judgement::violation(format!("{name}: {text}"), &ids).with_fact("fault", name)
         }
     };
-    let acknowledged = || logs.messages.values().filter(|message| message.acknowledged.is_some());
     Ok(judgement
         .with_fact("sent", acknowledged().count())
         .with_fact("polled", logs.messages.values().filter(|message| message.first_poll.is_some()).count())
-        .with_fact("unseen", acknowledged().filter(|message| message.first_poll.is_none()).count()))
+        .with_fact("unseen", unseen.len()))
 }
 
 struct Anomaly<'a> {
@@ -117,7 +127,8 @@ impl<'a> Logs<'a> {
 
     fn add_observation(&mut self, key: Value, offset: i64, value: Value, operation: &'a Operation) {
         let observations = self.offsets.entry((key, offset)).or_default();
-        if observations.iter().all(|(other, _)| *other != value) {
+        // Two messages prove an inconsistent offset, which is reported before any other anomaly.
+        if observations.len() < 2 && observations.iter().all(|(other, _)| *other != value) {
             observations.push((value, operation));
         }
     }

@@ -19,7 +19,7 @@ use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::history::{Act, Answer, Call, History, Model, Operation, ReadResult, Value, read_results};
 use crate::keys::check_each_key;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub const MODELS: &[Model] = &[Model::Set, Model::MultiRegister, Model::RwRegister, Model::ListAppend];
 
@@ -142,12 +142,12 @@ impl<'a> Observations<'a> {
 
 /// Collects the keys that a transaction saw as written or unwritten, excluding keys that it had already written itself.
 fn transaction_snapshot<'a>(history: &History, read: &'a Operation) -> Snapshot<'a> {
-    let (mut seen, mut missed, mut own_writes) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut seen, mut missed, mut own_writes) = (Vec::new(), Vec::new(), BTreeSet::new());
     let Call::Transaction(accesses) = &read.call else { return Snapshot { read, seen, missed: Some(missed) } };
     let mut results = read_results(read.answer()).iter();
     for access in accesses {
         if access.act != Act::Read {
-            own_writes.push(access.key);
+            own_writes.insert(access.key);
             continue;
         }
         let is_written = match results.next() {

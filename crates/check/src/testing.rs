@@ -155,6 +155,23 @@ pub(crate) fn parse_timed(
     builder.finish()
 }
 
+/// Parses `lines` in the notation of [`parse_timed`], with the actions `add 3`, `remove 3`, `read 1,2`, `has 1` and `lacks 1` (a
+/// lookup that returned true or false) and, for counters, `read 5`.
+pub(crate) fn parse_set_or_counter(model: Model, lines: &[&str]) -> History {
+    parse_timed(model, lines, |builder, action| {
+        let (name, argument) = action.split_once(' ').unwrap_or((action, ""));
+        let numbers: Vec<i64> = argument.split(',').filter_map(|number| number.parse().ok()).collect();
+        match (name, model) {
+            ("add", Model::Counter) => (Call::Increment(numbers[0]), Answer::Done),
+            ("read", Model::Counter) => (Call::Read, Answer::Number(numbers[0])),
+            ("add", _) => (Call::Add(builder.int(numbers[0])), Answer::Done),
+            ("remove", _) => (Call::Remove(builder.int(numbers[0])), Answer::Done),
+            ("has" | "lacks", _) => (Call::Contains(builder.int(numbers[0])), Answer::Flag(name == "has")),
+            _ => (Call::Read, Answer::Values(numbers.iter().map(|number| builder.int(*number)).collect())),
+        }
+    })
+}
+
 /// Parses a history of concurrent sessions. `/` separates sessions and spaces separate operations. Keys are letters and values
 /// are digits. `wx1` writes 1 to x, `rx1` reads 1, `rx` reads null, and `rx12` reads the list [1, 2]. `cx12` is a compare-and-set
 /// from 1 to 2 (0 stands for null), and `fx12` is one whose comparison fails. `(wx1,ry)` is a transaction. A trailing `?` marks

@@ -139,7 +139,7 @@ fn invalid_histories_are_reported_with_their_line() {
     let valid = HEADER.to_string() + &write(0, 1, "5");
     check(&check_text(&valid, &[]), 0, &[]);
     check(&check_text("", &[]), 2, &["h.jsonl:1:1: the file is empty"]);
-    check(&check_text("[]\n", &[]), 2, &["h.jsonl:1:"]);
+    check(&check_text("[\n", &[]), 2, &["h.jsonl:1:"]);
     check(&check_text(&valid[..valid.len() - 9], &[]), 2, &["h.jsonl:2:", "the file ends in the middle of this line"]);
     check(&check_text(valid.replace("\"return\":5", "\"return\":0"), &[]), 2, &["h.jsonl:2:", "is before \"invoke\""]);
     check(&check_text(valid.replace("register", "registre"), &[]), 2, &["h.jsonl:1:", "\"registre\""]);

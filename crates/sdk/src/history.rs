@@ -5,16 +5,15 @@ pub(crate) mod convert;
 mod input;
 
 use crate::files::write_file;
-use crate::flags::{Format, HistoryFlags};
+use crate::flags::{Format, HistoryFlags, NilReads};
 use crate::layout::append_wrapped;
 use crate::output::{CliError, Status, json_text, print, print_to_stderr};
 use input::{LoadError, history_files, is_jepsen_test_folder, read_history};
-use quorate_check::Verdict;
 use quorate_check::budget::{Budget, Exhausted};
 use quorate_check::checks::{self, Check, Judgement};
 use quorate_check::history::read::Malformed;
 use quorate_check::history::{Guess, HistoryReader, Model};
-use quorate_check::isolation::{self, Level};
+use quorate_check::{Verdict, recorded};
 use quorate_lab::report::escape::{escape_hidden, one_line};
 use quorate_trace::{html, violation};
 use serde_json::{Map, Value, json};
@@ -74,6 +73,8 @@ struct CheckResult {
     guess: Option<Guess>,
     check: Option<&'static str>,
     operations: usize,
+    /// What the user should know besides the verdict.
+    notes: Vec<String>,
     outcome: CheckOutcome,
     /// The section for the HTML page. Set only with `--html`.
     html_section: Option<String>,
@@ -117,50 +118,74 @@ fn check_file(flags: &HistoryFlags, path: &Path) -> Vec<CheckResult> {
     let time_limit = flags.budget.map(Duration::from_nanos);
     let is_past_deadline = || time_limit.is_some_and(|allowed| started.elapsed() >= allowed);
     let reader = HistoryReader::new(flags.model, flags.memory).with_init(flags.init.clone());
-    let (history, guess) = match read_history(path, reader, &is_past_deadline) {
-        Ok(history) => history,
+    let mut recording = match read_history(path, reader, &is_past_deadline) {
+        Ok(recording) => recording,
         Err(error) => {
-            let check = flags.checks.first().and_then(|name| checks::find_check(name)).map(|check| check.name);
+            let check = flags.checks.first().map(|name| find_check(name).0.name);
             return vec![CheckResult {
                 model: flags.model,
                 guess: None,
                 check,
                 operations: 0,
+                notes: Vec::new(),
                 outcome: error.into(),
                 html_section: None,
             }];
         }
     };
+    // An event log without operations gives no model, and so no default check.
+    let has_model = flags.model.is_some() || !recording.is_event_log || recording.guess.is_some();
+    if flags.nil_reads == NilReads::Any {
+        recording.drop_nil_reads();
+    }
+    let (history, guess, notes) = (&recording.history, &recording.guess, recorded::notes(&recording));
     let check_names: Vec<&str> = match &flags.checks[..] {
         [] => vec![guess.as_ref().map_or(history.model.info().check, |guess| guess.check)],
         names => names.iter().map(String::as_str).collect(),
     };
     // The history itself counts towards the memory limit.
     let history_bytes = history.names.bytes() + history.operations.iter().map(|operation| operation.bytes()).sum::<u64>();
-    let results = check_names.into_iter().filter_map(checks::find_check).map(|check| {
-        let outcome = if is_past_deadline() && check.models.contains(&history.model) {
+    let results = check_names.into_iter().map(find_check).map(|(check, caveat)| {
+        let is_suitable = !has_model || check.models.contains(&history.model);
+        let outcome = if is_past_deadline() && is_suitable {
             LoadError::Limit(Exhausted::Time { steps: 0 }.to_string()).into()
-        } else if check.models.contains(&history.model) {
+        } else if is_suitable {
             let budget = Budget::new(flags.steps, flags.memory);
             let mut budget = budget.with_other_bytes(history_bytes).with_deadline(&is_past_deadline);
-            CheckOutcome::Judged(match Level::named(check.name) {
-                Some(level) => isolation::judge_with_key_order(&history, level, flags.key_order, &mut budget),
-                None => (check.judge)(&history, &mut budget),
-            })
+            CheckOutcome::Judged(recorded::judge(&recording, check, flags.key_order, &mut budget))
         } else {
             CheckOutcome::UnsuitableCheck(unsuitable_check_message(check, history.model))
         };
         let html_section = match &outcome {
             CheckOutcome::Judged(judgement) if flags.html.is_some() => {
                 let heading = format!("{}: {} is {}", path.display(), check.name, judgement.verdict.name());
-                Some(violation::section(&history, judgement, &heading))
+                Some(violation::section(history, judgement, &heading))
             }
             _ => None,
         };
-        let (model, operations) = (Some(history.model), history.operations.len());
-        CheckResult { model, guess: guess.clone(), check: Some(check.name), operations, outcome, html_section }
+        CheckResult {
+            model: has_model.then_some(history.model),
+            guess: guess.clone(),
+            check: (has_model || !flags.checks.is_empty()).then_some(check.name),
+            operations: history.operations.len(),
+            notes: notes.iter().cloned().chain(caveat.map(str::to_string)).collect(),
+            outcome,
+            html_section,
+        }
     });
     results.collect()
+}
+
+/// Returns the check with this name or alias, and the caveat of the alias.
+fn find_check(name: &str) -> (&'static Check, Option<&'static str>) {
+    let alias = checks::ALIASES.iter().find(|alias| alias.name == name);
+    let check = checks::find_check(alias.map_or(name, |alias| alias.check)).expect("the flag accepts only known names");
+    (check, alias.and_then(|alias| alias.caveat))
+}
+
+/// Formats a path for a line of output. A file name may contain line breaks and escape sequences.
+fn path_text(path: &Path) -> String {
+    escape_hidden(&path.to_string_lossy()).replace('\n', r"\u{a}").replace('\t', r"\u{9}")
 }
 
 fn unsuitable_check_message(check: &Check, model: Model) -> String {
@@ -188,10 +213,10 @@ impl Summary {
             match &result.outcome {
                 CheckOutcome::Malformed(malformed) => {
                     let Malformed { line, column, message } = malformed;
-                    print_to_stderr(&format!("error: {}:{line}:{column}: {}\n", path.display(), one_line(message)));
+                    print_to_stderr(&format!("error: {}:{line}:{column}: {}\n", path_text(path), one_line(message)));
                 }
-                CheckOutcome::UnsuitableCheck(reason) => print_to_stderr(&format!("error: {}: {reason}\n", path.display())),
-                CheckOutcome::Unreadable(error) => print_to_stderr(&error.text()),
+                CheckOutcome::UnsuitableCheck(reason) => print_to_stderr(&format!("error: {}: {reason}\n", path_text(path))),
+                CheckOutcome::Unreadable(error) => print_to_stderr(&format!("error: {}\n", one_line(&error.reason()))),
                 CheckOutcome::Judged(judgement) if format == Format::Text => print(&result_text(path, &result, judgement))?,
                 CheckOutcome::Judged(_) => {}
             }
@@ -227,7 +252,7 @@ fn result_text(path: &Path, result: &CheckResult, judgement: &Judgement) -> Stri
         _ => String::new(),
     };
     let check = result.check.unwrap_or("-");
-    let mut text = format!("{:9}  {check}  {}{size_text}\n", judgement.verdict.name(), path.display());
+    let mut text = format!("{:9}  {check}  {}{size_text}\n", judgement.verdict.name(), path_text(path));
     if let (Some(model), Some(guess)) = (result.model, &result.guess) {
         let key_note = if guess.has_keys { " for each key" } else { "" };
         let guess = format!("guessed from {}: {}{key_note}; use --model to override", guess.operations.join(", "), model.name());
@@ -246,6 +271,9 @@ fn result_text(path: &Path, result: &CheckResult, judgement: &Judgement) -> Stri
         let rules: Vec<&str> = rules.iter().filter_map(Value::as_str).collect();
         append_wrapped(&mut text, "  assumptions: ", &rules.join("; "));
     }
+    for note in &result.notes {
+        append_wrapped(&mut text, "  note: ", note);
+    }
     text
 }
 
@@ -259,6 +287,9 @@ fn result_json(path: &Path, result: CheckResult) -> Value {
     });
     if let Some(guess) = result.guess {
         document["guessed_from"] = guess.operations.into();
+    }
+    if !result.notes.is_empty() {
+        document["notes"] = result.notes.into();
     }
     match result.outcome {
         CheckOutcome::Judged(judgement) => {

@@ -17,13 +17,15 @@ mod workloads;
 mod write;
 
 use super::read::{EVENT_EXAMPLE, Malformed, ReadError};
-use super::{History, Model};
+use super::{Model, Recording};
+use crate::pluralize;
 use event::Event;
 pub use finish::Guess;
 use layout::text_after_logger;
 pub(super) use layout::{Layout, NoLayout};
 use notation::{Cursor, ParseError};
 use pairing::Pairing;
+pub(super) use write::events_with_marks;
 pub use write::{EventFormat, Events, events};
 
 /// An incremental parser that accepts an event log in chunks.
@@ -38,6 +40,8 @@ pub(super) struct EventReader {
     event: Event,
     /// Whether the latest event carried an error message, which may continue on the following lines.
     may_continue_error: bool,
+    /// The first line that begins like an event but cannot be read, and the number of such lines.
+    damaged_lines: Option<(u64, u64)>,
     pairing: Pairing,
 }
 
@@ -50,6 +54,7 @@ impl EventReader {
             column: 0,
             event: Event::default(),
             may_continue_error: false,
+            damaged_lines: None,
             pairing: Pairing::default(),
         }
     }
@@ -163,6 +168,9 @@ impl EventReader {
             self.may_continue_error = cursor.peek().is_ok();
             self.pairing.add(&self.event, self.line).map_err(|message| cursor.malformed(0, message))
         } else if self.may_continue_error || self.layout == Layout::Log {
+            if begins_like_event(event_text) {
+                self.damaged_lines.get_or_insert((self.line, 0)).1 += 1;
+            }
             Ok(())
         } else {
             let message =
@@ -179,7 +187,18 @@ impl EventReader {
         init: Option<&str>,
         bytes_max: u64,
         is_late: &dyn Fn() -> bool,
-    ) -> Result<(History, Option<Guess>), ReadError> {
-        self.pairing.finish(model, init, bytes_max, is_late)
+    ) -> Result<Recording, ReadError> {
+        let mut recording = self.pairing.finish(model, init, bytes_max, is_late)?;
+        recording.notes.extend(self.damaged_lines.map(|(first, count)| {
+            format!("skipped {} whose value cannot be read, the first on line {first}", pluralize(count, "event"))
+        }));
+        Ok(recording)
     }
+}
+
+/// Whether a line begins with the number of a process and the type of an event.
+fn begins_like_event(line: &[u8]) -> bool {
+    let mut words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
+    words.next().is_some_and(|process| process.iter().all(u8::is_ascii_digit))
+        && matches!(words.next(), Some(b":invoke" | b":ok" | b":fail" | b":info"))
 }

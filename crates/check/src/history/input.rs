@@ -2,7 +2,7 @@
 
 use super::events::{EventReader, Guess, Layout, NoLayout};
 use super::read::{LINE_MAX, Malformed, ReadError, Reader};
-use super::{History, Model};
+use super::{History, Model, Recording};
 
 /// Detects the format of a history from its first bytes and delegates to the parser for that format.
 pub struct HistoryReader {
@@ -10,6 +10,8 @@ pub struct HistoryReader {
     /// The initial value, as JSON.
     init: Option<String>,
     bytes_max: u64,
+    /// Whether a file without content is an event log.
+    expects_events: bool,
     /// The bytes received but not yet parsed.
     pending: Vec<u8>,
     /// Parsing is not retried until this many bytes are pending.
@@ -28,13 +30,28 @@ const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 impl HistoryReader {
     /// Creates a reader that uses at most about `bytes_max` bytes of memory. `model` overrides the declared or guessed model.
     pub fn new(model: Option<Model>, bytes_max: u64) -> HistoryReader {
-        HistoryReader { model, init: None, bytes_max, pending: Vec::new(), retry_threshold: 0, reader: None }
+        HistoryReader {
+            model,
+            init: None,
+            bytes_max,
+            expects_events: false,
+            pending: Vec::new(),
+            retry_threshold: 0,
+            reader: None,
+        }
     }
 
     /// Sets the initial value, as JSON. It overrides the header of a native file, and is the only source for an event log.
     #[must_use]
     pub fn with_init(self, init: Option<String>) -> HistoryReader {
         HistoryReader { init, ..self }
+    }
+
+    /// Says that the name of the file suggests an event log. A file without content is then a test without operations, instead of
+    /// a native file that lacks its header.
+    #[must_use]
+    pub fn expecting_events(self, expects_events: bool) -> HistoryReader {
+        HistoryReader { expects_events, ..self }
     }
 
     /// The number of lines read so far.
@@ -54,10 +71,20 @@ impl HistoryReader {
 
     /// Returns the history after the last chunk, with a [`Guess`] if the model had to be guessed. Gives up once `is_late` reports
     /// that the deadline has passed.
-    pub fn finish(mut self, is_late: &dyn Fn() -> bool) -> Result<(History, Option<Guess>), ReadError> {
+    pub fn finish(self, is_late: &dyn Fn() -> bool) -> Result<(History, Option<Guess>), ReadError> {
+        let recording = self.finish_recording(is_late)?;
+        if recording.is_event_log && recording.history.operations.is_empty() {
+            let message = "the file has no client operations (events with a numeric \"process\")".to_string();
+            return Err(ReadError::Malformed(Malformed { line: 1, column: 1, message }));
+        }
+        Ok((recording.history, recording.guess))
+    }
+
+    /// Like [`HistoryReader::finish`], but also returns what else the file says, and accepts an event log without operations.
+    pub fn finish_recording(mut self, is_late: &dyn Fn() -> bool) -> Result<Recording, ReadError> {
         self.read_pending(true)?;
         match self.reader.expect("the format is always known at the end of the input") {
-            FormatReader::Quorate(reader) => reader.finish().map(|history| (history, None)).map_err(ReadError::Malformed),
+            FormatReader::Quorate(reader) => reader.finish_recording().map_err(ReadError::Malformed),
             FormatReader::Events(reader) => reader.finish(self.model, self.init.as_deref(), self.bytes_max, is_late),
         }
     }
@@ -68,7 +95,7 @@ impl HistoryReader {
             if self.pending.starts_with(BYTE_ORDER_MARK) {
                 self.pending.drain(..BYTE_ORDER_MARK.len());
             }
-            self.reader = self.recognize(is_eof);
+            self.reader = self.recognize(is_eof)?;
         }
         let length = match &mut self.reader {
             None => 0,
@@ -92,14 +119,19 @@ impl HistoryReader {
     }
 
     /// Returns the reader for the format of the pending bytes, or `None` if they are too few to tell.
-    fn recognize(&self, is_eof: bool) -> Option<FormatReader> {
+    fn recognize(&self, is_eof: bool) -> Result<Option<FormatReader>, ReadError> {
+        let events = |layout| Ok(Some(FormatReader::Events(Box::new(EventReader::new(layout)))));
         match Layout::recognize(&self.pending, is_eof) {
-            Ok(layout) => Some(FormatReader::Events(Box::new(EventReader::new(layout)))),
-            Err(NoLayout::NotAnEventLog) => {
+            Ok(layout) => events(layout),
+            Err(NoLayout::Empty) if self.expects_events => events(Layout::Maps { is_json: false }),
+            Err(NoLayout::Empty | NoLayout::NotAnEventLog) => {
                 let reader = Reader::new(self.model, self.bytes_max).with_init(self.init.clone());
-                Some(FormatReader::Quorate(Box::new(reader)))
+                Ok(Some(FormatReader::Quorate(Box::new(reader))))
             }
-            Err(NoLayout::TooShort) => None,
+            Err(NoLayout::Foreign(message)) => {
+                Err(ReadError::Malformed(Malformed { line: 1, column: 1, message: message.to_string() }))
+            }
+            Err(NoLayout::TooShort) => Ok(None),
         }
     }
 }

@@ -8,12 +8,15 @@ mod input;
 pub mod model;
 pub mod names;
 pub mod read;
+mod recording;
 pub mod write;
 
 pub use events::{EventFormat, Events, Guess, events};
 pub use input::HistoryReader;
 pub use model::Model;
 pub use names::{Scalar, ScalarRef, Value, ValueTable};
+pub(crate) use recording::FinalMarks;
+pub use recording::Recording;
 
 /// The operations that clients ran on an object, with the results that the clients observed.
 #[derive(Clone, Debug)]
@@ -38,7 +41,7 @@ pub struct History {
 pub enum Init {
     /// The model's default: unwritten, empty, unlocked or 0.
     Default,
-    /// The value of a register, or the string under every key of a key-value store.
+    /// The value of every register, or the string under every key of a key-value store.
     Value(Value),
     /// The values of registers or accounts, sorted by key. All other keys are empty.
     Keyed(Vec<(Value, Value)>),

@@ -8,11 +8,12 @@ mod value_kind;
 mod values;
 mod whole_number;
 
-use super::{History, Model, Operation, Outcome, TimeUnit, Value, ValueTable};
+use super::{FinalMarks, History, Model, Operation, Outcome, Recording, TimeUnit, Value, ValueTable};
 pub(super) use errors::{LineError, Result, error_at, list_alternatives, shorten};
 pub use errors::{Malformed, ReadError};
 use errors::{error_in_field, json_error};
 use ids::IdSet;
+pub(super) use scalars::check_value_size;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, IgnoredAny};
 use serde_json::value::RawValue;
@@ -45,6 +46,7 @@ pub struct Reader {
     last_operations: BTreeMap<i64, LastOperation>,
     last_invoke_time: i64,
     value_kind: ValueKind,
+    final_marks: FinalMarks,
 }
 
 struct LastOperation {
@@ -75,6 +77,8 @@ struct OperationLine<'a> {
     invoke: i64,
     #[serde(rename = "return", deserialize_with = "whole_number_or_null")]
     response: Option<i64>,
+    #[serde(borrow, default, rename = "final")]
+    is_final: Option<&'a RawValue>,
     #[serde(default, deserialize_with = "null_in_operation")]
     history: (),
     #[serde(default, deserialize_with = "null_in_operation")]
@@ -123,6 +127,8 @@ struct Header<'a> {
     invoke: (),
     #[serde(default, rename = "return", deserialize_with = "null_in_header")]
     response: (),
+    #[serde(default, rename = "final", deserialize_with = "null_in_header")]
+    is_final: (),
 }
 
 /// Deserializes an operation field that appears in the header, where it must be `null`. Such fields are tolerated because tools
@@ -159,6 +165,7 @@ impl Reader {
             last_operations: BTreeMap::new(),
             last_invoke_time: i64::MIN,
             value_kind: ValueKind::default(),
+            final_marks: FinalMarks::new(),
         }
     }
 
@@ -210,6 +217,12 @@ impl Reader {
             ))),
             _ => Ok(history),
         }
+    }
+
+    /// Like [`Reader::finish`], with the marks of the final reads.
+    pub(super) fn finish_recording(mut self) -> std::result::Result<Recording, Malformed> {
+        let final_marks = std::mem::take(&mut self.final_marks);
+        self.finish().map(|history| Recording::new(history, final_marks))
     }
 
     fn read_line(&mut self, line: &[u8]) -> Result<()> {
@@ -337,6 +350,12 @@ impl Reader {
             let message =
                 format!("\"result\" is {result_text}, but only operations with status \"ok\" have a result; write null");
             return Err(error_at(line, result, message));
+        }
+        // A data frame turns a column of booleans with gaps into numbers.
+        match fields.is_final.map(RawValue::get) {
+            None | Some("false" | "0" | "0.0") => {}
+            Some("true" | "1" | "1.0") => drop(self.final_marks.insert(id)),
+            Some(mark) => return Err(error_at(line, mark, format!("\"final\" is {}; it must be true or false", shorten(mark)))),
         }
         let operation = Operation { id, process, key, call, outcome, invoke, response };
         self.check_times(line, &operation)?;

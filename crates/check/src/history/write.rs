@@ -1,7 +1,8 @@
 //! Writes histories in the native format `quorate/1`: JSON Lines with a header line followed by one operation per line.
 
 use super::{
-    Access, Act, Answer, Call, History, Init, Message, Model, Operation, Outcome, ReadResult, Scalar, TimeUnit, Value, ValueTable,
+    Access, Act, Answer, Call, FinalMarks, History, Init, Message, Model, Operation, Outcome, ReadResult, Scalar, TimeUnit,
+    Value, ValueTable,
 };
 use serde_json::{Map, Value as Json, json};
 
@@ -33,6 +34,10 @@ pub fn header(history: &History) -> String {
 
 /// Formats the line of one operation, without a line break.
 pub fn operation(history: &History, operation: &Operation) -> String {
+    operation_json(history, operation).to_string()
+}
+
+fn operation_json(history: &History, operation: &Operation) -> Json {
     let (names, model) = (&history.names, history.model);
     let mut line = Map::new();
     line.insert("id".into(), operation.id.into());
@@ -52,14 +57,22 @@ pub fn operation(history: &History, operation: &Operation) -> String {
     line.insert("status".into(), status.into());
     line.insert("invoke".into(), operation.invoke.into());
     line.insert("return".into(), operation.response.into());
-    Json::Object(line).to_string()
+    Json::Object(line)
 }
 
 /// Formats the whole history.
 pub fn text(history: &History) -> String {
+    text_with_marks(history, &FinalMarks::new())
+}
+
+pub(super) fn text_with_marks(history: &History, marks: &FinalMarks) -> String {
     let mut text = header(history) + "\n";
-    for entry in &history.operations {
-        text += &operation(history, entry);
+    for operation in &history.operations {
+        let mut line = operation_json(history, operation);
+        if marks.contains(&operation.id) {
+            line["final"] = true.into();
+        }
+        text += &line.to_string();
         text.push('\n');
     }
     text

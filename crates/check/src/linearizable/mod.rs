@@ -35,8 +35,8 @@ pub(crate) mod steps;
 mod tests;
 mod timeline;
 
-pub(crate) use refute::for_each_written;
 pub use refute::judge_written_values;
+pub(crate) use refute::{for_each_observed, for_each_written};
 use std::collections::BTreeMap;
 
 use crate::Verdict;

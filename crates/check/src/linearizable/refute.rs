@@ -4,7 +4,7 @@
 use super::part::{OrderConstraint, Part};
 use crate::history::{Act, Answer, Call, History, Model, Operation, Outcome, ReadResult, Value, read_results};
 use crate::{Verdict, describe};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// An operation whose answer is impossible, and the reason.
 pub(super) struct Contradiction {
@@ -31,6 +31,7 @@ pub(super) fn find_unwritten_value(history: &History, constraint: OrderConstrain
             first_writes.entry((key, value)).or_insert(operation);
         });
     }
+    let initial_elements: BTreeSet<Value> = history.initial_elements().iter().copied().collect();
     for (operation, index) in history.operations.iter().zip(0..) {
         let mut unwritten = None;
         for_each_observed(history.model, operation, |key, value| {
@@ -41,7 +42,7 @@ pub(super) fn find_unwritten_value(history: &History, constraint: OrderConstrain
             let began_in_time = |write: &&Operation| {
                 constraint == OrderConstraint::ProgramOrder || operation.response.is_none_or(|response| write.invoke <= response)
             };
-            if write.filter(began_in_time).is_none() && !is_initial(history, key, value) {
+            if write.filter(began_in_time).is_none() && history.initial(key) != value && !initial_elements.contains(&value) {
                 unwritten = Some((key, value, write));
             }
         });
@@ -71,13 +72,6 @@ pub(super) fn is_register_model(model: Model) -> bool {
     matches!(model, Model::Register | Model::CasRegister | Model::MultiRegister | Model::RwRegister)
 }
 
-fn is_initial(history: &History, key: Value, value: Value) -> bool {
-    match history.model {
-        Model::Queue | Model::Stack | Model::Set => history.initial_elements().contains(&value),
-        _ => history.initial(key) == value,
-    }
-}
-
 /// Calls `callback` with every key and value that the operation may have written.
 pub(crate) fn for_each_written(operation: &Operation, mut callback: impl FnMut(Value, Value)) {
     match &operation.call {
@@ -98,7 +92,7 @@ pub(crate) fn for_each_written(operation: &Operation, mut callback: impl FnMut(V
 }
 
 /// Calls `callback` with every key and value that the operation observed, according to its answer.
-pub(super) fn for_each_observed(model: Model, operation: &Operation, mut callback: impl FnMut(Value, Value)) {
+pub(crate) fn for_each_observed(model: Model, operation: &Operation, mut callback: impl FnMut(Value, Value)) {
     let (key, Some(answer)) = (operation.key, operation.answer()) else { return };
     match (&operation.call, answer) {
         // A key-value read may return the concatenation of several appends, which no single operation wrote.

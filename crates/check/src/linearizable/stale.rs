@@ -26,9 +26,13 @@ pub(super) fn find_stale_read(history: &History) -> Option<Contradiction> {
 
 fn describe_reason(history: &History, operation: &Operation, key: Value, value: Value, overwriter: u32) -> String {
     let key_prefix = describe::key_prefix(history, key);
-    let (reader, value) = (describe::describe_operation(history, operation, false), history.names.describe(value));
+    let reader = describe::describe_operation(history, operation, false);
     let overwriter = describe::describe_operation(history, &history.operations[overwriter as usize], false);
-    format!("{key_prefix}{reader} is stale: {overwriter} had already overwritten {value}")
+    let effect = match value {
+        Value::NULL => "had completed, so the register was no longer empty".to_string(),
+        value => format!("had already overwritten {}", history.names.describe(value)),
+    };
+    format!("{key_prefix}{reader} is stale: {overwriter} {effect}")
 }
 
 /// Two sorted indexes of a history's writes, for binary search.

@@ -41,7 +41,7 @@ fn correct_logs_pass() {
     check(&[], "ok");
     check(&["0 1-2 send 5 @0", "0 3-4 send 6 @2", "1 1-2 assign", "1 3-4 poll 0:5", "1 5-6 poll 2:6", "1 7-8 poll"], "ok");
     // Message 6 has not been polled yet, which does not make it lost.
-    check(&["0 1-2 send 5 @0", "0 3-4 send 6 @2", "1 3-4 poll 0:5"], "ok");
+    check(&["0 1-2 send 5 @0", "0 3-4 send 6 @2", "1 3-4 poll 0:5"], "unknown: unseen: no poll returned 1 of 2 acknowledged");
     check(&["0 1-? send 5", "1 3-4 poll 7:5"], "ok");
     check(&["0 1-2 send 5 @0", "1 1-2 subscribe", "1 3-4 poll 0:5", "1 5-6 poll 0:5"], "ok");
 }
@@ -220,7 +220,12 @@ fn verdicts_agree_with_the_oracle() {
         let history = random_history(&mut Random::new(seed));
         let verdict = judge(&history, &mut unlimited_budget()).verdict;
         let expected = has_anomaly(&history);
-        assert_eq!(verdict != Verdict::Ok, expected, "seed {seed}: {verdict:?}\n{}", crate::history::write::text(&history));
+        assert_eq!(
+            matches!(verdict, Verdict::Violation(_)),
+            expected,
+            "seed {seed}: {verdict:?}\n{}",
+            crate::history::write::text(&history)
+        );
         counts[usize::from(expected)] += 1;
     }
     assert!(counts.iter().all(|count| *count > 10_000), "{counts:?}");

@@ -3,7 +3,8 @@
 
 use super::{ElementAnomaly, Stop, describe_known, describe_operation};
 use crate::budget::{Budget, Exhausted};
-use crate::history::{Answer, Call, History, Init, Model, Operation, Outcome, Value};
+use crate::final_reads::select::last_reads;
+use crate::history::{Answer, Call, FinalMarks, History, Init, Model, Operation, Value};
 use std::collections::BTreeMap;
 
 /// The history of one element.
@@ -152,12 +153,26 @@ impl ElementHistory {
                 record_miss(element, index, operation);
             }
         }
-        let removed_count = self.elements.values().filter(|element| element.first_remove.is_some()).count() as u64;
-        let mut undecided: Vec<Value> = self.elements.keys().copied().collect();
+        // An element joins the scan at the last read that began before its first removal. All later reads are ignored.
+        let mut waiting: Vec<(i64, Value)> = Vec::new();
+        let mut undecided: Vec<Value> = Vec::new();
+        let last_read_start = self.full_reads.last().map(|index| history.operations[*index].invoke);
+        for (value, element) in &mut self.elements {
+            match element.first_remove.filter(|removed| Some(*removed) <= last_read_start) {
+                Some(removed) => {
+                    element.has_ignored_reads = true;
+                    waiting.push((removed, *value));
+                }
+                None => undecided.push(*value),
+            }
+        }
+        waiting.sort_unstable();
         for index in self.full_reads.iter().rev() {
             let operation = &history.operations[*index];
             let members = sorted(members(operation));
-            budget.spend(1 + members.len() as u64 + removed_count)?;
+            let still_waiting = waiting.partition_point(|(removed, _)| *removed <= operation.invoke);
+            undecided.extend(waiting.drain(still_waiting..).map(|(_, value)| value));
+            budget.spend(1 + members.len().max(undecided.len()) as u64)?;
             undecided.retain(|value| {
                 let element = self.elements.get_mut(value).expect("`undecided` holds only tracked elements");
                 if members.binary_search(value).is_ok() {
@@ -193,15 +208,9 @@ impl ElementHistory {
         Ok(())
     }
 
-    /// Checks that the last read of each process returned all elements known to be present by then. Skips processes that ended
-    /// with an unknown outcome, because their client continued under a new process number.
-    pub(super) fn check_last_reads(&self, history: &History, budget: &mut Budget<'_>) -> Result<(), Stop> {
-        let mut last_reads: BTreeMap<i64, usize> =
-            self.full_reads.iter().map(|index| (history.operations[*index].process, *index)).collect();
-        for operation in history.operations.iter().filter(|operation| operation.outcome == Outcome::Unknown) {
-            last_reads.remove(&operation.process);
-        }
-        for read in last_reads.into_values() {
+    /// Checks that the last read of each process returned all elements known to be present by then.
+    pub(super) fn check_last_reads(&self, history: &History, marks: &FinalMarks, budget: &mut Budget<'_>) -> Result<(), Stop> {
+        for read in last_reads(history, marks) {
             let operation = &history.operations[read];
             let members = sorted(members(operation));
             budget.spend(1 + (members.len() + self.elements.len()) as u64)?;

@@ -8,8 +8,8 @@
 //! - **duplicate**: a read returned an element twice;
 //! - **lost**: a read missed a known element, and no read that began at the same time or later returned it;
 //! - **missing** (broadcast): the last read of a process missed a known element. Reads that begin before an element is known do
-//!   not count, so a run should end with reads after all other operations. A process whose last operation has an unknown outcome
-//!   is skipped, because its client continues under a new process number;
+//!   not count, so a run should end with reads after all other operations. If the file marks reads as final, only those count.
+//!   Otherwise a process is skipped if it later tried in vain to read, or ended with an unknown outcome;
 //! - **flickered** (broadcast): a process read an element, but its next read missed the element;
 //! - **stale** (set): a read missed a known element that later reads returned.
 //!
@@ -28,7 +28,7 @@ mod tests;
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
 use crate::checks::Judgement;
-use crate::history::{History, Model, Value};
+use crate::history::{FinalMarks, History, Model, Value};
 use crate::keys::check_each_key;
 use elements::{Element, ElementHistory};
 
@@ -42,7 +42,11 @@ enum Property {
 
 /// Checks that none of the anomalies occurs, except stale reads. Reports the same facts as [`nothing_stale`].
 pub fn nothing_lost(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, Property::NothingLost, budget)
+    nothing_lost_with_marks(history, &FinalMarks::new(), budget)
+}
+
+pub(crate) fn nothing_lost_with_marks(history: &History, marks: &FinalMarks, budget: &mut Budget<'_>) -> Judgement {
+    judge(history, marks, Property::NothingLost, budget)
 }
 
 /// Like [`nothing_lost`], but also forbids stale reads. Reports these facts:
@@ -51,14 +55,14 @@ pub fn nothing_lost(history: &History, budget: &mut Budget<'_>) -> Judgement {
 /// - `stale_time_max`: the longest time from an element becoming known to the invocation of a read that missed it.
 /// - For a violation: `fault` (the anomaly's name), `element` and `operations`.
 pub fn nothing_stale(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, Property::NothingStale, budget)
+    judge(history, &FinalMarks::new(), Property::NothingStale, budget)
 }
 
-fn judge(history: &History, property: Property, budget: &mut Budget<'_>) -> Judgement {
+fn judge(history: &History, marks: &FinalMarks, property: Property, budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
         return Judgement::unsupported_model("sets and broadcasts", history.model);
     }
-    check_each_key(history, budget, |history, budget| match check_elements(history, property, budget) {
+    check_each_key(history, budget, |history, budget| match check_elements(history, marks, property, budget) {
         Err(Stop::Anomaly(anomaly)) => Ok(anomaly.judgement(history)),
         Err(Stop::Exhausted(exhausted)) => Err(exhausted),
         Ok(judgement) => Ok(judgement),
@@ -84,11 +88,11 @@ impl From<Exhausted> for Stop {
 }
 
 /// Fails at the first anomaly. Stale reads are the exception: they are reported last, with the statistics of all elements.
-fn check_elements(history: &History, property: Property, budget: &mut Budget<'_>) -> Result<Judgement, Stop> {
+fn check_elements(history: &History, marks: &FinalMarks, property: Property, budget: &mut Budget<'_>) -> Result<Judgement, Stop> {
     let element_history = ElementHistory::new(history, budget)?;
     if history.model == Model::Broadcast {
         element_history.check_flicker(history, budget)?;
-        element_history.check_last_reads(history, budget)?;
+        element_history.check_last_reads(history, marks, budget)?;
     }
     let elements: Vec<(Value, &Element)> = element_history.elements().collect();
     for (value, element) in &elements {

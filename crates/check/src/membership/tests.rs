@@ -79,11 +79,21 @@ fn broadcast_anomalies_are_found() {
     check_broadcast(&["0 1-2 add 1", "1 3-4 read 1", "2 5-6 read "], "violation: missing: 1 was present once operation 0");
     // The client of process 2 got no answer and continues as another process.
     check_broadcast(&["0 1-2 add 1", "2 3-4 read ", "2 5-? add 2", "1 7-8 read 1"], "ok");
+    check_broadcast(&["0 1-2 add 1", "2 3-4 read ", "2 5-6! read ", "1 7-8 read 1"], "ok");
     check_broadcast(&["0 1-? add 1", "1 3-4 read ", "2 5-6 read "], "ok");
     check_broadcast(&["0 1-? add 1", "1 3-4 read 1", "2 5-6 read "], "ok");
     check_broadcast(&["0 1-2 add 1", "1 3-4 read 1", "1 5-6 read ", "1 7-8 read 1"], "violation: flickered: operation 1");
     check_broadcast(&["0 1-2 add 1", "1 3-4 read 1,3"], "violation: phantom");
     check_broadcast(&["0 1-2 add 1", "1 3-4 read 1,1"], "violation: duplicate");
+}
+
+#[test]
+fn removed_elements_cost_no_steps_at_later_reads() {
+    let round = |element: i64| [format!("add {element}"), format!("read {element}"), format!("rem {element}")];
+    let lines: Vec<String> =
+        (0..2_000).flat_map(round).zip(0..).map(|(action, time)| format!("0 {time}-{time} {action}")).collect();
+    let history = history(Model::Set, &lines.iter().map(String::as_str).collect::<Vec<_>>());
+    assert_verdict(&nothing_lost(&history, &mut Budget::new(20_000, 1 << 20)).verdict, "unknown: 0 may have been removed");
 }
 
 /// Finds the violations of a history by applying their definitions to each element.

@@ -1,9 +1,9 @@
 //! The flags of `validate`, `show`, `new`, `describe`, `list`, `history`, `bench` and `schema`.
 
 use super::{Format, scenario_path};
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
-use quorate_check::checks::CHECKS;
+use quorate_check::checks::{ALIASES, CHECKS};
 use quorate_check::history::Model;
 use quorate_check::history::model::MODELS;
 use quorate_check::isolation::KeyOrder;
@@ -165,6 +165,19 @@ fn json_text(text: &str) -> Result<String, String> {
     }
 }
 
+fn check_parser() -> PossibleValuesParser {
+    let aliases = ALIASES.iter().map(|alias| PossibleValue::new(alias.name).hide(true));
+    PossibleValuesParser::new(CHECKS.iter().map(|check| PossibleValue::new(check.name)).chain(aliases))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum NilReads {
+    /// The register was empty.
+    Empty,
+    /// The register may have held any value, as Knossos assumes.
+    Any,
+}
+
 fn model_parser() -> impl TypedValueParser<Value = Model> {
     PossibleValuesParser::new(MODELS.iter().map(|model| model.name)).map(|name| Model::named(&name).unwrap_or(Model::Register))
 }
@@ -181,11 +194,14 @@ pub(crate) struct HistoryFlags {
     #[arg(long, value_name = "JSON", value_parser = json_text)]
     pub(crate) init: Option<String>,
     /// Checks to run, separated by commas (see quorate list history-checks). Default: the model's standard check.
-    #[arg(long = "check", value_name = "C", value_delimiter = ',', value_parser = PossibleValuesParser::new(CHECKS.iter().map(|check| check.name)), hide_possible_values = true)]
+    #[arg(long = "check", value_name = "C", value_delimiter = ',', value_parser = check_parser(), hide_possible_values = true)]
     pub(crate) checks: Vec<String>,
     /// For register transactions: what to assume about the order of each key's versions, as Elle does.
     #[arg(long = "keys", value_name = "ORDER", value_parser = PossibleValuesParser::new(KeyOrder::ALL.iter().map(|order| order.name())).map(|name| KeyOrder::named(&name).unwrap_or_default()), default_value = "open")]
     pub(crate) key_order: KeyOrder,
+    /// What it means if a read of a register returned nil.
+    #[arg(long, value_name = "MEANING", value_enum, default_value_t = NilReads::Empty)]
+    pub(crate) nil_reads: NilReads,
     /// Also write the verdicts to an HTML page, with a diagram of each violation.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) html: Option<PathBuf>,

@@ -6,7 +6,7 @@ use crate::scenario_file::GZIP_MAGIC;
 use flate2::bufread::MultiGzDecoder;
 use quorate_check::budget::Exhausted;
 use quorate_check::history::read::{Malformed, ReadError};
-use quorate_check::history::{Guess, History, HistoryReader};
+use quorate_check::history::{HistoryReader, Recording};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
@@ -19,12 +19,13 @@ pub(crate) enum LoadError {
     Unreadable(CliError),
 }
 
-/// Reads a history from a file, or from standard input if the path is `-`. The `Guess` is set if the model had to be inferred.
+/// Reads a history from a file, or from standard input if the path is `-`.
 pub(crate) fn read_history(
     path: &Path,
     reader: HistoryReader,
     is_past_deadline: &dyn Fn() -> bool,
-) -> Result<(History, Option<Guess>), LoadError> {
+) -> Result<Recording, LoadError> {
+    let reader = reader.expecting_events(is_named_like_event_log(path));
     let io_error = |error: io::Error| LoadError::Unreadable(CliError::io("read", path, &error));
     let source: Box<dyn Read> = match path == Path::new("-") {
         true => Box::new(io::stdin().lock()),
@@ -42,7 +43,7 @@ fn read_from(
     path: &Path,
     mut reader: HistoryReader,
     is_past_deadline: &dyn Fn() -> bool,
-) -> Result<(History, Option<Guess>), LoadError> {
+) -> Result<Recording, LoadError> {
     let read_error = |error, line_count: u64| match error {
         ReadError::Malformed(malformed) => LoadError::Malformed(malformed),
         ReadError::Memory { operations, bytes } => {
@@ -57,7 +58,7 @@ fn read_from(
         let chunk = input.fill_buf().map_err(|error| LoadError::Unreadable(CliError::io("read", path, &error)))?;
         if chunk.is_empty() {
             let line_count = reader.line_count();
-            return reader.finish(is_past_deadline).map_err(|error| read_error(error, line_count));
+            return reader.finish_recording(is_past_deadline).map_err(|error| read_error(error, line_count));
         }
         let length = chunk.len();
         reader.read(chunk).map_err(|error| read_error(error, reader.line_count()))?;
@@ -104,6 +105,11 @@ pub(crate) fn is_jepsen_test_folder(folder: &Path) -> bool {
 fn normalised_name(path: &Path) -> String {
     let name = path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
     name.strip_suffix(".gz").unwrap_or(&name).to_string()
+}
+
+fn is_named_like_event_log(path: &Path) -> bool {
+    let name = normalised_name(path);
+    [".edn", ".txt", ".log"].iter().any(|extension| name.ends_with(extension))
 }
 
 /// Recognises histories by name. Excludes the runs.jsonl of `quorate run --out`, which holds metrics, and Jepsen's results.edn.

@@ -6,7 +6,7 @@ use super::pairing::{Completion, PairedOperation};
 use super::shape::{Parts, parse_pattern};
 use super::texts::TextArena;
 use super::workloads::{Encoding, IGNORED_OPERATIONS, find_notation};
-use crate::history::read::{LineError, ValueKind, ValueReader, ValueSource, list_alternatives, shorten};
+use crate::history::read::{LineError, ValueKind, ValueReader, ValueSource, check_value_size, list_alternatives, shorten};
 use crate::history::{Answer, Call, History, Model, Operation, Outcome, Value};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
@@ -80,9 +80,9 @@ impl Converter {
     /// Adds one dequeue for each element that a `drain` of a queue returned, as listed in `json`. Their order is unknown, so each
     /// gets its own process. Negative ids and process numbers avoid collisions with the real ones.
     fn add_drain(&mut self, paired: &PairedOperation, key: Value, call: &Call, response: i64, json: &str) -> Result<(), String> {
-        let answers: Vec<&RawValue> =
+        let answers: Option<Vec<&RawValue>> =
             serde_json::from_str(json).map_err(|_| format!("\"value\" is {}; it must be a list", shorten(json)))?;
-        for answer in answers {
+        for answer in answers.unwrap_or_default() {
             self.synthesized_count += 1;
             let outcome = Outcome::Ok(self.read_answer(call, answer.get(), paired.line)?);
             let (id, invoke, response) = (-self.synthesized_count, paired.invoke, Some(response));
@@ -138,6 +138,9 @@ fn decode(
     value: &str,
     select: impl FnOnce(Parts) -> (Json, Json),
 ) -> Result<(Option<String>, Cow<'_, str>), String> {
+    if matches!(encoding, Encoding::FencingToken | Encoding::Pattern(_)) {
+        check_value_size(value)?;
+    }
     match encoding {
         Encoding::Value | Encoding::ListOfAnswers => Ok((None, value.into())),
         Encoding::Constant(json) => Ok((None, json.into())),

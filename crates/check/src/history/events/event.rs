@@ -14,10 +14,15 @@ pub(super) enum Field {
     Index,
     /// The key, if the event gives it separately from the value.
     Key,
+    /// Maelstrom sets `:final? true` on the reads after the system has recovered.
+    Final,
+    /// Identifies the operations of Porcupine, which are not events.
+    ClientId,
 }
 
 /// The names of the fields in maps, in the order of [`Field`].
-const FIELD_NAMES: [&[u8]; 6] = [b"\"process\"", b"\"type\"", b"\"f\"", b"\"value\"", b"\"index\"", b"\"key\""];
+const FIELD_NAMES: [&[u8]; 8] =
+    [b"\"process\"", b"\"type\"", b"\"f\"", b"\"value\"", b"\"index\"", b"\"key\"", b"\"final?\"", b"\"ClientId\""];
 
 /// The number of fields in a line of `history.txt`. A free-form error message may follow them.
 const FIELDS_PER_LINE: usize = 4;
@@ -41,6 +46,10 @@ impl Event {
     /// Whether the `type` field holds a valid event type.
     pub(super) fn has_type(&self) -> bool {
         ["\"invoke\"", "\"ok\"", "\"fail\"", "\"info\""].contains(&self.field(Field::Type))
+    }
+
+    pub(super) fn is_marked_final(&self) -> bool {
+        !["null", "false"].contains(&self.field(Field::Final))
     }
 
     /// Reads a map such as `{:type :invoke, :process 0, :f :read, :value nil}`, up to its closing bracket.

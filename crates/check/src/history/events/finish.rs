@@ -6,7 +6,7 @@ use super::key_spaces::KeySpaces;
 use super::pairing::Pairing;
 use super::workloads::{self, IGNORED_OPERATIONS};
 use crate::history::read::{Malformed, ReadError, ValueKind, shorten};
-use crate::history::{History, Init, Model, Operation, TimeUnit, Value, ValueTable};
+use crate::history::{History, Init, Model, Operation, Recording, TimeUnit, Value, ValueTable};
 
 /// The properties that were inferred from the operations of a history that does not declare its model.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -25,7 +25,9 @@ impl Pairing {
         let names: Vec<&str> = names.filter(|name| !IGNORED_OPERATIONS.contains(name)).collect();
         let operations = [&names, &*self.accesses].concat();
         let read_answer = self.read_answer();
-        let (model, check) = workloads::guess(&operations, read_answer, self.written_value()).ok_or_else(|| {
+        // Only the answer of a read tells a counter from a set for certain.
+        let sample_answer = read_answer.or_else(|| self.adds_amounts().then_some("0"));
+        let (model, check) = workloads::guess(&operations, sample_answer, self.written_value()).ok_or_else(|| {
             let read_note = read_answer.map_or(String::new(), |answer| format!(", where a read returns {}", shorten(answer)));
             format!("no model matches the operations {}{read_note}; specify the model", names.join(", "))
         })?;
@@ -43,14 +45,13 @@ impl Pairing {
         init: Option<&str>,
         bytes_max: u64,
         is_late: &dyn Fn() -> bool,
-    ) -> Result<(History, Option<Guess>), ReadError> {
-        const OPERATIONS_PER_LIMIT_CHECK: usize = 1 << 10;
+    ) -> Result<Recording, ReadError> {
+        const OPERATIONS_PER_CLOCK_CHECK: usize = 1 << 10;
         let malformed = |line, message| ReadError::Malformed(Malformed { line, column: 1, message });
-        if self.operations.is_empty() {
-            return Err(malformed(1, "the file has no client operations (events with a numeric \"process\")".to_string()));
-        }
         let (model, guess) = match model {
             Some(model) => (model, None),
+            // Any model would do.
+            None if self.operations.is_empty() => (Model::Register, None),
             None => self.guess().map(|(model, guess)| (model, Some(guess))).map_err(|message| malformed(1, message))?,
         };
         let operations = std::mem::take(&mut self.operations);
@@ -69,18 +70,16 @@ impl Pairing {
             synthesized_count: 0,
             key_spaces: KeySpaces::default(),
         };
-        if let Some(init) = init {
+        if let Some(init) = init.filter(|_| !operations.is_empty()) {
             converter.read_init(init).map_err(|message| malformed(1, message))?;
         }
         let mut operation_bytes = 0;
         for (count, paired) in operations.into_iter().enumerate() {
-            if count % OPERATIONS_PER_LIMIT_CHECK == 0 {
-                if is_late() {
-                    return Err(ReadError::Late);
-                }
-                if operation_bytes + converter.history.names.bytes() + self.texts.bytes() > bytes_max {
-                    return Err(ReadError::Memory { operations: count, bytes: bytes_max });
-                }
+            if count % OPERATIONS_PER_CLOCK_CHECK == 0 && is_late() {
+                return Err(ReadError::Late);
+            }
+            if operation_bytes + converter.history.names.bytes() + self.texts.bytes() > bytes_max {
+                return Err(ReadError::Memory { operations: count, bytes: bytes_max });
             }
             // The arena stores JSON in event order, so no remaining operation needs anything before this argument.
             self.texts.free_before(paired.argument);
@@ -90,6 +89,8 @@ impl Pairing {
             operation_bytes += converter.history.operations[first_new..].iter().map(Operation::bytes).sum::<u64>();
         }
         converter.key_spaces.copy_initial_values(&mut converter.history.init);
-        Ok((converter.history, guess))
+        let skipped = self.nemesis_operations.iter().filter(|name| model.info().operations.contains(&name.as_str()));
+        let notes = skipped.map(|name| format!("the {name} operations of the nemesis were skipped")).collect();
+        Ok(Recording { guess, notes, is_event_log: true, ..Recording::new(converter.history, self.final_marks) })
     }
 }

@@ -17,14 +17,23 @@ pub(in crate::history) enum Layout {
 pub(in crate::history) enum NoLayout {
     /// The file is not an event log, but may be in the native format `quorate/1`.
     NotAnEventLog,
+    /// The file holds only white space and comments.
+    Empty,
+    /// The file is in a known format that cannot be read. Holds the message for the user.
+    Foreign(&'static str),
     /// More input is needed to tell.
     TooShort,
 }
 
-/// The name of the logger that prints events.
-const LOGGER: &[u8] = b"jepsen.util";
+/// The loggers that print events: `jepsen.print` since Jepsen 0.3.12, and `jepsen.util` before. `jepsen.core` prints none, but
+/// identifies the log of a test without operations.
+const LOGGERS: [&[u8]; 3] = [b"jepsen.print", b"jepsen.util", b"jepsen.core"];
 
-/// A file is recognized as [`Layout::Log`] only if the logger's name occurs within this many bytes.
+const PORCUPINE_MESSAGE: &str = "the file holds operations of Porcupine, as in the robustness reports of etcd; only their Go model \
+    defines Input and Output, so convert them to quorate/1: ClientId becomes \"process\", Call \"invoke\", Return \"return\", Input \
+    \"op\" and \"value\", and Output \"result\"";
+
+/// A file is recognized as [`Layout::Log`] only if a logger's name occurs within this many bytes.
 const LOG_HEAD_BYTES: usize = 1 << 20;
 
 impl Layout {
@@ -32,13 +41,18 @@ impl Layout {
     pub(in crate::history) fn recognize(bytes: &[u8], is_eof: bool) -> Result<Layout, NoLayout> {
         // Up to the first quotation mark, EDN and JSON look the same.
         let mut cursor = Cursor::new(bytes, 1, false, is_eof);
+        let mut has_bracket = false;
         loop {
             match cursor.peek() {
-                Ok(b'[' | b'(') => cursor.skip(),
+                Ok(b'[' | b'(') => {
+                    has_bracket = true;
+                    cursor.skip();
+                }
                 Ok(b'{') => break,
                 // An EDN tag or an empty list.
                 Ok(b'#' | b']' | b')') => return Ok(Layout::Maps { is_json: false }),
                 Ok(_) => return Layout::recognize_lines(bytes, is_eof),
+                Err(ParseError::Incomplete) if is_eof && !has_bracket => return Err(NoLayout::Empty),
                 Err(_) if is_eof => return Err(NoLayout::NotAnEventLog),
                 Err(_) => return Err(NoLayout::TooShort),
             }
@@ -53,6 +67,7 @@ impl Layout {
         let mut event = Event::default();
         match event.read_map(&mut Cursor::new(map, 1, true, is_eof)) {
             Ok(()) if event.field(Field::Type) != "null" => Ok(Layout::Maps { is_json: true }),
+            Ok(()) if event.field(Field::ClientId) != "null" => Err(NoLayout::Foreign(PORCUPINE_MESSAGE)),
             Err(ParseError::Incomplete) if !is_eof => Err(NoLayout::TooShort),
             _ => Err(NoLayout::NotAnEventLog),
         }
@@ -79,8 +94,8 @@ impl Layout {
 
 /// Returns the text after the logger's name and its separators in a line such as `INFO  jepsen.util - 0  :invoke  :read  nil`.
 pub(super) fn text_after_logger(line: &[u8]) -> Option<&[u8]> {
-    let start = line.windows(LOGGER.len()).position(|word| word == LOGGER)? + LOGGER.len();
-    let text = &line[start..];
+    let mut starts = (0..line.len()).filter(|start| line[*start] == b'j');
+    let text = starts.find_map(|start| LOGGERS.iter().find_map(|logger| line[start..].strip_prefix(*logger)))?;
     let text = text.strip_prefix(b":").unwrap_or(text).trim_ascii_start();
     Some(text.strip_prefix(b"- ").unwrap_or(text))
 }

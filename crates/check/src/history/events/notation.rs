@@ -19,6 +19,8 @@ pub(super) struct Cursor<'a> {
     is_eof: bool,
     /// The current nesting depth.
     depth: usize,
+    /// The number of map keys that enclose the current value.
+    key_depth: usize,
 }
 
 /// The reason why a value could not be read.
@@ -33,13 +35,16 @@ pub(super) enum ParseError {
 /// The maximum nesting depth. Like serde_json's limit, it prevents a stack overflow.
 const DEPTH_MAX: usize = 120;
 
+/// The maximum number of map keys around a value. Each of them may double the length of its JSON, by escaping it once more.
+const KEY_DEPTH_MAX: usize = 3;
+
 /// An integer with more digits may not fit into 64 bits, so it becomes a string.
 const DIGITS_MAX: usize = 18;
 
 impl<'a> Cursor<'a> {
     /// Creates a cursor at the start of `bytes`, which begin on line `line` of the file.
     pub(super) fn new(bytes: &'a [u8], line: u64, is_json: bool, is_eof: bool) -> Cursor<'a> {
-        Cursor { bytes, offset: 0, line, line_offset: 0, is_json, is_eof, depth: 0 }
+        Cursor { bytes, offset: 0, line, line_offset: 0, is_json, is_eof, depth: 0, key_depth: 0 }
     }
 
     pub(super) fn offset(&self) -> usize {
@@ -105,8 +110,9 @@ impl<'a> Cursor<'a> {
                     None => Err(ParseError::Incomplete),
                     Some(b'{') => self.write_array(json, b'}'),
                     Some(b'"') => self.write_quoted(json),
-                    // ##NaN and ##Inf
-                    Some(b'#') => self.write_word(json),
+                    // ##NaN, ##Inf, and a var such as #'my.client/write
+                    Some(b'#' | b'\'') => self.write_word(json),
+                    Some(b'<') => self.write_unreadable(json),
                     Some(_) => {
                         self.take_word()?;
                         self.write_value(json)
@@ -117,6 +123,10 @@ impl<'a> Cursor<'a> {
                 // Discard Clojure metadata, and keep the value that it annotates.
                 self.skip();
                 self.write_value(&mut Vec::new())?;
+                self.write_value(json)
+            }
+            b'\'' | b'@' if matches!(self.bytes.get(self.offset + 1), Some(b'(' | b'[' | b'{' | b'#')) => {
+                self.skip();
                 self.write_value(json)
             }
             _ => self.write_word(json),
@@ -149,7 +159,12 @@ impl<'a> Cursor<'a> {
                 json.push(b',');
             }
             let key_start = json.len();
+            self.key_depth += 1;
+            if self.key_depth > KEY_DEPTH_MAX {
+                return Err(self.invalid(format!("the keys of maps are nested more than {KEY_DEPTH_MAX} deep")));
+            }
             self.write_value(json)?;
+            self.key_depth -= 1;
             if json[key_start] != b'"' {
                 let key = json.split_off(key_start);
                 write_json_string(json, &key);
@@ -188,9 +203,25 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
+    /// Appends an object that Clojure printed as `#<Class text>`, as a string.
+    fn write_unreadable(&mut self, json: &mut Vec<u8>) -> Result<(), ParseError> {
+        let (rest, mut open_count) = (&self.bytes[self.offset..], 0);
+        let is_end = |byte: &u8| {
+            open_count += i32::from(*byte == b'<') - i32::from(*byte == b'>');
+            open_count == 0
+        };
+        let length = 1 + rest.iter().position(is_end).ok_or(ParseError::Incomplete)?;
+        write_json_string(json, &rest[..length]);
+        self.offset += length;
+        Ok(())
+    }
+
     /// Appends an unquoted token: a number, `nil` or a boolean keeps its type, and any other token becomes a string.
     fn write_word(&mut self, json: &mut Vec<u8>) -> Result<(), ParseError> {
-        let word = self.take_word()?;
+        let word = match self.take_word()? {
+            [b'+', number @ ..] if number.first().is_some_and(u8::is_ascii_digit) => number,
+            word => word,
+        };
         let digits = word.strip_prefix(b"-").unwrap_or(word);
         let is_short_number = digits.iter().all(u8::is_ascii_digit) && (1..=DIGITS_MAX).contains(&digits.len());
         match word {

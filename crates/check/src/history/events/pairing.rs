@@ -3,10 +3,10 @@
 use super::converter::split_pair;
 use super::event::{Event, Field};
 use super::texts::{TextArena, TextId};
-use super::workloads::{self, ACCESSES, TRANSACTION};
+use super::workloads::{self, ACCESSES, FINAL_READ, TRANSACTION};
 use crate::history::read::{parse_whole_number_json, process_reuse_message, shorten};
-use crate::history::{Scalar, ScalarRef, Value, ValueTable};
-use std::collections::BTreeMap;
+use crate::history::{FinalMarks, Scalar, ScalarRef, Value, ValueTable};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The operations paired so far. Their arguments and answers are still JSON.
 pub(super) struct Pairing {
@@ -26,6 +26,10 @@ pub(super) struct Pairing {
     read_answer: Option<TextId>,
     /// A sample argument of a `write`, for guessing the model.
     written_value: Option<TextId>,
+    /// The invocations, by position, of the operations that are marked as final.
+    pub(super) final_marks: FinalMarks,
+    /// The names of the client operations that a nemesis invoked.
+    pub(super) nemesis_operations: BTreeSet<String>,
 }
 
 /// Whether the operations have keys, and where the events give them.
@@ -69,6 +73,8 @@ impl Default for Pairing {
             keys: KeyLocation::MaybeInValue,
             read_answer: None,
             written_value: None,
+            final_marks: FinalMarks::new(),
+            nemesis_operations: BTreeSet::new(),
         }
     }
 }
@@ -96,6 +102,15 @@ impl Pairing {
         self.without_key(self.written_value?)
     }
 
+    /// Whether the `add` operations look like those of a counter: whole numbers of which some repeat, unlike elements of a set.
+    pub(super) fn adds_amounts(&self) -> bool {
+        let mut additions = self.operations.iter().filter(|operation| self.name(operation.name) == "add");
+        let is_number =
+            |addition: &PairedOperation| self.without_key(addition.argument).and_then(parse_whole_number_json).is_some();
+        let mut arguments = BTreeSet::new();
+        additions.clone().all(is_number) && additions.any(|addition| !arguments.insert(self.texts.get(addition.argument)))
+    }
+
     fn without_key(&self, value: TextId) -> Option<&str> {
         let value = self.texts.get(value);
         if self.has_keys() { split_pair(value).map(|(_, value)| value) } else { Some(value) }
@@ -115,8 +130,7 @@ impl Pairing {
             "null" => 0,
             process => match parse_whole_number_json(process) {
                 Some(process) => process,
-                // Ignore the events of a nemesis, whose process is not a number.
-                None => return Ok(()),
+                None => return self.skip_named_process(event, process),
             },
         };
         match event.field(Field::Type) {
@@ -124,6 +138,27 @@ impl Pairing {
             "\"ok\"" | "\"fail\"" | "\"info\"" => self.handle_completion(event, process),
             other => Err(format!("\"type\" is {}; it must be \"invoke\", \"ok\", \"fail\" or \"info\"", shorten(other))),
         }
+    }
+
+    /// Skips an event of a process that is not a number. Fails if the process acts like a client, because no verdict could be
+    /// trusted without its operations.
+    fn skip_named_process(&mut self, event: &Event, process: &str) -> Result<(), String> {
+        let name = match event.field(Field::Operation) {
+            _ if workloads::is_transaction(event.field(Field::Value)) => TRANSACTION,
+            name => name.trim_matches('"'),
+        };
+        if event.field(Field::Type) == "\"info\"" || !workloads::is_client_operation(name) {
+            return Ok(());
+        }
+        if process.contains("nemesis") {
+            self.nemesis_operations.insert(name.to_string());
+            return Ok(());
+        }
+        Err(format!(
+            "process {} runs a {name} operation, but only a process that is a whole number counts as a client; give each client a \
+             number, or call the process \"nemesis\" to have it skipped",
+            shorten(process)
+        ))
     }
 
     fn handle_invocation(&mut self, event: &Event, process: i64, line: u64) -> Result<(), String> {
@@ -148,6 +183,10 @@ impl Pairing {
             "null" => return Err("the event has no operation name; add an \"f\" field, such as :f :read".to_string()),
             name => name.trim_matches('"'),
         };
+        if name == FINAL_READ || event.is_marked_final() {
+            self.final_marks.insert(self.position);
+        }
+        let name = if name == FINAL_READ { "read" } else { name };
         if name == TRANSACTION {
             let occurs = |access: &&str| value.contains(&format!("[\"{access}\","));
             let new_accesses = ACCESSES.iter().filter(|access| !self.accesses.contains(access) && occurs(access));
@@ -190,6 +229,9 @@ impl Pairing {
                 )),
             };
         };
+        if event.is_marked_final() {
+            self.final_marks.insert(operation.invoke);
+        }
         let response = self.position;
         operation.completion = match (kind, event.field(Field::Value)) {
             ("\"info\"", _) => Completion::Unknown,

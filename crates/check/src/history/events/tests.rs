@@ -3,7 +3,7 @@
 use super::*;
 use crate::checks::find_check;
 use crate::history::input::HistoryReader;
-use crate::history::write;
+use crate::history::{History, write};
 use crate::testing::{Random, assert_verdict, read_history, unlimited_budget};
 
 /// Reads a history in chunks of `size` bytes.

@@ -107,6 +107,14 @@ pub(super) fn find_notation_by_native_name(operation: &str, model: Model) -> Opt
 /// Operations that are skipped, because they act on the client or on the test rather than on the object.
 pub(super) const IGNORED_OPERATIONS: &[&str] = &["crash", "debug-topic-partitions"];
 
+/// Whether some workload has an operation of this name.
+pub(super) fn is_client_operation(name: &str) -> bool {
+    name == FINAL_READ || WORKLOADS.iter().any(|workload| workload.operations.contains(&name))
+}
+
+/// The name that some Jepsen tests give to a `read` that is final.
+pub(super) const FINAL_READ: &str = "final-read";
+
 /// The operation name of a transaction. Some tools omit it.
 pub(super) const TRANSACTION: &str = "txn";
 

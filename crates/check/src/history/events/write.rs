@@ -4,7 +4,7 @@ use super::order::order_events;
 use super::shape::{Parts, parse_pattern};
 use super::workloads::{Encoding, find_notation_by_native_name};
 use crate::history::write::{answer_json, call_json, header, name};
-use crate::history::{Answer, Call, History, Init, Operation, Outcome, TimeUnit, Value};
+use crate::history::{Answer, Call, FinalMarks, History, Init, Operation, Outcome, TimeUnit, Value};
 use serde_json::{Value as Json, json};
 
 /// The syntax in which events are written.
@@ -31,6 +31,14 @@ pub struct Events {
 
 /// Converts a history to events. Fails if no order of events can express the times of the operations.
 pub fn events(history: &History, format: EventFormat) -> Result<Events, String> {
+    events_with_marks(history, &FinalMarks::new(), format)
+}
+
+pub(in crate::history) fn events_with_marks(
+    history: &History,
+    marks: &FinalMarks,
+    format: EventFormat,
+) -> Result<Events, String> {
     let mut text = String::new();
     for (timed_event, position) in order_events(history)?.iter().zip(0..) {
         let operation = &history.operations[timed_event.operation];
@@ -38,7 +46,7 @@ pub fn events(history: &History, format: EventFormat) -> Result<Events, String> 
         let has_accesses = matches!(operation.call, Call::Transaction(_) | Call::Send(_) | Call::Poll);
         // Starting below `ACCESS_DEPTH` keeps the strings of all other values from being written as keywords.
         let depth = if has_accesses { 0 } else { ACCESS_DEPTH + 1 };
-        let process = operation.process;
+        let (process, is_final) = (operation.process, marks.contains(&operation.id));
         let nanoseconds = match history.time {
             _ if timed_event.time == i64::MAX => None,
             TimeUnit::Unspecified => None,
@@ -51,13 +59,16 @@ pub fn events(history: &History, format: EventFormat) -> Result<Events, String> 
                 if let Some(nanoseconds) = nanoseconds {
                     event["time"] = nanoseconds.into();
                 }
+                if is_final {
+                    event["final?"] = true.into();
+                }
                 text += &event.to_string();
             }
             EventFormat::Edn => {
                 let time = nanoseconds.map_or(String::new(), |nanoseconds| format!(", :time {nanoseconds}"));
                 text += &format!("{{:index {position}, :type :{kind}, :process {process}, :f :{name}, :value ");
                 write_edn(&mut text, &value, depth);
-                text += &format!("{time}}}");
+                text += &format!("{time}{}}}", if is_final { ", :final? true" } else { "" });
             }
             EventFormat::Text | EventFormat::Log => {
                 let prefix = if format == EventFormat::Log { "INFO  jepsen.util - " } else { "" };
@@ -67,7 +78,11 @@ pub fn events(history: &History, format: EventFormat) -> Result<Events, String> 
         }
         text.push('\n');
     }
-    Ok(Events { text, losses: losses(history) })
+    let mut losses = losses(history);
+    if !marks.is_empty() && matches!(format, EventFormat::Text | EventFormat::Log) {
+        losses.push(format!("which reads are final ({} in total) in this format; edn and json can", marks.len()));
+    }
+    Ok(Events { text, losses })
 }
 
 /// Returns the (type, operation name, value) of an operation's invocation, or of its completion if `is_completion`.

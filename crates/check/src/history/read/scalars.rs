@@ -15,6 +15,15 @@ use std::fmt;
 /// Every type-mismatch message contains this string, so that `read_list_or` can recognize such errors.
 const WRONG_TYPE: &str = "has the wrong type";
 
+/// Fails if a list or map that must be parsed as a whole is so long that its tree could exhaust the memory.
+pub(in crate::history) fn check_value_size(json: &str) -> std::result::Result<(), String> {
+    const BYTES_MAX: usize = 16 << 20;
+    match json.starts_with(['[', '{']) && json.len() > BYTES_MAX {
+        true => Err(format!("the value {} is longer than {BYTES_MAX} bytes", shorten(json))),
+        false => Ok(()),
+    }
+}
+
 impl ValueReader<'_> {
     /// Reads a value and coerces it to the type of the history's previous values.
     pub(super) fn read_value(&mut self, json: &str) -> Result<Value> {
@@ -83,6 +92,7 @@ impl ValueReader<'_> {
     }
 
     fn parse_scalar(&self, json: &str) -> Result<Scalar> {
+        check_value_size(json).map_err(|message| error_at(self.line, json, message))?;
         let mut deserializer = serde_json::Deserializer::from_str(json);
         let scalar = ScalarVisitor(self.source).deserialize(&mut deserializer);
         let scalar = scalar.and_then(|scalar| deserializer.end().map(|()| scalar));

@@ -6,6 +6,7 @@ use super::whole_number::WholeNumber;
 use super::{LineError, Result, error_at, json_error, shorten};
 use crate::history::write::write_access_name;
 use crate::history::{Access, Act, Answer, Call, Init, Message, Model, ReadResult, Value, ValueTable};
+use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
@@ -48,9 +49,12 @@ impl ValueReader<'_> {
                     Init::Keyed(balances.into_iter().map(pair).collect())
                 })
             }
+            Model::MultiRegister | Model::RwRegister if !json.trim_start().starts_with(['{', '[']) => {
+                self.read_value(json).map(Init::Value)
+            }
             Model::MultiRegister | Model::RwRegister => {
-                let json_pairs: BTreeMap<String, &RawValue> =
-                    serde_json::from_str(json).map_err(|_| error("an object that maps keys to values, or null"))?;
+                let json_pairs: BTreeMap<String, &RawValue> = serde_json::from_str(json)
+                    .map_err(|_| error("an object that maps keys to values, one value for all keys, or null"))?;
                 let mut pairs = Vec::with_capacity(json_pairs.len());
                 for (key, value) in json_pairs {
                     let value = self.read_value(value.get())?;
@@ -93,7 +97,7 @@ impl ValueReader<'_> {
             "poll" => without_value(Call::Poll),
             "send" => not_null(self.read_value(json)?).map(Call::Send),
             "assign" | "subscribe" => {
-                let keys: Vec<&RawValue> = serde_json::from_str(json).map_err(|_| error("a list of keys"))?;
+                let keys: Vec<&RawValue> = self.parse_collection(json).map_err(|_| error("a list of keys"))?;
                 let keys = keys.into_iter().map(|key| self.read_key(key.get())).collect::<Result<_>>()?;
                 Ok(if op == "assign" { Call::Assign(keys) } else { Call::Subscribe(keys) })
             }
@@ -162,6 +166,11 @@ impl ValueReader<'_> {
         }
     }
 
+    /// Parses a list or a map. In an event log `null` is an empty one, because Clojure and Go write it that way.
+    fn parse_collection<'j, T: Deserialize<'j> + Default>(&self, json: &'j str) -> serde_json::Result<T> {
+        if json == "null" && self.source == ValueSource::Events { Ok(T::default()) } else { serde_json::from_str(json) }
+    }
+
     /// Reads the balance of each account, sorted by account.
     fn read_balances(&mut self, json: &str) -> std::result::Result<Vec<(Value, i64)>, ()> {
         let json_balances: BTreeMap<String, &RawValue> = serde_json::from_str(json).map_err(drop)?;
@@ -175,10 +184,11 @@ impl ValueReader<'_> {
 
     /// Reads the messages of a poll.
     fn read_messages(&mut self, json: &str, structure_error: impl Fn() -> LineError) -> Result<Answer> {
-        let logs: BTreeMap<String, Vec<(&RawValue, &RawValue)>> = serde_json::from_str(json).map_err(|_| structure_error())?;
+        let logs: BTreeMap<String, &RawValue> = self.parse_collection(json).map_err(|_| structure_error())?;
         let mut messages = Vec::new();
         for (key, pairs) in logs {
             let key = self.names.text(&key);
+            let pairs: Vec<(&RawValue, &RawValue)> = self.parse_collection(pairs.get()).map_err(|_| structure_error())?;
             for (offset, value) in pairs {
                 let offset = parse_number(offset.get()).map_err(|_| structure_error())?;
                 messages.push(Message { key, offset, value: self.read_value(value.get())? });
@@ -200,7 +210,7 @@ impl ValueReader<'_> {
     fn read_accesses(&mut self, model: Model, json: &str) -> Result<Vec<Access>> {
         let (line, write) = (self.line, write_access_name(model));
         let usage = || format!("each access of a transaction must be [\"r\", key, null] or [\"{write}\", key, value]");
-        let json_accesses: Vec<JsonAccess<'_>> = serde_json::from_str(json).map_err(|error| {
+        let json_accesses: Vec<JsonAccess<'_>> = self.parse_collection(json).map_err(|error| {
             let error = json_error(line, json, &error);
             LineError { message: format!("{}; {}", error.message, usage()), ..error }
         })?;
@@ -232,7 +242,7 @@ impl ValueReader<'_> {
     fn read_results(&mut self, model: Model, accesses: &[Access], json: &str) -> Result<Answer> {
         const EXPECTED: &str = "a copy of \"value\" with the results of the reads filled in";
         let (line, write) = (self.line, write_access_name(model));
-        let json_accesses: Vec<JsonAccess<'_>> = serde_json::from_str(json).map_err(|error| {
+        let json_accesses: Vec<JsonAccess<'_>> = self.parse_collection(json).map_err(|error| {
             let error = json_error(line, json, &error);
             LineError { message: format!("{}; \"result\" must be {EXPECTED}", error.message), ..error }
         })?;

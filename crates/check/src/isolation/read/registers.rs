@@ -1,7 +1,7 @@
 //! Traces each read of a register to the transaction that wrote its value, and reports reads that no valid write explains.
 
 use super::{InvalidRead, InvalidReadKind, Key, NONE, Read, ReadLocation, TracedHistory, WriterChoices, Writes, for_each_read};
-use crate::history::{History, Init, Outcome, ReadResult, Value};
+use crate::history::{Outcome, ReadResult, Value};
 use crate::isolation::{KeyOrder, Level};
 
 /// An external read: a read of a register that the reading transaction has not yet written.
@@ -16,7 +16,7 @@ pub(super) fn trace<'a>(writes: Writes<'a>, level: Level, choices: &mut WriterCh
     let mut tracer = RegisterTracer {
         writes: &writes,
         level,
-        initial_values: initial_values(writes.history, &writes),
+        initial_values: writes.keys.iter().map(|key| writes.history.initial(*key)).collect(),
         reads: Vec::new(),
         invalid_reads: Vec::new(),
         observed: vec![false; writes.history.operations.len()],
@@ -43,20 +43,6 @@ pub(super) fn trace<'a>(writes: Writes<'a>, level: Level, choices: &mut WriterCh
     let reads = tracer.reads.iter().filter_map(convert_read).collect();
     let RegisterTracer { invalid_reads, ambiguity, .. } = tracer;
     TracedHistory { history: writes.history, transactions, keys, reads, invalid_reads, ambiguity, key_order: KeyOrder::Open }
-}
-
-/// The initial value of each key.
-fn initial_values(history: &History, writes: &Writes<'_>) -> Vec<Value> {
-    let mut values = vec![Value::NULL; writes.keys.len()];
-    if let Init::Keyed(pairs) = &history.init {
-        for (key, value) in pairs {
-            // Ignore keys that no transaction accesses.
-            if let Some(initial_value) = values.get_mut(writes.key_index[key.index()] as usize) {
-                *initial_value = *value;
-            }
-        }
-    }
-    values
 }
 
 /// Lists the committed writers of a key. All count as unobserved, because reads of registers do not reveal the version order.
