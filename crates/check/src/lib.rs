@@ -14,6 +14,7 @@ pub mod checks;
 pub mod commit;
 pub mod counter;
 pub mod counter_bounds;
+pub mod decode;
 pub mod describe;
 pub mod durable;
 pub mod echo;

@@ -82,7 +82,7 @@ fn errors_in_included_files_point_into_those_files() {
         b"from,to,ms\n1,2,5\n",
         b"# nothing\n\n",
         b"ms\n",
-        b"5ms\n\xff\n",
+        b"# \xc2\xb5s\n\xff\n",
         too_many.as_bytes(),
     ];
     let label = |contents: &[u8]| String::from_utf8_lossy(contents).into_owned();
@@ -180,7 +180,7 @@ fn common_formats_of_samples_are_accepted() {
     ] {
         assert_eq!(parse_with_samples(contents.as_bytes()).as_ref(), Ok(&plan), "{contents:?}");
     }
-    let invalid = ["rtt_m\n12.5\n", "ms\n12,5\n", "ms\n#VALUE!\n"];
+    let invalid = ["rtt_m\n12.5\n", "ms\n12,500\n", "ms\n#VALUE!\n"];
     check_errors("samples-ambiguous", invalid.map(|contents| (contents.to_string(), parse_with_samples(contents.as_bytes()))));
 }
 

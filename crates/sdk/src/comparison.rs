@@ -2,7 +2,7 @@
 
 use crate::library;
 use crate::output::CliError;
-use crate::scenario_file::SourceTexts;
+use crate::scenario_file::{SourceTexts, warn_once};
 use crate::tables;
 use quorate_lab::table::{Comparison, Prices, Table};
 use quorate_lab::text::Override;
@@ -30,8 +30,9 @@ pub(crate) fn read_files(table: &mut Table, texts: &SourceTexts, folder: &Path, 
             || library::join(folder, &file),
             |price_override| PathBuf::from(price_override.value.trim().trim_matches('"')),
         );
-        let texts = SourceTexts::read(&path)?;
+        let texts = SourceTexts::read(&path)?.decode_data_file()?;
         let prices = Prices::parse(&texts.source()).map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
+        warn_once(prices.warnings());
         comparison.set_prices(file, prices);
     }
     Ok(())

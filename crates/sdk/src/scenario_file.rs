@@ -7,12 +7,12 @@ use flate2::read::MultiGzDecoder;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, check_with_protocol};
-use quorate_lab::text::{
-    self, Files, INCLUDED_BYTES_MAX, Override, PathBase, Problem, RequiredFile, SOURCE_BYTES_MAX, Source, parse_with,
-};
+use quorate_lab::text::{self, Files, INCLUDED_BYTES_MAX, Override, PathBase, Problem, RequiredFile, SOURCE_BYTES_MAX, Source};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 /// The text of a scenario or of a `quorate table` file, and of the files that it references. Kept so that errors can quote them.
 #[derive(Clone, Debug)]
@@ -26,6 +26,19 @@ impl SourceTexts {
     /// Reads a scenario or table. `-` is standard input.
     pub(crate) fn read(path: &Path) -> Result<SourceTexts, CliError> {
         Ok(SourceTexts { name: path.display().to_string(), bytes: read(path)?, files: Files::default() })
+    }
+
+    /// Treats the file like an included one: decompresses it, and converts its encoding and line ends.
+    pub(crate) fn decode_data_file(self) -> Result<SourceTexts, CliError> {
+        let bytes = match self.bytes {
+            bytes if bytes.len() > SOURCE_BYTES_MAX => {
+                Err(format!("the file is larger than the limit of {} MiB", SOURCE_BYTES_MAX >> 20))
+            }
+            bytes if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes),
+            bytes => Ok(bytes),
+        };
+        let bytes = bytes.map_err(|reason| CliError::Input(format!("cannot read {}: {reason}", self.name)))?;
+        Ok(SourceTexts { bytes: quorate_check::decode::decode(&bytes), ..self })
     }
 
     /// Wraps a text that this program generated.
@@ -86,9 +99,24 @@ pub(crate) fn parse_with_files<'p>(
             };
             read_included_file(&mut texts.files, file, folder);
         }
-        parse_with(registry, &texts.source(), overrides, &texts.files)
+        parse_and_warn(registry, &texts, overrides)
     });
     plan.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts)))
+}
+
+fn parse_and_warn(registry: &Registry, texts: &SourceTexts, overrides: &[Override]) -> Result<Plan, text::Errors> {
+    let (plan, warnings) = text::parse_with_warnings(registry, &texts.source(), overrides, &texts.files)?;
+    warn_once(&warnings);
+    Ok(plan)
+}
+
+/// Prints the warnings about data files that are new. Sweeps and tables read the same file for each of their points.
+pub(crate) fn warn_once(warnings: &[String]) {
+    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);
+    for warning in warnings.iter().filter(|warning| printed.insert(warning.to_string())) {
+        print_to_stderr(&format!("{warning}\n"));
+    }
 }
 
 /// Like [`parse_with_files`], but also lets the protocol check its options.

@@ -3,6 +3,7 @@
 use super::events::{EventReader, Guess, Layout, NoLayout};
 use super::read::{LINE_MAX, Malformed, ReadError, Reader};
 use super::{History, Model};
+use crate::decode::Decoder;
 
 /// Detects the format of a history from its first bytes and delegates to the parser for that format.
 pub struct HistoryReader {
@@ -10,7 +11,8 @@ pub struct HistoryReader {
     /// The initial value, as JSON.
     init: Option<String>,
     bytes_max: u64,
-    /// The bytes received but not yet parsed.
+    decoder: Decoder,
+    /// The text received but not yet parsed.
     pending: Vec<u8>,
     /// Parsing is not retried until this many bytes are pending.
     retry_threshold: usize,
@@ -23,12 +25,18 @@ enum FormatReader {
     Events(Box<EventReader>),
 }
 
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
-
 impl HistoryReader {
     /// Creates a reader that uses at most about `bytes_max` bytes of memory. `model` overrides the declared or guessed model.
     pub fn new(model: Option<Model>, bytes_max: u64) -> HistoryReader {
-        HistoryReader { model, init: None, bytes_max, pending: Vec::new(), retry_threshold: 0, reader: None }
+        HistoryReader {
+            model,
+            init: None,
+            bytes_max,
+            decoder: Decoder::default(),
+            pending: Vec::new(),
+            retry_threshold: 0,
+            reader: None,
+        }
     }
 
     /// Sets the initial value, as JSON. It overrides the header of a native file, and is the only source for an event log.
@@ -46,15 +54,16 @@ impl HistoryReader {
         }
     }
 
-    /// Reads the next chunk of the file.
+    /// Reads the next chunk of the file, in any encoding that [`crate::decode`] knows.
     pub fn read(&mut self, chunk: &[u8]) -> Result<(), ReadError> {
-        self.pending.extend_from_slice(chunk);
+        self.decoder.push(chunk, &mut self.pending);
         if self.pending.len() < self.retry_threshold { Ok(()) } else { self.read_pending(false) }
     }
 
     /// Returns the history after the last chunk, with a [`Guess`] if the model had to be guessed. Gives up once `is_late` reports
     /// that the deadline has passed.
     pub fn finish(mut self, is_late: &dyn Fn() -> bool) -> Result<(History, Option<Guess>), ReadError> {
+        self.decoder.finish(&mut self.pending);
         self.read_pending(true)?;
         match self.reader.expect("the format is always known at the end of the input") {
             FormatReader::Quorate(reader) => reader.finish().map(|history| (history, None)).map_err(ReadError::Malformed),
@@ -65,9 +74,6 @@ impl HistoryReader {
     /// Reads as many pending bytes as possible.
     fn read_pending(&mut self, is_eof: bool) -> Result<(), ReadError> {
         if self.reader.is_none() {
-            if self.pending.starts_with(BYTE_ORDER_MARK) {
-                self.pending.drain(..BYTE_ORDER_MARK.len());
-            }
             self.reader = self.recognize(is_eof);
         }
         let length = match &mut self.reader {

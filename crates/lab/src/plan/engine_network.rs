@@ -40,9 +40,14 @@ pub(crate) fn engine_network(plan: &NetworkPlan, regions: &[Region], node_count:
     let mut index_by_key: BTreeMap<LinkKey, usize> = BTreeMap::new();
     let mut distinct_links = DistinctLinks::new(plan.link.clone());
     for from in &layout.sites {
+        let candidates = (0..plan.links.len()).filter(|&index| layout.selects(index, &plan.links[index].ends, from));
+        let (plain, named): (Vec<usize>, Vec<usize>) = candidates.partition(|&index| plan.links[index].name == DEFAULT_CLASS);
         for to in &layout.sites {
-            let entry_index = (0..plan.links.len()).find(|&index| layout.matches(index, &plan.links[index].ends, from, to));
-            let key = LinkKey { from: from.zone, to: to.zone, entry_index };
+            let first_match = |indices: &[usize]| {
+                indices.iter().copied().find(|&index| layout.matches(index, &plan.links[index].ends, from, to))
+            };
+            let key =
+                LinkKey { from: from.zone, to: to.zone, plain_index: first_match(&plain), entry_index: first_match(&named) };
             let index =
                 *index_by_key.entry(key).or_insert_with(|| distinct_links.intern(layout.build_link(plan, key, &network.classes)));
             if index >= LINKS_MAX {
@@ -51,7 +56,9 @@ pub(crate) fn engine_network(plan: &NetworkPlan, regions: &[Region], node_count:
             network.sites.between.push(index as u32);
         }
     }
-    let is_entry_used = |entry: &usize| index_by_key.keys().any(|key| key.entry_index == Some(*entry));
+    let is_entry_used = |entry: &usize| {
+        plan.links[*entry].name == DEFAULT_CLASS || index_by_key.keys().any(|key| key.entry_index == Some(*entry))
+    };
     if let Some(entry) = (0..plan.links.len()).find(|entry| !is_entry_used(entry)) {
         return Err(InvalidLinks::EntryWithoutEffect(entry));
     }
@@ -93,11 +100,14 @@ pub(crate) enum InvalidLinks {
     EntryWithoutEffect(usize),
 }
 
-/// Everything that determines a link: the zones of its endpoints and the first matching entry of `[[network.links]]`.
+/// Everything that determines a link: the zones of its endpoints and the matching entries of `[[network.links]]`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct LinkKey {
     from: Option<u16>,
     to: Option<u16>,
+    /// The first matching entry with the name of the default class. Such entries lie beneath all others.
+    plain_index: Option<usize>,
+    /// The first matching entry with any other name.
     entry_index: Option<usize>,
 }
 
@@ -171,12 +181,19 @@ impl<'a> SiteLayout<'a> {
         index as u16
     }
 
+    /// Whether the site is at either end of the links of an entry.
+    fn selects(&self, entry_index: usize, ends: &LinkSelection, site: &Site) -> bool {
+        ends.sets().into_iter().enumerate().any(|(side, selection)| self.side_selects(entry_index, side, selection, site))
+    }
+
+    fn side_selects(&self, entry_index: usize, side: usize, selection: &NodeSelection, site: &Site) -> bool {
+        let is_in_region = |zone: u16| selection.regions.iter().any(|name| self.regions[usize::from(zone)].matches(name));
+        site.in_sets[self.first_set_indices[entry_index] + side] || site.zone.is_some_and(is_in_region)
+    }
+
     /// Whether an entry of `[[network.links]]` matches the links from one site to another.
     fn matches(&self, entry_index: usize, ends: &LinkSelection, from: &Site, to: &Site) -> bool {
-        let selects_site = |side: usize, selection: &NodeSelection, site: &Site| {
-            let is_in_region = |zone: u16| selection.regions.iter().any(|name| self.regions[usize::from(zone)].matches(name));
-            site.in_sets[self.first_set_indices[entry_index] + side] || site.zone.is_some_and(is_in_region)
-        };
+        let selects_site = |side, selection, site| self.side_selects(entry_index, side, selection, site);
         match ends {
             LinkSelection::OneWay(first, second) => selects_site(0, first, from) && selects_site(1, second, to),
             LinkSelection::Between(first, second) => {
@@ -187,7 +204,7 @@ impl<'a> SiteLayout<'a> {
         }
     }
 
-    /// Starts from the default link, then applies the latency matrix, then the matching entry.
+    /// Starts from the default link, then applies the latency matrix, then the matching entries.
     fn build_link(&self, plan: &NetworkPlan, key: LinkKey, classes: &[String]) -> Link {
         let mut link = plan.link.clone();
         let mut class = DEFAULT_CLASS;
@@ -206,6 +223,9 @@ impl<'a> SiteLayout<'a> {
             if let Some(latency) = plan.matrix.as_ref().and_then(|matrix| matrix.between(indices.0, indices.1)) {
                 link.latency = latency.clone();
             }
+        }
+        if let Some(index) = key.plain_index {
+            plan.links[index].options.apply(&mut link);
         }
         if let Some(entry) = key.entry_index.map(|index| &plan.links[index]) {
             class = &entry.name;

@@ -1,7 +1,10 @@
-//! A lenient CSV parser for files from spreadsheets and measurement tools. Accepts optional quotes, blank rows and `#` comments.
+//! Splits the tables that spreadsheets, pandas and measuring tools write into rows of cells. Matrices, samples, edge lists and
+//! price lists all use this reader, after [`quorate_check::decode`] has dealt with encodings and line ends.
 
-use crate::units;
-use quorate_engine::time::Nanos;
+mod comments;
+pub(super) mod numbers;
+
+use comments::Comments;
 use std::ops::Range;
 
 /// The text of a cell, stripped of surrounding whitespace and quotes, and its byte range in the file.
@@ -11,157 +14,190 @@ pub(super) struct Cell<'a> {
     pub(super) span: Range<usize>,
 }
 
-/// The byte range of an invalid cell and the error message.
-pub(super) type CellError = (Range<usize>, String);
+/// An error or warning about a byte range of a data file.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Diagnostic {
+    pub(super) span: Range<usize>,
+    pub(super) message: String,
+}
 
-/// Returns the non-empty rows. `separator` picks the separator for each line; `None` splits at whitespace.
-///
-/// # Errors
-/// If a cell contains a spreadsheet error value, such as `#N/A`.
-pub(super) fn parse_rows<'a>(text: &'a str, separator: impl Fn(&str) -> Option<char>) -> Result<Vec<Vec<Cell<'a>>>, CellError> {
-    let mut rows = Vec::new();
-    let mut line_start = 0;
-    for line in text.split_inclusive('\n') {
-        let content = strip_comment(line).map_err(|error| {
-            (line_start + error.start..line_start + error.end, format!("{} {SPREADSHEET_ERROR}", &line[error]))
-        })?;
-        let row: Vec<Cell<'a>> = match separator(content) {
-            Some(separator) => split_cells(content, line_start, separator),
-            None => content.split_whitespace().map(|cell| parse_cell(cell, line_start + offset_in(content, cell))).collect(),
-        };
-        // Excel may write a line such as `sep=;` before the first row.
-        let is_separator_line = line_start == 0 && content.starts_with("sep=");
-        if row.iter().any(|cell| !cell.text.is_empty()) && !is_separator_line {
-            rows.push(row);
+impl Diagnostic {
+    pub(super) fn new(span: Range<usize>, message: impl Into<String>) -> Diagnostic {
+        Diagnostic { span, message: message.into() }
+    }
+}
+
+impl Cell<'_> {
+    pub(super) fn diagnostic(&self, message: impl Into<String>) -> Diagnostic {
+        Diagnostic::new(self.span.clone(), message)
+    }
+}
+
+/// Counts the instances of one warning, which is then shown once, at the first.
+#[derive(Default)]
+pub(super) struct Repeated {
+    first: Option<Diagnostic>,
+    count: usize,
+}
+
+impl Repeated {
+    pub(super) fn add(&mut self, warning: impl FnOnce() -> Diagnostic) {
+        self.first.get_or_insert_with(warning);
+        self.count += 1;
+    }
+
+    pub(super) fn into_warning(self) -> Option<Diagnostic> {
+        let first = self.first?;
+        let others = if self.count > 1 { format!(" (and {} more like it)", self.count - 1) } else { String::new() };
+        Some(Diagnostic::new(first.span, first.message + &others))
+    }
+}
+
+/// The form of a table, which decides the meaning of white space.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Shape {
+    /// One value in each row. Spaces belong to the value.
+    Column,
+    /// Whole numbers, none of which is missing. Any run of tabs and spaces is one separator.
+    Pairs,
+    /// Several columns. Two tabs in a row enclose an empty cell.
+    Grid,
+}
+
+/// Stands for any run of white space as a separator.
+pub(super) const SPACES: char = ' ';
+
+/// Maximum number of cells in a row: the width of a sheet in Excel.
+const CELLS_MAX: usize = 1 << 14;
+
+/// Calls `visit` for each row that is neither blank nor a comment, and stops at the first error. Holds one row at a time.
+/// Returns the separator of the first row, or `None` if that row has a single cell.
+pub(super) fn for_each_row<'a>(
+    text: &'a str,
+    shape: Shape,
+    warnings: &mut Vec<Diagnostic>,
+    mut visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
+) -> Result<Option<char>, Diagnostic> {
+    let mut comments = Comments::default();
+    let (mut row, mut first_separator, mut is_first_row) = (Vec::new(), None, true);
+    let mut rest = text.trim_start_matches('\u{feff}');
+    // Excel may write a line such as `sep=;` before the first row.
+    if rest.trim_start_matches('"').starts_with("sep=") {
+        rest = rest.trim_start_matches(|c| c != '\n');
+    }
+    for line in rest.lines().filter(|line| !line.is_empty()) {
+        let content = comments.strip(line, offset_in(text, line), is_first_row)?;
+        if content.trim().is_empty() {
+            continue;
         }
-        line_start += line.len();
+        let separator = match first_separator {
+            Some(SPACES) => detect_separator(content, Shape::Pairs),
+            Some(separator) if content.contains(separator) => Some(separator),
+            _ => detect_separator(content, shape),
+        };
+        split_cells(text, content, separator, &mut row)?;
+        // In a single column, pandas writes a missing value as a pair of quotes.
+        let is_missing_value = shape == Shape::Column && !is_first_row && content.trim() == "\"\"";
+        if row.iter().any(|cell| !cell.text.is_empty()) || is_missing_value {
+            if std::mem::take(&mut is_first_row) {
+                first_separator = separator;
+            }
+            visit(&row)?;
+        }
     }
-    Ok(rows)
+    warnings.extend(comments.into_warning());
+    Ok(first_separator)
 }
 
-/// The units accepted for latencies in files. Minutes and hours are excluded, because `m` is probably a mistake.
-pub(super) const CELL_UNITS: [&str; 5] = ["ns", "us", "µs", "ms", "s"];
-
-/// Parses a duration in `unit`, unless the cell states its own unit, as in `0.9 ms`. Truncates to whole nanoseconds. Returns
-/// `None` if the cell is not a number.
-pub(super) fn parse_duration_in(cell: &str, unit: &str) -> Option<Result<Nanos, String>> {
-    let (number, cell_unit) = cell.split_at(cell.trim_end_matches(|c: char| c.is_alphabetic()).len());
-    let unit = if cell_unit.is_empty() { unit } else { CELL_UNITS.into_iter().find(|known| *known == cell_unit)? };
-    let decimal = expand_exponent(number.trim_end())?;
-    let parse = |number: &str| units::parse_duration(&format!("{number}{unit}"));
-    let decimals_max = match unit {
-        "ns" => 0,
-        "us" | "µs" => 3,
-        "ms" => 6,
-        _ => 9,
-    };
-    let (whole, fraction) = decimal.split_once('.').unwrap_or((&decimal, ""));
-    let truncated = format!("{whole}.{:0<1}", &fraction[..fraction.len().min(decimals_max)]);
-    // If the truncated number is 0 or invalid, parse the full number, so that an error message quotes all its digits.
-    Some(parse(&truncated).ok().filter(|nanos| *nanos > 0).map_or_else(|| parse(&decimal), Ok))
+/// Returns the row without the empty cells that spreadsheets add at its end, but with at least one cell.
+pub(super) fn trimmed<'r, 'a>(row: &'r [Cell<'a>]) -> &'r [Cell<'a>] {
+    &row[..=row.iter().rposition(|cell| !cell.text.is_empty()).unwrap_or(0)]
 }
 
-/// Converts scientific notation to a plain decimal: `8.5e-05` becomes `0.000085`.
-fn expand_exponent(number: &str) -> Option<String> {
-    let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
-    let exponent: i32 = exponent.parse().ok().filter(|exponent| (-30..=30).contains(exponent))?;
-    let (sign, unsigned) = mantissa.split_at(usize::from(mantissa.starts_with('-')));
-    let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, "0"));
-    if [whole, fraction].iter().any(|part| part.is_empty() || !part.bytes().all(|byte| byte.is_ascii_digit())) {
-        return None;
+/// Counts the columns that have no name at the start of a header: the index that pandas and R write, or an empty margin.
+pub(super) fn unnamed_columns(header: &[Cell<'_>]) -> usize {
+    header.iter().take_while(|cell| cell.text.is_empty()).count()
+}
+
+/// Returns the cells from the first to the last as one.
+pub(super) fn joined<'a>(text: &'a str, cells: &[Cell<'a>]) -> Cell<'a> {
+    let span = cells[0].span.start..cells[cells.len() - 1].span.end;
+    Cell { text: &text[span.clone()], span }
+}
+
+/// Semicolons and tabs take precedence over commas, which may be decimal marks.
+fn detect_separator(line: &str, shape: Shape) -> Option<char> {
+    let (mut has_semicolon, mut has_tab, mut has_bar) = (false, false, false);
+    let (mut has_comma_in_number, mut has_other_comma) = (false, false);
+    let is_digit_at = |offset: usize| line.as_bytes().get(offset).is_some_and(u8::is_ascii_digit);
+    for (offset, character) in unquoted(line) {
+        match character {
+            ';' => has_semicolon = true,
+            '\t' => has_tab = true,
+            '|' => has_bar = true,
+            ',' if offset > 0 && is_digit_at(offset - 1) && is_digit_at(offset + 1) => has_comma_in_number = true,
+            ',' => has_other_comma = true,
+            _ => {}
+        }
     }
-    if exponent == 0 {
-        return Some(mantissa.to_string());
+    // A tab next to a comma, or around a row with commas, only aligns the text.
+    let is_tab_alignment = || has_other_comma && (line.contains(",\t") || line.contains("\t,") || !line.trim().contains('\t'));
+    let has_spaced_numbers = || line.split_whitespace().filter(|word| numbers::starts_with_digit(word)).nth(1).is_some();
+    match shape {
+        _ if has_semicolon => Some(';'),
+        Shape::Column | Shape::Grid if has_tab && !is_tab_alignment() => Some('\t'),
+        _ if has_other_comma => Some(','),
+        _ if has_bar => Some('|'),
+        Shape::Column => None,
+        _ if has_comma_in_number && !has_spaced_numbers() => Some(','),
+        _ => Some(SPACES),
     }
-    // Pad both sides with 30 zeros, so that the decimal point can shift by any accepted exponent.
-    let zeros = "0".repeat(30);
-    let digits = format!("{zeros}{whole}{fraction}{zeros}");
-    let (whole, fraction) = digits.split_at((30 + whole.len()).checked_add_signed(exponent as isize)?);
-    Some(format!("{sign}0{}.{fraction}0", whole.trim_start_matches('0')))
 }
 
-/// Strips the comment from a line. Spreadsheet error values such as `#N/A` also start with `#`; if the first `#` starts such a
-/// value, returns its byte range as the error.
-fn strip_comment(line: &str) -> Result<&str, Range<usize>> {
-    let Some(comment_start) = line.find('#') else { return Ok(line) };
-    let word = line[comment_start..].split(|c: char| c.is_whitespace() || ",;\"".contains(c)).next().unwrap_or_default();
-    let is_error =
-        ["#N/A", "#NV"].contains(&word) || (word.len() > 2 && word.ends_with(['!', '?']) && !word.contains(char::is_lowercase));
-    if is_error { Err(comment_start..comment_start + word.len()) } else { Ok(&line[..comment_start]) }
+/// Iterates over the characters outside quotes, and outside the braces in which networkx writes the attributes of an edge.
+fn unquoted(line: &str) -> impl Iterator<Item = (usize, char)> {
+    let (mut closing, ends_with_brace) = (None, line.trim_end().ends_with('}'));
+    line.char_indices().filter(move |&(_, character)| {
+        let is_outside = closing.is_none();
+        match (closing, character) {
+            (None, '"') => closing = Some('"'),
+            (None, '{') if ends_with_brace => closing = Some('}'),
+            _ if closing == Some(character) => closing = None,
+            _ => {}
+        }
+        is_outside
+    })
 }
 
-const SPREADSHEET_ERROR: &str = "is a spreadsheet error; replace it with a value, or remove the row";
-
-/// Splits a line that begins at byte `line_start` of the file. A separator inside quotes does not split.
-fn split_cells(content: &str, line_start: usize, separator: char) -> Vec<Cell<'_>> {
-    let mut in_quotes = false;
-    let cells = content.split(move |c: char| {
-        in_quotes ^= c == '"';
-        c == separator && !in_quotes
-    });
-    cells.map(|cell| parse_cell(cell, line_start + offset_in(content, cell))).collect()
-}
-
-fn parse_cell(cell: &str, start: usize) -> Cell<'_> {
-    let inner = cell.trim();
-    let text = inner.strip_prefix('"').and_then(|inner| inner.strip_suffix('"')).unwrap_or(inner).trim();
-    let start = start + offset_in(cell, text);
-    Cell { text, span: start..start + text.len() }
+/// Replaces the content of `row` with the cells of `line`, which is a part of `text`.
+fn split_cells<'a>(text: &'a str, line: &'a str, separator: Option<char>, row: &mut Vec<Cell<'a>>) -> Result<(), Diagnostic> {
+    let is_spaced = separator == Some(SPACES);
+    let separators = unquoted(line).filter(|&(_, c)| if is_spaced { c.is_whitespace() } else { Some(c) == separator });
+    let mut start = 0;
+    row.clear();
+    for (end, character) in separators.chain([(line.len(), '\n')]) {
+        let raw = line[start..end].trim();
+        start = end + character.len_utf8();
+        if is_spaced && raw.is_empty() {
+            continue;
+        }
+        let content = raw.strip_prefix('"').and_then(|inner| inner.strip_suffix('"')).unwrap_or(raw).trim();
+        let offset = offset_in(text, content);
+        let cell = Cell { text: content, span: offset..offset + content.len() };
+        if row.len() == CELLS_MAX {
+            return Err(cell.diagnostic(format!("too many cells in this row; write at most {CELLS_MAX}")));
+        }
+        match row.last_mut() {
+            Some(number) if is_spaced && numbers::is_unit(raw) && numbers::starts_with_digit(number.text) => {
+                *number = joined(text, &[number.clone(), cell]);
+            }
+            _ => row.push(cell),
+        }
+    }
+    Ok(())
 }
 
 /// Returns the byte offset of `part` within `text`. `part` must be a subslice of `text`.
 fn offset_in(text: &str, part: &str) -> usize {
     part.as_ptr() as usize - text.as_ptr() as usize
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn cell_texts(text: &str, separator: Option<char>) -> Vec<Vec<&str>> {
-        let rows = parse_rows(text, |_| separator).unwrap();
-        for cell in rows.iter().flatten() {
-            assert_eq!(&text[cell.span.clone()], cell.text);
-        }
-        rows.into_iter().map(|row| row.into_iter().map(|cell| cell.text).collect()).collect()
-    }
-
-    #[test]
-    fn quotes_blank_rows_and_comments_are_dropped() {
-        let text = "\"eu\", 0.9 ,\r\n,,\r\n\n# a comment\n\"Paulo, Sao\",1 # behind\n";
-        assert_eq!(cell_texts(text, Some(',')), [["eu", "0.9", ""].to_vec(), ["Paulo, Sao", "1"].to_vec()]);
-        assert_eq!(cell_texts("0\t 1  # one\n \t\n2 3", None), [["0", "1"], ["2", "3"]]);
-        assert_eq!(cell_texts("sep=;\n1;2\n", Some(';')), [["1", "2"]]);
-        assert_eq!(cell_texts("", Some(',')), Vec::<Vec<&str>>::new());
-    }
-
-    #[test]
-    fn durations_accept_units_and_exponents() {
-        for (cell, unit, nanos) in [
-            ("12.5", "ms", 12_500_000),
-            ("0.9 ms", "s", 900_000),
-            ("8.5e-05", "s", 85_000),
-            ("1.25E+1", "us", 12_500),
-            ("0.00012345678901234567", "s", 123_456),
-            ("0", "ns", 0),
-            ("0.000", "ms", 0),
-        ] {
-            assert_eq!(parse_duration_in(cell, unit), Some(Ok(nanos)), "{cell}");
-        }
-        for cell in ["", "x", "1m", "1.", ".5", "1e", "1e99", "1,5", "nan", "1 2"] {
-            assert_eq!(parse_duration_in(cell, "ms"), None, "{cell}");
-        }
-        assert!(parse_duration_in("-5", "ms").unwrap().unwrap_err().contains("is negative"));
-        assert!(parse_duration_in("0.5", "ns").unwrap().unwrap_err().contains("is not a whole number of nanoseconds"));
-    }
-
-    #[test]
-    fn spreadsheet_errors_are_not_comments() {
-        for (text, cell) in [("0,1\n#N/A,3", "#N/A"), ("1,#DIV/0!", "#DIV/0!"), ("#REF!", "#REF!"), ("\"#NAME?\",2", "#NAME?")] {
-            let (span, message) = parse_rows(text, |_| Some(',')).unwrap_err();
-            assert_eq!(&text[span], cell);
-            assert!(message.starts_with(cell), "{message}");
-        }
-        assert_eq!(cell_texts("#NAME of it\n#1\n1 #!", None), [["1"]]);
-    }
 }

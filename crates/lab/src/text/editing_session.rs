@@ -2,9 +2,14 @@
 //! (`txns`) and the final text; each transaction is a list of patches `[position, deleted, inserted]`. A sequential session has a
 //! single agent (author). A `concurrent` session has several, and each transaction lists its parents; its patch positions are
 //! validated only during replay.
+//!
+//! Values stay unparsed text until their turn, because a tree of the whole file would take up to 40 times its size.
 
 use quorate_engine::workload::TextEdit;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 const TRANSACTIONS_MAX: usize = 1_000_000;
 
@@ -12,6 +17,9 @@ const AGENTS_MAX: u32 = 1_000;
 
 /// Limit on transactions × agents, the total size of all version vectors.
 const VERSION_ENTRIES_MAX: usize = 1 << 26;
+
+/// Limit on the patches, and on the parents, of one transaction. No valid patches reach it within the size of an included file.
+const ITEMS_MAX: usize = 8_000_000;
 
 /// A recorded editing session.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,36 +58,54 @@ impl From<String> for SessionError {
     }
 }
 
+/// A value of an object, or `None` if the key is missing or null.
+type Field<'a> = Option<&'a RawValue>;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Document<'a> {
+    #[serde(borrow)]
+    kind: Field<'a>,
+    num_agents: Field<'a>,
+    start_content: Field<'a>,
+    end_content: Field<'a>,
+    txns: Field<'a>,
+}
+
+#[derive(Deserialize)]
+struct Entry<'a> {
+    #[serde(borrow)]
+    agent: Field<'a>,
+    parents: Field<'a>,
+    patches: Field<'a>,
+}
+
 pub(crate) fn parse(text: &str) -> Result<EditingSession, SessionError> {
-    let document: Value = serde_json::from_str(text).map_err(|error| SessionError {
+    let invalid_json = |error: serde_json::Error| SessionError {
         line_and_column: Some((error.line(), error.column())),
         message: format!("invalid JSON: {error}"),
-    })?;
-    if !document.is_object() {
+    };
+    if !text.trim_start().starts_with('{') {
+        serde_json::from_str::<IgnoredAny>(text).map_err(invalid_json)?;
         return Err("expected a JSON object with \"txns\" and \"endContent\"".to_string().into());
     }
-    let is_concurrent = match document.get("kind").map(|kind| kind.as_str()) {
-        None => false,
-        Some(Some("concurrent")) => true,
-        Some(_) => {
-            return Err(format!("kind: unknown value {}; write \"concurrent\", or remove the key", document["kind"]).into());
-        }
-    };
-    let agents = if is_concurrent { require_integer(&document, "numAgents", "")? } else { 1 };
+    let document: Document<'_> = serde_json::from_str(text).map_err(invalid_json)?;
+    let is_concurrent = document.kind.is_some();
+    if let Some(kind) = document.kind.filter(|kind| convert::<String>(kind).as_deref() != Some("concurrent")) {
+        return Err(format!("kind: unknown value {}; write \"concurrent\", or remove the key", describe(kind)).into());
+    }
+    let agents = if is_concurrent { require_integer(document.num_agents, "numAgents", "")? } else { 1 };
     if !(1..=AGENTS_MAX).contains(&agents) {
         return Err(format!("numAgents: {agents} is out of range; write a number from 1 to {AGENTS_MAX}").into());
     }
-    let end = require_text(&document, "endContent", "")?.to_string();
+    let end = require_text(document.end_content, "endContent")?;
     let transactions = parse_transactions(&document, agents, is_concurrent)?;
     Ok(EditingSession { agents, transactions, end })
 }
 
 /// Parses all transactions and computes their version vectors.
-fn parse_transactions(document: &Value, agent_count: u32, is_concurrent: bool) -> Result<Vec<SessionTransaction>, String> {
-    let entries = require_list(document, "txns", "")?;
-    if entries.len() > TRANSACTIONS_MAX {
-        return Err(format!("txns: too many transactions: {}; the maximum is {TRANSACTIONS_MAX}", entries.len()));
-    }
+fn parse_transactions(document: &Document<'_>, agent_count: u32, is_concurrent: bool) -> Result<Vec<SessionTransaction>, String> {
+    let entries = require_list(document.txns, "txns", "", ("transactions", TRANSACTIONS_MAX))?;
     if entries.len().saturating_mul(agent_count as usize) > VERSION_ENTRIES_MAX {
         return Err(format!(
             "txns: too many transactions for {agent_count} agents: {}; transactions times agents must not exceed {VERSION_ENTRIES_MAX}",
@@ -89,27 +115,31 @@ fn parse_transactions(document: &Value, agent_count: u32, is_concurrent: bool) -
     let mut tracker = VersionTracker { versions: Vec::new(), transaction_counts: vec![0; agent_count as usize] };
     let mut transactions = Vec::new();
     let mut text_length = 0;
-    if let Some(start) = document.get("startContent").and_then(Value::as_str).filter(|start| !start.is_empty()) {
+    let start = document.start_content.map(|start| require_text(Some(start), "startContent")).transpose()?;
+    if let Some(start) = start.filter(|start| !start.is_empty()) {
         // The initial text becomes an edit of agent 0, which the other agents of a concurrent session would not have seen.
         if is_concurrent {
             return Err("startContent: a concurrent session must start with an empty text; remove the key".to_string());
         }
-        let edit = TextEdit { place: Some(0), deleted: 0, inserted: start.to_string() };
+        let edit = TextEdit { place: Some(0), deleted: 0, inserted: start };
         text_length = inserted_length(&edit);
         transactions.push(SessionTransaction { agent: 0, seen: tracker.add_transaction(0, &[], "")?, edits: vec![edit] });
     }
 
     for (index, entry) in entries.iter().enumerate() {
         let path = format!("txns[{index}].");
+        let entry: Entry<'_> = convert(entry)
+            .filter(|_| entry.get().starts_with('{'))
+            .ok_or_else(|| format!("txns[{index}]: expected an object with \"patches\", found {}", describe(entry)))?;
         let (agent, parents) = if is_concurrent {
-            (require_integer(entry, "agent", &path)?, parse_parents(entry, index, &path)?)
+            (require_integer(entry.agent, "agent", &path)?, parse_parents(entry.parents, index, &path)?)
         } else {
             (0, tracker.versions.len().checked_sub(1).into_iter().collect())
         };
         if agent >= agent_count {
             return Err(format!("{path}agent: {agent} is out of range; there are {agent_count} agents, numbered from 0"));
         }
-        let edits = parse_edits(entry, &path)?;
+        let edits = parse_edits(entry.patches, &path)?;
         // Only sequential sessions can be checked here: concurrent agents may delete the same character, so the length is
         // unknown.
         for (index, edit) in edits.iter().enumerate().filter(|_| !is_concurrent) {
@@ -123,30 +153,24 @@ fn parse_transactions(document: &Value, agent_count: u32, is_concurrent: bool) -
 }
 
 /// Parses the indices of a transaction's direct predecessors. Each must be below `index`, the transaction's own index.
-fn parse_parents(transaction: &Value, index: usize, path: &str) -> Result<Vec<usize>, String> {
-    let parents = require_list(transaction, "parents", path)?.iter();
-    let earlier_index = |parent: &Value| parent.as_u64().map(|parent| parent as usize).filter(|parent| *parent < index);
-    parents
-        .map(|parent| earlier_index(parent).ok_or_else(|| format!("{path}parents: {parent} is not an earlier transaction")))
-        .collect()
+fn parse_parents(parents: Field<'_>, index: usize, path: &str) -> Result<Vec<usize>, String> {
+    let parse_parent = |parent: &RawValue| {
+        let earlier_index = convert::<usize>(parent).filter(|parent| *parent < index);
+        earlier_index.ok_or_else(|| format!("{path}parents: {} is not an earlier transaction", describe(parent)))
+    };
+    require_list(parents, "parents", path, ("parents", ITEMS_MAX))?.into_iter().map(parse_parent).collect()
 }
 
 /// Parses the patches of a transaction, each `[position, deleted, inserted]`.
-fn parse_edits(transaction: &Value, path: &str) -> Result<Vec<TextEdit>, String> {
-    let as_u32 = |value: &Value| u32::try_from(value.as_u64()?).ok();
-    let parse_patch = |patch: &Value| {
-        let [place, deleted, inserted] = patch.as_array()?.as_slice() else { return None };
-        Some(TextEdit { place: Some(as_u32(place)?), deleted: as_u32(deleted)?, inserted: inserted.as_str()?.to_string() })
+fn parse_edits(patches: Field<'_>, path: &str) -> Result<Vec<TextEdit>, String> {
+    let parse_patch = |(index, patch)| match convert::<(u32, u32, String)>(patch) {
+        Some((place, deleted, inserted)) => Ok(TextEdit { place: Some(place), deleted, inserted }),
+        None => Err(format!(
+            "{path}patches[{index}]: invalid patch {}; write [position, characters to delete, text to insert], such as [12, 0, \"text\"]",
+            describe(patch)
+        )),
     };
-    let patches = require_list(transaction, "patches", path)?.iter().enumerate();
-    let edits = patches.map(|(index, patch)| {
-        parse_patch(patch).ok_or_else(|| {
-            format!(
-                "{path}patches[{index}]: invalid patch {patch}; write [position, characters to delete, text to insert], such as [12, 0, \"text\"]"
-            )
-        })
-    });
-    edits.collect()
+    require_list(patches, "patches", path, ("patches", ITEMS_MAX))?.into_iter().enumerate().map(parse_patch).collect()
 }
 
 /// Returns the number of characters (not bytes) that the edit inserts.
@@ -194,22 +218,39 @@ impl VersionTracker {
     }
 }
 
-fn require_field<'a>(table: &'a Value, key: &str, path: &str) -> Result<&'a Value, String> {
-    table.get(key).ok_or_else(|| format!("{path}{key}: missing key"))
+/// Returns `None` if the value has another type.
+fn convert<'a, T: Deserialize<'a>>(value: &'a RawValue) -> Option<T> {
+    serde_json::from_str(value.get()).ok()
 }
 
-fn require_list<'a>(table: &'a Value, key: &str, path: &str) -> Result<&'a Vec<Value>, String> {
-    require_field(table, key, path)?.as_array().ok_or_else(|| format!("{path}{key}: expected a list"))
+/// Formats a value for an error message, on one line and of limited length.
+fn describe(value: &RawValue) -> String {
+    let short_value = Some(value).filter(|value| value.get().len() <= 200).and_then(convert::<Value>);
+    short_value.map_or_else(|| crate::units::quoted(value.get()), |value| value.to_string())
 }
 
-fn require_text<'a>(table: &'a Value, key: &str, path: &str) -> Result<&'a str, String> {
-    require_field(table, key, path)?.as_str().ok_or_else(|| format!("{path}{key}: expected text"))
+fn require_field<'a>(field: Field<'a>, key: &str, path: &str) -> Result<&'a RawValue, String> {
+    field.ok_or_else(|| format!("{path}{key}: missing key"))
 }
 
-fn require_integer(table: &Value, key: &str, path: &str) -> Result<u32, String> {
-    let value = require_field(table, key, path)?;
-    let number = value.as_u64().and_then(|number| u32::try_from(number).ok());
-    number.ok_or_else(|| format!("{path}{key}: expected a whole number below 2^32, found {value}"))
+/// Counts the items before it stores them. `limit` is the name of the items and their maximum number.
+fn require_list<'a>(field: Field<'a>, key: &str, path: &str, limit: (&str, usize)) -> Result<Vec<&'a RawValue>, String> {
+    let (list, (items, maximum)) = (require_field(field, key, path)?, limit);
+    let may_be_too_long = list.get().len() > maximum;
+    let count = may_be_too_long.then(|| convert::<Vec<IgnoredAny>>(list)).flatten().map_or(0, |ignored| ignored.len());
+    if count > maximum {
+        return Err(format!("{path}{key}: too many {items}: {count}; the maximum is {maximum}"));
+    }
+    convert(list).ok_or_else(|| format!("{path}{key}: expected a list"))
+}
+
+fn require_text(field: Field<'_>, key: &str) -> Result<String, String> {
+    convert(require_field(field, key, "")?).ok_or_else(|| format!("{key}: expected text"))
+}
+
+fn require_integer(field: Field<'_>, key: &str, path: &str) -> Result<u32, String> {
+    let value = require_field(field, key, path)?;
+    convert(value).ok_or_else(|| format!("{path}{key}: expected a whole number below 2^32, found {}", describe(value)))
 }
 
 #[cfg(test)]

@@ -2,13 +2,15 @@
 //! This crate does no I/O, so the caller of [`super::parse`] supplies the contents.
 
 use super::Source;
-use super::error::{Origin, ParseResult, Problem};
+use super::cells::Diagnostic;
+use super::error::{Origin, ParseResult, Problem, line_column};
 use super::schema::{self, Key, ValueShape};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
+use crate::report::escape::one_line;
 use crate::units::quoted;
+use quorate_check::decode::decode;
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 /// Maximum size of an included file: 64 MiB.
 pub const INCLUDED_BYTES_MAX: usize = 64 << 20;
@@ -41,14 +43,14 @@ pub struct Files {
 struct FileContent {
     /// The file's name in error messages, usually the resolved path.
     name: String,
-    /// The file's content, or the reason why the file could not be read.
+    /// The file's decoded content, or the reason why the file could not be read.
     bytes: Result<Vec<u8>, String>,
 }
 
 impl Files {
     /// Adds the content of a file, or the reason why it could not be read. `name` is for error messages.
     pub fn add(&mut self, file: RequiredFile, name: impl Into<String>, bytes: Result<Vec<u8>, String>) {
-        self.contents.insert(file, FileContent { name: name.into(), bytes: bytes.map(normalize_encoding) });
+        self.contents.insert(file, FileContent { name: name.into(), bytes: bytes.map(|bytes| decode(&bytes)) });
     }
 
     /// Returns the name and content of the file that a problem's span refers to: an included file or the scenario itself.
@@ -64,17 +66,10 @@ impl Files {
     }
 }
 
-/// Converts UTF-16 to UTF-8, and CR line endings to LF. Excel produces these formats as "Unicode Text" and "CSV (Macintosh)".
-fn normalize_encoding(bytes: Vec<u8>) -> Vec<u8> {
-    let decode_unit: fn([u8; 2]) -> u16 = match bytes.get(..2) {
-        // A UTF-16 file starts with a byte order mark.
-        Some([0xff, 0xfe]) => u16::from_le_bytes,
-        Some([0xfe, 0xff]) => u16::from_be_bytes,
-        _ if bytes.contains(&b'\n') => return bytes,
-        _ => return bytes.into_iter().map(|byte| if byte == b'\r' { b'\n' } else { byte }).collect(),
-    };
-    let units: Vec<u16> = bytes[2..].chunks_exact(2).map(|pair| decode_unit([pair[0], pair[1]])).collect();
-    String::from_utf16(&units).map_or(bytes, String::into_bytes)
+/// Formats a warning about the file `name` as one line, with its position.
+pub(super) fn format_warning(name: &str, bytes: &[u8], warning: &Diagnostic) -> String {
+    let (line, column) = line_column(bytes, warning.span.start);
+    format!("{}:{line}:{column}: warning: {}", one_line(name), one_line(&warning.message))
 }
 
 /// The content of an included file, with the value that refers to it.
@@ -115,20 +110,16 @@ impl<'a> IncludedFile<'a> {
         self.name
     }
 
-    /// Returns the content without a byte order mark. Fails if the content is not UTF-8.
-    pub(crate) fn text(&self) -> ParseResult<&'a str> {
+    /// Passes the file's text to `parse`, and attributes the resulting error or warnings to this file.
+    pub(super) fn parse<T>(&self, parse: impl FnOnce(&'a str, &mut Vec<Diagnostic>) -> Result<T, Diagnostic>) -> ParseResult<T> {
         let text = super::decode_utf8(self.bytes).map_err(|problem| self.with_origin(problem))?;
-        Ok(&text[self.byte_order_mark_length()..])
-    }
-
-    fn byte_order_mark_length(&self) -> usize {
-        if self.bytes.starts_with("\u{feff}".as_bytes()) { '\u{feff}'.len_utf8() } else { 0 }
-    }
-
-    /// Creates a problem at `span`, a byte range of [`IncludedFile::text`].
-    pub(crate) fn problem(&self, span: Range<usize>, message: impl Into<String>) -> Box<Problem> {
-        let span = span.start + self.byte_order_mark_length()..span.end + self.byte_order_mark_length();
-        self.with_origin(Problem::without_position(message).with_span(span).with_label("here"))
+        let mut warnings = Vec::new();
+        let parsed = parse(text, &mut warnings).map_err(|error| {
+            self.with_origin(Problem::without_position(error.message).with_span(error.span).with_label("here"))
+        })?;
+        let lines = warnings.iter().map(|warning| format_warning(self.name, self.bytes, warning));
+        self.value.context.warnings.borrow_mut().extend(lines);
+        Ok(parsed)
     }
 
     /// Attributes the problem to this file instead of the scenario.

@@ -5,6 +5,7 @@
 //! [`first_invalid_character`] rejects them. A test checks that the parser accepts the same inputs as `serde_json`.
 
 use super::error::{ParseResult, Problem};
+use super::invisible::invisible_character_message;
 use super::tree::{Content, DEPTH_MAX, Entry, Position, SyntaxNode};
 use crate::units::quoted;
 use jsonc_parser::ast::{Object, ObjectPropName, Value};
@@ -16,9 +17,14 @@ use std::collections::BTreeSet;
 /// Some programs write a byte order mark at the start of a file. The parser skips it.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
-/// Detects JSON by its opening brace, with which a TOML document can never start.
+/// Detects JSON by its opening brace, with which a TOML document can never start. Comments before the brace are skipped, so that
+/// the error for them speaks of JSON.
 pub(super) fn is_json(text: &str) -> bool {
-    text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text).trim_start().starts_with('{')
+    let mut rest = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text).trim_start();
+    while let Some((_, end)) = [("//", "\n"), ("#", "\n"), ("/*", "*/")].into_iter().find(|(start, _)| rest.starts_with(start)) {
+        rest = rest.split_once(end).map_or("", |(_, after)| after.trim_start());
+    }
+    rest.starts_with('{')
 }
 
 /// Parses a document for which [`is_json`] returned true.
@@ -110,6 +116,9 @@ impl TreeBuilder<'_> {
         if matches!(error.kind(), ParseErrorKind::NestingDepthExceeded) {
             return self.depth_problem(range);
         }
+        if self.text.get(start..).is_some_and(|rest| rest.starts_with('#')) {
+            return self.problem(range, "invalid JSON: comments are not allowed");
+        }
         let message = error.kind().to_string();
         let mut letters = message.chars();
         let first_letter = letters.next().map(|letter| letter.to_ascii_lowercase());
@@ -120,7 +129,10 @@ impl TreeBuilder<'_> {
         let range = Range { start: offset, end: offset + character.len_utf8() };
         let escaped = character.escape_unicode();
         let message = match character {
-            ' '.. => format!("invalid JSON: the character {escaped} is not allowed here"),
+            ' '.. => match invisible_character_message(character) {
+                Some(message) => format!("invalid JSON: {message}"),
+                None => format!("invalid JSON: the character {escaped} is not allowed here"),
+            },
             '\n' => "invalid JSON: a string cannot span lines; add the missing quote, or write \\n for a line break".to_string(),
             _ => format!("invalid JSON: a string contains a control character; write \\u{:04x}", u32::from(character)),
         };

@@ -42,7 +42,7 @@ fn parse_distribution(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
                 (Some(list), None) => {
                     require_list(&list, "\"5ms\"")?.iter().map(SpannedValue::duration).collect::<ParseResult<_>>()?
                 }
-                (None, Some(file)) => parse_samples(&file.included()?)?,
+                (None, Some(file)) => file.included()?.parse(parse_samples)?,
                 _ => return Err(options.problem("needs either samples = [\"5ms\", …] or file = \"latency.csv\"")),
             };
             Ok(Distribution::empirical(samples))

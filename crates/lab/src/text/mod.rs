@@ -25,6 +25,7 @@ mod faults;
 mod files;
 mod hosts;
 mod intervals;
+mod invisible;
 mod json;
 mod latency;
 mod matrix;
@@ -68,6 +69,7 @@ pub(crate) use crate::suggest::did_you_mean;
 use error::{ParseResult, Problems};
 use quorate_harness::registry::Registry;
 use spanned_value::{SpannedValue, ValueContext};
+use std::cell::RefCell;
 use tree::SyntaxNode;
 
 #[doc(hidden)]
@@ -126,8 +128,22 @@ pub fn parse(source: &Source<'_>, overrides: &[Override], files: &Files) -> Resu
 /// # Errors
 /// Returns all problems of the first step that fails. The steps are syntax, overrides, keys, parameters and values.
 pub fn parse_with(registry: &Registry, source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<Plan, Errors> {
+    parse_with_warnings(registry, source, overrides, files).map(|(plan, _)| plan)
+}
+
+/// Like [`parse_with`], but also returns one line for each warning about an included file: an ambiguous number, or data that was
+/// skipped.
+///
+/// # Errors
+/// Fails in the same cases as [`parse_with`].
+pub fn parse_with_warnings(
+    registry: &Registry,
+    source: &Source<'_>,
+    overrides: &[Override],
+    files: &Files,
+) -> Result<(Plan, Vec<String>), Errors> {
     let root = parse_tree(source, overrides)?;
-    let context = ValueContext { parameters: &Parameters::default(), files, registry };
+    let context = ValueContext { parameters: &Parameters::default(), files, registry, warnings: &RefCell::default() };
     let mut problems = Problems::default();
     check_keys::check_keys(&SpannedValue::root(&root, context), schema::SCENARIO, &mut problems);
     if !problems.list.is_empty() {
@@ -140,7 +156,7 @@ pub fn parse_with(registry: &Registry, source: &Source<'_>, overrides: &[Overrid
         problems.list.extend(parameters::unused_overrides(&root, &parameters));
     }
     match plan {
-        Some(plan) if problems.list.is_empty() => Ok(plan),
+        Some(plan) if problems.list.is_empty() => Ok((plan, context.warnings.take())),
         _ => {
             assert!(!problems.list.is_empty(), "{} produced neither a plan nor an error", source.name);
             Err(Errors::new(&source.name, problems.list))
@@ -202,7 +218,12 @@ pub fn line_of(source: &Source<'_>, overrides: &[Override], section: &str, key: 
 
 /// Calls `visit` on the root of a tree, in a context without parameters, files or protocols.
 fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
-    let context = ValueContext { parameters: &Parameters::default(), files: &Files::default(), registry: &Registry::new() };
+    let context = ValueContext {
+        parameters: &Parameters::default(),
+        files: &Files::default(),
+        registry: &Registry::new(),
+        warnings: &RefCell::default(),
+    };
     visit(&SpannedValue::root(root, context))
 }
 
@@ -226,6 +247,9 @@ fn parse_document(bytes: &[u8], empty_message: &str) -> ParseResult<SyntaxNode> 
         // The caller may have stopped reading at the limit, so the real length is unknown.
         let message = format!("the file is too long; the maximum for a scenario is {SOURCE_BYTES_MAX} bytes (16 MiB)");
         return Err(Problem::without_position(message));
+    }
+    if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [_, 0, _, 0, ..] | [0, _, 0, _, ..]) {
+        return Err(Problem::without_position("the file is UTF-16, which TOML and JSON do not allow; save it as UTF-8"));
     }
     let text = decode_utf8(bytes)?;
     let root = if json::is_json(text) { json::parse_document(text)? } else { tree::parse_document(text)? };

@@ -44,7 +44,8 @@ pub(crate) fn parse_network(
     };
     let Some(section) = section else { return network };
     let topology = problems.optional(&section, "topology", |value| parse_topology(value, cluster.count));
-    network.topology = topology.unwrap_or(Topology::Mesh);
+    let (topology, edge_entries) = topology.unwrap_or((Topology::Mesh, Vec::new()));
+    network.topology = topology;
     network.routing = problems.optional(&section, "routing", |routing| routing.choice(ROUTINGS)).unwrap_or(Routing::FewestHops);
     parse_link_options(&section, problems).apply(&mut network.link);
     network.client_latency = problems.optional(&section, "client-latency", parse_random_duration);
@@ -56,16 +57,36 @@ pub(crate) fn parse_network(
     for value in section.list_at("links") {
         network.links.extend(parse_link_entry(&value, cluster, problems));
     }
-    // The engine counts messages per link class. Each entry adds a class to the default class and the three region classes.
-    if network.links.len() + REGION_CLASSES.len() + 1 > LINK_CLASSES_MAX {
-        let message = format!("too many entries in links: {}; write at most {}", network.links.len(), LINK_CLASSES_MAX - 4);
+    let class_entries = network.links.iter().filter(|entry| entry.name != DEFAULT_CLASS).count();
+    network.links.extend(edge_entries);
+    let too_many = match class_entries {
+        0..=CLASS_ENTRIES_MAX => check_entry_count(network.links.len(), cluster.count, "entries in links").err(),
+        _ => Some(format!("too many entries in links: {class_entries}; write at most {CLASS_ENTRIES_MAX}")),
+    };
+    if let Some(message) = too_many {
         problems.add(section.problem(message));
+        network.links.clear();
     }
     for value in section.list_at("changes") {
         let change = parse_change(&value, cluster, run_duration, network.topology == Topology::Mesh);
         network.changes.extend(problems.record(change));
     }
     network
+}
+
+/// The engine counts messages per link class. Each named entry may add a class to the default class and the region classes.
+const CLASS_ENTRIES_MAX: usize = LINK_CLASSES_MAX - REGION_CLASSES.len() - 1;
+
+/// Limits the number of link entries. With many entries each node becomes a site, and the engine stores each pair of sites.
+pub(super) fn check_entry_count(count: usize, node_count: u32, entries: &str) -> Result<(), String> {
+    const ENTRIES_MAX: usize = 10_000;
+    const NODES_MAX: u32 = 1_000;
+    if count <= CLASS_ENTRIES_MAX || count <= ENTRIES_MAX && node_count <= NODES_MAX {
+        return Ok(());
+    }
+    Err(format!(
+        "too many {entries}; write at most {ENTRIES_MAX}, or {CLASS_ENTRIES_MAX} if there are more than {NODES_MAX} nodes"
+    ))
 }
 
 /// Fails if some link has no latency: the matrix has no value for it, and `[network]` has no fallback `latency`.
@@ -202,7 +223,7 @@ fn parse_class_name(value: &SpannedValue<'_>) -> ParseResult<String> {
     if !is_plain_name(name) {
         return Err(value.problem(format!("invalid name {}; use only a-z, 0-9 and -", value.describe())));
     }
-    if REGION_CLASSES.contains(&name) || [DEFAULT_CLASS, "local", "client"].contains(&name) {
+    if REGION_CLASSES.contains(&name) || ["local", "client"].contains(&name) {
         return Err(value.problem(format!("the name {} is reserved; choose another name", quoted(name))));
     }
     Ok(name.to_string())

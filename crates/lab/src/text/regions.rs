@@ -9,7 +9,7 @@ use crate::units::quoted;
 use quorate_engine::id::NodeSet;
 
 /// Maximum number of regions and zones. Memory grows quadratically, because each pair can have its own link with sampling tables.
-const REGIONS_MAX: usize = 500;
+pub(super) const REGIONS_MAX: usize = 500;
 
 /// Parses the regions in file order. Returns `None` if there are too many, in which case the caller stops parsing.
 pub(crate) fn parse_regions(section: Option<SpannedValue<'_>>, node_count: u32, problems: &mut Problems) -> Option<Vec<Region>> {
@@ -39,15 +39,46 @@ pub(crate) fn region_per_node(figures: &SpannedValue<'_>, node_count: u32) -> Pa
     Ok((0..node_count).map(region).collect())
 }
 
-/// Normalises a region name: `Sao Paulo` becomes `sao-paulo`.
+/// Whether the regions have the names that [`region_per_node`] gives.
+pub(super) fn is_region_per_node(regions: &[Region]) -> bool {
+    regions.iter().enumerate().all(|(node, region)| region.name == format!("node-{node}"))
+}
+
+/// The Latin letters with accents, by the plain letters that replace them.
+#[rustfmt::skip]
+const ACCENTED: [(&str, &str); 23] = [
+    ("a", "àáâãäåāăą"), ("ae", "æ"), ("c", "çćĉċč"), ("d", "ðďđ"), ("e", "èéêëēĕėęě"), ("g", "ĝğġģ"), ("h", "ĥħ"),
+    ("i", "ìíîïĩīĭįı"), ("j", "ĵ"), ("k", "ķ"), ("l", "ĺļľł"), ("n", "ñńņň"), ("o", "òóôõöøōŏő"), ("oe", "œ"), ("r", "ŕŗř"),
+    ("s", "śŝşšș"), ("ss", "ß"), ("t", "ţťț"), ("th", "þ"), ("u", "ùúûüũūŭůűų"), ("w", "ŵ"), ("y", "ýÿŷ"), ("z", "źżž"),
+];
+
+/// Normalises a region name: `São Paulo` becomes `sao-paulo`.
 pub(crate) fn normalize_region_name(raw_name: &str) -> String {
-    raw_name.to_lowercase().replace([' ', '_'], "-")
+    let mut name = String::new();
+    for character in raw_name.to_lowercase().chars() {
+        match character {
+            ' ' | '_' | '\u{a0}' | '\u{2010}'..='\u{2014}' => name.push('-'),
+            _ if character.is_ascii() => name.push(character),
+            // An accent may also be a character of its own, after the letter.
+            '\u{300}'..='\u{36f}' => {}
+            _ => match ACCENTED.iter().find(|(_, accented)| accented.contains(character)) {
+                Some((plain, _)) => name.push_str(plain),
+                None => name.push(character),
+            },
+        }
+    }
+    name
+}
+
+/// Whether a scenario may give this normalised name to a region or zone.
+pub(super) fn is_region_name(name: &str) -> bool {
+    name.split('/').count() <= 2 && name.split('/').all(is_plain_name)
 }
 
 /// Parses a region or zone, which must not overlap any of the `earlier` regions.
 fn parse_region(raw_name: &str, value: &SpannedValue<'_>, earlier: &[Region], node_count: u32) -> ParseResult<Region> {
     let name = &*normalize_region_name(raw_name);
-    if name.split('/').count() > 2 || !name.split('/').all(is_plain_name) {
+    if !is_region_name(name) {
         return Err(
             value.problem(format!("invalid name {}; use only a-z, 0-9 and -, such as eu, or eu/a for a zone", quoted(raw_name)))
         );

@@ -10,6 +10,7 @@ use crate::units::{self, Rate, quoted};
 use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_harness::registry::Registry;
+use std::cell::RefCell;
 use std::ops::RangeInclusive;
 
 /// A node of the syntax tree, with its key path (such as `faults[2].at`) and its evaluation context.
@@ -26,6 +27,8 @@ pub(crate) struct ValueContext<'a> {
     pub(crate) parameters: &'a Parameters,
     pub(crate) files: &'a Files,
     pub(crate) registry: &'a Registry,
+    /// Collects the warnings about included files.
+    pub(crate) warnings: &'a RefCell<Vec<String>>,
 }
 
 impl<'a> SpannedValue<'a> {

@@ -2,33 +2,38 @@
 
 mod dot;
 mod edge_list;
+mod file;
+mod gml;
 
 pub use edge_list::{EdgeListError, parse_edge_list};
 
-use super::error::{ParseResult, Problem};
+use super::error::ParseResult;
 use super::schema::TOPOLOGY;
 use super::schema::words::GROUP_LINKS;
 use super::spanned_value::SpannedValue;
-use crate::plan::starts_with_node_and_edge_counts;
+use crate::plan::LinkEntry;
 use crate::units::quoted;
 use quorate_engine::id::NodeId;
 use quorate_engine::topology::{EdgeDensity, GroupLinks, InvalidTopology, RandomGraphModel, Topology};
 use std::ops::RangeFrom;
 
-/// Parses a topology and validates it against the node count. A validation error points at the offending option.
-pub(crate) fn parse_topology(value: &SpannedValue<'_>, node_count: u32) -> ParseResult<Topology> {
+/// Parses a topology and validates it against the node count. A validation error points at the offending option. Also returns
+/// the link entries for a file whose edges have latencies or losses.
+pub(crate) fn parse_topology(value: &SpannedValue<'_>, node_count: u32) -> ParseResult<(Topology, Vec<LinkEntry>)> {
     // For a plain name, every option lookup returns `None`, so the defaults apply.
     let (name, options) = if value.is_table() {
         value.require_single_entry("a topology")?
     } else {
         (value.one_of(TOPOLOGY.iter().map(|key| key.name))?, value.clone())
     };
-    let topology = parse_options(&TopologyOptions { name, value: options })?;
-    topology.validate(node_count).map_err(|invalid| {
-        unknown_node_in_file_problem(value, &invalid)
-            .unwrap_or_else(|| find_invalid_option(value, &invalid).problem(invalid.to_string()))
-    })?;
-    Ok(topology)
+    let options = TopologyOptions { name, value: options };
+    if let (Some(file), None) = (options.get("file"), options.get("edges")) {
+        let (file, first) = (file.included()?, options.integer_or("first", 0.., 0)?);
+        return file.parse(|text, warnings| file::parse_topology_file(text, first, node_count, warnings));
+    }
+    let topology = parse_options(&options)?;
+    topology.validate(node_count).map_err(|invalid| find_invalid_option(value, &invalid).problem(invalid.to_string()))?;
+    Ok((topology, Vec::new()))
 }
 
 fn parse_options(options: &TopologyOptions<'_>) -> ParseResult<Topology> {
@@ -78,26 +83,13 @@ fn parse_density(options: &TopologyOptions<'_>) -> ParseResult<EdgeDensity> {
     }
 }
 
-/// Parses an edge list, given inline or in a file, and renumbers the nodes to start at 0.
+/// Parses an edge list that is written in the scenario.
 fn parse_edges(options: &TopologyOptions<'_>) -> ParseResult<Vec<(u32, u32)>> {
     match (options.get("edges"), options.get("file")) {
         (Some(edges), None) => match options.get("first") {
             Some(first) => Err(first.problem("applies to \"file\" only; remove it, and number the nodes from 0")),
             None => parse_inline_edges(&edges),
         },
-        (None, Some(file)) => {
-            let (file, first) = (file.included()?, options.integer_or("first", 0.., 0)?);
-            let text = file.text()?;
-            let edges = parse_edge_list(text).map_err(|error| file.problem(error.span, error.message))?;
-            // Stop at the first edge with a node below `first`, so that the length of the result identifies the invalid edge.
-            let renumbered = edges.iter().map(|(a, b)| Some((a.checked_sub(first)?, b.checked_sub(first)?)));
-            let renumbered: Vec<_> = renumbered.map_while(|edge| edge).collect();
-            if renumbered.len() < edges.len() {
-                let span = edge_list::edge_position(text, renumbered.len()).unwrap_or_default();
-                return Err(file.problem(span, format!("this node number is below first = {first}; write a lower \"first\"")));
-            }
-            Ok(renumbered)
-        }
         _ => Err(options.value.problem("needs either edges = [[0, 1], [1, 2]] or file = \"edges.csv\"")),
     }
 }
@@ -142,28 +134,6 @@ impl<'a> TopologyOptions<'a> {
     fn flag_or(&self, option: &str, default: bool) -> ParseResult<bool> {
         Ok(self.value.optional(option, SpannedValue::boolean)?.unwrap_or(default))
     }
-}
-
-/// If an edge from a file refers to an unknown node, returns a problem that points at that line of the file. The edge list parser
-/// has already reported all other errors in the file.
-fn unknown_node_in_file_problem(value: &SpannedValue<'_>, invalid: &InvalidTopology) -> Option<Box<Problem>> {
-    let InvalidTopology::UnknownNode { index, node, .. } = *invalid else { return None };
-    let table = value.entries().next()?.1;
-    let file = table.get("file")?.included().ok()?;
-    let first = table.optional("first", |first| first.integer(0..=u32::MAX)).ok()?.unwrap_or(0);
-    let text = file.text().ok()?;
-    let span = edge_list::edge_position(text, index)?;
-    let edges = parse_edge_list(text).ok()?;
-    let hint = if first > 0 {
-        format!("; the file calls this node {}", u64::from(node) + u64::from(first))
-    } else if index == 0 && starts_with_node_and_edge_counts(&edges) {
-        "; this line seems to contain the node and edge counts: remove it".to_string()
-    } else if edges.iter().all(|&(a, b)| a.min(b) > 0) {
-        "; if the file numbers nodes from 1, add first = 1 to the scenario".to_string()
-    } else {
-        String::new()
-    };
-    Some(file.problem(span, format!("{invalid}{hint}")))
 }
 
 /// Returns the option that an error should point at, or the whole topology if the scenario does not set that option.

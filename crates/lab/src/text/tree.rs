@@ -2,6 +2,7 @@
 //! and overrides produce the same kind of tree.
 
 use super::error::{Origin, ParseResult, Problem};
+use super::invisible::invisible_character_message;
 use crate::units::quoted;
 use std::ops::Range;
 use toml::Spanned;
@@ -110,6 +111,9 @@ fn syntax_problem(text: &str, error: &toml::de::Error) -> Box<Problem> {
         let problem = Position::File(span.clone()).problem(excerpt, format!("duplicate key \"{excerpt}\"; remove one"));
         return problem.with_label("duplicate");
     }
+    if let Some((span, message)) = foreign_syntax(text, span.start) {
+        return Position::File(span).problem("", format!("invalid TOML: {message}")).with_label("here");
+    }
     let is_unquoted_text = error.message().starts_with("string values must be quoted") && !excerpt.trim().is_empty();
     let message = match corrected_decimal(text, span.start) {
         Some((written, corrected)) => format!("invalid number {written}; write {corrected}"),
@@ -120,6 +124,39 @@ fn syntax_problem(text: &str, error: &toml::de::Error) -> Box<Problem> {
         None => format!("invalid TOML: {}", error.message()),
     };
     Position::File(span).problem("", message).with_label("here")
+}
+
+/// Searches the line that contains `offset` for a cause that the parser's message would hide: an invisible character, a line end
+/// of CR alone, or a comment of another language.
+fn foreign_syntax(text: &str, offset: usize) -> Option<(Range<usize>, String)> {
+    let line_start = text.get(..offset)?.rfind('\n').map_or(0, |newline| newline + 1);
+    let line = text[line_start..].lines().next()?;
+    let (mut quote, mut is_escaped, mut is_comment) = (None, false, false);
+    for (index, character) in line.char_indices() {
+        let start = line_start + index;
+        let message = match character {
+            '\r' => Some("this line ends in CR alone; save the file with LF or CRLF line ends".to_string()),
+            _ if is_comment || std::mem::take(&mut is_escaped) => None,
+            _ if quote.is_some() => {
+                is_escaped = character == '\\' && quote == Some('"');
+                quote = quote.filter(|quote| *quote != character);
+                None
+            }
+            '"' | '\'' | '#' => {
+                (quote, is_comment) = (Some(character), character == '#');
+                None
+            }
+            '/' if line[index..].starts_with("//") && line[..index].chars().next_back().is_none_or(char::is_whitespace) => {
+                Some("comments start with #, not with //".to_string())
+            }
+            '\u{feff}' if start == 0 => None,
+            _ => invisible_character_message(character),
+        };
+        if let Some(message) = message {
+            return Some((start..start + character.len_utf8(), message));
+        }
+    }
+    None
 }
 
 /// Detects a malformed decimal such as `0,01` or `.01` on the line that contains `offset`. Returns the value as written and its

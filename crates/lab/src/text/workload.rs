@@ -2,6 +2,7 @@
 //! clients that generate random operations. Entries are expanded to individual operations only after their total has been checked
 //! against the limits.
 
+use super::cells::Diagnostic;
 use super::clients::parse_clients;
 use super::editing_session::{self, EditingSession};
 use super::error::{ParseResult, Problems};
@@ -154,15 +155,16 @@ fn check_no_other_writes(
 
 /// Parses a session file. Returns the file's text and the session.
 fn parse_session_file<'a>(file: &IncludedFile<'a>) -> ParseResult<(&'a str, EditingSession)> {
-    let text = file.text()?;
-    let parsed = editing_session::parse(text).map(|session| (text, session));
-    parsed.map_err(|error| {
-        // Errors without a position point at the start of the file; their message names the JSON path instead.
-        let (line, column) = error.line_and_column.unwrap_or((1, 1));
-        let line_start: usize = text.split_inclusive('\n').take(line.saturating_sub(1)).map(str::len).sum();
-        let error_offset = (line_start + column.saturating_sub(1)).min(text.len());
-        let position = (line_start..=error_offset).rev().find(|position| text.is_char_boundary(*position)).unwrap_or(line_start);
-        file.problem(position..position, error.message)
+    file.parse(|text, _| {
+        editing_session::parse(text).map(|session| (text, session)).map_err(|error| {
+            // Errors without a position point at the start of the file; their message names the JSON path instead.
+            let (line, column) = error.line_and_column.unwrap_or((1, 1));
+            let line_start: usize = text.split_inclusive('\n').take(line.saturating_sub(1)).map(str::len).sum();
+            let error_offset = (line_start + column.saturating_sub(1)).min(text.len());
+            let position =
+                (line_start..=error_offset).rev().find(|position| text.is_char_boundary(*position)).unwrap_or(line_start);
+            Diagnostic::new(position..position, error.message)
+        })
     })
 }
 

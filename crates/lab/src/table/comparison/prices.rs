@@ -11,6 +11,7 @@ const BYTES_PER_GB: f64 = 1e9;
 pub struct Prices {
     /// The tiers of each of the [`TRAFFIC_CLASSES`], by ascending volume. The first tier begins at 0 bytes.
     pub(crate) tiers: [Vec<Tier>; TRAFFIC_CLASSES.len()],
+    pub(crate) warnings: Vec<String>,
 }
 
 /// The price of the bytes from `from_bytes` up to the next tier.
@@ -21,12 +22,17 @@ pub(crate) struct Tier {
 }
 
 impl Prices {
-    /// Parses a price file.
+    /// Parses a price file in UTF-8. [`quorate_check::decode`] converts other encodings.
     ///
     /// # Errors
     /// Fails on the first invalid cell, or if a traffic class has no price.
     pub fn parse(source: &Source<'_>) -> Result<Prices, Errors> {
         text::parse_price_file(source)
+    }
+
+    /// One line for each ambiguous number or skipped part of the file.
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
     }
 
     /// The price of a month's traffic. Each byte is charged at the tier in which it falls.

@@ -160,7 +160,12 @@ mod tests {
         use crate::text::{Files, tree};
         let document = tree::parse_document(&format!("{kind} = {value}")).unwrap();
         let (parameters, files) = (&Parameters::default(), &Files::default());
-        let context = ValueContext { parameters, files, registry: &quorate_harness::registry::Registry::new() };
+        let context = ValueContext {
+            parameters,
+            files,
+            registry: &quorate_harness::registry::Registry::new(),
+            warnings: &Default::default(),
+        };
         parse_partition(
             &SpannedValue::root(&document, context),
             &mut TargetParser::new(&Cluster::without_regions(node_count), false, 0),

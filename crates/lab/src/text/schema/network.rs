@@ -55,14 +55,15 @@ const MATRIX: &[Key] = &[
     key("file", "path",
         "CSV file with the matrix: a header such as rtt ms, eu, us, and a row for each region.").with_shape(ValueShape::File),
     key("figures", "\"rtt ms\"",
-        "Kind and unit of the values in a file without a header. The rows are the regions or, without [regions], the nodes."),
+        "Kind and unit of the values in the file. Without labels, the rows are the regions or, without [regions], the nodes."),
     key("tail", "number from 1",
         "Ratio of the 99th percentile to the median. Each plain value becomes the median of a lognormal latency. Default: no tail."),
 ];
 
 /// A link inherits each property that its entry omits from `[network]` or the matrix.
 const LINKS: &[Key] = &[
-    key("name", "a-z, 0-9 and -", "Name under which the report counts the messages of these links.").required(),
+    key("name", "a-z, 0-9 and -",
+        "Name under which the report counts the messages of these links. Entries named \"plain\" lie beneath all others.").required(),
     key("from", "SET", "Senders, for links in one direction. Requires `to`."),
     key("to", "SET", "Receivers, for links in one direction."),
     key("between", "[SET, SET]", "Links between two sets, in both directions."),

@@ -65,7 +65,7 @@ const SCALE_FREE: &[Key] = &[key("edges", "whole number", "Number of links that 
 const EDGE_LIST: &[Key] = &[
     key("edges", "[[0, 1], [1, 2]]", "The links, each as a pair of nodes."),
     key("file", "path",
-        "File with the links: one per line, as 0 1 or 0,1, or a graph in Graphviz's DOT format.").with_shape(ValueShape::File),
+        "File with the links: one per line, as 0 1 or 0,1, or a graph in DOT or GML.").with_shape(ValueShape::File),
     key("first", "whole number", "Number at which the file starts counting nodes. Default: 0."),
 ];
 

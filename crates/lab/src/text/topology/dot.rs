@@ -1,7 +1,9 @@
 //! Extracts the edges from a graph in Graphviz's DOT format, ignoring attributes, ports and directions. We have our own parser
 //! because existing ones, such as the parser that `petgraph` uses, are under the GPL.
 
-use super::edge_list::{Edge, EdgeListError};
+use super::edge_list::Edge;
+use crate::text::cells::numbers::parse_duration_in;
+use crate::text::cells::{Diagnostic, Repeated};
 use crate::units::quoted;
 use quorate_engine::collections::HashMap;
 use std::ops::Range;
@@ -19,9 +21,10 @@ pub(super) fn is_dot(text: &str) -> bool {
 }
 
 /// Returns the edges in file order, with nodes numbered by [`assign_node_numbers`].
-pub(super) fn parse_edges(text: &str) -> Result<Vec<Edge>, EdgeListError> {
+pub(super) fn parse_edges(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vec<Edge>, Diagnostic> {
     let mut parser = DotParser::new(text)?;
     parser.parse_graph()?;
+    warnings.extend(parser.skipped_values.into_warning());
     let numbers = assign_node_numbers(&parser.names)?;
     let number = |index: u32| numbers[index as usize];
     Ok(parser.edges.into_iter().map(|edge| Edge { ends: (number(edge.ends.0), number(edge.ends.1)), ..edge }).collect())
@@ -29,7 +32,7 @@ pub(super) fn parse_edges(text: &str) -> Result<Vec<Edge>, EdgeListError> {
 
 /// Returns a number for each name. If all names have the form `3`, or all have the form `n3`, the digits give the number.
 /// Otherwise nodes are numbered from 0 in order of first appearance. Mixing plain numbers with names is an error.
-fn assign_node_numbers(names: &[Token<'_>]) -> Result<Vec<u32>, EdgeListError> {
+fn assign_node_numbers(names: &[Token<'_>]) -> Result<Vec<u32>, Diagnostic> {
     let numbers_with_prefix =
         |prefix: &str| -> Option<Vec<u32>> { names.iter().map(|name| parse_number(name.text.strip_prefix(prefix)?)).collect() };
     if let Some(numbers) = numbers_with_prefix("").or_else(|| numbers_with_prefix("n")) {
@@ -80,8 +83,8 @@ impl Token<'_> {
         self.kind == TokenKind::Symbol && self.text == symbol
     }
 
-    fn error(&self, message: impl Into<String>) -> EdgeListError {
-        EdgeListError { span: self.span.clone(), message: message.into() }
+    fn error(&self, message: impl Into<String>) -> Diagnostic {
+        Diagnostic { span: self.span.clone(), message: message.into() }
     }
 }
 
@@ -98,10 +101,12 @@ struct DotParser<'a> {
     /// The edges so far. Their ends are indices into `names`.
     edges: Vec<Edge>,
     depth: usize,
+    /// Attributes that seem to describe a link.
+    skipped_values: Repeated,
 }
 
 impl<'a> DotParser<'a> {
-    fn new(text: &'a str) -> Result<DotParser<'a>, EdgeListError> {
+    fn new(text: &'a str) -> Result<DotParser<'a>, Diagnostic> {
         Ok(DotParser {
             text,
             next_token: read_token(text, 0)?,
@@ -110,33 +115,34 @@ impl<'a> DotParser<'a> {
             index_by_name: HashMap::default(),
             edges: Vec::new(),
             depth: 0,
+            skipped_values: Repeated::default(),
         })
     }
 
     /// Consumes and returns the lookahead token, and reads the next one.
-    fn advance(&mut self) -> Result<Token<'a>, EdgeListError> {
+    fn advance(&mut self) -> Result<Token<'a>, Diagnostic> {
         self.previous_end = self.next_token.span.end;
         let next = read_token(self.text, self.previous_end)?;
         Ok(std::mem::replace(&mut self.next_token, next))
     }
 
     /// Consumes `symbol` if it is the next token, and returns whether it was.
-    fn skip_symbol(&mut self, symbol: &str) -> Result<bool, EdgeListError> {
+    fn skip_symbol(&mut self, symbol: &str) -> Result<bool, Diagnostic> {
         self.skip_if(self.next_token.is_symbol(symbol))
     }
 
-    fn skip_keyword(&mut self, word: &str) -> Result<bool, EdgeListError> {
+    fn skip_keyword(&mut self, word: &str) -> Result<bool, Diagnostic> {
         self.skip_if(self.next_token.is_keyword(word))
     }
 
-    fn skip_if(&mut self, is_expected: bool) -> Result<bool, EdgeListError> {
+    fn skip_if(&mut self, is_expected: bool) -> Result<bool, Diagnostic> {
         if is_expected {
             self.advance()?;
         }
         Ok(is_expected)
     }
 
-    fn unexpected_token_error(&self, expected: &str) -> EdgeListError {
+    fn unexpected_token_error(&self, expected: &str) -> Diagnostic {
         match self.next_token.kind {
             TokenKind::End => self.next_token.error(format!("expected {expected}, but the file ends")),
             _ => self.next_token.error(format!("expected {expected}, found {}", quoted(self.next_token.text))),
@@ -144,7 +150,7 @@ impl<'a> DotParser<'a> {
     }
 
     /// Parses a name. `expected` describes it for the error message.
-    fn parse_name(&mut self, expected: &str) -> Result<Token<'a>, EdgeListError> {
+    fn parse_name(&mut self, expected: &str) -> Result<Token<'a>, Diagnostic> {
         match self.next_token.kind {
             TokenKind::Word | TokenKind::Quoted => self.advance(),
             TokenKind::Symbol | TokenKind::End => Err(self.unexpected_token_error(expected)),
@@ -152,7 +158,7 @@ impl<'a> DotParser<'a> {
     }
 
     /// Parses the whole text, which must have exactly one graph.
-    fn parse_graph(&mut self) -> Result<(), EdgeListError> {
+    fn parse_graph(&mut self) -> Result<(), Diagnostic> {
         self.skip_keyword("strict")?;
         if !self.skip_keyword("graph")? && !self.skip_keyword("digraph")? {
             return Err(self.unexpected_token_error("graph or digraph"));
@@ -168,7 +174,7 @@ impl<'a> DotParser<'a> {
     }
 
     /// Parses the statements between braces. Returns the indices of the nodes that they mention.
-    fn parse_block(&mut self) -> Result<Vec<u32>, EdgeListError> {
+    fn parse_block(&mut self) -> Result<Vec<u32>, Diagnostic> {
         if self.depth == DEPTH_MAX {
             return Err(self.next_token.error(format!("more than {DEPTH_MAX} nested subgraphs")));
         }
@@ -187,7 +193,7 @@ impl<'a> DotParser<'a> {
     }
 
     /// Parses a statement: attributes, an assignment, or a chain of edges such as `a -- b -- c`. Adds its nodes to `nodes`.
-    fn parse_statement(&mut self, nodes: &mut Vec<u32>) -> Result<(), EdgeListError> {
+    fn parse_statement(&mut self, nodes: &mut Vec<u32>) -> Result<(), Diagnostic> {
         if self.skip_symbol(";")? || self.skip_symbol(",")? {
             return Ok(());
         }
@@ -212,7 +218,7 @@ impl<'a> DotParser<'a> {
 
     /// Parses an edge endpoint and returns its nodes: a single node, or all nodes of a subgraph. Returns no nodes for an
     /// assignment such as `rankdir = LR`.
-    fn parse_endpoint(&mut self) -> Result<Vec<u32>, EdgeListError> {
+    fn parse_endpoint(&mut self) -> Result<Vec<u32>, Diagnostic> {
         if self.next_token.is_symbol("{") {
             return self.parse_block();
         }
@@ -238,21 +244,29 @@ impl<'a> DotParser<'a> {
         Ok(vec![index])
     }
 
-    fn skip_attributes(&mut self) -> Result<(), EdgeListError> {
+    fn skip_attributes(&mut self) -> Result<(), Diagnostic> {
         while self.skip_symbol("[")? {
             while !self.skip_symbol("]")? {
                 if self.next_token.kind == TokenKind::End {
                     return Err(self.unexpected_token_error("]"));
                 }
-                self.advance()?;
+                let token = self.advance()?;
+                let is_link_key = self.next_token.is_symbol("=") && LINK_KEYS.iter().any(|key| token.text.contains(key));
+                if is_link_key || token.text.ends_with('s') && parse_duration_in(token.text, None).is_some() {
+                    let advice = "write latencies and losses under [[network.links]], or in a GML file";
+                    self.skipped_values.add(|| token.error(format!("{} is ignored; {advice}", quoted(token.text))));
+                }
             }
         }
         Ok(())
     }
 }
 
+/// Parts of the names of attributes that describe a link rather than its drawing.
+const LINK_KEYS: [&str; 6] = ["latency", "delay", "rtt", "loss", "bandwidth", "weight"];
+
 /// Reads the first token at or after `position`, skipping whitespace and comments.
-fn read_token(text: &str, mut position: usize) -> Result<Token<'_>, EdgeListError> {
+fn read_token(text: &str, mut position: usize) -> Result<Token<'_>, Diagnostic> {
     let token_at = |kind, span: Range<usize>| Token { kind, text: &text[span.clone()], span };
     let unclosed_error = |start: usize, opening: &str, closing: &str| {
         let opening = token_at(TokenKind::Symbol, start..start + opening.len());

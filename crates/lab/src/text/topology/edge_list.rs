@@ -1,11 +1,13 @@
-//! Parses edge lists: each line has two node numbers, separated by whitespace, a comma or a semicolon. The caller checks
-//! that the nodes exist.
+//! Parses the file of a graph: DOT, GML, or an edge list with two node numbers on each line. The caller checks that the nodes
+//! exist.
 
-use super::dot;
-use crate::text::cells::{self, Cell};
+use super::{dot, gml};
+use crate::text::cells::{self, Cell, Diagnostic, Shape, numbers};
 use crate::text::line_column;
 use crate::units::quoted;
-use quorate_engine::collections::HashMap;
+use quorate_engine::collections::{HashMap, HashSet};
+use quorate_engine::random::Probability;
+use quorate_engine::time::Nanos;
 use std::fmt;
 use std::ops::Range;
 
@@ -33,94 +35,107 @@ pub(super) struct Edge {
     pub(super) span: Range<usize>,
 }
 
-/// Parses an edge list, or a graph in Graphviz's DOT format. Edges have no direction: `0 1` and `1 0` together give one edge.
+/// The properties that a file gives to an edge.
+#[derive(Clone, Copy, PartialEq, Default)]
+pub(super) struct EdgeValues {
+    pub(super) latency: Option<Nanos>,
+    pub(super) loss: Option<Probability>,
+}
+
+/// The content of a file.
+#[derive(Default)]
+pub(super) struct Graph {
+    /// In file order. Several edges may link the same nodes.
+    pub(super) edges: Vec<Edge>,
+    /// The values of each edge. Empty if the format has none.
+    pub(super) values: Vec<EdgeValues>,
+    /// Whether the values apply in the direction of their edge only.
+    pub(super) is_directed: bool,
+}
+
+impl Graph {
+    /// Returns the first edge between each pair of nodes.
+    pub(super) fn distinct_edges(&self) -> Vec<(u32, u32)> {
+        let mut seen = HashSet::default();
+        self.edges.iter().map(|edge| edge.ends).filter(|&(a, b)| seen.insert((a.min(b), a.max(b)))).collect()
+    }
+}
+
+/// Parses an edge list, or the edges of a graph in DOT or GML. Edges have no direction: `0 1` and `1 0` together give one edge.
 ///
 /// # Errors
 /// Fails if a line is not an edge, links a node to itself or repeats an edge, or if the text has no edges.
 pub fn parse_edge_list(text: &str) -> Result<Vec<(u32, u32)>, EdgeListError> {
-    Ok(parse_edges(text)?.into_iter().map(|edge| edge.ends).collect())
+    match parse_graph(text, &mut Vec::new()) {
+        Ok(graph) => Ok(graph.distinct_edges()),
+        Err(Diagnostic { span, message }) => Err(EdgeListError { span, message }),
+    }
 }
 
-/// Returns the byte range of the edge at `index` in the result of [`parse_edge_list`].
-pub(super) fn edge_position(text: &str, index: usize) -> Option<Range<usize>> {
-    Some(parse_edges(text).ok()?.into_iter().nth(index)?.span)
-}
-
-/// Parses all edges. If both directions of an edge appear, keeps only the first.
-fn parse_edges(text: &str) -> Result<Vec<Edge>, EdgeListError> {
-    let is_dot = dot::is_dot(text);
-    let parsed = if is_dot {
-        dot::parse_edges(text)?
+/// Recognises the format by the content.
+pub(super) fn parse_graph(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<Graph, Diagnostic> {
+    let graph = if gml::is_gml(text) {
+        gml::parse_graph(text, warnings)?
+    } else if dot::is_dot(text) {
+        Graph { edges: dot::parse_edges(text, warnings)?, ..Graph::default() }
+    } else if text.trim_start().starts_with(['<', '{', '[', '*', '%']) {
+        return Err(Diagnostic::new(0..0, "unknown format of a graph; write GML, DOT, or one edge per line, such as 0 1"));
     } else {
-        parse_rows(text)?.iter().map(|row| parse_edge(text, row)).collect::<Result<_, _>>()?
+        Graph { edges: parse_rows(text, warnings)?, ..Graph::default() }
     };
-    let mut edges = Vec::with_capacity(parsed.len());
+    if let Some(edge) = graph.edges.iter().find(|edge| edge.ends.0 == edge.ends.1) {
+        return Err(Diagnostic::new(edge.span.clone(), format!("node {} is linked to itself; remove this edge", edge.ends.0)));
+    }
+    if graph.edges.is_empty() {
+        return Err(Diagnostic::new(0..0, "the file has no edges; write one per line, such as 0 1"));
+    }
+    Ok(graph)
+}
+
+/// Parses one edge from each row, after an optional header.
+fn parse_rows(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vec<Edge>, Diagnostic> {
+    let mut edges = Vec::new();
     let mut offset_by_edge = HashMap::default();
-    for edge in parsed {
-        let (a, b) = edge.ends;
-        let error = |message| Err(EdgeListError { span: edge.span.clone(), message });
-        if a == b {
-            return error(format!("node {a} is linked to itself; remove this edge"));
-        }
-        match offset_by_edge.insert((a, b), edge.span.start) {
-            // Parallel edges are common in DOT, so ignore them instead of failing.
-            Some(_) if is_dot => {}
-            Some(earlier_offset) => {
-                let (line, _) = line_column(text.as_bytes(), earlier_offset);
-                return error(format!("duplicate edge, already on line {line}; remove one"));
+    let (mut is_first_row, mut index_columns) = (true, 0);
+    cells::for_each_row(text, Shape::Pairs, warnings, |row| {
+        let row = &row[..row.len().min(cells::trimmed(row).len().max(2))];
+        if std::mem::take(&mut is_first_row) {
+            let names = &row[cells::unnamed_columns(row)..];
+            if names.len() >= 2 && names.iter().all(|cell| cell.text.starts_with(char::is_alphabetic)) {
+                index_columns = row.len() - names.len();
+                return Ok(());
             }
-            None if offset_by_edge.contains_key(&(b, a)) => {}
-            None => edges.push(edge),
         }
-    }
-    if edges.is_empty() {
-        let message = "the file has no edges; write one per line, such as 0 1".to_string();
-        return Err(EdgeListError { span: 0..0, message });
-    }
+        let edge = parse_edge(text, &row[index_columns.min(row.len() - 1)..])?;
+        if let Some(earlier_offset) = offset_by_edge.insert(edge.ends, edge.span.start) {
+            let (line, _) = line_column(text.as_bytes(), earlier_offset);
+            return Err(Diagnostic::new(edge.span, format!("duplicate edge, already on line {line}; remove one")));
+        }
+        edges.push(edge);
+        Ok(())
+    })?;
     Ok(edges)
 }
 
-/// Splits the file into rows, dropping an optional header row and trailing empty cells.
-fn parse_rows(text: &str) -> Result<Vec<Vec<Cell<'_>>>, EdgeListError> {
-    let separator = |line: &str| [';', ','].into_iter().find(|separator| line.contains(*separator));
-    let mut rows = cells::parse_rows(text, separator).map_err(|(span, message)| EdgeListError { span, message })?;
-    for row in &mut rows {
-        while row.len() > 2 && row.last().is_some_and(|cell| cell.text.is_empty()) {
-            row.pop();
-        }
-    }
-    let is_word = |cell: &Cell<'_>| cell.text.starts_with(char::is_alphabetic);
-    if rows.first().is_some_and(|header| header.len() >= 2 && header.iter().all(is_word)) {
-        rows.remove(0);
-    }
-    Ok(rows)
-}
-
-fn parse_edge(text: &str, row: &[Cell<'_>]) -> Result<Edge, EdgeListError> {
-    let span = row[0].span.start..row[row.len() - 1].span.end;
-    let parse = |cell: &Cell<'_>| parse_node(cell.text).map_err(|message| EdgeListError { span: cell.span.clone(), message });
+fn parse_edge(text: &str, row: &[Cell<'_>]) -> Result<Edge, Diagnostic> {
+    let whole_row = cells::joined(text, row);
     match row {
-        [a, b] => Ok(Edge { ends: (parse(a)?, parse(b)?), span }),
-        [_, _, third, ..] => {
-            let message = "unexpected third column; remove it. Latencies belong in the scenario, under [[network.links]]";
-            Err(EdgeListError { span: third.span.clone(), message: message.to_string() })
-        }
-        _ => {
-            let message = format!("invalid edge {}; write two nodes, such as 0 1 or 0,1", quoted(&text[span.clone()]));
-            Err(EdgeListError { span, message })
-        }
+        // networkx writes the attributes of each edge, even if there are none.
+        [a, b] | [a, b, Cell { text: "{}", .. }] => Ok(Edge { ends: (parse_node(a)?, parse_node(b)?), span: whole_row.span }),
+        [_, _, third, ..] => Err(third.diagnostic(
+            "unexpected third column; remove it. Latencies belong in the scenario, under [[network.links]], or in a GML file",
+        )),
+        _ => Err(whole_row.diagnostic(format!("invalid edge {}; write two nodes, such as 0 1 or 0,1", quoted(whole_row.text)))),
     }
 }
 
-fn parse_node(part: &str) -> Result<u32, String> {
+pub(super) fn parse_node(cell: &Cell<'_>) -> Result<u32, Diagnostic> {
     // pandas writes integers as floats (`3.0`) if the column has missing values.
-    let part = part.strip_suffix(".0").unwrap_or(part);
-    let has_only_digits = !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
-    match part.parse() {
-        Ok(node) if has_only_digits => Ok(node),
-        _ if has_only_digits => Err(format!("node number {part} is too large; the maximum is {}", u32::MAX)),
-        _ => Err(format!("invalid node {}; write a whole number from 0", quoted(part))),
+    let digits = cell.text.strip_suffix(".0").or(cell.text.strip_suffix(",0")).unwrap_or(cell.text);
+    if !numbers::is_digits(digits) {
+        return Err(cell.diagnostic(format!("invalid node {}; write a whole number from 0", quoted(digits))));
     }
+    digits.parse().map_err(|_| cell.diagnostic(format!("node number {digits:.40} is too large; the maximum is {}", u32::MAX)))
 }
 
 #[cfg(test)]
@@ -139,13 +154,6 @@ mod tests {
         ] {
             assert_eq!(parse_edge_list(text), Ok(vec![(0, 1), (1, 2)]), "{text:?}");
         }
-    }
-
-    #[test]
-    fn edge_position_finds_edges_by_index() {
-        let text = "# two\n0 1\n\n  1,2 # the second";
-        let text_of_edge = |index| edge_position(text, index).map(|span| &text[span]);
-        assert_eq!((text_of_edge(0), text_of_edge(1), text_of_edge(2)), (Some("0 1"), Some("1,2"), None));
     }
 
     #[test]

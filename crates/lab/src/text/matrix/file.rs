@@ -1,0 +1,249 @@
+//! Reads the file of a latency matrix. Its first row and first column may name the regions. Its corner, such as `rtt ms`, or the
+//! scenario's `figures` key states the kind and unit of the values. An empty cell or `-` marks a missing value.
+
+use super::NO_VALUE;
+use crate::plan::Region;
+use crate::text::cells::numbers::{self, NumberFormat, time_unit, words};
+use crate::text::cells::{self, Cell, Diagnostic, SPACES, Shape, trimmed};
+use crate::text::regions::{REGIONS_MAX, is_region_per_node, normalize_region_name};
+use crate::units::quoted;
+use quorate_engine::time::Nanos;
+
+/// The kind and unit of the values.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct ValueFormat {
+    /// Whether the values are round-trip times. Each direction takes half.
+    is_round_trip: bool,
+    unit: &'static str,
+}
+
+/// The content of a matrix file.
+pub(super) struct Measurements {
+    pub(super) regions: Vec<String>,
+    /// One-way latencies, indexed as `[sender][receiver]`.
+    pub(super) one_way: Vec<Vec<Option<Nanos>>>,
+}
+
+type Row<'a> = Vec<Cell<'a>>;
+
+/// `figures` is the format that the scenario states, and `regions` are the scenario's regions.
+pub(super) fn parse_measurements(
+    text: &str,
+    figures: Option<ValueFormat>,
+    regions: &[Region],
+    warnings: &mut Vec<Diagnostic>,
+) -> Result<Measurements, Diagnostic> {
+    let (rows, separator) = read_rows(text, warnings)?;
+    let Some((first_row, other_rows)) = rows.split_first() else {
+        return Err(Diagnostic::new(0..0, "the file is empty; start with a header such as rtt ms, eu, us"));
+    };
+    let header = trimmed(first_row);
+    let (format, table) = match figures {
+        None => (parse_corner(&header[0])?, Table::with_row_labels(&header[1..], other_rows)?),
+        Some(format) => (format, Table::detect(&rows, format, regions.len())?),
+    };
+    let numbers = NumberFormat::detect(table.rows.iter().copied().flatten(), separator, warnings)?;
+    let parse_row = |row: &&[Cell<'_>]| row.iter().map(|cell| format.parse_value(cell, &numbers)).collect();
+    let one_way: Vec<_> = table.rows.iter().map(parse_row).collect::<Result<_, _>>()?;
+    let mut labels = table.labels;
+    match_punctuated_labels(&mut labels, regions);
+    let names_regions = regions.iter().all(|region| labels.iter().any(|label| region.matches(label)));
+    let is_by_position = is_region_per_node(regions) || numbers::is_counting(labels.iter().map(String::as_str));
+    if figures.is_some() && !names_regions && is_by_position {
+        if one_way.len() != regions.len() {
+            let message =
+                format!("expected {} rows, one for each region of the scenario, found {}", regions.len(), one_way.len());
+            return Err(Diagnostic::new(0..0, message));
+        }
+        labels = regions.iter().map(|region| region.name.clone()).collect();
+    }
+    Ok(Measurements { regions: labels, one_way })
+}
+
+fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Row<'a>>, Option<char>), Diagnostic> {
+    let mut rows: Vec<Row<'a>> = Vec::new();
+    let separator = cells::for_each_row(text, Shape::Grid, warnings, |row| {
+        // Labels add a row and a column.
+        if rows.len() > REGIONS_MAX || trimmed(row).len() > REGIONS_MAX + 1 {
+            return Err(row[0].diagnostic(format!("too many regions; keep at most {REGIONS_MAX} rows and columns of values")));
+        }
+        rows.push(row[..row.len().min(REGIONS_MAX + 1)].to_vec());
+        Ok(())
+    })?;
+    let margin = rows.iter().map(|row| cells::unnamed_columns(row)).min().unwrap_or(0);
+    // Without labels, an empty first column holds missing values.
+    if rows.last().is_some_and(|row| is_name(&row[margin])) {
+        rows.iter_mut().for_each(|row| drop(row.drain(..margin)));
+    }
+    // If spaces separate the cells, they also split `rtt ms`.
+    if let Some(header) = rows.first_mut().filter(|header| separator == Some(SPACES) && header.len() > 2) {
+        let corner = cells::joined(text, &header[..2]);
+        if ValueFormat::parse(header[0].text).is_err() && ValueFormat::parse(corner.text).is_ok() {
+            header.splice(..2, [corner]);
+        }
+    }
+    Ok((rows, separator))
+}
+
+fn parse_corner(corner: &Cell<'_>) -> Result<ValueFormat, Diagnostic> {
+    if corner.text.is_empty() {
+        let message = "the kind and unit of the values are missing; write \"rtt ms\" or \"one-way ms\" into this empty cell, or \
+                       add figures = \"rtt ms\" to the scenario";
+        return Err(corner.diagnostic(message));
+    }
+    let has_no_header = numbers::starts_with_digit(corner.text);
+    let alternative = if has_no_header { ", or add figures = \"rtt ms\" to the scenario if the file has no header" } else { "" };
+    ValueFormat::parse(corner.text).map_err(|message| corner.diagnostic(message + alternative))
+}
+
+fn is_name(cell: &Cell<'_>) -> bool {
+    let (number, unit) = numbers::split_unit(cell.text);
+    let is_value = numbers::starts_with_digit(number) && (unit.is_empty() || time_unit(unit).is_some());
+    cell.text.contains(char::is_alphabetic) && !is_value && !["nan", "na", "n/a"].contains(&&*cell.text.to_lowercase())
+}
+
+/// A square of values, with the rows in the order of the columns.
+struct Table<'r, 'a> {
+    /// The normalised names of the columns. Empty if the file has only values.
+    labels: Vec<String>,
+    rows: Vec<&'r [Cell<'a>]>,
+}
+
+impl<'r, 'a> Table<'r, 'a> {
+    /// Finds out which labels a file has whose format the scenario states.
+    fn detect(rows: &'r [Row<'a>], format: ValueFormat, region_count: usize) -> Result<Table<'r, 'a>, Diagnostic> {
+        let (header, body) = (trimmed(&rows[0]), &rows[1..]);
+        let (corner, names) = (&header[0], &header[1..]);
+        let is_counting = |cells: &[Cell<'_>]| numbers::is_counting(cells.iter().map(|cell| cell.text));
+        let has_names = !names.is_empty() && names.iter().all(is_name);
+        // A row of numbers is a header only if the file has one row more than the scenario has regions.
+        let has_extra_row = body.len() == region_count;
+        let has_numbered_rows = || body.iter().map(|row| row[0].text).eq(names.iter().map(|cell| cell.text));
+        if header.len() == body.len() && (has_names && is_name(corner) || has_extra_row && is_counting(header)) {
+            // R writes no corner, and pandas writes no first column with `index=False`.
+            return match is_name(&body[0][0]) {
+                true => Table::with_row_labels(header, body),
+                false => Table::in_order(parse_labels(header)?, body, 0),
+            };
+        }
+        let has_corner = is_name(corner) || corner.text.is_empty() && has_extra_row;
+        if has_names || has_corner && is_counting(names) && has_numbered_rows() {
+            format.check_corner(corner)?;
+            return Table::with_row_labels(names, body);
+        }
+        match rows.iter().all(|row| is_name(&row[0])) {
+            true => Table::in_order(parse_labels(rows.iter().map(|row| &row[0]))?, rows, 1),
+            false => Table::in_order(Vec::new(), rows, 0),
+        }
+    }
+
+    /// Takes the rows as they come. Their values begin at the column `first`.
+    fn in_order(labels: Vec<String>, rows: &'r [Row<'a>], first: usize) -> Result<Table<'r, 'a>, Diagnostic> {
+        let rows = rows.iter().map(|row| values(row, first, rows.len(), "as many as there are rows"));
+        Ok(Table { labels, rows: rows.collect::<Result<_, _>>()? })
+    }
+
+    /// Orders the rows by the labels in their first cells.
+    fn with_row_labels(header: &[Cell<'a>], rows: &'r [Row<'a>]) -> Result<Table<'r, 'a>, Diagnostic> {
+        let labels = parse_labels(header)?;
+        let mut ordered = vec![None; labels.len()];
+        for row in rows {
+            let (name, label) = (&row[0], normalize_region_name(row[0].text));
+            let Some(index) = labels.iter().position(|other| *other == label) else {
+                return Err(name.diagnostic(format!(
+                    "unknown region {}; the header lists {}",
+                    quoted(name.text),
+                    labels.join(", ")
+                )));
+            };
+            if ordered[index].replace(values(row, 1, labels.len(), "one for each region in the header")?).is_some() {
+                return Err(name.diagnostic(format!("duplicate row {}; remove one", quoted(name.text))));
+            }
+        }
+        if let Some(missing_row) = ordered.iter().position(Option::is_none) {
+            let message = format!("missing row {}; add it, with empty cells for unknown values", quoted(&labels[missing_row]));
+            return Err(Diagnostic::new(0..0, message));
+        }
+        Ok(Table { labels, rows: ordered.into_iter().flatten().collect() })
+    }
+}
+
+/// Returns the `count` cells from the column `first` on. Fails if the row has fewer, or more that are not empty.
+fn values<'r, 'a>(row: &'r [Cell<'a>], first: usize, count: usize, reason: &str) -> Result<&'r [Cell<'a>], Diagnostic> {
+    let found = row.len().min(trimmed(row).len().max(first + count)) - first;
+    if found != count {
+        return Err(row[0].diagnostic(format!("expected {count} values, {reason}, found {found}")));
+    }
+    Ok(&row[first..first + count])
+}
+
+fn parse_labels<'c, 'a: 'c>(cells: impl IntoIterator<Item = &'c Cell<'a>>) -> Result<Vec<String>, Diagnostic> {
+    let mut labels: Vec<String> = Vec::new();
+    for cell in cells {
+        let name = normalize_region_name(cell.text);
+        if labels.contains(&name) {
+            return Err(cell.diagnostic(format!("duplicate region {}; remove one", quoted(cell.text))));
+        }
+        labels.push(name);
+    }
+    Ok(labels)
+}
+
+/// Renames a label such as `n.-california` to the scenario's `n-california`, because a scenario cannot write the punctuation.
+fn match_punctuated_labels(labels: &mut [String], regions: &[Region]) {
+    for index in 0..labels.len() {
+        let plain = words(&labels[index]).collect::<Vec<_>>().join("-");
+        let is_missing = |region: &Region| region.matches(&plain) && !labels.iter().any(|label| region.matches(label));
+        if !labels[index].contains('/') && regions.iter().any(is_missing) {
+            labels[index] = plain;
+        }
+    }
+}
+
+impl ValueFormat {
+    /// Parses a text such as `rtt ms` or `One-way latency (µs)`.
+    pub(super) fn parse(text: &str) -> Result<ValueFormat, String> {
+        let lowercase = text.to_lowercase();
+        let words: Vec<&str> =
+            words(&lowercase).filter(|word| !["in", "latency", "delay", "time"].contains(word)).take(4).collect();
+        let format = |is_round_trip, unit| Some(ValueFormat { is_round_trip, unit: time_unit(unit)? });
+        let format = match words[..] {
+            ["rtt", unit] | ["round", "trip", unit] => format(true, unit),
+            ["one", "way", unit] => format(false, unit),
+            _ => None,
+        };
+        format.ok_or_else(|| {
+            format!("cannot read {} as the kind and unit of the values; write \"rtt ms\" or \"one-way ms\"", quoted(text))
+        })
+    }
+
+    /// Fails if the corner of the file names another kind or unit than the scenario.
+    fn check_corner(self, corner: &Cell<'_>) -> Result<(), Diagnostic> {
+        let contradicts = |word: &str| match word {
+            "rtt" | "trip" => !self.is_round_trip,
+            "way" | "oneway" => self.is_round_trip,
+            "m" | "min" | "minutes" => true,
+            _ => time_unit(word).is_some_and(|unit| unit != self.unit),
+        };
+        if !words(&corner.text.to_lowercase()).any(contradicts) {
+            return Ok(());
+        }
+        let (kind, unit) = (if self.is_round_trip { "rtt" } else { "one-way" }, self.unit);
+        Err(corner.diagnostic(format!("{} contradicts figures = \"{kind} {unit}\"; correct one of them", quoted(corner.text))))
+    }
+
+    /// Returns the one-way latency, or `None` for a missing value. The cell may state its own unit, as in `0.9 ms`.
+    fn parse_value(self, cell: &Cell<'_>, format: &NumberFormat) -> Result<Option<Nanos>, Diagnostic> {
+        if ["", NO_VALUE, "–", "—"].contains(&cell.text) {
+            return Ok(None);
+        }
+        match numbers::parse_duration_in(&format.normalize(cell.text), Some(self.unit)) {
+            Some(Ok(nanos)) => Ok(Some(if self.is_round_trip { nanos / 2 } else { nanos })),
+            _ => Err(cell.diagnostic(format!(
+                "expected a number in {}, found {}; leave the cell empty if there is no value",
+                self.unit,
+                quoted(cell.text)
+            ))),
+        }
+    }
+}
