@@ -105,6 +105,7 @@ fn samples_are_read_as_tools_write_them() {
         ",latency_ms\n0,12.5\n1,1072.0\n",
         "\"\",\"latency_ms\"\n\"1\",12.5\n\"2\",1072\n",
         "12.5 ms\n1.072 s\n",
+        "#I/O times\nlatency (run 1 in ms)\n12.5\n1072\n",
         "########\n# Measured in May\n########\n\"# by us, twice\"\nms\n12.5 ### fast\n1072\n",
     ] {
         assert_samples(data, &["12.5ms", "1.072s"], "");
@@ -155,6 +156,8 @@ fn a_matrix_has_any_labels() {
     }
     let nodes = "[network.matrix]\nfile = \"data\"\nfigures = \"one-way ms\"\n";
     assert_reads(nodes, ",c,a,b\na,4,5,6\nb,7,8,9\nc,1,2,3\n", "/matrix/one-way/1", &json!(["4ms", "5ms", "6ms"]), "");
+    assert_refused(nodes, ",0,1\n0,0,9\n1,9,0\n", "expected 3 rows, one for each region of the scenario, found 2");
+    assert_reads(nodes, ",1,2\n1,,1\n2,1,\n", "/matrix/one-way/0", &json!(["-", "1ms", "2ms"]), "");
     assert_refused(FIGURES, "rtt us,eu,sao-paulo\neu,1,2\nsao-paulo,2,1\n", "\"rtt us\" contradicts figures = \"rtt ms\"");
     assert_refused(MATRIX, ",eu,sao-paulo\neu,1,2\nsao-paulo,2,1\n", "or add figures = \"rtt ms\" to the scenario");
     assert_refused(MATRIX, "rtt ms,eu,東京\neu,1,2\n東京,2,1\n", "if it is \"東京\", rename that in the matrix");

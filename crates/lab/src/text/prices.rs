@@ -160,7 +160,8 @@ impl Header {
         let mut previous = "";
         for word in words(price.text).chain(price.text.matches('¢')) {
             let lowercase = word.to_lowercase();
-            let is_multiple = previous.eq_ignore_ascii_case("per") && numbers::starts_with_digit(word) && word != "1";
+            let is_divisor = previous.eq_ignore_ascii_case("per") || price.text.contains('/');
+            let is_multiple = is_divisor && (word.starts_with("10") || numbers::starts_with_digit(word) && word.ends_with('B'));
             if FOREIGN_WORDS.contains(&&*lowercase) || is_multiple {
                 return cannot_convert();
             } else if let Some(units) = units_per_dollar(word) {

@@ -69,7 +69,9 @@ fn parse_header_unit(header: &str) -> Result<&'static str, String> {
         _ if last_word.eq_ignore_ascii_case("m") => return ambiguous(),
         _ if last_word.eq_ignore_ascii_case("h") => Some("h"),
         // In `rtt ms eu-us`, the last word is a region.
-        Some("us") if words.clone().any(|word| time_unit(word).is_some_and(|unit| unit != "us")) => return ambiguous(),
+        Some("us") if header.ends_with("us") && words.clone().any(|word| matches!(time_unit(word), Some("ns" | "ms"))) => {
+            return ambiguous();
+        }
         // A first line such as `<1 ms` is a sample.
         _ if words.clone().next().is_some() && words.clone().all(numbers::is_digits) => None,
         unit => unit,
@@ -88,11 +90,15 @@ fn parse_header_unit(header: &str) -> Result<&'static str, String> {
 
 /// Whether the word before the unit makes it a multiple or a rate, as in `rtt (0.1 ms)`, `x1000 ns` or `requests per s`.
 fn is_scaled(header: &str, word: &str) -> bool {
-    let brackets = header.rsplit_once(['(', '[']).map_or("", |(_, inside)| inside);
-    let is_factor = ["10", "100", "1000"].contains(&word.trim_start_matches('x')) && brackets.is_empty() && !header.contains('_');
-    is_factor
-        || words(brackets).nth_back(1).is_some_and(|word| numbers::starts_with_digit(word.trim_start_matches('x')))
-        || ["per", "ops", "req", "requests"].contains(&&*word.to_lowercase()) && header.contains(['/', ' '])
+    let is_multiple = match header.rsplit_once(['(', '[']) {
+        Some((_, inside)) => {
+            let mut factor = words(inside).rev().skip(1).peekable();
+            factor.peek().is_some() && factor.all(|word| numbers::is_digits(word.trim_start_matches('x')))
+        }
+        None => ["10", "100", "1000"].contains(&word.trim_start_matches('x')) && !header.contains('_'),
+    };
+    let is_rate = word == "per" || ["ops", "req", "requests"].contains(&&*word.to_lowercase()) && header.contains('/');
+    is_multiple || is_rate
 }
 
 /// Parses one sample. `unit` is the unit from the header, if the file has one.

@@ -22,7 +22,7 @@ impl Comments {
         let (word, rest) =
             comment.split_at(comment.find(|c: char| c.is_whitespace() || SEPARATORS.contains(&c)).unwrap_or(comment.len()));
         let diagnostic = |message: String| Diagnostic::new(line_start + start..line_start + start + word.len(), message);
-        if is_error_value(word) {
+        if is_error_value(word, rest) {
             return Err(diagnostic(format!("{word} is a spreadsheet error; replace it with a value, or remove the row")));
         }
         let is_whole_line = content.trim().trim_start_matches('"').is_empty();
@@ -64,13 +64,17 @@ fn comment_start(line: &str) -> Option<usize> {
     })
 }
 
-/// Recognises the error values of spreadsheets, in any language: `#DIV/0!`, `#NAME?`, `#N/A`, `#N/D`, `#NV`.
-fn is_error_value(word: &str) -> bool {
+/// Recognises the error values of spreadsheets, in any language: `#DIV/0!`, `#NAME?`, `#N/A`, `#N/D`, `#NV`. `rest` follows the word,
+/// and distinguishes a comment such as `#I/O times`.
+fn is_error_value(word: &str, rest: &str) -> bool {
     if !(3..=40).contains(&word.len()) || word.contains(char::is_lowercase) {
         return false;
     }
     let is_initials = word[1..].split_once('/').is_some_and(|(first, second)| {
         [first, second].iter().all(|part| part.chars().count() == 1 && part.starts_with(char::is_alphabetic))
     });
-    word.ends_with(['!', '?']) || is_initials || ["#NV", "#NA", "#GETTING_DATA"].contains(&word)
+    let is_whole_cell = rest.trim().is_empty() || rest.starts_with(SEPARATORS);
+    word.ends_with(['!', '?'])
+        || ["#N/A", "#NV"].contains(&word)
+        || is_whole_cell && (is_initials || ["#NA", "#GETTING_DATA"].contains(&word))
 }

@@ -116,7 +116,7 @@ impl<'r, 'a> Table<'r, 'a> {
         let (corner, names) = (&header[0], &header[1..]);
         let is_counting = |cells: &[Cell<'_>]| numbers::is_counting(cells.iter().map(|cell| cell.text));
         let has_names = !names.is_empty() && names.iter().all(is_name);
-        // A row of numbers is a header only if the file has one row more than the scenario has regions.
+        // A row of numbers is a header only if more than its content speaks for that.
         let has_extra_row = body.len() == region_count;
         let has_numbered_rows = || body.iter().map(|row| row[0].text).eq(names.iter().map(|cell| cell.text));
         if header.len() == body.len() && (has_names && is_name(corner) || has_extra_row && is_counting(header)) {
@@ -126,7 +126,8 @@ impl<'r, 'a> Table<'r, 'a> {
                 false => Table::in_order(parse_labels(header)?, body, 0),
             };
         }
-        let has_corner = is_name(corner) || corner.text.is_empty() && has_extra_row;
+        let has_filled_diagonal = body.first().and_then(|row| row.get(1)).is_some_and(|cell| !cell.text.is_empty());
+        let has_corner = is_name(corner) || corner.text.is_empty() && (has_extra_row || has_filled_diagonal);
         if has_names || has_corner && is_counting(names) && has_numbered_rows() {
             format.check_corner(corner)?;
             return Table::with_row_labels(names, body);

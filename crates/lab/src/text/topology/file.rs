@@ -18,18 +18,17 @@ pub(super) fn parse_topology_file(
 ) -> Result<(Topology, Vec<LinkEntry>), Diagnostic> {
     let mut graph = parse_graph(text, warnings)?;
     for edge in &mut graph.edges {
-        let below_first = format_args!("this node number is below first = {first}; write a lower \"first\"");
+        let below_first = || format!("this node number is below first = {first}; write a lower \"first\"");
         let ends = edge.ends.0.checked_sub(first).zip(edge.ends.1.checked_sub(first));
-        edge.ends = ends.ok_or_else(|| Diagnostic::new(edge.span.clone(), below_first.to_string()))?;
+        edge.ends = ends.ok_or_else(|| Diagnostic::new(edge.span.clone(), below_first()))?;
     }
-    let links = graph.distinct_edges();
     if let Some(edge) = graph.edges.iter().find(|edge| edge.ends.0.max(edge.ends.1) >= node_count) {
         let node = if edge.ends.0 >= node_count { edge.ends.0 } else { edge.ends.1 };
         let hint = if first > 0 {
             format!("; the file calls this node {}", u64::from(node) + u64::from(first))
-        } else if edge.ends == links[0] && starts_with_node_and_edge_counts(&links) {
+        } else if *edge == graph.edges[0] && starts_with_node_and_edge_counts(&graph.distinct_edges()) {
             "; this line seems to contain the node and edge counts: remove it".to_string()
-        } else if links.iter().all(|&(a, b)| a.min(b) > 0) {
+        } else if graph.edges.iter().all(|edge| edge.ends.0.min(edge.ends.1) > 0) {
             "; if the file numbers nodes from 1, add first = 1 to the scenario".to_string()
         } else {
             String::new()
@@ -37,7 +36,7 @@ pub(super) fn parse_topology_file(
         let invalid = InvalidTopology::UnknownNode { index: 0, node, nodes: node_count };
         return Err(Diagnostic::new(edge.span.clone(), format!("{invalid}{hint}")));
     }
-    Ok((Topology::Edges(links.into()), link_entries(&graph, node_count, warnings)?))
+    Ok((Topology::Edges(graph.distinct_edges().into()), link_entries(&graph, node_count, warnings)?))
 }
 
 /// Returns one entry for each edge with a latency or loss, or a single entry if all edges are alike. A direction that a directed
