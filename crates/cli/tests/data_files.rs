@@ -122,6 +122,8 @@ fn doubtful_samples_cause_a_warning_or_an_error() {
         &["12ms"],
         "this sample is empty, and is skipped; write a value, or remove the row (and 1",
     );
+    assert_samples("ms\n12\n\n14\n\n", &["12ms", "14ms"], "data:3:1: warning: this sample is empty");
+    assert_samples("ms\n12\n\n# later\n14\n\n", &["12ms", "14ms"], "");
     assert_samples("us\n850\n1.250\n", &["1.25us", "850us"], "\"1.250\" is ambiguous");
     assert_samples("ms\n0,12\n1,14\n2,13\n", &["120us", "1.14ms", "2.13ms"], "if the file has two columns");
     for (data, message) in [
@@ -205,6 +207,7 @@ fn graphs_are_read_as_tools_write_them() {
         (",source,target\n0,0,1\n1,1,2\n", ""),
         ("0 1 {}\n1 2 {}\n", ""),
         ("\t0\t\t1\n1,2\t\n", ""),
+        ("0.000000000000000000e+00 1.000000000000000000e+00\n1.000e+00 0.2e+01\n", ""),
         (networkx, ""),
         ("Creator \"x\"\ngraph[edge[source 0 target 1 weight 2]edge[source 1 target 2]]", "warning: ignored \"weight\""),
         ("graph [ edge [ source 0 target 0 ] edge [ source 0 target 1 ] edge [ source 1 target 2 ] ]", "to itself is skipped"),
@@ -214,6 +217,7 @@ fn graphs_are_read_as_tools_write_them() {
         assert_reads(GRAPH, data, "/topology/edge-list/edges", &json!([[0, 1], [1, 2]]), warning);
     }
     for (data, message) in [
+        ("0;1.000\n", "invalid node \"1.000\""),
         ("0,1\n####,2\n", "\"####\" is not a value"),
         ("0 1 {'weight': 1, 'a': 2}\n", "unexpected third column"),
         ("<?xml version=\"1.0\"?>\n<graphml>", "write GML, DOT, or one edge per line"),
@@ -294,6 +298,7 @@ fn files_past_a_limit_are_refused_at_the_limit() {
         (SAMPLES, "1ms\n".repeat(100_001) + "#N/A", "data:100001:1: error: network.latency.empirical.file: too many samples"),
         (SAMPLES, ",".repeat(20_000), "too many cells in this row; write at most 16384"),
         (FIGURES, "1,1\n".repeat(502) + "#N/A", "data:502:1: error: network.matrix.file: too many regions"),
+        (GRAPH, "1".repeat((1 << 20) + 1), "this line is longer than the limit of 1 MiB"),
         (FIGURES, numbers(0..502), "too many regions"),
         (GRAPH, format!("graph {{ {{{}}} -- {{{}}} }}", numbers(0..5_000), numbers(5_000..10_000)), "too many edges"),
         (SESSION, format!("{{\"endContent\":\"\",\"txns\":[{}0]}}", "0,".repeat(1_000_000)), "too many transactions: 1000001"),

@@ -70,6 +70,9 @@ pub(super) const SPACES: char = ' ';
 /// Maximum number of cells in a row: the width of a sheet in Excel.
 const CELLS_MAX: usize = 1 << 14;
 
+/// Maximum length of a line: 1 MiB.
+const LINE_BYTES_MAX: usize = 1 << 20;
+
 /// Calls `visit` for each row that is neither blank nor a comment, and stops at the first error. Holds one row at a time.
 /// Returns the separator of the first row, or `None` if that row has a single cell.
 pub(super) fn for_each_row<'a>(
@@ -86,7 +89,14 @@ pub(super) fn for_each_row<'a>(
         rest = rest.trim_start_matches(|c| c != '\n');
     }
     for line in rest.lines().filter(|line| !line.is_empty()) {
-        let content = comments.strip(line, offset_in(text, line), is_first_row)?;
+        let start = offset_in(text, line);
+        if line.len() > LINE_BYTES_MAX {
+            return Err(Diagnostic::new(
+                start..start,
+                "this line is longer than the limit of 1 MiB; write each row on a line of its own",
+            ));
+        }
+        let content = comments.strip(line, start, is_first_row)?;
         if content.trim().is_empty() {
             continue;
         }

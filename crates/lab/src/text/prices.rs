@@ -92,6 +92,9 @@ fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Heade
         rows.push(tier.clone());
         Ok(())
     })?;
+    if let Some(class) = header.iter().flatten().skip(1).find(|cell| cell.text.eq_ignore_ascii_case("traffic")) {
+        return Err(class.diagnostic("the traffic class must be the first column; write traffic, from, dollars per GB"));
+    }
     let header = match header.as_deref() {
         // If spaces separate the cells, they also split `dollars per GB`.
         Some([_, from, price @ ..]) if !price.is_empty() => Header::parse(from, &cells::joined(text, price), warnings)?,

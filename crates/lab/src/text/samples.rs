@@ -8,15 +8,23 @@ use crate::units::{self, quoted};
 use quorate_engine::latency::Distribution;
 use quorate_engine::time::Nanos;
 
+const EMPTY_SAMPLE: &str = "this sample is empty, and is skipped; write a value, or remove the row";
+
 pub(super) fn parse_samples(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vec<Nanos>, Diagnostic> {
     let (mut unit, mut index_columns) = (None, 0);
     let mut samples: Vec<Cell<'_>> = Vec::new();
     let mut missing = Repeated::default();
+    let mut previous_end = 0;
     let separator = cells::for_each_row(text, Shape::Column, warnings, |row| {
+        // A spreadsheet writes an empty cell of a single column as an empty line.
+        let gap = std::mem::replace(&mut previous_end, row[row.len() - 1].span.end)..row[0].span.start;
+        if let Some(offset) = empty_line(&text[gap.clone()]).filter(|_| unit.is_some()) {
+            missing.add(|| Diagnostic::new(gap.start + offset..gap.start + offset, EMPTY_SAMPLE));
+        }
         let values = if row.len() > index_columns { &row[index_columns..] } else { row };
         let mut filled_cells = values.iter().filter(|cell| !cell.text.is_empty());
         let Some(cell) = filled_cells.next() else {
-            missing.add(|| values[0].diagnostic("this sample is empty, and is skipped; write a value, or remove the row"));
+            missing.add(|| values[0].diagnostic(EMPTY_SAMPLE));
             return Ok(());
         };
         if let Some(second) = filled_cells.next() {
@@ -44,6 +52,12 @@ pub(super) fn parse_samples(text: &str, warnings: &mut Vec<Diagnostic>) -> Resul
     let format = NumberFormat::detect(samples.iter(), separator, warnings)?;
     let parse = |cell: &Cell<'_>| parse_sample(cell.text, unit, &format).map_err(|message| cell.diagnostic(message));
     samples.iter().map(parse).collect()
+}
+
+/// Finds an empty line in the text between two rows. One that stands beside a comment is only layout.
+fn empty_line(gap: &str) -> Option<usize> {
+    let (first, last) = (gap.find('\n')?, gap.rfind('\n')?);
+    (first < last && !gap[first..].contains('#')).then_some(first + 1)
 }
 
 fn starts_like_number(line: &str) -> bool {

@@ -130,10 +130,15 @@ fn parse_edge(text: &str, row: &[Cell<'_>]) -> Result<Edge, Diagnostic> {
 }
 
 pub(super) fn parse_node(cell: &Cell<'_>) -> Result<u32, Diagnostic> {
-    // pandas writes integers as floats (`3.0`) if the column has missing values.
-    let digits = cell.text.strip_suffix(".0").or(cell.text.strip_suffix(",0")).unwrap_or(cell.text);
-    if !numbers::is_digits(digits) {
-        return Err(cell.diagnostic(format!("invalid node {}; write a whole number from 0", quoted(digits))));
+    if let Some(node) = cell.text.parse().ok().filter(|_| numbers::starts_with_digit(cell.text)) {
+        return Ok(node);
+    }
+    // pandas and numpy write whole numbers as floats: `3.0`, `3.000000000000000000e+00`. But `3.000` may be three thousand.
+    let decimal = numbers::expand_exponent(&cell.text.replace(',', ".")).unwrap_or_default();
+    let (digits, fraction) = decimal.split_once('.').unwrap_or((&decimal, ""));
+    let is_whole = fraction.bytes().all(|byte| byte == b'0') && (fraction.len() != 3 || cell.text.contains(['e', 'E']));
+    if !numbers::is_digits(digits) || !is_whole {
+        return Err(cell.diagnostic(format!("invalid node {}; write a whole number from 0", quoted(cell.text))));
     }
     digits.parse().map_err(|_| cell.diagnostic(format!("node number {digits:.40} is too large; the maximum is {}", u32::MAX)))
 }
