@@ -16,6 +16,7 @@ pub mod commit;
 mod convergence;
 pub mod counter;
 pub mod counter_bounds;
+pub mod decode;
 pub mod describe;
 pub mod durable;
 pub mod echo;

@@ -3,6 +3,7 @@
 use super::events::{EventReader, Guess, Layout, NoLayout};
 use super::read::{LINE_MAX, Malformed, ReadError, Reader};
 use super::{History, Model, Recording};
+use crate::decode::Decoder;
 
 /// Detects the format of a history from its first bytes and delegates to the parser for that format.
 pub struct HistoryReader {
@@ -12,7 +13,8 @@ pub struct HistoryReader {
     bytes_max: u64,
     /// Whether a file without content is an event log.
     expects_events: bool,
-    /// The bytes received but not yet parsed.
+    decoder: Decoder,
+    /// The text received but not yet parsed.
     pending: Vec<u8>,
     /// Parsing is not retried until this many bytes are pending.
     retry_threshold: usize,
@@ -25,8 +27,6 @@ enum FormatReader {
     Events(Box<EventReader>),
 }
 
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
-
 impl HistoryReader {
     /// Creates a reader that uses at most about `bytes_max` bytes of memory. `model` overrides the declared or guessed model.
     pub fn new(model: Option<Model>, bytes_max: u64) -> HistoryReader {
@@ -35,6 +35,7 @@ impl HistoryReader {
             init: None,
             bytes_max,
             expects_events: false,
+            decoder: Decoder::default(),
             pending: Vec::new(),
             retry_threshold: 0,
             reader: None,
@@ -63,9 +64,9 @@ impl HistoryReader {
         }
     }
 
-    /// Reads the next chunk of the file.
+    /// Reads the next chunk of the file, in any encoding that [`crate::decode`] knows.
     pub fn read(&mut self, chunk: &[u8]) -> Result<(), ReadError> {
-        self.pending.extend_from_slice(chunk);
+        self.decoder.push(chunk, &mut self.pending);
         if self.pending.len() < self.retry_threshold { Ok(()) } else { self.read_pending(false) }
     }
 
@@ -82,6 +83,7 @@ impl HistoryReader {
 
     /// Like [`HistoryReader::finish`], but also returns what else the file says, and accepts an event log without operations.
     pub fn finish_recording(mut self, is_late: &dyn Fn() -> bool) -> Result<Recording, ReadError> {
+        self.decoder.finish(&mut self.pending);
         self.read_pending(true)?;
         match self.reader.expect("the format is always known at the end of the input") {
             FormatReader::Quorate(reader) => reader.finish_recording().map_err(ReadError::Malformed),
@@ -92,9 +94,6 @@ impl HistoryReader {
     /// Reads as many pending bytes as possible.
     fn read_pending(&mut self, is_eof: bool) -> Result<(), ReadError> {
         if self.reader.is_none() {
-            if self.pending.starts_with(BYTE_ORDER_MARK) {
-                self.pending.drain(..BYTE_ORDER_MARK.len());
-            }
             self.reader = self.recognize(is_eof)?;
         }
         let length = match &mut self.reader {
