@@ -199,6 +199,21 @@ fn advice_reports_ties_and_prefers_a_mechanism_without_a_view_server() {
 }
 
 #[test]
+fn advice_names_the_trade_off_that_its_table_shows() {
+    let advice = |flags: &str| {
+        let output = run(&common::words(&format!("advise --liars yes --nodes 7 {flags}"))).success();
+        common::collapse_whitespace(output.split_once("Advice: ").unwrap().1)
+    };
+    // With n nodes, PBFT sends 2n(n-1) messages and HotStuff 8(n-1).
+    let trade_off = advice("--commutes no --fresh-reads yes");
+    assert_contains(&trade_off, &["PBFT. A change takes", "and 84 messages. \"HotStuff\" sends fewer messages, but is slower:"]);
+    assert!(trade_off.ends_with("and 48 messages."), "{trade_off}");
+    // These changes commute already, so advice to make them commute would be useless.
+    let refusal = advice("--commutes yes --fresh-reads no --offline-writes yes");
+    assert!(refusal.contains("tolerate a byzantine node") && !refusal.contains("commute"), "{refusal}");
+}
+
+#[test]
 fn advice_without_a_terminal_names_all_missing_flags() {
     common::check(
         &run(&["advise"]),

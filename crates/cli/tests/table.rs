@@ -306,11 +306,12 @@ fn a_museum_counts_the_seeds_until_a_bug_is_found() {
     }
     let text = run_table(&museum, &[]).stdout;
     assert!(
-        text.contains("\nbug     seeds  minimum  false alarms\n") && text.contains("\nmissed  never        2             0\n"),
+        text.contains("\nbug               seeds  minimum  false alarms\n")
+            && text.contains("\nmissed  not in 20 seeds        2             0\n"),
         "{text}"
     );
     let markdown = run_table(&museum, &["--format", "md"]).stdout;
-    assert!(markdown.contains("| missed | never | 2 | 0 |"), "{markdown}");
+    assert!(markdown.contains("| missed | not in 20 seeds | 2 | 0 |"), "{markdown}");
 }
 
 #[test]

@@ -46,6 +46,8 @@ struct Assessment<'a> {
     has_view_server: bool,
     time: f64,
     messages: f64,
+    /// The time and the messages as the table shows them.
+    costs: String,
 }
 
 pub(crate) fn advise(registry: &Registry, flags: &AdviseFlags) -> Result<Status, CliError> {
@@ -168,7 +170,9 @@ fn assess<'a>(requirements: &Requirements, report: &'a TableReport, comparison: 
         shortcomings.push("a change did not complete on this network".to_string());
     }
     let (time, messages) = costs.unwrap_or_default();
-    Assessment { name, shortcomings, gives_up, has_view_server: comparison.extra_nodes[row] > 0, time, messages }
+    let [time_text, messages_text] = [TIME, MESSAGES].map(|column| comparison.cell_text(report, row, column).unwrap_or_default());
+    let costs = format!("{time_text} and {messages_text} messages");
+    Assessment { name, shortcomings, gives_up, has_view_server: comparison.extra_nodes[row] > 0, time, messages, costs }
 }
 
 /// Returns the sufficient alternatives that tie for the lowest cost, preferring those without a single point of failure.
@@ -182,15 +186,27 @@ fn cheapest<'a>(assessments: &'a [Assessment<'a>]) -> Vec<&'a Assessment<'a>> {
     best
 }
 
-fn explain_choice(choice: &Assessment<'_>, tied: &[&Assessment<'_>]) -> String {
-    let mut text = format!("{}. It sends the fewest messages among the fastest suitable alternatives.", choice.name);
+/// Says what the choice costs, and which suitable alternative is faster or sends fewer messages.
+fn explain_choice(choice: &Assessment<'_>, tied: &[&Assessment<'_>], assessments: &[Assessment<'_>]) -> String {
+    let suitable = || assessments.iter().filter(|other| other.shortcomings.is_empty() && other.name != choice.name);
+    let untied = || suitable().filter(|other| tied.iter().all(|tied| tied.name != other.name));
+    let faster = untied().filter(|other| other.time < choice.time).min_by(|a, b| a.time.total_cmp(&b.time));
+    let leaner = untied().filter(|other| other.messages < choice.messages).min_by(|a, b| a.messages.total_cmp(&b.messages));
+    let mut text = format!("{}. A change takes {}.", choice.name, choice.costs);
+    text.extend(faster.map(|other| format!(" \"{}\" is slightly faster, but sends more messages: {}.", other.name, other.costs)));
+    text.extend(leaner.map(|other| format!(" \"{}\" sends fewer messages, but is slower: {}.", other.name, other.costs)));
     for other in tied {
         let drawback = if other.has_view_server && !choice.has_view_server {
             ", but its view server is a single point of failure"
         } else {
             ""
         };
-        text += &format!(" \"{}\" costs the same{drawback}.", other.name);
+        text += &format!(" \"{}\" costs about the same, {}{drawback}.", other.name, other.costs);
+    }
+    if suitable().next().is_none() {
+        text += " No other alternative is suitable.";
+    } else if faster.is_none() && leaner.is_none() && untied().next().is_some() {
+        text += " No other suitable alternative is faster or sends fewer messages.";
     }
     text
 }
@@ -226,11 +242,16 @@ fn to_text(
     );
     text.push('\n');
     let advice = match best.split_first() {
-        Some((choice, tied)) => explain_choice(choice, tied),
+        Some((choice, tied)) => explain_choice(choice, tied, assessments),
         None if requirements.liars && requirements.nodes < 4 => {
             "none is suitable. Tolerating one byzantine node requires four nodes.".to_string()
         }
-        None if requirements.offline_writes => {
+        None if requirements.liars && requirements.offline_writes => {
+            "none is suitable. The alternatives that tolerate a byzantine node need more than two thirds of the nodes for a \
+            change, so both sides of a partition cannot accept changes. Let changes wait during a partition."
+                .to_string()
+        }
+        None if requirements.offline_writes && (requirements.fresh_reads || !requirements.commutes) => {
             "none is suitable. The two sides of a partition cannot both accept changes and agree on their order. \
             Make the changes commute and allow stale reads, or let the minority wait."
                 .to_string()

@@ -1,7 +1,7 @@
 //! Formats a comparison (a table of protocols against quantities) as text, Markdown or HTML, and adds its claims to the JSON.
 
 use super::claims::ClaimVerdict;
-use super::grid::TextColumn;
+use super::grid::{TextColumn, format_cell};
 use super::{ComparisonReport, QuantityReport};
 use crate::report::escape::{markdown, one_line};
 use crate::report::html::escape_markup;
@@ -49,6 +49,12 @@ impl ComparisonReport {
             text += &format_columns(&columns);
         }
         text
+    }
+
+    /// Formats one cell as [`ComparisonReport::matrix_text`] does. Returns `None` if there is no such cell.
+    pub fn cell_text(&self, report: &TableReport, row: usize, column: &str) -> Option<String> {
+        let column = report.columns.iter().position(|name| name == column)?;
+        Some(format_cell(report.rows.get(row)?.cells.get(column)?, self.quantities.get(column)?.kind))
     }
 
     pub(in crate::table) fn to_markdown(&self, report: &TableReport) -> String {

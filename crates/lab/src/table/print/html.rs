@@ -1,6 +1,6 @@
 //! Formats a table's report as HTML: one `<tr>` per cell, grouped by the cell's row, followed by the notes.
 
-use super::{CellText, verdict_name};
+use super::{CellText, museum, verdict_name};
 use crate::report::html::escape_markup;
 use crate::table::TableReport;
 
@@ -21,6 +21,7 @@ impl TableReport {
                 let name =
                     if index == 0 { format!("<th scope=\"rowgroup\" rowspan=\"{span}\">{name}</th>") } else { String::new() };
                 let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
+                let measured = if self.is_museum && cell.provenance.is_some() { museum::cell_text(cell) } else { measured };
                 let cells = [column, &claimed, &closed_form, &measured, &interval]
                     .map(|text: &str| format!("<td>{}</td>", escape_markup(text)));
                 let verdict = verdict_name(cell);

@@ -2,6 +2,7 @@
 
 use super::CellText;
 use crate::report::escape::{markdown, one_line};
+use crate::report::text::numbers::count_with_noun;
 use crate::table::museum::COLUMNS;
 use crate::table::report::RowReport;
 use crate::table::{Cell, TableReport};
@@ -41,11 +42,11 @@ impl TableReport {
     }
 }
 
-/// Returns the measured value, "never" if no run found the bug, or the published value for a cell without runs.
-fn cell_text(cell: &Cell) -> String {
+/// Returns the measured value, the number of seeds if none found the bug, or the published value for a cell without runs.
+pub(super) fn cell_text(cell: &Cell) -> String {
     let CellText { claimed, measured, .. } = CellText::of(cell);
-    match cell.provenance {
-        Some(_) if measured.is_empty() => "never".to_string(),
+    match &cell.provenance {
+        Some(runs) if measured.is_empty() => format!("not in {}", count_with_noun(runs.seeds.into(), "seed")),
         _ if measured.is_empty() => claimed,
         _ => measured,
     }
