@@ -45,6 +45,11 @@ pub(crate) fn display_name(path: &Path) -> String {
     }
 }
 
+/// The path of a built-in file without `..`, or `None` if the path is not built in.
+pub(crate) fn canonical(path: &Path) -> Option<String> {
+    built_in_name(path).map(|name| format!("{BUILT_IN_PREFIX}{name}"))
+}
+
 pub(crate) fn is_built_in(path: &Path) -> bool {
     built_in_name(path).is_some()
 }

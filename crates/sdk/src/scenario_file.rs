@@ -52,11 +52,16 @@ impl SourceTexts {
 
 /// Reads a scenario, applies `--set`, and then reads the files that the scenario references.
 pub(crate) fn load(registry: &Registry, path: &Path, sets: &[String]) -> Result<Plan, CliError> {
+    load_with_texts(registry, path, sets).map(|(plan, _)| plan)
+}
+
+/// Like [`load`], but also returns the text, because standard input cannot be read again.
+pub(crate) fn load_with_texts(registry: &Registry, path: &Path, sets: &[String]) -> Result<(Plan, SourceTexts), CliError> {
     let overrides = overrides(sets)?;
     let texts = SourceTexts::read(path)?;
     let plan = parse_with_files(registry, texts.clone(), path, &overrides, |_| Path::new(""))?;
     text::warnings(&plan, &texts.source(), &overrides).iter().for_each(|warning| print_to_stderr(&format!("{warning}\n")));
-    Ok(plan)
+    Ok((plan, texts))
 }
 
 /// Parses the `--set` flags.
@@ -133,7 +138,7 @@ fn read(path: &Path) -> Result<Vec<u8>, CliError> {
 /// Reads a referenced file, relative to `folder`, into `files`. Read errors are stored too, so that the parser can report them at
 /// the reference.
 fn read_included_file(files: &mut Files, file: RequiredFile, folder: &Path) {
-    let path = folder.join(&file.path);
+    let path = library::join(folder, &file.path);
     let bytes = match read_up_to(&path, INCLUDED_BYTES_MAX) {
         Ok(bytes) if bytes.len() > INCLUDED_BYTES_MAX => {
             Err(format!("the file is larger than {} MiB, the limit for included files", INCLUDED_BYTES_MAX >> 20))

@@ -1,27 +1,36 @@
-//! `quorate show`: prints a scenario with all defaults filled in and all referenced files inlined.
+//! `quorate show`: prints a scenario with its defaults filled in and its referenced files inlined, or as it is written.
 
 use crate::flags::{ScenarioFormat, ShowFlags};
 use crate::library;
 use crate::output::{CliError, Status, json_text, print, print_to_stderr};
-use crate::scenario_file;
+use crate::scenario_file::{self, SourceTexts};
 use quorate_harness::registry::Registry;
-use quorate_lab::describe::plan_to_toml;
 use quorate_lab::plan::Plan;
-use quorate_lab::text::SOURCE_BYTES_MAX;
+use quorate_lab::report::escape;
+use quorate_lab::text::{SOURCE_BYTES_MAX, with_defaults, with_paths};
 use std::path::Path;
 
 /// Prints the scenario. If inlining a recorded text-editing session would exceed the size limit for scenarios, prints the path
 /// of the session instead.
 pub(crate) fn print_scenario(registry: &Registry, flags: &ShowFlags) -> Result<Status, CliError> {
-    let mut plan = scenario_file::load(registry, &flags.file, &flags.set)?;
-    plan.seed = flags.seed.unwrap_or(plan.seed);
+    if flags.source {
+        return print_source(&flags.file);
+    }
+    let mut sets = flags.set.clone();
+    if let Some(seed) = flags.seed {
+        sets.retain(|set| set.split('=').next().map(str::trim) != Some("seed"));
+        sets.push(format!("seed={seed}"));
+    }
+    let (mut plan, texts) = scenario_file::load_with_texts(registry, &flags.file, &sets)?;
+    let overrides = scenario_file::overrides(&sets)?;
+    let invalid = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
     let format_plan = |plan: &Plan| match flags.format {
-        ScenarioFormat::Toml => plan_to_toml(plan),
-        ScenarioFormat::Json => json_text(&plan.to_json()),
+        ScenarioFormat::Toml => with_defaults(plan, &texts.source(), &overrides).map_err(invalid),
+        ScenarioFormat::Json => Ok(json_text(&plan.to_json())),
     };
-    let mut text = format_plan(&plan);
-    if text.len() > SOURCE_BYTES_MAX && replace_session_by_path(&mut plan)? {
-        text = format_plan(&plan);
+    let mut text = format_plan(&plan)?;
+    if text.len() > SOURCE_BYTES_MAX && replace_session_by_path(&mut plan) {
+        text = format_plan(&plan)?;
     }
     if text.len() > SOURCE_BYTES_MAX {
         let (length, length_max) = (text.len(), SOURCE_BYTES_MAX);
@@ -33,14 +42,23 @@ pub(crate) fn print_scenario(registry: &Registry, flags: &ShowFlags) -> Result<S
     Ok(Status::Held)
 }
 
+/// Prints the file with its comments. Only the paths of included files change, so that a copy works in any folder.
+fn print_source(file: &Path) -> Result<Status, CliError> {
+    let (texts, folder) = (SourceTexts::read(file)?, file.parent().unwrap_or(Path::new("")));
+    let text = with_paths(&texts.source(), |path| portable_path(&library::join(folder, path)));
+    print(&escape::json(&text.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts)))?))?;
+    Ok(Status::Held)
+}
+
 /// Replaces the inlined editing session with the path of its file. Returns whether anything was replaced.
-fn replace_session_by_path(plan: &mut Plan) -> Result<bool, CliError> {
-    let Some(session) = &mut plan.trace else { return Ok(false) };
-    let Some(file) = &session.file else { return Ok(false) };
-    let path = Path::new(file);
-    session.written = match library::read(path) {
-        Some(_) => file.clone(),
-        None => std::path::absolute(path).map_err(|error| CliError::io("find", path, &error))?.display().to_string(),
-    };
-    Ok(true)
+fn replace_session_by_path(plan: &mut Plan) -> bool {
+    let Some(session) = &mut plan.trace else { return false };
+    let Some(file) = &session.file else { return false };
+    session.written = portable_path(Path::new(file));
+    true
+}
+
+/// Spells a path so that a scenario in any folder finds the file.
+fn portable_path(path: &Path) -> String {
+    library::canonical(path).unwrap_or_else(|| std::path::absolute(path).as_deref().unwrap_or(path).display().to_string())
 }

@@ -4,6 +4,7 @@
 use super::keys::{child_keys, meaning_and_default, table_identity};
 use super::option::{option_default, option_takes};
 use super::takes::{ValueForm, ValueType, parse_forms};
+use crate::text::CHOICE_KEY;
 use crate::text::schema::{COMPARISON, FAULT, Key, MUSEUM, SCENARIO, TABLE, ValueShape, WHEN};
 use quorate_engine::fault::FAULTS;
 use quorate_harness::options::{self, Field, FieldKind};
@@ -319,17 +320,18 @@ fn type_schema(value_type: ValueType) -> Value {
     }
 }
 
-/// Returns the schema of `protocol`: either a name or exactly one `[protocol.NAME]` table.
+/// Returns the schema of `protocol`: a name, one `[protocol.NAME]` table, or any number of them and the choice of one.
 fn protocol_schema(registry: &Registry) -> Value {
     let named_options = |protocol: &Protocol| (protocol.name.to_string(), protocol_options_schema(protocol));
+    let name = json!({ "enum": registry.names().collect::<Vec<_>>() });
     let table = json!({
         "type": "object",
         "additionalProperties": false,
         "minProperties": 1,
-        "maxProperties": 1,
-        "properties": registry.iter().map(named_options).collect::<Map<_, _>>(),
+        "anyOf": [{ "maxProperties": 1 }, { "required": [CHOICE_KEY] }],
+        "properties": registry.iter().map(named_options).chain([(CHOICE_KEY.to_string(), name.clone())]).collect::<Map<_, _>>(),
     });
-    json!({ "anyOf": [{ "enum": registry.names().collect::<Vec<_>>() }, table] })
+    json!({ "anyOf": [name, table] })
 }
 
 fn protocol_options_schema(protocol: &Protocol) -> Value {

@@ -2,6 +2,7 @@
 //! as a number where a table is expected.
 
 use super::error::{Errors, Problem, Problems};
+use super::protocol::{CHOICE_KEY, chosen_name};
 use super::schema::{self, Key, ValueShape};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
@@ -94,12 +95,25 @@ fn check_shape(value: &SpannedValue<'_>, shape: &ValueShape, problems: &mut Prob
     }
 }
 
-/// Checks that `[protocol.NAME]` names exactly one registered protocol and sets only options of that protocol.
+/// Checks that `[protocol]` chooses one registered protocol, and that each `[protocol.NAME]` sets only options of its protocol.
 fn check_protocol(value: &SpannedValue<'_>, problems: &mut Problems) {
     let names: Vec<&str> = value.context.registry.names().collect();
-    report_unknown_keys(value, &names, "protocol", problems);
-    let single_entry = value.require_single_entry("a scenario's protocol");
-    problems.record(single_entry.map_err(|problem| problem.with_names("available protocols", &names)));
+    let chosen = chosen_name(value);
+    let known_keys: Vec<&str> = names.iter().copied().chain(chosen.is_some().then_some(CHOICE_KEY)).collect();
+    report_unknown_keys(value, &known_keys, "protocol", problems);
+    match (chosen, value.node.entries()) {
+        // The path stays `protocol`, as in `--set protocol=NAME`.
+        (Some(chosen), _) => drop(problems.record(SpannedValue { path: value.path.clone(), ..chosen }.one_of(names))),
+        (None, [first, second, ..]) => problems.add(value.problem(format!(
+            "there are options for both {0} and {1}; choose one with {CHOICE_KEY} = {0} under [protocol], or with --set protocol=NAME",
+            quoted(&first.key),
+            quoted(&second.key)
+        ))),
+        (None, _) => {
+            let single_entry = value.require_single_entry("a scenario's protocol");
+            problems.record(single_entry.map_err(|problem| problem.with_names("available protocols", &names)));
+        }
+    }
     for (name, options) in value.entries() {
         let Some(protocol) = value.context.registry.find(name) else { continue };
         if options.is_table() {

@@ -16,6 +16,7 @@ mod check_keys;
 mod clients;
 mod clocks;
 mod comparison;
+mod copy;
 mod disks;
 mod editing_session;
 mod error;
@@ -48,18 +49,21 @@ mod targets;
 mod timeline;
 mod topology;
 mod tree;
+mod unused;
 mod workload;
 
 pub(crate) use clients::NO_BACKOFF;
+pub use copy::{with_defaults, with_paths};
 pub use editing_session::{EditingSession, SessionTransaction};
 pub use error::{Errors, Origin, Problem, line_column};
 pub use files::{Files, INCLUDED_BYTES_MAX, PathBase, RequiredFile};
 pub(crate) use prices::parse_price_file;
-pub(crate) use protocol::RIGHT_VARIANT;
+pub(crate) use protocol::{CHOICE_KEY, RIGHT_VARIANT};
 pub(crate) use table::UnparsedValue;
 pub use table::{is_table, parse_table_file};
 pub(crate) use timeline::ending_fault;
 pub use topology::{EdgeListError, parse_edge_list};
+pub use unused::unused_settings;
 
 use crate::arithmetic::Parameters;
 use crate::plan::Plan;
@@ -179,7 +183,7 @@ fn problem_at_path(root: &SpannedValue<'_>, path: &str, message: &str) -> Option
     Some(value.problem(format!("{missing_key_prefix}{message}")))
 }
 
-/// Warns about expectations that can never fail, and about nodes without any link. Each warning is one line.
+/// Warns about expectations that can never fail, nodes without any link, and settings without effect. Each warning is one line.
 pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
     let warning = |section: &str, key: &str, message: String| {
         let line = line_of(source, overrides, section, key).map_or(String::new(), |line| format!(":{line}"));
@@ -189,7 +193,7 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
     let never_failing =
         expectations.filter_map(|expectation| Some(warning("expect", &expectation.name, expectation.never_fails()?)));
     let unlinked = plan.network.unlinked_warning(plan.nodes).map(|message| warning("network", "topology", message));
-    never_failing.chain(unlinked).collect()
+    never_failing.chain(unlinked).chain(unused_settings(plan, source, overrides, &[])).collect()
 }
 
 /// Returns the line on which the file sets `section.key`, or `None` if the key is unset or comes from an override.

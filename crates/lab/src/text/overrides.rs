@@ -2,6 +2,7 @@
 
 use super::Override;
 use super::error::{ParseResult, Problem};
+use super::protocol::CHOICE_KEY;
 use super::tree::{self, Content, Entry, Position, SyntaxNode};
 use crate::units::quoted;
 
@@ -44,8 +45,26 @@ impl<'a> Assignment<'a> {
 
     /// Sets the key to `value`, creating missing tables along the path.
     fn set(&self, root: &mut SyntaxNode, value: &str) -> ParseResult<()> {
-        let segments = self.parse_path()?;
+        let mut segments = self.parse_path()?;
         let value = self.parse_value(value)?;
+        if let [PathSegment::Key("protocol"), rest @ ..] = &segments[..]
+            && let Some(section) = root.get("protocol")
+        {
+            match (rest, &section.content, &value.content) {
+                // A name chooses among the tables of options, and keeps them.
+                ([], Content::Table(_), Content::Text(_)) => {
+                    self.descend(root, &segments[0])?.position = self.position();
+                    segments.push(PathSegment::Key(CHOICE_KEY));
+                }
+                // A name alone has no place for options.
+                ([PathSegment::Key(_), ..], Content::Text(_), _) => {
+                    let choice =
+                        Entry { key: CHOICE_KEY.to_string(), key_position: section.position.clone(), node: section.clone() };
+                    self.descend(root, &segments[0])?.content = Content::Table(vec![choice]);
+                }
+                _ => {}
+            }
+        }
         let mut node = root;
         for segment in &segments {
             node = self.descend(node, segment)?;

@@ -2,12 +2,16 @@
 
 use super::error::{ParseResult, Problems};
 use super::spanned_value::SpannedValue;
+use super::tree::Position;
 use quorate_engine::time::format_duration;
 use quorate_harness::options::{Choice, Field, FieldKind, Value, Values};
 use quorate_harness::registry::Protocol;
 
 /// The name of a protocol's correct variant, which has no planted bug.
 pub(crate) const RIGHT_VARIANT: &str = "right";
+
+/// The key of `[protocol]` that names the protocol to run, in a scenario with options for several.
+pub(crate) const CHOICE_KEY: &str = "use";
 
 /// Maximum number of combinations of random options. The limit exists because validation tries every combination.
 const COMBINATIONS_MAX: u64 = 4_096;
@@ -21,10 +25,23 @@ pub(crate) struct ProtocolChoice {
     pub(crate) random_options: Vec<(&'static str, Vec<Value>)>,
 }
 
-/// Parses the protocol and its options. `check_keys` has already verified that the scenario names exactly one registered
-/// protocol.
+/// Parses the protocol and its options. `check_keys` has already verified that the scenario chooses a registered protocol.
 pub(crate) fn parse_protocol(root: &SpannedValue<'_>, problems: &mut Problems) -> Option<ProtocolChoice> {
     let (protocol, options) = problems.record(find_protocol(root))?;
+    let section = root.get("protocol")?;
+    // The options of the other protocols are read too, so that their parameters count as used. Their problems matter unless an
+    // override has chosen the protocol, because then the other overrides need not suit them.
+    let mut ignored = Problems::default();
+    let other_problems = if matches!(section.node.position, Position::Override(_)) { &mut ignored } else { &mut *problems };
+    for (name, options) in section.entries().filter(|(name, _)| *name != protocol.name) {
+        if let Some(other) = section.context.registry.find(name) {
+            parse_options(other, Some(options), other_problems);
+        }
+    }
+    Some(parse_options(protocol, options, problems))
+}
+
+fn parse_options(protocol: &'static Protocol, options: Option<SpannedValue<'_>>, problems: &mut Problems) -> ProtocolChoice {
     let mut choice = ProtocolChoice { protocol, options: Values::defaults(protocol.options), random_options: Vec::new() };
     for field in protocol.options {
         let Some(value) = options.as_ref().and_then(|options| options.get(field.name)) else { continue };
@@ -40,7 +57,7 @@ pub(crate) fn parse_protocol(root: &SpannedValue<'_>, problems: &mut Problems) -
             problems.add(value.problem(message));
         }
     }
-    Some(choice)
+    choice
 }
 
 /// Parses an option's candidate values: a single value, or `{ any = [..] }`, from which each seed draws one value.
@@ -61,20 +78,23 @@ fn parse_candidates(value: &SpannedValue<'_>, field: &Field) -> ParseResult<Vec<
 
 /// Returns the protocol name as written, without checking that the protocol exists.
 pub(crate) fn protocol_name<'a>(section: &SpannedValue<'a>) -> Option<&'a str> {
-    if section.is_table() { section.entries().next().map(|(name, _)| name) } else { section.text().ok() }
+    match chosen_name(section) {
+        Some(name) => name.text().ok(),
+        None => section.entries().next().map(|(name, _)| name),
+    }
+}
+
+/// The value that names the protocol to run, or `None` if only a table of options names it.
+pub(crate) fn chosen_name<'a>(section: &SpannedValue<'a>) -> Option<SpannedValue<'a>> {
+    if section.is_table() { section.get(CHOICE_KEY).filter(|name| !name.is_table()) } else { Some(section.clone()) }
 }
 
 /// Looks up the protocol. Also returns its table of options, unless the scenario gives only the name.
 fn find_protocol<'a>(root: &SpannedValue<'a>) -> ParseResult<(&'static Protocol, Option<SpannedValue<'a>>)> {
     let section = root.require("protocol")?;
-    let (name, options) = if section.is_table() {
-        section.require_single_entry("a scenario's protocol").map(|(name, options)| (name, Some(options)))?
-    } else {
-        (section.text()?, None)
-    };
-    let protocol =
-        section.context.registry.find(name).ok_or_else(|| section.problem("unknown protocol; see quorate list protocols"))?;
-    Ok((protocol, options))
+    let protocol = protocol_name(&section).and_then(|name| section.context.registry.find(name));
+    let protocol = protocol.ok_or_else(|| section.problem("unknown protocol; see quorate list protocols"))?;
+    Ok((protocol, section.get(protocol.name)))
 }
 
 /// Parses one value of an option. An error includes the option's documentation as help.

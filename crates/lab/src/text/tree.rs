@@ -65,6 +65,11 @@ impl SyntaxNode {
         }
     }
 
+    /// Returns `None` if the key is absent or this value is not a table.
+    pub(crate) fn get(&self, key: &str) -> Option<&SyntaxNode> {
+        self.entries().iter().find(|entry| entry.key == key).map(|entry| &entry.node)
+    }
+
     /// Whether the table was written explicitly rather than implied by a dotted key. The span of an implied table does not cover
     /// its keys.
     pub(crate) fn is_explicit_table(&self) -> bool {

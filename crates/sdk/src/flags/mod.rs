@@ -102,8 +102,8 @@ pub(crate) enum Command {
     /// Check scenario and table files for errors without running them.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate validate scenarios")]
     Validate(ValidateFlags),
-    /// Print a scenario with all defaults filled in. The output is an equivalent scenario file.
-    #[command(arg = colour_flag("colors"), after_help = "Example: quorate show gossip/push > mine.toml")]
+    /// Print a scenario with its defaults filled in. The output is an equivalent scenario file.
+    #[command(arg = colour_flag("colors"), after_help = "Example: quorate show gossip/push --source > mine.toml")]
     Show(ShowFlags),
     /// Generate a commented scenario for a protocol, or a Rust crate for writing your own protocol.
     #[command(after_help = "Example: quorate new my-first --protocol gossip > my-first.toml\n\n\

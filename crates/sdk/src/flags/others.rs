@@ -37,6 +37,9 @@ pub(crate) struct ShowFlags {
     /// Output format.
     #[arg(long, value_enum, default_value_t = ScenarioFormat::Toml)]
     pub(crate) format: ScenarioFormat,
+    /// Print the file as it is written, with its comments and without defaults.
+    #[arg(long, conflicts_with_all = ["seed", "set", "format"])]
+    pub(crate) source: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -22,7 +22,7 @@ pub const SCENARIO: &[Key] = &[
     key("parameters", "[parameters]",
         "Named values for use in expressions: with f = 1, nodes = \"3*f+1\" is 4.").with_shape(ValueShape::Names),
     key("protocol", "[protocol.NAME] or PROTOCOL",
-        "The protocol to run: a table with its options, or just its name.").required().with_shape(ValueShape::Protocol),
+        "The protocol to run: a table with its options, or just its name. Among several tables, `use = \"NAME\"` chooses one.").required().with_shape(ValueShape::Protocol),
     key("regions", "[regions]",
         "Location of the replicas: NAME = SET for a region, \"NAME/ZONE\" = SET for a zone in a region.").with_shape(ValueShape::Names),
     key("network", "[network]", "Links between the nodes. Default: 1 ms latency and no loss.").table(NETWORK),
