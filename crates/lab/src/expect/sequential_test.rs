@@ -9,7 +9,7 @@
 //! Means, standard deviations and pooled quantiles can change until the last run, so they are tested only once, at the end.
 
 use super::verdict::{RunResults, VerdictStatus};
-use super::{Claim, Comparator, Expectation, Statistic, Subject};
+use super::{Claim, Comparator, Comparison, Expectation, Statistic, Subject};
 use crate::statistics::ConfidenceSequence;
 
 #[derive(Clone, Debug)]
@@ -42,43 +42,62 @@ impl<'p> SequentialTest<'p> {
         self.is_decided = self.is_decided || self.runs >= self.budget || self.can_stop();
     }
 
-    /// Whether further runs cannot change the verdict, or the confidence level is reached.
-    fn can_stop(&self) -> bool {
-        let Claim::Compare(comparison) = self.claim else { return self.failed_runs > 0 };
+    /// Whether the runs so far decide the expectation. Unlike [`SequentialTest::is_decided`], this can become false again, because
+    /// a confidence interval can move back across the bound.
+    pub(crate) fn can_stop(&self) -> bool {
+        // One run decides no rate, even if no further run could change its verdict.
+        let has_enough_runs = self.runs > 1 || self.claim.needs_several_runs().is_none();
+        has_enough_runs && (self.final_verdict().is_some() || self.has_reached_confidence())
+    }
+
+    /// The verdict on the whole budget, if the remaining runs cannot change it.
+    pub(crate) fn final_verdict(&self) -> Option<VerdictStatus> {
+        let failure = (self.failed_runs > 0).then_some(VerdictStatus::Failed);
+        let Claim::Compare(comparison) = self.claim else { return failure };
+        let remaining_runs = self.budget.saturating_sub(self.runs);
+        // The verdicts if none and if all of the remaining runs count in favour.
+        let extremes = match &comparison.subject {
+            Subject::EachRun(_) => return failure,
+            _ if comparison.comparator == Comparator::Equal || comparison.confidence.is_some() => return None,
+            Subject::Statistic(Statistic::Mean | Statistic::StandardDeviation, _) | Subject::Operations(_) => return None,
+            Subject::Statistic(statistic, _) => {
+                let rank = match statistic {
+                    Statistic::Min => 1,
+                    Statistic::Quantile(quantile) => quantile.rank(self.budget),
+                    _ => self.budget,
+                };
+                let required_runs = if comparison.comparator.is_upper_bound() { rank } else { self.budget - rank + 1 };
+                [0, remaining_runs].map(|more| self.held_runs + more >= required_runs)
+            }
+            Subject::Rate(_) => [0, remaining_runs]
+                .map(|more| comparison.accepts((self.matching_runs(comparison) + more) as f64 / self.budget as f64)),
+        };
+        (extremes[0] == extremes[1]).then_some(VerdictStatus::from_bool(extremes[0]))
+    }
+
+    /// The numerator of a rate. An undecided run is counted in whichever way is worse for the expectation.
+    fn matching_runs(&self, comparison: &Comparison) -> u64 {
+        if comparison.comparator.is_upper_bound() { self.runs - self.held_runs } else { self.held_runs }
+    }
+
+    fn has_reached_confidence(&self) -> bool {
+        let Claim::Compare(comparison) = self.claim else { return false };
         let is_upper_bound = comparison.comparator.is_upper_bound();
-        let remaining_runs = self.budget - self.runs;
-        // `matching_runs` is the numerator of a rate. An undecided run is counted in whichever way is worse for the expectation.
-        let matching_runs = if is_upper_bound { self.runs - self.held_runs } else { self.held_runs };
         match (&comparison.subject, comparison.confidence) {
-            (Subject::EachRun(_), _) => self.failed_runs > 0,
             (_, _) if comparison.comparator == Comparator::Equal => false,
-            (Subject::Statistic(Statistic::Mean | Statistic::StandardDeviation, _) | Subject::Operations(_), _) => false,
             (Subject::Statistic(Statistic::Quantile(quantile), _), Some(level)) => {
                 // The fraction of runs that must satisfy the bound: q for an upper bound on the q-quantile, 1 - q for a lower
                 // bound.
                 let share = if is_upper_bound { quantile.to_f64() } else { 1.0 - quantile.to_f64() };
                 ConfidenceSequence::tuned_for(share).rules_out(share, self.held_runs, self.runs, level)
             }
-            (Subject::Statistic(..), Some(_)) => false,
-            (Subject::Statistic(statistic, _), None) => {
-                let rank = match statistic {
-                    Statistic::Min => 1,
-                    Statistic::Quantile(quantile) => quantile.rank(self.budget),
-                    _ => self.budget,
-                };
-                let required_runs = if is_upper_bound { rank } else { self.budget - rank + 1 };
-                self.held_runs >= required_runs || self.held_runs + remaining_runs < required_runs
-            }
             (Subject::Rate(_), Some(level)) => {
                 // This also stops for a bound of 0 or 1, although the reported interval may then still contain the bound.
                 let share = comparison.bound;
                 (0.0..=1.0).contains(&share)
-                    && ConfidenceSequence::tuned_for(share).rules_out(share, matching_runs, self.runs, level)
+                    && ConfidenceSequence::tuned_for(share).rules_out(share, self.matching_runs(comparison), self.runs, level)
             }
-            (Subject::Rate(_), None) => {
-                let accepts = |matching_runs: u64| comparison.accepts(matching_runs as f64 / self.budget as f64);
-                accepts(matching_runs) == accepts(matching_runs + remaining_runs)
-            }
+            _ => false,
         }
     }
 }
@@ -162,10 +181,31 @@ mod tests {
                 "mean(convergence.time) <= 5s",
             ] {
                 let full_verdict = expectation(text).judge_many(&runs, StoppingRule::FixedSample).standing;
-                // A rate over a single run is undecided.
                 let (count, status) = runs_until_decided(text, &times);
-                assert!(status == full_verdict.name() || count < 2, "{text} over {times:?}: {status} after {count}");
+                assert!(status == full_verdict.name(), "{text} over {times:?}: {status} after {count}");
             }
+        }
+    }
+
+    #[test]
+    fn a_fixed_sample_confirms_every_verdict_of_a_confidence_sequence() {
+        for text in [
+            "rate(converges) >= 50% with 80% confidence",
+            "rate(converges) < 95% with 95% confidence",
+            "p50(convergence.time) <= 2s with 95% confidence",
+            "p90(convergence.time) > 2s with 99% confidence",
+        ] {
+            let (expectation, mut decided) = (expectation(text), 0);
+            for (count, late) in (2..=40).flat_map(|count| (0..=count).map(move |late| (count, late))) {
+                let runs: Vec<Run> = (0..count).map(|index| run(if index < late { 9.0 } else { 1.0 })).collect();
+                let verdict = expectation.judge_many(&runs, StoppingRule::Sequential { budget: 100 }).standing;
+                if verdict != VerdictStatus::Undecided {
+                    decided += 1;
+                    let fixed = expectation.judge_many(&runs, StoppingRule::FixedSample).standing;
+                    assert_eq!(fixed, verdict, "{text}: {late} of {count} runs are late");
+                }
+            }
+            assert!(decided > 0, "{text}");
         }
     }
 

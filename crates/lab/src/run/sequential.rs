@@ -2,7 +2,7 @@
 //! exactly those runs, so it does not depend on how far parallel workers had run ahead.
 
 use super::{MultiRunReport, SeedResult, summarise};
-use crate::expect::{SequentialTest, StoppingRule};
+use crate::expect::{SequentialTest, StoppingRule, VerdictStatus};
 use crate::plan::Plan;
 
 /// Decides when a plan has had enough runs. It keeps no results.
@@ -24,9 +24,10 @@ impl<'p> StoppingTest<'p> {
 
     /// Whether no more runs are needed.
     pub fn is_decided(&self) -> bool {
-        // A scenario without expectations has only checks, which get the whole budget.
-        let may_stop_early = !self.is_fixed_sample && !self.tests.is_empty();
-        self.runs >= self.budget || may_stop_early && self.tests.iter().all(SequentialTest::is_decided)
+        // If every expectation is certain to hold, the verdict rests on the checks, which any later run can violate.
+        let rests_on_checks = self.tests.iter().all(|test| test.final_verdict() == Some(VerdictStatus::Held));
+        let may_stop_early = !self.is_fixed_sample && !rests_on_checks;
+        self.runs >= self.budget || may_stop_early && self.tests.iter().all(SequentialTest::can_stop)
     }
 
     /// Adds the run of the next seed.
@@ -35,9 +36,13 @@ impl<'p> StoppingTest<'p> {
         self.runs += 1;
     }
 
-    /// The rule by which the runs must be summarised.
+    /// The rule by which the runs must be summarised. The whole budget is judged as a fixed sample, like `quorate run --seeds`.
     pub fn rule(&self) -> StoppingRule {
-        if self.is_fixed_sample { StoppingRule::FixedSample } else { StoppingRule::Sequential { budget: self.budget } }
+        if self.is_fixed_sample || self.runs >= self.budget {
+            StoppingRule::FixedSample
+        } else {
+            StoppingRule::Sequential { budget: self.budget }
+        }
     }
 }
 
