@@ -99,7 +99,7 @@ fn run_command(registry: &Registry) -> ExitCode {
         #[cfg(feature = "parquet")]
         Command::Sweep(flags) => sweep::run_sweep(registry, flags),
         #[cfg(feature = "parquet")]
-        Command::Merge(flags) => sweep::merge::print_summary(flags),
+        Command::Merge(flags) => sweep::merge::print_summary(registry, flags),
         #[cfg(not(feature = "parquet"))]
         Command::Sweep(_) | Command::Merge(_) => Err(subject::sweeps_unavailable()),
         Command::Diff(flags) => diff::compare_results(registry, flags),

@@ -6,7 +6,7 @@ use quorate_lab::run::RunAccumulator;
 use std::io;
 
 /// Enough for tens of thousands of runs without operations, or hundreds of runs with a thousand operations each.
-const RESULTS_IN_MEMORY_BYTES: usize = 8 << 20;
+pub(crate) const RESULTS_IN_MEMORY_BYTES: usize = 8 << 20;
 
 pub(crate) fn accumulator(plan: &Plan) -> RunAccumulator<'_> {
     // The file is created by the first write. It has no name, so it disappears even if the process is killed.

@@ -12,6 +12,7 @@ mod parse;
 mod range;
 mod sample_size;
 mod sequential_test;
+mod stored;
 mod tally;
 #[cfg(test)]
 mod tests;
@@ -22,6 +23,7 @@ pub(crate) use bound::{dimension_of, in_unit};
 pub use metric_ref::{MessageFilter, MetricRef, MetricSource};
 pub(crate) use parse::{FILTERABLE, parse_metric, parse_over_operations, parse_statistic};
 pub use sequential_test::SequentialTest;
+pub use stored::Intern;
 pub(crate) use tally::ExpectationTally;
 pub use verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 
@@ -146,6 +148,11 @@ impl Claim {
                 Subject::Operations(_) => None,
             },
         }
+    }
+
+    /// Whether the claim is about the latencies of the operations of all runs.
+    pub(crate) fn pools_latencies(&self) -> bool {
+        matches!(self, Claim::Compare(Comparison { subject: Subject::Operations(_), .. }))
     }
 
     /// Returns the name of the check that must hold or whose rate is bounded, if any.

@@ -16,7 +16,7 @@ pub use comparison::comparison_figure;
 pub use cost::costs_figure;
 pub use quorate_figure::{Figure, Width, dark_page_css};
 pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};
-pub use sweep::{SweepFigure, SweepFigureOptions, default_measure, describe_point};
+pub use sweep::{SweepFigure, SweepFigureOptions, default_measure, describe_point, expected_measure};
 
 use crate::metrics;
 use crate::report::text::numbers::count_with_noun;

@@ -1,9 +1,11 @@
 //! Plots one metric of a *sweep* (runs over a grid of values for some scenario keys) against one of the varied keys, with a line
 //! for each combination of the other keys.
 
+mod verdicts;
+
 use super::scaling_law::ScalingLaw;
 use super::{Figure, error_bar, figure, format_seed_count, labels, legend_entry};
-use crate::expect::{Claim, Comparison, Statistic, Subject};
+use crate::expect::{Claim, Comparison, Expectation, Statistic, Subject};
 use crate::metrics::Unit;
 use crate::plan::Plan;
 use crate::report::text::numbers::format_count;
@@ -45,6 +47,8 @@ pub struct SweepFigure {
     x_axis_index: usize,
     /// The name of each line. `points` lists the points line by line, with one point per value of the horizontal axis.
     lines: Vec<String>,
+    /// The name of the expectation whose value is drawn instead of a metric.
+    expectation: Option<String>,
 }
 
 impl SweepFigure {
@@ -106,7 +110,15 @@ impl SweepFigure {
         }
         let lines = (0..line_count).map(|line| describe_point(&line_axes, line)).collect();
         let columns = column.map(|index| manifest.columns[index].clone()).into_iter().collect();
-        Ok(SweepFigure { manifest: Manifest { columns, ..manifest.clone() }, column, points, statistic, x_axis_index: x, lines })
+        Ok(SweepFigure {
+            manifest: Manifest { columns, ..manifest.clone() },
+            column,
+            points,
+            statistic,
+            x_axis_index: x,
+            lines,
+            expectation: None,
+        })
     }
 
     pub fn summariser(&self) -> PointSummariser {
@@ -126,26 +138,22 @@ impl SweepFigure {
         };
         let (statistic, metric_label) = (describe_statistic(self.statistic), labels::metric_label(metric));
         let (full_name, label) = match self.statistic {
-            _ if metric == FAILED => ("the fraction of failed runs".to_string(), metric_label.clone()),
+            _ if metric == FAILED => ("the fraction of runs that fail alone".to_string(), metric_label.clone()),
             Statistic::Mean | Statistic::Quantile(Quantile::P50) => {
                 (format!("{statistic} of {metric}"), format!("{statistic} {metric_label}"))
             }
             _ => (format!("{statistic} of {metric}"), format!("{statistic} of {metric_label}")),
         };
-        let (x, positions) = horizontal_axis(x_axis);
-        let is_ordered =
-            !matches!(x.scale, Scale::Names(_)) || x_axis.values.iter().all(|value| parse_quantity(&x_axis.key, value).is_some());
+        let (x, is_ordered, positions) = self.horizontal_layout();
         let is_cost_by_nodes = x_axis.key == "nodes" && matches!(unit, Unit::Count | Unit::Bytes);
         let mut series = Vec::new();
         let mut laws = Vec::new();
         for ((line, summaries), style) in self.lines.iter().zip(summaries.chunks(x_axis.values.len())).zip(0..) {
-            // On a categorical axis, offset the marks of each line, so that they do not overlap.
-            let offset = if is_ordered { 0.0 } else { (style as f64 + 0.5) / self.lines.len() as f64 * 0.6 - 0.3 };
             let point = |(position, summary): (&f64, &PointSummary)| {
                 let (y, interval) = self.value(summary)?;
-                y.is_finite().then_some(Point { x: position + offset, y, interval })
+                y.is_finite().then_some(Point { x: *position, y, interval })
             };
-            let points: Vec<Point> = positions.iter().zip(summaries).filter_map(point).collect();
+            let points: Vec<Point> = positions[style * x_axis.values.len()..].iter().zip(summaries).filter_map(point).collect();
             let (name, mark) = match is_cost_by_nodes.then(|| ScalingLaw::fit(&points)).flatten() {
                 Some(law) => {
                     let line = if line.is_empty() { "measured" } else { line };
@@ -179,6 +187,18 @@ impl SweepFigure {
         }
         let title = format!("{} by {}", labels::capitalise(&metric_label), x.label);
         figure(title, note, vec![Panel { x, y, series, lanes: Vec::new() }])
+    }
+
+    /// Returns the horizontal axis, whether its values have an order, and the position of each of [`SweepFigure::points`].
+    fn horizontal_layout(&self) -> (Axis, bool, Vec<f64>) {
+        let x_axis = &self.manifest.axes[self.x_axis_index];
+        let (x, positions) = horizontal_axis(x_axis);
+        let is_ordered =
+            !matches!(x.scale, Scale::Names(_)) || x_axis.values.iter().all(|value| parse_quantity(&x_axis.key, value).is_some());
+        // On a categorical axis, offset the marks of each line, so that they do not overlap.
+        let offset = |line: usize| if is_ordered { 0.0 } else { (line as f64 + 0.5) / self.lines.len() as f64 * 0.6 - 0.3 };
+        let of_line = |line: usize| positions.iter().map(move |position| position + offset(line));
+        (x, is_ordered, (0..self.lines.len()).flat_map(of_line).collect())
     }
 
     /// Returns the y value of a point and its confidence interval, or `None` if no run has the metric.
@@ -227,7 +247,7 @@ fn parse_measure(manifest: &Manifest, measure: Option<&str>) -> Result<(Option<u
         // Some metrics contain parentheses themselves, such as `messages(kind = append)`.
         Some((function, argument)) if find(text).is_none() => {
             let statistic = Statistic::from_name(function).ok_or(match function {
-                "rate" => "a sweep records only one rate, the fraction of failed runs; write --y failed",
+                "rate" => "a sweep records only the rates that its scenario expects; add this one to [expect]",
                 _ => "unknown statistic; write mean, median, min, max, stddev or a quantile such as p99, as in p99(op.latency)",
             });
             (statistic.map_err(|reason| format!("--y {text}: {reason}"))?, argument)
@@ -307,7 +327,12 @@ fn horizontal_axis(sweep::Axis { key, values }: &sweep::Axis) -> (Axis, Vec<f64>
 
 /// Returns the default for `--y`: the first metric for which the scenario has an expectation.
 pub fn default_measure(plan: &Plan) -> Option<String> {
-    plan.expectations.iter().find_map(|expectation| match &expectation.claim {
+    expected_measure(&plan.expectations)
+}
+
+/// Like [`default_measure`], for a sweep whose scenario is not at hand.
+pub fn expected_measure(expectations: &[Expectation]) -> Option<String> {
+    expectations.iter().find_map(|expectation| match &expectation.claim {
         Claim::Compare(Comparison { subject: Subject::Statistic(statistic, metric), .. }) => {
             Some(format!("{statistic}({})", metric.name))
         }

@@ -102,7 +102,8 @@ impl<'p> RunAccumulator<'p> {
             .map(|tally| tally.verdict(|metric| values_of(&metric.name), latencies.clone(), rule))
             .collect();
         let checks = self.checks.summaries();
-        let (verdict, first_failed_seed) = overall_verdict(plan, |index| first_seed + index as u64, &expectations, &checks);
+        let (verdict, first_failed_seed) =
+            overall_verdict(&plan.expectations, |index| first_seed + index as u64, &expectations, &checks);
         let mut summaries = self.metrics.iter().map(|(name, unit, column)| summarise_values(column.iter(store), name, *unit));
         MultiRunReport {
             plan,

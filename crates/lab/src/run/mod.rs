@@ -16,6 +16,7 @@ mod sequential;
 mod service;
 #[allow(missing_docs, reason = "internal to reports; not public API")]
 pub mod sides;
+mod stored_runs;
 
 pub use accumulator::RunAccumulator;
 pub use check_tally::CheckSummary;
@@ -25,6 +26,7 @@ pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs};
 pub use sequential::{SequentialRuns, StoppingTest};
+pub(crate) use stored_runs::StoredRuns;
 
 use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::plan::Plan;

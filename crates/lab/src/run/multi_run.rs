@@ -1,7 +1,7 @@
 //! Combines the results of many seeds into one report.
 
 use super::{CheckSummary, RunAccumulator, SeedResult, combine_statuses};
-use crate::expect::{Claim, ExpectationVerdict, StoppingRule, VerdictStatus};
+use crate::expect::{Claim, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
 use crate::metrics::{self, Unit, is_censored};
 use crate::plan::Plan;
 use crate::statistics::{Interval, Latencies, MergedLatencies, Quantile, Summary};
@@ -57,19 +57,20 @@ pub fn summarise<'p>(plan: &'p Plan, runs: &[SeedResult], rule: StoppingRule) ->
     let added = runs.iter().try_for_each(|run| accumulator.add_run(run.clone()));
     let report = added.and_then(|()| accumulator.summarise(rule)).expect("results that stay in memory cause no I/O error");
     // Unlike the accumulator, this function names the right seed even if the caller has left some out.
-    let (_, first_failed_seed) = overall_verdict(plan, |index| runs[index].seed, &report.expectations, &report.checks);
+    let (_, first_failed_seed) =
+        overall_verdict(&plan.expectations, |index| runs[index].seed, &report.expectations, &report.checks);
     MultiRunReport { first_failed_seed, ..report }
 }
 
 /// Returns the overall verdict, and the lowest seed that contributes to a failure.
 pub(super) fn overall_verdict(
-    plan: &Plan,
+    expected: &[Expectation],
     seed_of_run: impl Fn(usize) -> u64,
     expectations: &[ExpectationVerdict],
     checks: &[CheckSummary],
 ) -> (VerdictStatus, Option<u64>) {
     // If the scenario only bounds how often a check holds, an individual violation does not fail the scenario.
-    let required_checks = || checks.iter().filter(|check| !has_only_rate_expectations(plan, check.name));
+    let required_checks = || checks.iter().filter(|check| !has_only_rate_expectations(expected, check.name));
     let statuses = expectations.iter().map(|verdict| verdict.standing);
     let verdict = combine_statuses(statuses.chain(required_checks().map(|check| check.standing)));
     let check_failure_seeds = required_checks().filter_map(|check| check.first_failed_seed);
@@ -79,8 +80,8 @@ pub(super) fn overall_verdict(
 }
 
 /// Whether expectations bound how often the check holds, but none requires it to hold in every run.
-fn has_only_rate_expectations(plan: &Plan, check: &str) -> bool {
-    let claims = plan.expectations.iter().map(|expectation| &expectation.claim);
+pub(super) fn has_only_rate_expectations(expected: &[Expectation], check: &str) -> bool {
+    let claims = expected.iter().map(|expectation| &expectation.claim);
     let mut claims = claims.filter(|claim| claim.check() == Some(check)).peekable();
     claims.peek().is_some() && claims.all(|claim| !matches!(claim, Claim::Check(_)))
 }

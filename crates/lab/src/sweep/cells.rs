@@ -41,6 +41,13 @@ pub enum Cells {
 impl Cells {
     pub const EMPTY: Cells = Cells::Constant { cell: Cell::MISSING, len: 0 };
 
+    pub(super) fn value(&self, index: usize) -> Option<f64> {
+        match self {
+            Cells::Constant { cell, .. } => cell.value(),
+            Cells::Varying(cells) => cells[index].value(),
+        }
+    }
+
     /// Appends the cells of the following rows. If the column starts to vary, it allocates room for `capacity` cells.
     pub(super) fn append(&mut self, other: Cells, capacity: usize) {
         match (&mut *self, other) {

@@ -16,7 +16,7 @@ pub struct Column {
     pub unit: Unit,
 }
 
-pub(super) fn parse_unit(name: &str) -> Option<Unit> {
+pub(crate) fn parse_unit(name: &str) -> Option<Unit> {
     [Unit::Seconds, Unit::Bytes, Unit::Ratio, Unit::Count].into_iter().find(|unit| unit_name(*unit) == name)
 }
 

@@ -1,29 +1,37 @@
 //! A sweep runs one scenario over a grid of parameter values and many seeds, and produces one row per run in a fixed order.
 //! `grid` defines the points (combinations of values), `manifest` maps rows to runs, and `partitioning` splits the rows into
 //! parts (one file each) and assigns the parts to shards (one process each). `columns`, `cells` and `rows` hold the results and
-//! their digest; `summary` and `print` summarise them. This module uses no files or threads.
+//! their digest; `summary` and `print` summarise them. `judge` gives each point its verdict, from the rows and their `evidence`.
+//! This module uses no files or threads.
 
 mod cells;
 mod column_totals;
 mod columns;
 mod dictionary;
+mod evidence;
 mod grid;
+mod judge;
 mod manifest;
 mod partitioning;
 mod print;
 mod rows;
 mod summary;
+mod verdicts;
 
 pub use cells::{Cell, Cells};
 pub use columns::Column;
+pub(crate) use columns::parse_unit;
 pub use dictionary::Dictionary;
+pub use evidence::Evidence;
 pub use grid::{Axis, grid, settings};
 pub(crate) use grid::{parse_number, value_indices};
+pub use judge::{Finding, PointJudge, PointVerdict, rows_agree};
 pub use manifest::{FORMAT, Manifest, ManifestError};
 pub use partitioning::{Partitioning, Shard, format_ranges};
-pub use print::{metrics_html, to_csv, to_markdown, verdicts_html};
+pub use print::{metrics_html, point_verdicts_html, to_csv, to_markdown, to_markdown_with_verdicts, verdicts_html};
 pub use rows::{RowDigest, Rows};
 pub use summary::{MetricSummary, PointSummariser, PointSummary};
+pub use verdicts::{count_verdicts, missing_evidence_note, verdicts_to_csv, verdicts_to_text};
 
 use crate::plan::Plan;
 use crate::run::{RunFailure, SeedResult, run_seed_result, simulate};
@@ -76,7 +84,7 @@ impl Sweep {
         }
         // Estimate the cost of a run by simulating one seed of the first and the last point. Counting events rather than time
         // gives the same partitioning on every machine.
-        let sample_plans = [plans.first(), plans.last()].into_iter().flatten();
+        let sample_plans = [plans.first(), plans[1..].last()].into_iter().flatten();
         let events_per_run = sample_plans.filter_map(|plan| Some(simulate(plan, first_seed).ok()?.events)).max();
         let mut manifest = Manifest {
             quorate: env!("CARGO_PKG_VERSION").to_string(),
@@ -94,6 +102,11 @@ impl Sweep {
         Ok(Sweep { manifest, plans, column_indices })
     }
 
+    /// The plan of each point, in grid order.
+    pub fn plans(&self) -> &[Plan] {
+        &self.plans
+    }
+
     /// Runs the simulation for a row.
     ///
     /// # Errors
@@ -108,6 +121,15 @@ impl Sweep {
     /// # Errors
     /// Stops at the first row for which [`Sweep::run`] fails, and returns that row's number with the failure.
     pub fn run_rows(&self, range: Range<u64>) -> Result<Rows, (u64, RunFailure)> {
+        self.run_rows_with_evidence(range).map(|(rows, _)| rows)
+    }
+
+    /// Like [`Sweep::run_rows`], but also returns what [`PointJudge`] needs beyond the rows.
+    ///
+    /// # Errors
+    /// Like [`Sweep::run_rows`].
+    pub fn run_rows_with_evidence(&self, range: Range<u64>) -> Result<(Rows, Evidence), (u64, RunFailure)> {
+        let mut evidence = Evidence::default();
         let (count, width) = ((range.end - range.start) as usize, self.manifest.columns.len());
         let mut rows = Rows::empty(range.start, 0);
         rows.reserve(count);
@@ -121,9 +143,10 @@ impl Sweep {
             columns::column_values(&result).enumerate().for_each(|(position, value)| cells[indices[position]] = Cell::new(value));
             rows.digests.push(result.digest);
             rows.verdicts.push(result.verdict);
+            evidence.add_run(point, row, &self.plans[point as usize].expectations, result);
         }
         rows.values = cells::transpose(&table, width);
-        Ok(rows)
+        Ok((rows, evidence))
     }
 }
 

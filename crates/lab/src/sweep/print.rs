@@ -1,8 +1,8 @@
 //! Formats the summary of a sweep, with one entry per point (combination of parameter values). `summary.csv` holds every
 //! statistic; `summary.md` and the HTML report show a readable selection.
 
-use super::Manifest;
 use super::summary::{MetricSummary, PointSummary};
+use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
 use crate::report::json::unit_name;
 use crate::report::text::numbers::{format_count, format_value};
 use crate::report::{escape, html};
@@ -77,7 +77,24 @@ impl<'m> Table<'m> {
             let first_failed_seed = point.first_failed_seed.map_or("-".to_string(), |seed| seed.to_string());
             vec![format_count(point.runs), format_count(point.failed), format_count(point.undecided), first_failed_seed]
         };
-        Table::new(manifest, "Verdicts", &["runs", "failed", "undecided", "first failed seed"], points, verdicts)
+        Table::new(manifest, "Runs", &["runs", "failed", "undecided", "first failed seed"], points, verdicts)
+    }
+
+    /// Has a row for each finding at each point, and one for a point without findings.
+    fn of_findings(manifest: &'m Manifest, verdicts: &[PointVerdict]) -> Table<'m> {
+        let headers = ["point", "name", "expected", "verdict", "observed"];
+        let mut table = Table::new(manifest, "Verdicts", &headers, &[], |_| Vec::new());
+        table.key_column_count = table.header.len();
+        for point in verdicts {
+            let settings = manifest.settings(point.point).into_iter().map(|(_, value)| value);
+            let findings = point.findings.iter().map(|Finding { expectation, verdict, .. }| {
+                [expectation.name.as_str(), expectation.text.trim(), verdict.standing.name(), &verdict.observed]
+            });
+            for cells in findings.chain(point.findings.is_empty().then_some([""; 4])) {
+                table.rows.push(settings.clone().chain([point.verdict.name()]).chain(cells).map(str::to_string).collect());
+            }
+        }
+        table
     }
 
     /// Tabulates one metric by point. Returns `None` if the metric is missing or 0 at every point.
@@ -127,8 +144,29 @@ fn format_end(end: f64, format_cell: impl Fn(f64) -> String) -> String {
 const INTERVALS_NOTE: &str = "Parentheses show 95 % confidence intervals (Student's t for means, exact for shares, order statistics for quantiles); \
     `..` marks an unbounded end.";
 
-/// Formats a Markdown document with the verdicts of all points, followed by a table for each metric that has a nonzero value.
+/// Formats a Markdown document with the failed runs of all points, followed by a table for each metric that has a nonzero value.
 pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str) -> String {
+    format_markdown(manifest, points, digest, &Table::of_verdicts(manifest, points).to_markdown())
+}
+
+/// Like [`to_markdown`], but starts with the verdict on each point and expectation. `verdicts` is empty if they are unknown.
+pub fn to_markdown_with_verdicts(
+    manifest: &Manifest,
+    points: &[PointSummary],
+    verdicts: &[PointVerdict],
+    digest: &str,
+) -> String {
+    let mut text = missing_evidence_note(verdicts).map_or(String::new(), |note| format!("\n{note}\n"));
+    if !verdicts.is_empty() {
+        text += &format!("\nPoints: {}.\n{}", count_verdicts(verdicts), Table::of_findings(manifest, verdicts).to_markdown());
+    }
+    if rows_agree(points, verdicts) {
+        text += &Table::of_verdicts(manifest, points).to_markdown();
+    }
+    format_markdown(manifest, points, digest, &text)
+}
+
+fn format_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str, verdicts: &str) -> String {
     let runs = format_count(manifest.rows());
     let mut text = format!("# {}\n\n{runs} runs: {} points, ", manifest.scenario, format_count(manifest.points()));
     let last_seed = manifest.first_seed + (manifest.seeds - 1);
@@ -136,7 +174,7 @@ pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str) -
     for set in &manifest.set {
         text += &format!("Set: {}.\n", escape::markdown_code(set));
     }
-    text += &Table::of_verdicts(manifest, points).to_markdown();
+    text += verdicts;
     for index in 0..manifest.columns.len() {
         text += &Table::of_metric(manifest, index, points).map_or_else(String::new, |table| table.to_markdown());
     }
@@ -149,6 +187,18 @@ pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str) -
 pub fn verdicts_html(manifest: &Manifest, points: &[PointSummary]) -> String {
     let Table { header, rows, .. } = Table::of_verdicts(manifest, points);
     html::table(Some(&header), &[&rows])
+}
+
+/// Renders an HTML table with the verdict on each point and expectation.
+pub fn point_verdicts_html(manifest: &Manifest, verdicts: &[PointVerdict]) -> String {
+    let Table { header, rows, .. } = Table::of_findings(manifest, verdicts);
+    let cells = |tag: &str, row: &[String]| -> String {
+        row.iter().map(|cell| format!("<{tag}>{}</{tag}>", html::escape_markup(cell))).collect()
+    };
+    // The style sheet colours a row by its verdict, which is the second cell from the end.
+    let rows: String =
+        rows.iter().map(|row| format!("<tr class=\"{}\">{}</tr>\n", row[row.len() - 2], cells("td", row))).collect();
+    format!("<table><thead><tr>{}</tr></thead>\n<tbody>{rows}</tbody></table>\n", cells("th", &header))
 }
 
 /// Renders a collapsible table for each metric that has a nonzero value. The metrics named in `open` start expanded.

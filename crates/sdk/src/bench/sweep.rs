@@ -5,6 +5,7 @@ use super::table::{Column, append_table, number, signed_percent};
 use super::{median, parse_plan, round_to_thousandths};
 use crate::parallel::thread_pool;
 use crate::sweep::{self, merge};
+use quorate_harness::registry::Registry;
 use quorate_lab::sweep::{Axis, Shard, Sweep};
 use rayon::prelude::*;
 use serde_json::{Value, json};
@@ -52,7 +53,7 @@ pub(super) fn measure(quick: bool, runs: Option<u64>) -> Result<Value, String> {
     let bytes = sweep::total_part_size_bytes(&sweep, folder.path());
     let mut digest = String::new();
     let merging = measure_time(|| {
-        digest = merge::merge_folder(folder.path()).map_err(|error| error.text())?.digest.to_string();
+        digest = merge::merge_folder(&Registry::new(), folder.path()).map_err(|error| error.text())?.digest.to_string();
         Ok(())
     })?;
     let (write_overhead, merge) = (median(&mut overheads), merging.cpu / bare_cpu_seconds);

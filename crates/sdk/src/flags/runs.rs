@@ -314,7 +314,8 @@ pub(crate) struct PlotFlags {
     /// For a sweep: the key on the horizontal axis. Default: the first key that varies.
     #[arg(long, value_name = "KEY")]
     pub(crate) x: Option<String>,
-    /// For a sweep: the metric to draw, such as "p99(op.latency)". For a table: draw only rows whose name contains this text.
+    /// For a sweep: the metric to draw, such as "p99(op.latency)", or the name of an expectation.
+    /// For a table: draw only rows whose name contains this text.
     #[arg(long, value_name = "METRIC")]
     pub(crate) y: Option<String>,
     /// For a sweep: draw one line for each value of this key. Can be repeated.

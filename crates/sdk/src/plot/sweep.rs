@@ -4,14 +4,15 @@ use super::reject_flags;
 use crate::flags::{PlotFlags, PlotKind, SweepFlags};
 use crate::output::CliError;
 use crate::parallel::{progress_bar, thread_pool};
-use crate::scenario_file;
+use crate::sweep::judge::{self, judge_points};
 use crate::sweep::merge::finish_summary;
 use crate::sweep::read::Results;
-use crate::sweep::{plan_sweep, run_parts, scenario_copy};
+use crate::sweep::{plan_sweep, run_parts};
 use quorate_engine::outcome::Digest;
 use quorate_harness::registry::Registry;
-use quorate_lab::figures::{Figure, SweepFigure, SweepFigureOptions, default_measure};
-use quorate_lab::sweep::{Manifest, PointSummariser, PointSummary, RowDigest};
+use quorate_lab::expect::Expectation;
+use quorate_lab::figures::{Figure, SweepFigure, SweepFigureOptions, expected_measure};
+use quorate_lab::sweep::{Manifest, PointSummariser, PointSummary, PointVerdict, RowDigest};
 use std::path::Path;
 
 /// Default number of seeds for each point (combination of parameter values).
@@ -20,10 +21,8 @@ const SEEDS_DEFAULT: u64 = 100;
 pub(super) fn draw_folder(registry: &Registry, flags: &PlotFlags, folder: &Path) -> Result<(Figure, Digest), CliError> {
     reject_flags(flags, "this is the result of a sweep", &["--seeds", "--seed", "--set", "--vary"])?;
     let results = Results::open(folder)?;
-    // The scenario's first expectation determines the default metric. If the scenario is unavailable, the figure falls back to a
-    // metric that every sweep has.
-    let default_metric = scenario_copy::plan(registry, folder, &results.manifest, 0).and_then(|plan| default_measure(&plan));
-    draw_results(flags, &results, default_metric)
+    let expectations = judge::expectations(registry, &results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
+    draw_results(registry, flags, &results, &plan_figure(flags, &results.manifest, &expectations)?)
 }
 
 /// Runs a scenario over a grid and draws the result.
@@ -41,35 +40,38 @@ pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path)
         missing: None,
         threads: flags.threads,
     };
-    let plan = scenario_file::load(registry, path, &flags.set)?;
     let sweep = plan_sweep(registry, &sweep_flags)?;
     // Validate the figure's flags before running anything.
-    let default_metric = default_measure(&plan);
-    plan_figure(flags, &sweep.manifest, default_metric.clone())?;
+    let figure = plan_figure(flags, &sweep.manifest, &sweep.plans()[0].expectations)?;
     run_parts(&sweep, folder.path(), 0..sweep.manifest.partitioning.parts(), &thread_pool(flags.threads)?)?;
-    draw_results(flags, &Results::open(folder.path())?, default_metric)
+    draw_results(registry, flags, &Results::open(folder.path())?, &figure)
 }
 
-/// Decides what to draw from the flags, and rejects flags that do not fit the sweep.
-fn plan_figure(flags: &PlotFlags, manifest: &Manifest, default_metric: Option<String>) -> Result<SweepFigure, CliError> {
+/// Decides what to draw from the flags, and rejects flags that do not fit the sweep. `expectations` are those of the first
+/// point, and determine the default.
+fn plan_figure(flags: &PlotFlags, manifest: &Manifest, expectations: &[Expectation]) -> Result<SweepFigure, CliError> {
     if !matches!(flags.kind, None | Some(PlotKind::Sweep)) {
         let hint = "plot the scenario instead: quorate plot FILE --vary KEY=A,B --kind latency";
         return Err(CliError::Input(format!("--kind: a sweep contains only the metrics of its runs; {hint}")));
     }
     let is_known = |text: &String| manifest.columns.iter().any(|column| text.contains(&column.name));
-    let y = flags.y.clone().or(default_metric.filter(is_known));
+    let y = flags.y.clone().or(expected_measure(expectations).filter(is_known));
     let options = SweepFigureOptions { x: flags.x.clone(), y, by: flags.by.clone(), at: flags.at.clone() };
-    SweepFigure::new(manifest, &options).map_err(CliError::Input)
+    SweepFigure::with_expectations(manifest, &options, expectations).map_err(CliError::Input)
 }
 
-fn draw_results(flags: &PlotFlags, results: &Results, default_metric: Option<String>) -> Result<(Figure, Digest), CliError> {
-    let figure = plan_figure(flags, &results.manifest, default_metric)?;
+fn draw_results(
+    registry: &Registry,
+    flags: &PlotFlags,
+    results: &Results,
+    figure: &SweepFigure,
+) -> Result<(Figure, Digest), CliError> {
     let digest = if flags.digest { digest_of_rows(results)? } else { Digest(0) };
-    Ok((draw_summaries(results, &figure)?, digest))
+    Ok((draw_summaries(results, figure, &judge_points(registry, results, &figure.points)?)?, digest))
 }
 
-/// Reads the points that the figure needs, and draws it.
-pub(crate) fn draw_summaries(results: &Results, figure: &SweepFigure) -> Result<Figure, CliError> {
+/// Reads the points that the figure needs, and draws it with the verdicts on these points.
+pub(crate) fn draw_summaries(results: &Results, figure: &SweepFigure, verdicts: &[PointVerdict]) -> Result<Figure, CliError> {
     let progress = progress_bar(figure.points.len() as u64, "points");
     let mut summariser = figure.summariser();
     let mut summaries = Vec::new();
@@ -78,7 +80,7 @@ pub(crate) fn draw_summaries(results: &Results, figure: &SweepFigure) -> Result<
         progress.inc(1);
     }
     progress.finish_and_clear();
-    Ok(figure.figure(&summaries))
+    Ok(figure.figure_with_verdicts(&summaries, verdicts))
 }
 
 /// Summarises the plotted metric at one point.

@@ -1,14 +1,19 @@
-//! `quorate merge`: verifies that all parts (Parquet files) of a sweep are present and intact, and summarises each point
-//! (combination of parameter values). The summary files are written only after all parts have been read.
+//! `quorate merge`: verifies that all parts (Parquet files) of a sweep are present and intact, and judges and summarises each
+//! point (combination of parameter values). The summary files are written only after all parts have been read.
 
 use super::read::Results;
-use super::{replay_command, varied_set_args};
+use super::{judge, replay_command, varied_set_args};
 use crate::command_line::shell_quoted;
 use crate::flags::MergeFlags;
 use crate::output::{CliError, Status, print_as};
 use crate::parallel::progress_bar;
+use crate::spill;
 use quorate_engine::outcome::Digest;
-use quorate_lab::sweep::{Manifest, PointSummariser, PointSummary, RowDigest, to_csv, to_markdown};
+use quorate_harness::registry::Registry;
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::sweep::{Manifest, PointSummariser, PointSummary, PointVerdict, RowDigest};
+use quorate_lab::sweep::{count_verdicts, missing_evidence_note, rows_agree, to_csv, to_markdown_with_verdicts};
+use quorate_lab::sweep::{verdicts_to_csv, verdicts_to_text};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
@@ -17,40 +22,55 @@ pub(crate) struct Merged {
     /// The digest of all rows.
     pub(crate) digest: Digest,
     pub(crate) points: Vec<PointSummary>,
-    /// The paths of the CSV and Markdown summaries.
-    summary_paths: [PathBuf; 2],
+    /// Empty if the expectations are unknown.
+    verdicts: Vec<PointVerdict>,
+    summary_paths: Vec<PathBuf>,
 }
 
-pub(crate) fn print_summary(flags: &MergeFlags) -> Result<Status, CliError> {
-    let merged = merge_folder(&flags.folder)?;
+pub(crate) fn print_summary(registry: &Registry, flags: &MergeFlags) -> Result<Status, CliError> {
+    let merged = merge_folder(registry, &flags.folder)?;
     print_as(flags.format, || merged.to_text(&flags.folder), || merged.to_json())
 }
 
 /// Reads all parts and writes the summary files.
-pub(crate) fn merge_folder(path: &Path) -> Result<Merged, CliError> {
+pub(crate) fn merge_folder(registry: &Registry, path: &Path) -> Result<Merged, CliError> {
     let results = Results::open(path)?;
-    let (digest, points) = summarise_points(&results)?;
+    let (digest, points, verdicts) = summarise_points(registry, &results)?;
     let manifest = &results.manifest;
     let folder = super::folder::Folder::new(path);
     let csv = folder.write_text("summary.csv", &to_csv(manifest, &points))?;
-    let markdown = folder.write_text("summary.md", &to_markdown(manifest, &points, &digest.to_string()))?;
+    let markdown =
+        folder.write_text("summary.md", &to_markdown_with_verdicts(manifest, &points, &verdicts, &digest.to_string()))?;
+    let mut summary_paths = vec![csv, markdown];
+    if !verdicts.is_empty() {
+        summary_paths.push(folder.write_text("verdicts.csv", &verdicts_to_csv(manifest, &verdicts))?);
+    }
     folder.remove_leftovers()?;
-    Ok(Merged { manifest: results.manifest, digest, points, summary_paths: [csv, markdown] })
+    Ok(Merged { manifest: results.manifest, digest, points, verdicts, summary_paths })
 }
 
-/// Reads all rows, and returns their digest and a summary of each point.
-pub(crate) fn summarise_points(results: &Results) -> Result<(Digest, Vec<PointSummary>), CliError> {
+/// Reads all rows, and returns their digest, and the summary and verdict of each point. There are no verdicts if the expectations
+/// are unknown.
+pub(crate) fn summarise_points(
+    registry: &Registry,
+    results: &Results,
+) -> Result<(Digest, Vec<PointSummary>, Vec<PointVerdict>), CliError> {
     let manifest = &results.manifest;
     let progress = progress_bar(manifest.rows(), "rows");
     let mut reader = results.reader((0..manifest.columns.len()).collect());
     let (mut digest, mut part_digest) = (RowDigest::EMPTY, RowDigest::EMPTY);
     let all_columns: Vec<usize> = (0..manifest.columns.len()).collect();
     let mut summariser = PointSummariser::new(manifest, 0);
-    let mut points = Vec::new();
+    let (mut points, mut verdicts) = (Vec::new(), Vec::new());
     for point in 0..manifest.points() {
         summariser.start_point(manifest, point);
+        let expectations = judge::expectations(registry, results, &mut reader, point)?;
+        let mut judge = expectations.as_ref().map(|expectations| judge::point_judge(results, point, expectations));
         while let Some(block) = reader.next(manifest.rows_of(point).end)? {
             summariser.add_rows(manifest, &block);
+            if let Some(judge) = &mut judge {
+                judge.add_rows(&block, &all_columns, reader.evidence()?).map_err(spill::error)?;
+            }
             part_digest.add(manifest, &block);
             let part = manifest.partitioning.part_of(block.first);
             // At the end of a part, verify the digest of its rows against the part's metadata.
@@ -61,10 +81,35 @@ pub(crate) fn summarise_points(results: &Results) -> Result<(Digest, Vec<PointSu
             }
         }
         points.push(finish_summary(results, &mut summariser, point, &all_columns)?);
+        verdicts.push(judge.map(|judge| judge.finish()).transpose().map_err(spill::error)?);
         progress.inc(manifest.seeds);
     }
     progress.finish_and_clear();
-    Ok((digest.finish(manifest), points))
+    Ok((digest.finish(manifest), points, verdicts.into_iter().collect::<Option<_>>().unwrap_or_default()))
+}
+
+/// The first point that failed, with a seed that contributes to the failure and a command that shows it.
+pub(crate) struct FirstFailure {
+    pub(crate) point: u64,
+    pub(crate) seed: Option<u64>,
+    pub(crate) command: String,
+}
+
+pub(crate) fn first_failure(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict]) -> Option<FirstFailure> {
+    let of_run = |point, seed| FirstFailure { point, seed: Some(seed), command: replay_command(manifest, point, seed) };
+    if verdicts.is_empty() {
+        return points.iter().find_map(|point| Some(of_run(point.point, point.first_failed_seed?)));
+    }
+    let failed = verdicts.iter().find(|point| point.verdict == VerdictStatus::Failed)?;
+    Some(match failed.decisive_run() {
+        Some(index) => of_run(failed.point, manifest.first_seed + index as u64),
+        // Only all seeds together show that a statistic fails.
+        None => FirstFailure {
+            point: failed.point,
+            seed: failed.first_failed_seed,
+            command: format!("{} --seeds {}", replay_command(manifest, failed.point, manifest.first_seed), manifest.seeds),
+        },
+    })
 }
 
 /// Completes the summary of a point after the first pass over its rows. Columns with many distinct values need further passes
@@ -112,15 +157,21 @@ impl Merged {
             manifest.first_seed,
             self.digest
         );
-        let (failed, undecided) = (self.total(|point| point.failed), self.total(|point| point.undecided));
-        let held = manifest.rows() - failed - undecided;
-        text += &format!("runs: {held} held, {failed} failed, {undecided} undecided\n");
-        if let Some((point, seed)) = self.first_failed() {
-            text += &format!("first failure: {}\n", replay_command(manifest, point, seed));
+        text.extend(missing_evidence_note(&self.verdicts).map(|note| format!("{note}\n")));
+        if !self.verdicts.is_empty() {
+            text += &format!("\n{}\npoints: {}\n", verdicts_to_text(manifest, &self.verdicts), count_verdicts(&self.verdicts));
         }
-        let [csv, markdown] = self.summary_paths.each_ref().map(|path| shell_quoted(&path.display().to_string()));
+        if rows_agree(&self.points, &self.verdicts) {
+            let (failed, undecided) = (self.total(|point| point.failed), self.total(|point| point.undecided));
+            let held = manifest.rows() - failed - undecided;
+            text += &format!("runs: {held} held, {failed} failed, {undecided} undecided\n");
+        }
+        if let Some(failure) = first_failure(manifest, &self.points, &self.verdicts) {
+            text += &format!("first failure: {}\n", failure.command);
+        }
+        let summaries: Vec<String> = self.summary_paths.iter().map(|path| shell_quoted(&path.display().to_string())).collect();
         let rows = shell_quoted(&folder.join("part-*.parquet").display().to_string());
-        text + &format!("summaries: {csv}, {markdown}\nrows: {rows}\n")
+        text + &format!("summaries: {}\nrows: {rows}\n", summaries.join(", "))
     }
 
     fn to_json(&self) -> serde_json::Value {
@@ -137,6 +188,8 @@ impl Merged {
             "failed": self.total(|point| point.failed),
             "undecided": self.total(|point| point.undecided),
             "first_failed": first_failure,
+            "verdict": self.verdicts.iter().map(|point| point.verdict).max().map(VerdictStatus::name),
+            "verdicts": self.verdicts.iter().map(|point| point.to_json(manifest)).collect::<Vec<_>>(),
             "summaries": self.summary_paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
         })
     }

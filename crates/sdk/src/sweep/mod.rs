@@ -5,6 +5,7 @@
 mod chunks;
 mod columns;
 mod folder;
+pub(crate) mod judge;
 pub(crate) mod merge;
 mod part;
 mod part_rows;
@@ -26,7 +27,7 @@ use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::RunFailure;
 use quorate_lab::sweep::{Axis, Manifest, Shard, Sweep, format_ranges, grid, settings};
-use quorate_lab::text::{Origin, Override};
+use quorate_lab::text::{Origin, Override, unused_settings};
 use rayon::prelude::*;
 use std::ops::Range;
 use std::path::Path;
@@ -51,7 +52,7 @@ pub(crate) fn run_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Statu
     let parts = flags.shard.map_or(0..partitioning.parts(), |shard| partitioning.parts_of(shard));
     run_missing_parts(flags, &sweep, &folder, parts.clone(), &pool)?;
     match flags.shard {
-        None => print(&merge::merge_folder(&flags.out)?.to_text(&flags.out))?,
+        None => print(&merge::merge_folder(registry, &flags.out)?.to_text(&flags.out))?,
         Some(Shard { number, of }) => {
             let rows: u64 = parts.clone().map(|part| partitioning.rows_of(part)).map(|rows| rows.end - rows.start).sum();
             let (part_count, total_parts) = (parts.end - parts.start, partitioning.parts());
@@ -164,8 +165,35 @@ pub(crate) fn plan_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Swee
     let plans = (0..points)
         .map(|point| plan_point(registry, flags, &texts, &overrides, &axes, point))
         .collect::<Result<Vec<Plan>, CliError>>()?;
+    warn_about_unused_settings(&texts, &overrides, &axes, &plans);
     let first_seed = flags.seed.unwrap_or(plans[0].seed);
     Sweep::new(&flags.file.display().to_string(), &flags.set, axes, plans, flags.seeds, first_seed).map_err(CliError::Input)
+}
+
+/// Prints each warning once. Which settings take effect depends on the protocol, so the first point of each protocol stands for
+/// the others.
+fn warn_about_unused_settings(texts: &SourceTexts, fixed: &[Override], axes: &[Axis], plans: &[Plan]) {
+    let (mut protocols, mut first_points) = (Vec::new(), Vec::new());
+    for (point, plan) in plans.iter().enumerate() {
+        if !protocols.contains(&plan.protocol.name) {
+            protocols.push(plan.protocol.name);
+            first_points.push(point);
+        }
+    }
+    let mut printed = Vec::new();
+    for point in first_points {
+        let overrides = [fixed, &varied_overrides(axes, point as u64)].concat();
+        for warning in unused_settings(&plans[point], &texts.source(), &overrides, &protocols) {
+            if !printed.contains(&warning) {
+                print_to_stderr(&format!("{warning}\n"));
+                printed.push(warning);
+            }
+        }
+    }
+}
+
+fn varied_overrides(axes: &[Axis], point: u64) -> Vec<Override> {
+    settings(axes, point).into_iter().map(|(key, value)| Override { key: key.to_string(), value: value.to_string() }).collect()
 }
 
 /// Maximum number of grid points, because the plans of all points are kept in memory.
@@ -180,10 +208,7 @@ fn plan_point(
     axes: &[Axis],
     point: u64,
 ) -> Result<Plan, CliError> {
-    let varied: Vec<Override> = settings(axes, point)
-        .into_iter()
-        .map(|(key, value)| Override { key: key.to_string(), value: value.to_string() })
-        .collect();
+    let varied = varied_overrides(axes, point);
     let overrides: Vec<Override> = fixed.iter().chain(&varied).cloned().collect();
     scenario_file::parse_and_check(registry, texts.clone(), &flags.file, &overrides, |_| Path::new(""))
         .map_err(|error| describe_error_at_point(axes, &varied, error))

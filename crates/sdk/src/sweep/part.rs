@@ -1,5 +1,7 @@
 //! Encodes and verifies the parts of a sweep. A part is a Parquet file with consecutive rows, one per run. The encoding is
 //! deterministic. The metadata identifies the sweep and the rows, and contains a checksum of the whole file.
+//!
+//! The [`Evidence`] of the rows lies between the row group and the footer, where readers of Parquet do not look.
 
 use super::chunks::{IndexedColumn, write_constant, write_plain};
 use super::columns::{VERDICTS, plain_digests, push_plain_text};
@@ -16,14 +18,18 @@ use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::types::{ColumnDescPtr, ColumnPath, Type, TypePtr};
 use quorate_engine::random::Hasher64;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::sweep::{Cell, Cells, FORMAT, Manifest, RowDigest, Rows};
+use quorate_lab::sweep::{Cell, Cells, Evidence, FORMAT, Manifest, RowDigest, Rows};
+use std::collections::BTreeSet;
 use std::hash::Hasher;
 use std::iter::repeat_n;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// The metadata key of the checksum. The file is written with the placeholder as its value, which is then patched in place.
 const CHECKSUM_KEY: &str = "quorate.check";
 const CHECKSUM_PLACEHOLDER: &str = "0000000000000000";
+
+/// The metadata key of the byte range of the evidence, `START..END`. Parts of earlier releases lack it.
+const EVIDENCE_KEY: &str = "quorate.evidence";
 
 /// Why a file is not the expected part.
 #[derive(Debug, PartialEq, Eq)]
@@ -50,7 +56,7 @@ impl PartError {
 }
 
 /// Encodes a part. `rows` are all of its rows.
-pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResult<Vec<u8>> {
+pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows, evidence: &Evidence) -> ParquetResult<Vec<u8>> {
     let metrics: Vec<MetricColumn<'_>> = rows.values.iter().map(MetricColumn::new).collect();
     let properties = writer_properties(manifest, &metrics);
     let mut file = SerializedFileWriter::new(Vec::new(), schema(manifest)?, Arc::new(properties))?;
@@ -65,6 +71,12 @@ pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResu
         metric.write(&mut group, column.clone())?;
     }
     group.close()?;
+    let evidence_start = file.bytes_written();
+    file.write_all(&evidence.to_bytes())?;
+    file.append_key_value_metadata(KeyValue::new(
+        EVIDENCE_KEY.to_string(),
+        format!("{evidence_start}..{}", file.bytes_written()),
+    ));
     for (key, value) in part_metadata(manifest, part, rows) {
         file.append_key_value_metadata(KeyValue::new(key.to_string(), value));
     }
@@ -262,6 +274,7 @@ pub(crate) struct Part {
     file: SerializedFileReader<Bytes>,
     /// Digest of its rows, from its metadata.
     pub(crate) digest: String,
+    evidence: Option<Bytes>,
 }
 
 /// Verifies that `bytes` are intact and are the expected part of this sweep.
@@ -271,7 +284,8 @@ pub(crate) fn open(manifest: &Manifest, part: u64, bytes: Vec<u8>) -> Result<Par
     if !bytes[checksum_start..].starts_with(checksum.as_bytes()) {
         return Err(PartError::Damaged);
     }
-    let file = SerializedFileReader::new(Bytes::from(bytes)).map_err(|_| PartError::Damaged)?;
+    let bytes = Bytes::from(bytes);
+    let file = SerializedFileReader::new(bytes.clone()).map_err(|_| PartError::Damaged)?;
     let metadata = file.metadata().file_metadata().key_value_metadata().cloned().unwrap_or_default();
     let metadata_value =
         |key: &str| metadata.iter().find(|entry| entry.key == key).and_then(|entry| entry.value.clone()).unwrap_or_default();
@@ -303,10 +317,33 @@ pub(crate) fn open(manifest: &Manifest, part: u64, bytes: Vec<u8>) -> Result<Par
     if !has_expected_rows || file.metadata().file_metadata().num_rows() != rows as i64 || file.num_row_groups() != 1 {
         return Err(PartError::Damaged);
     }
-    Ok(Part { file, digest: metadata_value("quorate.digest") })
+    let slice = |(start, end): (&str, &str)| {
+        let range = start.parse().ok().zip(end.parse().ok());
+        range.and_then(|(start, end)| bytes.get(start..end)).map(|slice| bytes.slice_ref(slice)).ok_or(PartError::Damaged)
+    };
+    let evidence = metadata_value(EVIDENCE_KEY).split_once("..").map(slice).transpose()?;
+    Ok(Part { file, digest: metadata_value("quorate.digest"), evidence })
+}
+
+/// Allocates each distinct name once and keeps it. A registry would not do, because any program can merge any sweep.
+fn intern(name: &str) -> &'static str {
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    names.get(name).copied().unwrap_or_else(|| {
+        let kept: &'static str = name.to_string().leak();
+        names.insert(kept);
+        kept
+    })
 }
 
 impl Part {
+    /// Decodes the evidence. Returns `None` if an earlier release wrote the part.
+    pub(crate) fn evidence(&self) -> ParquetResult<Option<Evidence>> {
+        let row_count = self.file.metadata().file_metadata().num_rows() as usize;
+        let malformed = || ParquetError::General("the evidence is malformed".to_string());
+        self.evidence.as_ref().map(|bytes| Evidence::from_bytes(bytes, row_count, intern).ok_or_else(malformed)).transpose()
+    }
+
     /// Starts reading at the part's first row, whose number is `first_row`. `metric_columns` are indices into the manifest's
     /// columns.
     pub(crate) fn read(&self, manifest: &Manifest, first_row: u64, metric_columns: &[usize]) -> ParquetResult<PartRows> {
@@ -320,6 +357,10 @@ mod tests {
     use quorate_engine::outcome::Digest;
     use quorate_lab::metrics::Unit;
     use quorate_lab::sweep::{Axis, Column, Partitioning};
+
+    fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResult<Vec<u8>> {
+        super::encode(manifest, part, rows, &Evidence::default())
+    }
 
     fn manifest() -> Manifest {
         let column = |name: &str| Column { name: name.to_string(), unit: Unit::Count };

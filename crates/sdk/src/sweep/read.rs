@@ -7,7 +7,7 @@ use super::resume_command;
 use crate::output::CliError;
 use parquet::errors::{ParquetError, Result as ParquetResult};
 use quorate_engine::outcome::Digest;
-use quorate_lab::sweep::{Cells, Manifest, Rows, format_ranges};
+use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, format_ranges};
 use std::path::Path;
 
 const BLOCK_ROWS_MAX: u64 = 4_096;
@@ -62,6 +62,10 @@ impl Results {
         )))
     }
 
+    pub(crate) fn path(&self) -> &Path {
+        &self.folder.path
+    }
+
     /// Creates a reader at row 0. `columns` are indices into the manifest's columns.
     pub(crate) fn reader(&self, columns: Vec<usize>) -> Reader<'_> {
         Reader { results: self, columns, row: 0, part: None }
@@ -95,8 +99,9 @@ struct OpenPart {
     rows: PartRows,
     /// The number of the next row that `rows` returns.
     next_row: u64,
-    /// The digest of its rows, from its metadata.
-    digest: String,
+    file: Part,
+    /// Decoded on first use.
+    evidence: Option<Evidence>,
 }
 
 impl Reader<'_> {
@@ -112,6 +117,30 @@ impl Reader<'_> {
     /// Like [`Reader::next`], but returns only the metrics, by column, which is faster.
     pub(crate) fn values(&mut self, end: u64) -> Result<Option<Vec<Cells>>, CliError> {
         self.read_block(end, PartRows::values)
+    }
+
+    /// Opens the part of the next row, unless it is open.
+    pub(crate) fn open_part(&mut self) -> Result<(), CliError> {
+        let manifest = &self.results.manifest;
+        let part_index = manifest.partitioning.part_of(self.row);
+        if self.part.as_ref().is_some_and(|open| open.part_index == part_index && open.next_row <= self.row) {
+            return Ok(());
+        }
+        self.part = None;
+        let (file, next_row) = (self.results.part(part_index)?, manifest.partitioning.rows_of(part_index).start);
+        let rows =
+            file.read(manifest, next_row, &self.columns).map_err(|error| self.results.unreadable_part(part_index, &error))?;
+        self.part = Some(OpenPart { part_index, rows, next_row, file, evidence: None });
+        Ok(())
+    }
+
+    /// The evidence of the open part, which is that of the last block. `None` if an earlier release wrote the part.
+    pub(crate) fn evidence(&mut self) -> Result<Option<&Evidence>, CliError> {
+        let Some(open) = &mut self.part else { return Ok(None) };
+        if open.evidence.is_none() {
+            open.evidence = open.file.evidence().map_err(|error| self.results.unreadable_part(open.part_index, &error))?;
+        }
+        Ok(open.evidence.as_ref())
     }
 
     /// Reads up to the end of the point, of the part or of the block, whichever comes first. Opens the part if necessary, and
@@ -131,17 +160,9 @@ impl Reader<'_> {
             .min(manifest.rows_of(point).end)
             .min(manifest.partitioning.rows_of(current_part).end)
             .min(self.row + BLOCK_ROWS_MAX);
-        let can_continue = |open_part: &OpenPart| open_part.part_index == current_part && open_part.next_row <= self.row;
+        self.open_part()?;
         let unreadable = |error: ParquetError| self.results.unreadable_part(current_part, &error);
-        let mut open_part = match self.part.take().filter(can_continue) {
-            Some(open_part) => open_part,
-            None => {
-                let part = self.results.part(current_part)?;
-                let first_row = manifest.partitioning.rows_of(current_part).start;
-                let rows = part.read(manifest, first_row, &self.columns).map_err(unreadable)?;
-                OpenPart { part_index: current_part, rows, next_row: first_row, digest: part.digest }
-            }
-        };
+        let open_part = self.part.as_mut().expect("the part was just opened");
         while open_part.next_row < self.row {
             let skipped_rows = (self.row - open_part.next_row).min(BLOCK_ROWS_MAX);
             open_part.rows.values(skipped_rows as usize).map_err(unreadable)?;
@@ -150,14 +171,13 @@ impl Reader<'_> {
         let block = read(&mut open_part.rows, (end - self.row) as usize).map_err(unreadable)?;
         open_part.next_row = end;
         self.row = end;
-        self.part = Some(open_part);
         Ok(Some(block))
     }
 
     /// Fails if the rows of the current part do not have the digest in its metadata.
     pub(crate) fn check_digest(&self, digest: Digest) -> Result<(), CliError> {
         match &self.part {
-            Some(open) if open.digest != digest.to_string() => Err(self
+            Some(open) if open.file.digest != digest.to_string() => Err(self
                 .results
                 .unreadable_part(open.part_index, &ParquetError::General("the rows do not match the stored digest".to_string()))),
             _ => Ok(()),

@@ -7,7 +7,7 @@ use super::part;
 use crate::output::CliError;
 use indicatif::ProgressBar;
 use quorate_lab::run::RunFailure;
-use quorate_lab::sweep::{Rows, Sweep};
+use quorate_lab::sweep::{Evidence, Rows, Sweep};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -81,12 +81,14 @@ struct State {
     /// The next block to claim, as (index into `parts`, block index within the part).
     next: (usize, u64),
     /// The blocks of each unfinished part, keyed by index into `parts`. A block is `None` until it has run.
-    unfinished: BTreeMap<usize, Vec<Option<Rows>>>,
+    unfinished: BTreeMap<usize, Vec<Option<BlockResult>>>,
     /// The lowest row that failed to run so far, with the failure.
     first_failure: Option<(u64, RunFailure)>,
     /// An I/O or encoding error, or a panic in a worker.
     error: Option<CliError>,
 }
+
+type BlockResult = (Rows, Evidence);
 
 /// A range of rows within one part, run by a single worker.
 struct Block {
@@ -116,8 +118,12 @@ impl SharedWork<'_> {
             let range = self.sweep.manifest.partitioning.rows_of(part);
             let mut part_rows = Rows::empty(range.start, self.sweep.manifest.columns.len());
             part_rows.reserve((range.end - range.start) as usize);
-            blocks.into_iter().flatten().for_each(|rows| part_rows.append(rows));
-            match part::encode(&self.sweep.manifest, part, &part_rows) {
+            let mut part_evidence = Evidence::default();
+            for (rows, evidence) in blocks.into_iter().flatten() {
+                part_rows.append(rows);
+                part_evidence.append(evidence);
+            }
+            match part::encode(&self.sweep.manifest, part, &part_rows, &part_evidence) {
                 // If the writer has stopped, its error is already recorded.
                 Ok(bytes) => drop(sender.send((part, bytes))),
                 Err(error) => self.record_error(CliError::System(format!("cannot encode part {part}: {error}"))),
@@ -151,8 +157,8 @@ impl SharedWork<'_> {
 
     /// Runs the rows of a block, or returns `None` if a row fails. Blocks are claimed in order and each runs up to its first
     /// failure, so the lowest failing row is always found.
-    fn run_block(&self, block: &Block) -> Option<Rows> {
-        match self.sweep.run_rows(block.first..block.end) {
+    fn run_block(&self, block: &Block) -> Option<BlockResult> {
+        match self.sweep.run_rows_with_evidence(block.first..block.end) {
             Ok(rows) => {
                 self.progress.inc(block.end - block.first);
                 Some(rows)
@@ -169,7 +175,7 @@ impl SharedWork<'_> {
     }
 
     /// Stores the rows of a block. Returns all blocks of the part if it is complete.
-    fn store_block(&self, block: &Block, rows: Rows) -> Option<Vec<Option<Rows>>> {
+    fn store_block(&self, block: &Block, rows: BlockResult) -> Option<Vec<Option<BlockResult>>> {
         let mut state = self.lock_state();
         let blocks = state.unfinished.get_mut(&block.part_index)?;
         blocks[block.block_index as usize] = Some(rows);

@@ -1,0 +1,63 @@
+//! Stores an expectation with its bound already evaluated, so that a sweep can be judged without its scenario or protocol.
+
+use super::{Claim, Comparator, Comparison, Expectation, MetricRef, MetricSource, Statistic, Subject};
+use crate::report::json::unit_name;
+use crate::sweep::parse_unit;
+use serde_json::{Value, json};
+
+/// Gives the stored name of a check or metric the lifetime of a registered name.
+pub type Intern = fn(&str) -> &'static str;
+
+impl Expectation {
+    pub(crate) fn to_stored(&self) -> Value {
+        json!({ "name": self.name, "text": self.text, "claim": store_claim(&self.claim) })
+    }
+
+    /// The inverse of [`Expectation::to_stored`], except that a filtered message count becomes a metric of the same name: the
+    /// result can judge stored values, but cannot measure a run.
+    pub(crate) fn from_stored(stored: &Value, intern: Intern) -> Option<Expectation> {
+        let text = |key: &str| stored[key].as_str().map(str::to_string);
+        Some(Expectation { name: text("name")?, text: text("text")?, claim: load_claim(&stored["claim"], intern)? })
+    }
+}
+
+/// Stores numbers as their bits, because a bound that changed in its last digit could change a verdict.
+fn store_claim(claim: &Claim) -> Value {
+    let Comparison { subject, comparator, bound, confidence } = match claim {
+        Claim::Check(name) => return Value::from(*name),
+        Claim::Compare(comparison) => comparison,
+    };
+    let mut stored = match subject {
+        Subject::EachRun(metric) => json!({ "metric": &*metric.name, "unit": unit_name(metric.unit) }),
+        Subject::Statistic(statistic, metric) => {
+            json!({ "metric": &*metric.name, "unit": unit_name(metric.unit), "statistic": statistic.to_string() })
+        }
+        Subject::Rate(condition) => json!({ "rate": store_claim(condition) }),
+        Subject::Operations(quantile) => json!({ "statistic": quantile.to_string() }),
+    };
+    stored["comparator"] = comparator.symbol().into();
+    stored["bound"] = bound.to_bits().into();
+    stored["confidence"] = confidence.map(f64::to_bits).into();
+    stored
+}
+
+fn load_claim(stored: &Value, intern: Intern) -> Option<Claim> {
+    if let Some(check) = stored.as_str() {
+        return Some(Claim::Check(intern(check)));
+    }
+    let metric = |name: &str| {
+        Some(MetricRef { name: name.into(), unit: parse_unit(stored["unit"].as_str()?)?, of: MetricSource::Metric(intern(name)) })
+    };
+    let subject = match (stored["metric"].as_str(), stored["statistic"].as_str().map(Statistic::from_name)) {
+        (Some(name), None) => Subject::EachRun(metric(name)?),
+        (Some(name), Some(statistic)) => Subject::Statistic(statistic?, metric(name)?),
+        (None, Some(Some(Statistic::Quantile(quantile)))) => Subject::Operations(quantile),
+        (None, _) => Subject::Rate(Box::new(load_claim(stored.get("rate")?, intern)?)),
+    };
+    Some(Claim::Compare(Comparison {
+        subject,
+        comparator: Comparator::ALL.into_iter().find(|comparator| stored["comparator"] == comparator.symbol())?,
+        bound: f64::from_bits(stored["bound"].as_u64()?),
+        confidence: stored["confidence"].as_u64().map(f64::from_bits),
+    }))
+}

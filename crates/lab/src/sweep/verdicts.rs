@@ -1,0 +1,102 @@
+//! Formats the verdicts on the points of a sweep as text, CSV and JSON.
+
+use super::{Finding, Manifest, PointVerdict};
+use crate::expect::VerdictStatus;
+use crate::report::escape::{self, one_line};
+use crate::report::json::{interval_json, number_json};
+use crate::report::text::numbers::count_with_noun;
+use serde_json::{Value, json};
+
+/// The text lists at most this many points. If there are more, it omits those that held.
+const LISTED_POINTS_MAX: usize = 100;
+
+/// Counts the points by verdict: `3 held, 1 failed, 0 undecided`.
+pub fn count_verdicts(verdicts: &[PointVerdict]) -> String {
+    let count = |status: VerdictStatus| verdicts.iter().filter(|point| point.verdict == status).count();
+    let statuses = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided];
+    statuses.map(|status| format!("{} {}", count(status), status.name())).join(", ")
+}
+
+/// Says what the verdicts lack if an earlier release wrote the sweep. `verdicts` is empty if its scenario cannot be read either.
+pub fn missing_evidence_note(verdicts: &[PointVerdict]) -> Option<&'static str> {
+    if verdicts.is_empty() {
+        return Some(
+            "An earlier release wrote this sweep, and its scenario cannot be read, so the points have no verdicts. \
+             Each run was judged alone, which decides no rate or statistic.",
+        );
+    }
+    verdicts.iter().any(|point| point.lacks_evidence).then_some(
+        "An earlier release wrote this sweep without the verdicts of checks. The expectations were read from the scenario.",
+    )
+}
+
+/// Lists each point with the verdicts on its expectations.
+pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> String {
+    let is_listed = |point: &&PointVerdict| verdicts.len() <= LISTED_POINTS_MAX || point.verdict != VerdictStatus::Held;
+    let listed: Vec<&PointVerdict> = verdicts.iter().filter(is_listed).take(LISTED_POINTS_MAX).collect();
+    let mut text = String::new();
+    for point in &listed {
+        let settings: Vec<String> = manifest.settings(point.point).iter().map(|(key, value)| format!("{key}={value}")).collect();
+        let name = if settings.is_empty() { manifest.scenario.clone() } else { settings.join(" ") };
+        text += &format!("{}: {}\n", one_line(&name), point.verdict.name());
+        for Finding { expectation, verdict, .. } in &point.findings {
+            text +=
+                &format!("  {:9}  {}: {}\n", verdict.standing.name(), one_line(&expectation.name), one_line(&verdict.observed));
+        }
+    }
+    if listed.len() < verdicts.len() {
+        text += &format!("verdicts.csv has {} more\n", count_with_noun((verdicts.len() - listed.len()) as u64, "point"));
+    }
+    text
+}
+
+/// Formats one CSV line per point and finding. A point without findings has a line too.
+pub fn verdicts_to_csv(manifest: &Manifest, verdicts: &[PointVerdict]) -> String {
+    let keys: String = manifest.axes.iter().map(|axis| escape::csv(&axis.key) + ",").collect();
+    let mut text = keys + "point_verdict,expectation,text,verdict,value,low,high,observed\n";
+    for point in verdicts {
+        let settings: String = manifest.settings(point.point).into_iter().map(|(_, value)| escape::csv(value) + ",").collect();
+        let line_start = settings + point.verdict.name();
+        if point.findings.is_empty() {
+            text += &format!("{line_start},,,,,,,\n");
+        }
+        for Finding { expectation, is_declared, verdict } in &point.findings {
+            let name = if *is_declared { expectation.name.as_str() } else { "" };
+            let numbers = [verdict.value, verdict.interval.map(|ends| ends.low), verdict.interval.map(|ends| ends.high)];
+            let numbers =
+                numbers.map(|number| number.filter(|number| number.is_finite()).map_or(String::new(), |n| n.to_string()));
+            let [name, claim, observed] = [name, &expectation.text, &verdict.observed].map(escape::csv);
+            text += &format!("{line_start},{name},{claim},{},{},{observed}\n", verdict.standing.name(), numbers.join(","));
+        }
+    }
+    text
+}
+
+impl PointVerdict {
+    /// The expectations have the same fields as in the report of `quorate run --seeds`.
+    pub fn to_json(&self, manifest: &Manifest) -> Value {
+        let finding_json = |Finding { expectation, verdict, .. }: &Finding| {
+            json!({
+                "name": expectation.name,
+                "text": expectation.text,
+                "verdict": verdict.standing.name(),
+                "observed": verdict.observed,
+                "value": verdict.value.map(number_json),
+                "interval": verdict.interval.map(interval_json),
+                "failed": verdict.failed,
+                "undecided": verdict.undecided,
+                "first_failed_seed": verdict.first_failed.map(|index| manifest.first_seed + index as u64),
+            })
+        };
+        let findings = |is_declared: bool| {
+            self.findings.iter().filter(|finding| finding.is_declared == is_declared).map(finding_json).collect::<Value>()
+        };
+        json!({
+            "vary": manifest.settings(self.point).iter().map(|(key, value)| format!("{key}={value}")).collect::<Value>(),
+            "verdict": self.verdict.name(),
+            "first_failed_seed": self.first_failed_seed,
+            "expectations": findings(true),
+            "checks": findings(false),
+        })
+    }
+}
