@@ -21,6 +21,7 @@ mod sequential;
 mod service;
 #[allow(missing_docs, reason = "internal to reports; not public API")]
 pub mod sides;
+mod stored_runs;
 mod too_short;
 mod unanswered;
 
@@ -33,6 +34,7 @@ pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs};
 pub use sequential::{SequentialRuns, StoppingTest};
+pub(crate) use stored_runs::StoredRuns;
 pub(crate) use too_short::{is_too_short, premature_metric_reason};
 pub use unanswered::Unanswered;
 
