@@ -1,5 +1,5 @@
-//! Tests that `run --twice` reports the first differing event of a nondeterministic actor. Without arguments, this binary is the
-//! test. The test starts the same binary with the argument `run`, which makes it a `quorate` command that includes such an actor.
+//! Tests the commands on a careless actor: `run --twice` reports its first nondeterministic event, and `shrink` does not print its
+//! panics. Without arguments, this binary is the test. With a subcommand, it is a `quorate` command that includes the actor.
 
 use quorate::objects::broadcast::{Broadcast, Request, Response};
 use quorate::prelude::*;
@@ -27,7 +27,8 @@ impl Actor for Nondeterministic {
     type Response = Response;
     type Monitor = ();
 
-    fn new(_: NodeId, _: u32, (): &()) -> Nondeterministic {
+    fn new(_: NodeId, nodes: u32, (): &()) -> Nondeterministic {
+        assert!(nodes > 1, "a node needs a peer");
         Nondeterministic
     }
 
@@ -60,7 +61,7 @@ const SCENARIO: &str = "schema = 1\nname = \"careless\"\nduration = \"2s\"\nnode
                         [workload.updates]\nat = \"1s\"\nfrom = 1\n";
 
 fn main() -> ExitCode {
-    if std::env::args().nth(1).is_some_and(|command| command == "run") {
+    if std::env::args().nth(1).is_some_and(|command| command == "run" || command == "shrink") {
         return quorate::command(Registry::new().and(PROTOCOLS));
     }
     let folder = tempfile::tempdir().unwrap();
@@ -73,5 +74,10 @@ fn main() -> ExitCode {
     for part in ["two different results", "The first difference is at 1s", "n1 sends number to n0", "Number(2)", "Number(3)"] {
         assert!(stderr.contains(part), "{part:?} is not in {stderr}");
     }
+    // The bound would fail with one node too, but there the actor panics.
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    let output = command.arg("shrink").arg(&file).args(["--set", "expect.idle=ops.ok == 0"]).output().unwrap();
+    assert_eq!((output.status.code(), String::from_utf8(output.stderr).unwrap().as_str()), (Some(0), ""));
+    assert!(String::from_utf8(output.stdout).unwrap().contains("1 operation and 2 nodes"));
     ExitCode::SUCCESS
 }

@@ -84,6 +84,21 @@ fn text_of_scenarios_is_escaped_in_every_format() {
 }
 
 #[test]
+#[cfg(unix)]
+fn text_of_scenarios_is_escaped_by_shrink_and_why() {
+    let folder = TestFolder::hostile();
+    let (file, out) = ("in\n\u{1b}[31m.toml", "out\n\u{1b}[31m.toml");
+    folder.write(file, folder.read("hostile.toml"));
+    folder.run_and_check_escaping(&["shrink", file, "--runs", "20", "--out", out]);
+    assert_harmless("the scenario", &folder.read(out));
+    folder.write("printed.toml", folder.run_and_check_escaping(&["shrink", file, "--runs", "20"]));
+    for shrunk in [out, "printed.toml"] {
+        folder.run_and_check_escaping(&["why", shrunk, "--seeds", "1"]);
+        assert_eq!(folder.escaped_json(&["why", shrunk, "--seeds", "1"])["property"], HOSTILE);
+    }
+}
+
+#[test]
 fn text_of_scenarios_is_escaped_in_ci_files() {
     let folder = TestFolder::hostile();
     folder.run_and_check_escaping(&["check", "hostile.toml", "--junit", "junit.xml", "--summary", "summary.md"]);

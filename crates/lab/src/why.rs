@@ -5,7 +5,7 @@ use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::report::fault_text::describe_planned;
 use crate::run::RunFailure;
 use crate::schedule::{ScheduleScope, rebuild, write_out};
-use crate::shrink::{failing_property, fails_in};
+use crate::shrink::{Failure, Recurrence};
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::time::{Nanos, Time};
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 /// A leave-one-out experiment: one scenario with all faults and one without each fault, each run with every seed.
 #[derive(Clone, Debug)]
 pub struct LeaveOneOut {
-    property: String,
+    failure: Failure,
     seed: u64,
     /// Number of seeds to run in addition to the failing seed.
     other_seed_count: u64,
@@ -61,8 +61,8 @@ impl LeaveOneOut {
     /// # Errors
     /// Fails if the run cannot finish, or if the property holds in it.
     pub fn new(plan: &Plan, seed: u64, property: Option<&str>, other_seed_count: u64) -> Result<LeaveOneOut, RunFailure> {
-        let property = failing_property(plan, seed, property)?;
-        let mut all_faults = write_out(plan, seed, ScheduleScope::Plan)?;
+        let (failure, plan) = Failure::find(plan, seed, property)?;
+        let mut all_faults = write_out(&plan, seed, ScheduleScope::Plan)?;
         all_faults.faults.sort_by_key(|entry| entry.at);
         let omit_fault = |index: usize| {
             let mut reduced_plan = all_faults.clone();
@@ -70,7 +70,7 @@ impl LeaveOneOut {
             (removed, rebuild(&reduced_plan).ok())
         };
         let reduced_plans = (0..all_faults.faults.len()).map(omit_fault).collect();
-        Ok(LeaveOneOut { property, seed, other_seed_count, all_faults, reduced_plans })
+        Ok(LeaveOneOut { failure, seed, other_seed_count, all_faults, reduced_plans })
     }
 
     /// Returns the total number of runs in the experiment.
@@ -83,16 +83,21 @@ impl LeaveOneOut {
         false
     }
 
-    /// Executes the run at `index`, which must be below [`LeaveOneOut::len`], and returns whether the property fails. Runs are
-    /// ordered by scenario, starting with all faults, and then by seed, starting with the failing seed.
+    /// Executes the run at `index`, which must be below [`LeaveOneOut::len`], and returns whether the property fails in the same
+    /// way. Runs are ordered by scenario, starting with all faults, and then by seed, starting with the failing seed.
     pub fn fails(&self, index: u64) -> bool {
+        self.recurrence(index) == Recurrence::Fails
+    }
+
+    /// Like [`LeaveOneOut::fails`], but tells a run that holds from one that cannot decide the property.
+    pub fn recurrence(&self, index: u64) -> Recurrence {
         let (scenario_index, seed_index) = (index / (self.other_seed_count + 1), index % (self.other_seed_count + 1));
         let plan = match scenario_index.checked_sub(1) {
             None => Some(&self.all_faults),
             Some(fault_index) => self.reduced_plans[fault_index as usize].1.as_ref(),
         };
         let seed = if seed_index == 0 { self.seed } else { self.seed.wrapping_add(seed_index) };
-        plan.is_some_and(|plan| fails_in(plan, seed, &self.property))
+        plan.map_or(Recurrence::Error, |plan| self.failure.recurrence(plan, seed))
     }
 
     /// Summarises the experiment. `results` must hold the result of [`LeaveOneOut::fails`] for every index, in order.
@@ -109,7 +114,13 @@ impl LeaveOneOut {
             fault: describe_planned(&to_scheduled_fault(&entry), facts),
             failures_without: plan.map(|_| failures),
         });
-        Influences { property: self.property, seed: self.seed, seeds: self.other_seed_count, failures, faults: faults.collect() }
+        Influences {
+            property: self.failure.property,
+            seed: self.seed,
+            seeds: self.other_seed_count,
+            failures,
+            faults: faults.collect(),
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Builds the shell commands that reports suggest to the user.
 
 use crate::library;
-pub(crate) use quorate_lab::report::escape::shell_quoted;
+use quorate_lab::report::escape;
 use std::path::Path;
 
 /// Returns the command that the user types to start this program.
@@ -13,7 +13,24 @@ pub(crate) fn program() -> String {
         // Cargo sets this for programs that `cargo run` and `cargo test` start.
         "cargo run --".to_string()
     } else {
-        invoked_as
+        shell_quoted(&invoked_as)
+    }
+}
+
+/// Quotes a word for the shell. `##[` is split by quotes, because printing would escape it as a workflow command.
+pub(crate) fn shell_quoted(word: &str) -> String {
+    let quoted = escape::shell_quoted(word);
+    quoted.replace("##[", if quoted.starts_with('$') { "##'$'[" } else { "##''[" })
+}
+
+/// Formats a path or the name of a built-in scenario as an argument that names the same file again.
+pub(crate) fn file_argument(file: &Path) -> String {
+    let name = library::display_name(file);
+    match name.as_str() {
+        // A file or folder of the short name would take precedence.
+        _ if library::is_built_in(file) && Path::new(&name).exists() => shell_quoted(&file.display().to_string()),
+        _ if name.starts_with('-') && name != "-" => shell_quoted(&format!("./{name}")),
+        _ => shell_quoted(&name),
     }
 }
 
@@ -24,8 +41,7 @@ pub(crate) fn replay_command(file: &Path, sets: &[String], seed: u64) -> String 
 
 /// Builds the words of a subcommand for one seed. A flag and its value form one word, so that wrapping keeps them together.
 pub(crate) fn command_words(subcommand: &str, file: &Path, sets: &[String], seed: u64) -> Vec<String> {
-    let mut words =
-        vec![format!("{} {subcommand} {}", program(), shell_quoted(&library::display_name(file))), format!("--seed {seed}")];
+    let mut words = vec![format!("{} {subcommand} {}", program(), file_argument(file)), format!("--seed {seed}")];
     words.extend(sets.iter().map(|set| format!("--set {}", shell_quoted(set))));
     words
 }

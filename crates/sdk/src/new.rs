@@ -1,6 +1,6 @@
 //! `quorate new`: writes a commented scenario, or a crate with an example protocol.
 
-use crate::command_line::program;
+use crate::command_line::{file_argument, program};
 use crate::files::write_new_file;
 use crate::flags::NewFlags;
 use crate::new_crate::new_crate;
@@ -22,7 +22,7 @@ pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<St
         None => print(&text)?,
         Some(out) => {
             write_new_file(out, &text)?;
-            print_to_stderr(&format!("wrote {0}; run it with: {1} run {0}\n", out.display(), program()));
+            print_to_stderr(&format!("wrote {0}; run it with: {1} run {0}\n", file_argument(out), program()));
         }
     }
     Ok(Status::Held)

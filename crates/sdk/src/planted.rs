@@ -1,6 +1,7 @@
 //! Example runs that expose each planted mistake (a protocol variant with a deliberate bug). `scenarios/planted.tsv` lists a
 //! built-in scenario and a seed for each mistake, and a test runs them all.
 
+use crate::command_line::program;
 use crate::library;
 
 pub(crate) struct ExampleRun {
@@ -13,7 +14,7 @@ pub(crate) struct ExampleRun {
 impl ExampleRun {
     /// Formats the command line, indented, and split over two lines if it exceeds 80 columns.
     pub(crate) fn command(&self) -> String {
-        let (run, flags) = (format!("  quorate run {}", self.scenario), &self.flags);
+        let (run, flags) = (format!("  {} run {}", program(), self.scenario), &self.flags);
         let separator = if run.len() + 1 + flags.len() <= 80 { " " } else { " \\\n      " };
         format!("{run}{separator}{flags}\n")
     }

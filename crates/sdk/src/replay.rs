@@ -1,5 +1,6 @@
 //! `quorate replay`: reruns a schedule (a scenario with all random choices recorded), and verifies that the digest is unchanged.
 
+use crate::command_line::{file_argument, program};
 use crate::flags::{ReplayFlags, RunFlags};
 use crate::output::{CliError, Status};
 use crate::run::{run_error, run_scenario};
@@ -17,7 +18,9 @@ pub(crate) fn replay_schedule(registry: &Registry, flags: &ReplayFlags) -> Resul
     let digest = simulate(&plan, plan.seed).map_err(|failure| run_error(&flags.file, &[], plan.seed, &failure))?.digest;
     if digest != recorded {
         return Err(CliError::Input(format!(
-            "{file}: the run has digest {digest}, but {recorded} was recorded: the file has changed, or another version of quorate wrote it; inspect the run with quorate run {file}"
+            "{file}: the run has digest {digest}, but {recorded} was recorded: the file has changed, or another version of quorate wrote it; inspect the run with {} run {}",
+            program(),
+            file_argument(&flags.file)
         )));
     }
     run_scenario(registry, &RunFlags::of_file(flags.file.clone(), flags.full, flags.format))

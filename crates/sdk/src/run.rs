@@ -1,13 +1,14 @@
 //! `quorate run`: runs one seed, or many on all cores. Results are processed in the order of their seeds, so they do not depend
 //! on the number of threads.
 
-use crate::command_line::{command_words, replay_command, wrap_command};
+use crate::command_line::{replay_command, wrap_command};
 use crate::files::write_file;
 use crate::flags::{Format, RunFlags};
 use crate::output::{CliError, Status, json_text, print, uses_colour};
 use crate::parallel::stream_jobs;
 use crate::planted;
 use crate::playground;
+use crate::reproduction::Reproduction;
 use crate::result_folder::{self, RunLines};
 use crate::scenario_file;
 use crate::spill;
@@ -54,10 +55,11 @@ fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style) -> Result<Sta
     if let Some(path) = &flags.record {
         write_schedule(flags, plan, &report, path)?;
     }
+    let reproduction = Reproduction::of_seeds(seed, 1);
     let link = || playground::link_line(flags, plan, seed, report.outcome.digest);
     let text = || match flags.full {
-        true => report.to_text(style, &replay_command_with_flags(flags, seed)) + &link(),
-        false => report.to_summary(style) + &next_steps(flags, report.verdict, seed, 1) + &link(),
+        true => report.to_text(style, &run_command(flags, &reproduction).join(" ")) + &link(),
+        false => report.to_summary(style) + &next_steps(flags, plan, report.verdict, &reproduction) + &link(),
     };
     print_report(flags, plan, &document, text, report.verdict)
 }
@@ -116,10 +118,10 @@ fn run_many(flags: &RunFlags, plan: &Plan, first_seed: u64, seed_count: u32, sty
         write_file(&out.join("report.json"), &document)?;
         lines.finish()?;
     }
-    let text = || match (flags.full, summary.first_failed_seed) {
-        (true, _) => summary.to_text(style, |seed| replay_command_with_flags(flags, seed)),
-        (false, Some(seed)) => summary.to_summary(style) + &next_steps(flags, summary.verdict, seed, 1),
-        (false, None) => summary.to_summary(style) + &next_steps(flags, summary.verdict, first_seed, seed_count),
+    let reproduction = Reproduction::of_report(&summary);
+    let text = || match flags.full {
+        true => summary.to_text(style, |_| run_command(flags, &reproduction).join(" ")),
+        false => summary.to_summary(style) + &next_steps(flags, plan, summary.verdict, &reproduction),
     };
     let text_with_link = || text() + &playground::link_line(flags, plan, first_seed, summary.digest);
     print_report(flags, plan, &document, text_with_link, summary.verdict)
@@ -140,25 +142,27 @@ fn print_report(
     Ok(verdict.into())
 }
 
-/// Suggests follow-up commands. After a failure, the first command replays the failed seed.
-fn next_steps(flags: &RunFlags, verdict: VerdictStatus, seed: u64, seed_count: u32) -> String {
+/// Suggests follow-up commands. After a failure, the first command replays it.
+fn next_steps(flags: &RunFlags, plan: &Plan, verdict: VerdictStatus, runs: &Reproduction) -> String {
     const LABEL_WIDTH: usize = 13;
-    // Builds a command line for the same file, seed and overrides.
-    let command = |subcommand: &str, more_flags: &[&str]| {
-        let mut words = command_words(subcommand, &flags.file, &flags.set, seed);
-        words.extend((flags.verify && subcommand == "run").then(|| "--verify".to_string()));
-        words.extend((seed_count > 1).then(|| format!("--seeds {seed_count}")));
-        words.extend(more_flags.iter().map(ToString::to_string));
-        words
-    };
+    let with = |words: Vec<String>, flag: &str| [words, vec![flag.to_string()]].concat();
     let mut steps = match verdict {
-        VerdictStatus::Failed => vec![("Replay", command("run", &[])), ("Details", vec!["add --full".to_string()])],
-        _ => vec![("Details", command("run", &["--full"]))],
+        VerdictStatus::Failed => vec![("Replay", run_command(flags, runs)), ("Details", vec!["add --full".to_string()])],
+        _ => vec![("Details", with(run_command(flags, runs), "--full"))],
     };
     // These commands read the scenario again, and standard input can be read only once.
     if flags.file != Path::new("-") {
-        steps.extend((verdict == VerdictStatus::Failed).then(|| ("Shrink", command("shrink", &["--out small.toml"]))));
-        steps.push(("Picture", command("report", &["--out report.html"])));
+        // They have no --verify, but an expectation on the check has the same effect.
+        let needs_verified = flags.verify
+            && plan.protocol.checks.iter().any(|check| check.name == "verified")
+            && !plan.expectations.iter().any(|expectation| expectation.name == "verified");
+        let sets: Vec<String> =
+            flags.set.iter().cloned().chain(needs_verified.then(|| "expect.verified=verified".into())).collect();
+        // The result must not replace the scenario, which may itself have been shrunk.
+        let out = if flags.file.ends_with("small.toml") { "--out smaller.toml" } else { "--out small.toml" };
+        let shrink = runs.shrink_command(&flags.file, &sets).filter(|_| verdict == VerdictStatus::Failed);
+        steps.extend(shrink.map(|words| ("Shrink", with(words, out))));
+        steps.push(("Picture", with(runs.command("report", &flags.file, &sets), "--out report.html")));
     }
     let line =
         |(label, words): (&str, Vec<String>)| format!("  {label:<LABEL_WIDTH$}{}\n", wrap_command(&words, 2 + LABEL_WIDTH));
@@ -224,9 +228,11 @@ fn describe_divergence(plan: &Plan, seed: u64) -> String {
     }
 }
 
-/// The command that replays a seed with the same flags.
-fn replay_command_with_flags(flags: &RunFlags, seed: u64) -> String {
-    replay_command(&flags.file, &flags.set, seed) + if flags.verify { " --verify" } else { "" }
+/// The words of the command that repeats runs with the same flags.
+fn run_command(flags: &RunFlags, runs: &Reproduction) -> Vec<String> {
+    let mut words = runs.command("run", &flags.file, &flags.set);
+    words.extend(flags.verify.then(|| "--verify".to_string()));
+    words
 }
 
 /// Builds the error for a seed that produced no report. The error points at the offending scenario line if that is known, and

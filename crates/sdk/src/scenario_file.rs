@@ -52,11 +52,16 @@ impl SourceTexts {
 
 /// Reads a scenario, applies `--set`, and then reads the files that the scenario references.
 pub(crate) fn load(registry: &Registry, path: &Path, sets: &[String]) -> Result<Plan, CliError> {
+    load_with_texts(registry, path, sets).map(|(plan, _)| plan)
+}
+
+/// Like [`load`], but also returns the text, because standard input cannot be read again.
+pub(crate) fn load_with_texts(registry: &Registry, path: &Path, sets: &[String]) -> Result<(Plan, SourceTexts), CliError> {
     let overrides = overrides(sets)?;
     let texts = SourceTexts::read(path)?;
     let plan = parse_with_files(registry, texts.clone(), path, &overrides, |_| Path::new(""))?;
     text::warnings(&plan, &texts.source(), &overrides).iter().for_each(|warning| print_to_stderr(&format!("{warning}\n")));
-    Ok(plan)
+    Ok((plan, texts))
 }
 
 /// Parses the `--set` flags.

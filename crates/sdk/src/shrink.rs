@@ -1,76 +1,166 @@
 //! `quorate shrink`: reduces a failing run to a small scenario. Also writes a diagram of the reduced run, and its story: a few
 //! sentences that describe the events that led to the failure.
 
-use crate::command_line::{program, shell_quoted};
+use crate::command_line::{command_words, file_argument, program, shell_quoted, wrap_command};
 use crate::files::write_file;
 use crate::flags::{Format, ShrinkFlags};
 use crate::layout::append_wrapped;
 use crate::library;
-use crate::output::{CliError, Status, print, print_json};
+use crate::output::{CliError, Status, print, print_json, print_to_stderr};
+use crate::panics::hide_caught_panics;
 use crate::parallel::thread_pool;
+use crate::reproduction::property_flag;
 use crate::run::run_error;
 use crate::scenario_file;
 use crate::trace::describe_run;
 use quorate_engine::time::format_duration;
 use quorate_engine::trace::TraceSelection;
 use quorate_harness::registry::Registry;
+use quorate_lab::plan::Plan;
+use quorate_lab::report::escape::one_line;
 use quorate_lab::run::trace_seed;
-use quorate_lab::shrink::{Shrunk, shrink_with};
+use quorate_lab::shrink::{Reduction, Request, first_failure, reduce};
+use quorate_lab::text::Override;
 use quorate_trace::diagram;
 use quorate_trace::story::{Sentence, narrate};
 use rayon::prelude::*;
 use serde_json::{Value, json};
+use std::path::Path;
+
+/// How many further seeds to suggest after one that shrank badly.
+const SUGGESTED_SEEDS: u32 = 20;
 
 pub(crate) fn shrink_run(registry: &Registry, flags: &ShrinkFlags) -> Result<Status, CliError> {
-    let plan = scenario_file::load(registry, &flags.file, &flags.set)?;
-    let seed = flags.seed.unwrap_or(plan.seed);
+    let (plan, texts) = scenario_file::load_with_texts(registry, &flags.file, &flags.set)?;
+    let overrides = scenario_file::overrides(&flags.set)?;
+    let holds_with = flags.holds_with.iter().map(|set| parse_holds_with(set)).collect::<Result<Vec<_>, _>>()?;
+    let mut request = Request::default();
+    (request.property, request.runs_max, request.source) = (flags.property.as_deref(), flags.runs, Some(texts.source()));
+    (request.overrides, request.holds_with) = (&overrides, &holds_with);
+    if !holds_with.is_empty() {
+        scenario_file::parse_and_check(registry, texts.clone(), &flags.file, &request.overrides_that_hold(), |_| Path::new(""))?;
+    }
+    let (seed, reduction) = hide_caught_panics(|| shrink_seeds(flags, &plan, &request))?;
+    let shrunk = &reduction.shrunk;
+    let to_cli_error = |failure| run_error(&flags.file, &flags.set, seed, &failure);
+    let (report, trace) = trace_seed(&shrunk.plan, shrunk.plan.seed, TraceSelection::default()).map_err(to_cli_error)?;
+    let mut run_info = describe_run(&shrunk.plan, &report);
+    run_info.failures.retain(|(property, _)| *property == shrunk.property);
+    let story = narrate(&trace, &run_info);
+    let text = header_comment(&reduction, &story, &library::display_name(&flags.file), seed) + &reduction.scenario;
+    if let Some(out) = &flags.out {
+        write_file(out, &text)?;
+        write_file(&out.with_extension("svg"), &diagram::svg(&trace, &run_info))?;
+    }
+    match (flags.format, &flags.out) {
+        (Format::Json, _) => print_json(&to_json(&reduction, seed, &story, &text))?,
+        (Format::Text, None) => print(&text)?,
+        (Format::Text, Some(out)) => {
+            let is_first_failure = first_failure(&report).as_ref() == Some(&shrunk.property);
+            let steps = next_steps(&reduction, out, is_first_failure);
+            print(&format!("{}\n\n{}\n{steps}", headline(&reduction), format_story(&story, "")))?;
+        }
+    }
+    print_to_stderr(&notes(flags, &reduction, seed));
+    Ok(Status::Held)
+}
+
+fn parse_holds_with(set: &str) -> Result<Override, CliError> {
+    Override::parse(set)
+        .ok_or_else(|| CliError::Input(format!("--holds-with {set}: write KEY=VALUE, such as --holds-with network.loss=0")))
+}
+
+/// Shrinks the failing seeds in order, until one shrinks well. Returns the best result and the seed that it came from.
+fn shrink_seeds(flags: &ShrinkFlags, plan: &Plan, request: &Request<'_>) -> Result<(u64, Reduction), CliError> {
     let pool = thread_pool(flags.threads)?;
     // The search is parallel but returns the lowest matching index, so the result does not depend on the number of threads.
     let find_first = |count: u64, test: &(dyn Fn(u64) -> bool + Sync)| {
         let indices = (0..count as usize).into_par_iter().by_exponential_blocks();
         pool.install(|| indices.map(|index| index as u64).find_first(|index| test(*index)))
     };
-    let to_cli_error = |failure| run_error(&flags.file, &flags.set, seed, &failure);
-    let shrunk = shrink_with(&plan, seed, flags.property.as_deref(), flags.runs, &find_first).map_err(to_cli_error)?;
-    let (report, trace) = trace_seed(&shrunk.plan, shrunk.plan.seed, TraceSelection::default()).map_err(to_cli_error)?;
-    let mut run_info = describe_run(&shrunk.plan, &report);
-    run_info.failures.retain(|(property, _)| *property == shrunk.property);
-    let story = narrate(&trace, &run_info);
-    let text =
-        format!("{}{}", header_comment(&headline(&shrunk), &story, &library::display_name(&flags.file), seed), shrunk.scenario());
-    if let Some(out) = &flags.out {
-        write_file(out, &text)?;
-        write_file(&out.with_extension("svg"), &diagram::svg(&trace, &run_info))?;
-    }
-    match (flags.format, &flags.out) {
-        (Format::Json, _) => print_json(&to_json(&shrunk, &story, &text))?,
-        (Format::Text, None) => print(&text)?,
-        (Format::Text, Some(out)) => {
-            let mut summary = format!("{}\n\n{}\n", headline(&shrunk), format_story(&story, ""));
-            let file = shell_quoted(&out.display().to_string());
-            let diagram = out.with_extension("svg").display().to_string();
-            for (label, value) in [
-                ("Scenario", format!("{} run {file}", program())),
-                ("Diagram", diagram),
-                ("Faults", format!("{} why {file}", program())),
-            ] {
-                summary += &format!("  {label:<13}{value}\n");
-            }
-            print(&summary)?;
+    let first_seed = flags.seed.unwrap_or(plan.seed);
+    let last_seed = first_seed.saturating_add(u64::from(flags.seeds) - 1);
+    let rank =
+        |result: &Reduction| (result.is_cut_off, !result.is_small(), result.faults + result.operations, result.shrunk.plan.nodes);
+    let (mut best, mut first_error): (Option<(u64, Reduction)>, _) = (None, None);
+    for seed in first_seed..=last_seed {
+        // Further seeds must show the same failure as the first one that fails.
+        let mut request = request.clone();
+        request.property = request.property.or(best.as_ref().map(|(_, best)| best.shrunk.property.as_str()));
+        match reduce(plan, seed, &request, &find_first) {
+            Ok(result) if is_good(&result) => return Ok((seed, result)),
+            Ok(result) if best.as_ref().is_none_or(|(_, best)| rank(&result) < rank(best)) => best = Some((seed, result)),
+            Ok(_) => {}
+            // The errors about a flag mean that this seed does not show the failure.
+            Err(failure) if failure.path.starts_with("--") => drop(first_error.get_or_insert(failure)),
+            Err(failure) => return Err(run_error(&flags.file, &flags.set, seed, &failure)),
         }
     }
-    Ok(Status::Held)
+    best.ok_or_else(|| {
+        let mut failure = first_error.expect("a seed without a result has an error");
+        if last_seed > first_seed {
+            failure.message += &format!(". The seeds up to {last_seed} have no failure to shrink either");
+        }
+        run_error(&flags.file, &flags.set, first_seed, &failure)
+    })
 }
 
-fn headline(shrunk: &Shrunk) -> String {
+fn is_good(reduction: &Reduction) -> bool {
+    reduction.is_small() && !reduction.is_cut_off
+}
+
+/// Lists the files that were written, and the commands that use them.
+fn next_steps(reduction: &Reduction, out: &Path, is_first_failure: bool) -> String {
+    const LABEL_WIDTH: usize = 13;
+    let command = |subcommand: &str| vec![format!("{} {subcommand} {}", program(), file_argument(out))];
+    let mut steps = vec![("Scenario", command("run"))];
+    steps.extend(reduction.holds_with.first().map(|sets| ("Holds", [command("run"), set_flags(sets)].concat())));
+    steps.push(("Diagram", vec![one_line(&out.with_extension("svg").display().to_string()).into_owned()]));
+    let property = &reduction.shrunk.property;
+    let mut why = command("why");
+    why.extend((!is_first_failure && !property.contains('\0')).then(|| property_flag(property)));
+    steps.push(("Faults", why));
+    steps.iter().map(|(label, words)| format!("  {label:<LABEL_WIDTH$}{}\n", wrap_command(words, 2 + LABEL_WIDTH))).collect()
+}
+
+fn set_flags(sets: &[String]) -> Vec<String> {
+    sets.iter().map(|set| format!("--set {}", shell_quoted(set))).collect()
+}
+
+/// Formats the reasons to distrust the result. After a seed that shrank badly, suggests a command that tries others.
+fn notes(flags: &ShrinkFlags, reduction: &Reduction, seed: u64) -> String {
+    let mut text = String::new();
+    reduction.notes.iter().for_each(|note| append_wrapped(&mut text, "note: ", note));
+    if reduction.is_small() {
+        return text;
+    }
+    let budget = if reduction.shrunk.runs >= flags.runs { " The budget of runs is spent; --runs raises it." } else { "" };
+    let subject = if flags.seeds > 1 { format!("the best of {} seeds, {seed},", flags.seeds) } else { format!("seed {seed}") };
+    append_wrapped(&mut text, "note: ", &format!("{subject} shrank badly: {} remain.{budget}", size(reduction)));
+    if flags.seeds == 1 && flags.file != Path::new("-") {
+        let mut words = command_words("shrink", &flags.file, &flags.set, seed);
+        words.push(format!("--seeds {SUGGESTED_SEEDS}"));
+        words.extend(flags.property.as_deref().map(property_flag));
+        words.extend(flags.holds_with.iter().map(|set| format!("--holds-with {}", shell_quoted(set))));
+        words.extend((flags.runs != Request::default().runs_max).then(|| format!("--runs {}", flags.runs)));
+        words.extend(flags.out.iter().map(|out| format!("--out {}", file_argument(out))));
+        text += &format!("      To try other failing seeds:\n      {}\n", wrap_command(&words, 6));
+    }
+    text
+}
+
+fn size(reduction: &Reduction) -> String {
     let count = |number: usize, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });
+    let nodes = count(reduction.shrunk.plan.nodes as usize, "node");
+    format!("{}, {} and {nodes}", count(reduction.faults, "fault"), count(reduction.operations, "operation"))
+}
+
+fn headline(reduction: &Reduction) -> String {
     format!(
-        "{} still fails with {}, {} and {}, after {} runs.",
-        shrunk.property,
-        count(shrunk.faults(), "fault"),
-        count(shrunk.operations(), "operation"),
-        count(shrunk.plan.nodes as usize, "node"),
-        shrunk.runs
+        "{} still fails with {}, after {} runs.",
+        one_line(&reduction.shrunk.property),
+        size(reduction),
+        reduction.shrunk.runs
     )
 }
 
@@ -84,19 +174,28 @@ fn format_story(story: &[Sentence], line_prefix: &str) -> String {
 }
 
 /// Formats the comment at the top of the shrunk scenario.
-fn header_comment(headline: &str, story: &[Sentence], name: &str, seed: u64) -> String {
-    format!("# Shrunk from {name}, seed {seed}: {headline}\n#\n{}#\n", format_story(story, "#"))
+fn header_comment(reduction: &Reduction, story: &[Sentence], name: &str, seed: u64) -> String {
+    let mut text = format!("# Shrunk from {}, seed {seed}: {}\n", one_line(name), headline(reduction));
+    for sets in &reduction.holds_with {
+        text += &format!("# It holds with {}\n", set_flags(sets).join(" "));
+    }
+    text + &format!("#\n{}#\n", format_story(story, "#"))
 }
 
-fn to_json(shrunk: &Shrunk, story: &[Sentence], scenario: &str) -> Value {
+fn to_json(reduction: &Reduction, original_seed: u64, story: &[Sentence], scenario: &str) -> Value {
+    let shrunk = &reduction.shrunk;
     json!({
         "property": shrunk.property,
         "seed": shrunk.plan.seed,
+        "original_seed": original_seed,
         "runs": shrunk.runs,
-        "faults": shrunk.faults(),
+        "faults": reduction.faults,
         "messages": shrunk.messages(),
-        "operations": shrunk.operations(),
+        "operations": reduction.operations,
         "nodes": shrunk.plan.nodes,
+        "small": reduction.is_small(),
+        "holds_with": reduction.holds_with,
+        "notes": reduction.notes,
         "story": story.iter().map(|sentence| json!({ "at_ns": sentence.at.0, "text": sentence.text })).collect::<Vec<_>>(),
         "scenario": scenario,
     })

@@ -3,6 +3,7 @@
 
 use crate::flags::{Format, TableFlags, TableFormat};
 use crate::output::{CliError, Status, print, print_json};
+use crate::panics::hide_caught_panics;
 use crate::parallel::run_jobs;
 use crate::run::classify_failure;
 use crate::scenario_file::{self, SourceTexts};
@@ -136,8 +137,10 @@ fn run_plan_with_label(plan: &TablePlan, threads: Option<u16>, label: &str) -> R
     let mut report = plan.report(&results);
     let should_shrink = results.len() as u64 >= SHRINKING_RUNS_MIN;
     let bugs = if should_shrink { plan.bugs_found(&results) } else { Vec::new() };
-    let shrunk_faults = run_jobs(threads, bugs.len() as u64, "bugs", |index| {
-        plan.shrink(bugs[index as usize]).map_err(|failure| CliError::Input(format!("{}: {failure}", plan.name())))
+    let shrunk_faults = hide_caught_panics(|| {
+        run_jobs(threads, bugs.len() as u64, "bugs", |index| {
+            plan.shrink(bugs[index as usize]).map_err(|failure| CliError::Input(format!("{}: {failure}", plan.name())))
+        })
     })?;
     bugs.into_iter().zip(shrunk_faults).for_each(|(bug, faults)| report.add_shrunk_faults(bug, faults));
     Ok(report)

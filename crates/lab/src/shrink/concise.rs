@@ -1,55 +1,35 @@
-//! Writes a plan as minimal TOML, omitting every key whose removal leaves the parsed plan unchanged.
+//! Writes a scenario as minimal TOML, omitting every key whose removal leaves its meaning unchanged.
 
+use super::document::{self, Step};
 use crate::describe::format_scenario;
-use crate::plan::Plan;
-use crate::schedule::parse_json_scenario;
-use serde_json::{Map, Value};
+use serde_json::Value;
 
-pub(super) fn to_toml(plan: &Plan) -> String {
-    let Value::Object(mut scenario) = plan.to_json() else { unreachable!("a scenario is a table") };
-    let mut path = Vec::new();
-    remove_defaults(plan, &mut scenario, &mut path);
-    format_scenario(&scenario)
+/// In a longer scenario, the entries of lists keep all their keys, because each attempt to remove one parses the whole scenario.
+const BYTES_MAX: usize = 8_000;
+
+/// Removes the keys that do not change the result of `meaning`, and formats the rest.
+pub(super) fn to_toml<T: PartialEq>(scenario: &mut Value, meaning: impl Fn(&Value) -> T) -> String {
+    let expected = meaning(scenario);
+    remove_defaults(scenario, &mut Vec::new(), &|candidate| meaning(candidate) == expected);
+    format_scenario(scenario.as_object().expect("a scenario is a table"))
 }
 
-/// Tries to remove each key below `path`, and keeps the removal if the scenario still parses to `plan`.
-fn remove_defaults(plan: &Plan, scenario: &mut Map<String, Value>, path: &mut Vec<PathSegment>) {
-    let segments: Vec<PathSegment> = match value_at(scenario, path) {
-        Some(Value::Object(table)) => table.keys().map(|key| PathSegment::Key(key.clone())).collect(),
-        Some(Value::Array(items)) => (0..items.len()).map(PathSegment::Index).collect(),
-        None => scenario.keys().map(|key| PathSegment::Key(key.clone())).collect(),
+/// Tries to remove each key below `path`.
+fn remove_defaults(scenario: &mut Value, path: &mut Vec<Step>, is_equivalent: &dyn Fn(&Value) -> bool) {
+    let steps: Vec<Step> = match document::get(scenario, path) {
+        Some(Value::Object(table)) => table.keys().cloned().map(Step::Key).collect(),
+        Some(Value::Array(items)) if scenario.to_string().len() <= BYTES_MAX => (0..items.len()).map(Step::Index).collect(),
         _ => return,
     };
-    for segment in segments {
-        if let PathSegment::Key(key) = &segment {
-            let mut candidate = scenario.clone();
-            let table = match path.is_empty() {
-                true => Some(&mut candidate),
-                false => value_at(&mut candidate, path).and_then(Value::as_object_mut),
-            };
-            table.expect("the path leads to a table").shift_remove(key);
-            if parse_json_scenario(plan, &Value::Object(candidate.clone())).as_ref() == Ok(plan) {
-                *scenario = candidate;
-                continue;
-            }
+    for step in steps {
+        path.push(step);
+        let mut candidate = scenario.clone();
+        document::remove(&mut candidate, path);
+        if candidate != *scenario && is_equivalent(&candidate) {
+            *scenario = candidate;
+        } else {
+            remove_defaults(scenario, path, is_equivalent);
         }
-        path.push(segment);
-        remove_defaults(plan, scenario, path);
         path.pop();
     }
-}
-
-#[derive(Clone)]
-enum PathSegment {
-    Key(String),
-    Index(usize),
-}
-
-/// Returns the value at `path`, or `None` if the path is empty or does not exist.
-fn value_at<'a>(scenario: &'a mut Map<String, Value>, path: &[PathSegment]) -> Option<&'a mut Value> {
-    let (PathSegment::Key(first), rest) = path.split_first()? else { return None };
-    rest.iter().try_fold(scenario.get_mut(first)?, |value, segment| match segment {
-        PathSegment::Key(key) => value.get_mut(key.as_str()),
-        PathSegment::Index(index) => value.get_mut(*index),
-    })
 }

@@ -1,8 +1,8 @@
 //! Shrinking passes that trim the start and the end of a failing run. A change is kept only if the same property still fails.
 
-use super::{Shrinker, remove_idle_clients};
+use super::failure::run;
+use super::{Shrinker, is_listed, remove_idle_clients};
 use crate::plan::Plan;
-use crate::run::{ReportDetail, Verify, run_seed_with_detail};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, Time};
 use quorate_engine::workload::LoadModel;
 
@@ -13,23 +13,26 @@ impl Shrinker<'_> {
     /// Ends the run just after the violation. If the violation has no timestamp, tries 1/8, 2/8, ... of the duration instead.
     /// Returns whether the run got shorter.
     pub(super) fn cut_to_violation(&mut self) -> bool {
-        let report = run_seed_with_detail(&self.plan, self.plan.seed, Verify::IfExpected, ReportDetail::Metrics);
-        let Ok(report) = report else { return false };
+        let Ok(report) = run(&self.plan, self.plan.seed) else { return false };
+        let failure = &self.cause.failure;
         let violations = &report.outcome.violations;
-        let violated_at = violations.iter().find(|violation| violation.broken.property == self.property).map(|found| found.at);
+        let violation = violations.iter().find(|violation| !failure.is_bound && violation.broken.property == failure.property);
+        let violated_at = violation.map(|found| found.at);
         let duration = self.plan.duration;
         if let Some(at) = violated_at {
             // Round up to the next multiple of 10 ms.
             let end = (at.0 / (10 * MILLISECOND) + 1) * 10 * MILLISECOND;
             return end < duration && self.try_change(1, |plan| truncate_after(plan, end));
         }
-        (1..8).any(|eighths| self.try_change(1, |plan| truncate_after(plan, duration / 8 * eighths)))
+        let ends = (1..8).map(|eighths| duration / 8 * eighths).map(|end| if failure.is_bound { round_up(end) } else { end });
+        ends.filter(|end| *end < duration).any(|end| self.try_change(1, |plan| truncate_after(plan, end)))
     }
 
     /// Keeps only a suffix of the run, trying the shortest suffix first. Returns whether the run got shorter.
     pub(super) fn cut_start(&mut self, seed_count: u64) -> bool {
         let plan = &self.plan;
-        if plan.trace.is_some() || !plan.network.changes.is_empty() {
+        let is_random = plan.nemesis.is_some() || !plan.populations.iter().all(|entry| is_listed(&entry.population.load_model));
+        if is_random || plan.trace.is_some() || !plan.network.changes.is_empty() {
             return false;
         }
         let duration = plan.duration;
@@ -40,6 +43,12 @@ impl Shrinker<'_> {
             .into_iter()
             .any(|length| self.try_change(seed_count, |plan| truncate_before(plan, duration - length)))
     }
+}
+
+/// Rounds up to two significant digits, and to whole milliseconds.
+pub(super) fn round_up(nanos: Nanos) -> Nanos {
+    let step = (10u64.pow(nanos.max(1).ilog10()) / 10).max(MILLISECOND);
+    nanos.max(1).div_ceil(step) * step
 }
 
 /// Shortens the run to end at `end`, dropping all later faults, operations and network changes.
@@ -53,7 +62,7 @@ pub(super) fn truncate_after(plan: &mut Plan, end: Nanos) {
     plan.asks.retain(|entry| entry.at.0 < end);
     plan.network.changes.retain(|entry| entry.at.0 < end);
     for entry in &mut plan.populations {
-        entry.population.until = Time(end);
+        entry.population.until = entry.population.until.min(Time(end));
         if let LoadModel::Listed { operations } = &mut entry.population.load_model {
             operations.retain(|operation| operation.at.0 < end);
         }

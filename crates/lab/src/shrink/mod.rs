@@ -1,28 +1,40 @@
 //! Shrinks a failing run to a small scenario in which the same property (a check or an expectation) fails.
 //!
 //! The run is first converted to a schedule ([`crate::schedule`]), in which every fault and operation is a separate entry. Passes
-//! then remove and simplify entries, keeping a change only if the property still fails. A small change early in a run can
-//! alter everything after it, so each candidate is tried with several seeds, which still randomise messages and timers. The
-//! passes repeat until they reach a fixed point or the budget of runs is spent.
+//! then remove and simplify entries, keeping a change only if the property still fails for the same reason (`cause`). A small
+//! change early in a run can alter everything after it, so each candidate is tried with several seeds, which still randomise
+//! messages and timers. The passes repeat until they reach a fixed point or the budget of runs is spent.
 
+mod cause;
 mod concise;
+mod condition;
+mod control;
 mod cut;
+mod document;
+mod expressions;
+mod failure;
 mod messages;
 mod nodes;
+mod reduction;
 mod sample;
 mod simplify;
 mod trials;
 
 use crate::expect::VerdictStatus;
 use crate::plan::{FaultAction, Plan};
-use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
-use crate::schedule::{ScheduleScope, write_out};
+use crate::run::{RunFailure, RunReport};
+use crate::schedule::parse_json_scenario;
+use crate::text::{Override, Source};
+use cause::Cause;
+pub use condition::expectation_of_one_run;
+pub(crate) use failure::Failure;
+pub use failure::Recurrence;
 use quorate_check::Verdict;
 use quorate_engine::fault::Fault;
 use quorate_engine::workload::LoadModel;
+pub use reduction::Reduction;
 use sample::OriginalRun;
 use trials::Shrinker;
-pub(crate) use trials::fails_in;
 pub use trials::{FindFirst, find_in_order};
 
 /// The default limit on the number of runs that shrinking may use.
@@ -30,6 +42,39 @@ pub const RUNS_MAX: u64 = 20_000;
 
 /// How many times to search random excerpts of the run for a smaller failure.
 const SAMPLING_ROUNDS: u64 = 3;
+
+/// How many seeds to try for a candidate that must miss a bound. More would find runs that miss it by bad luck.
+const SEEDS_FOR_BOUND: u64 = 4;
+
+/// What to shrink, and what is known about the cause of the failure.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Request<'a> {
+    /// The check or expectation that must keep failing. Default: the one that failed first.
+    pub property: Option<&'a str>,
+    /// The budget of candidate runs. Default: [`RUNS_MAX`].
+    pub runs_max: u64,
+    /// The text from which the plan was parsed. Without it, the result has no expressions and the overrides are ignored.
+    pub source: Option<Source<'a>>,
+    /// The overrides with which the plan was parsed. If undoing some makes the run hold, the same is true of the result.
+    pub overrides: &'a [Override],
+    /// Further overrides with which the run holds, and with which the result must hold too.
+    pub holds_with: &'a [Override],
+}
+
+impl Default for Request<'_> {
+    fn default() -> Self {
+        Request { property: None, runs_max: RUNS_MAX, source: None, overrides: &[], holds_with: &[] }
+    }
+}
+
+impl Request<'_> {
+    /// Combines `overrides` with `holds_with`, which takes precedence.
+    pub fn overrides_that_hold(&self) -> Vec<Override> {
+        let is_kept = |set: &&Override| self.holds_with.iter().all(|other| other.key.trim() != set.key.trim());
+        self.overrides.iter().filter(is_kept).chain(self.holds_with).cloned().collect()
+    }
+}
 
 /// A small scenario in which a property fails.
 #[derive(Clone, Debug)]
@@ -59,7 +104,7 @@ impl Shrunk {
 
     /// Formats the scenario as TOML, omitting keys that have their default value.
     pub fn scenario(&self) -> String {
-        concise::to_toml(&self.plan)
+        concise::to_toml(&mut self.plan.to_json(), |scenario| parse_json_scenario(&self.plan, scenario).ok())
     }
 }
 
@@ -82,30 +127,6 @@ pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
     violation.or(check).or_else(|| Some(expectation?.0.name.clone()))
 }
 
-/// Whether the check or expectation named `property` fails in the run.
-fn property_fails(report: &RunReport<'_>, property: &str) -> bool {
-    let is_violated = |verdict: &Verdict| matches!(verdict, Verdict::Violation(_));
-    let mut expectations = report.plan.expectations.iter().zip(&report.expectations);
-    report.checks.iter().any(|check| check.name == property && is_violated(&check.verdict))
-        || expectations.any(|(expectation, result)| expectation.name == property && result.standing == VerdictStatus::Failed)
-}
-
-/// Runs the seed and confirms that `property` fails. Without a `property`, returns the one that failed first.
-pub(crate) fn failing_property(plan: &Plan, seed: u64, property: Option<&str>) -> Result<String, RunFailure> {
-    let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
-    let found = match property {
-        Some(property) => Some(property.to_string()).filter(|property| property_fails(&report, property)),
-        None => first_failure(&report),
-    };
-    found.ok_or_else(|| match property {
-        Some(property) => RunFailure::new(
-            "--property",
-            format!("\"{property}\" does not fail in this run; omit --property or choose another seed"),
-        ),
-        None => RunFailure::new("--seed", "no check and no expectation fails in this run; choose a failing seed"),
-    })
-}
-
 /// Shrinks the run with this seed, within a budget of roughly `runs_max` runs. `property` names the check or expectation that
 /// must keep failing, and defaults to the one that failed first.
 ///
@@ -126,25 +147,42 @@ pub fn shrink_with(
     runs_max: u64,
     find_first: &FindFirst<'_>,
 ) -> Result<Shrunk, RunFailure> {
-    let property = failing_property(plan, seed, property)?;
-    let mut explicit_plan = write_out(plan, seed, ScheduleScope::Plan)?;
-    simplify::keep_only_property(&mut explicit_plan, &property);
-    remove_idle_clients(&mut explicit_plan);
-    let mut shrinker = Shrinker::new(explicit_plan.clone(), property, runs_max, find_first);
+    let (cause, start) = Cause::find(plan, seed, &Request { property, ..Request::default() })?;
+    Ok(search(plan, &start, &cause, runs_max, find_first))
+}
+
+/// Like [`shrink_with`], but can take the cause of the failure from the scenario's overrides, and reports what it found out.
+///
+/// # Errors
+/// Fails in the same cases as [`shrink`], and if the property does not hold with [`Request::holds_with`].
+pub fn reduce(plan: &Plan, seed: u64, request: &Request<'_>, find_first: &FindFirst<'_>) -> Result<Reduction, RunFailure> {
+    let (cause, start) = Cause::find(plan, seed, request)?;
+    Ok(Reduction::new(search(plan, &start, &cause, request.runs_max, find_first), &cause))
+}
+
+/// Runs the passes on `start`, which has the same run as `original`.
+fn search(original: &Plan, start: &Plan, cause: &Cause, runs_max: u64, find_first: &FindFirst<'_>) -> Shrunk {
+    let mut shrinker = Shrinker::new(start.clone(), cause, runs_max, find_first);
     shrinker.cut_to_violation();
     // Start with few seeds per candidate, because most entries are irrelevant and easy to remove.
-    shrinker.reduce(8);
-    let original_run = OriginalRun { plan: &explicit_plan, listed_fault_count: plan.faults.len(), options: &plan.drawn };
-    for round in 0..SAMPLING_ROUNDS {
-        shrinker.sample_excerpts(&original_run, round);
-        shrinker.reduce(32);
+    let mut seed_count = if cause.failure.is_bound { SEEDS_FOR_BOUND } else { 8 };
+    shrinker.reduce(seed_count);
+    // A violation needs a precise sequence of events, which these passes search for and write down. A bound fails because of a
+    // setting, and scripted messages would no longer follow the settings of the network.
+    if !cause.failure.is_bound {
+        let original_run = OriginalRun { plan: start, listed_fault_count: original.faults.len(), options: &original.drawn };
+        for round in 0..SAMPLING_ROUNDS {
+            shrinker.sample_excerpts(&original_run, round);
+            shrinker.reduce(32);
+        }
+        shrinker.reduce(128);
+        seed_count = 32;
+        shrinker.script_message_fates(seed_count);
     }
-    shrinker.reduce(128);
-    shrinker.script_message_fates(32);
-    while shrinker.simplify(32) {
-        shrinker.reduce(32);
+    while shrinker.simplify(seed_count) {
+        shrinker.reduce(seed_count);
     }
-    Ok(shrinker.finish())
+    shrinker.finish()
 }
 
 impl Shrinker<'_> {
@@ -155,6 +193,7 @@ impl Shrinker<'_> {
             has_changed |= self.remove_faults(seed_count);
             has_changed |= self.idealise_environment(seed_count);
             has_changed |= self.remove_operations(seed_count);
+            has_changed |= self.thin_workload(seed_count);
             has_changed |= self.remove_nodes(seed_count);
             has_changed |= self.remove_fates(seed_count);
             has_changed |= self.cut_to_violation();
@@ -184,6 +223,33 @@ impl Shrinker<'_> {
             remove_idle_clients(plan);
         })
     }
+
+    /// Halves what cannot be removed one by one: repeated operations, and clients that generate their own.
+    fn thin_workload(&mut self, seed_count: u64) -> bool {
+        let mut has_changed = false;
+        for index in 0..self.plan.asks.len() {
+            has_changed |= self.try_change(seed_count, |plan| plan.asks[index].count = plan.asks[index].count.div_ceil(2));
+        }
+        for index in (0..self.plan.populations.len()).rev() {
+            if is_listed(&self.plan.populations[index].population.load_model) {
+                continue;
+            }
+            has_changed |= self.try_change(seed_count, |plan| drop(plan.populations.remove(index)))
+                || self.try_change(seed_count, |plan| {
+                    let population = &mut plan.populations[index].population;
+                    population.clients = population.clients.div_ceil(2);
+                })
+                || self.try_change(seed_count, |plan| {
+                    let population = &mut plan.populations[index].population;
+                    population.until.0 = population.from.0 + cut::round_up(population.until.since(population.from) / 2);
+                });
+        }
+        has_changed
+    }
+}
+
+fn is_listed(load_model: &LoadModel) -> bool {
+    matches!(load_model, LoadModel::Listed { .. })
 }
 
 /// Removes the populations (groups of clients) that have no operations left.

@@ -6,32 +6,50 @@ use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::workload::{AdminCommand, ClientOperation, LoadModel};
 use quorate_harness::options::Value;
+use std::ops::Range;
+
+/// A cluster with more nodes than this first loses them in blocks, of at least one part in this many.
+const BLOCKS_MAX: u32 = 16;
+
+/// A cluster that stays larger than this does not lose nodes one by one, because that would take a run for each.
+const SINGLE_NODES_MAX: u32 = 64;
 
 impl Shrinker<'_> {
-    /// Tries to remove each node, highest ID first. Returns whether any node was removed.
+    /// Tries to remove blocks of nodes and then each node, highest ID first. Returns whether any node was removed.
     pub(super) fn remove_nodes(&mut self, seed_count: u64) -> bool {
-        // `remove_node` does not renumber regions, link settings or scripted messages. Other passes usually remove those first.
+        // `remove_range` does not renumber regions, link settings or scripted messages. Other passes usually remove those first.
         let network = &self.plan.network;
         let refers_to_nodes = !self.plan.regions.is_empty() || !network.links.is_empty() || !network.changes.is_empty();
         if refers_to_nodes || network.matrix.is_some() || !self.plan.schedule.script.is_empty() {
             return false;
         }
         let mut has_changed = false;
-        let mut node = self.plan.nodes;
-        while node > 0 && self.plan.nodes > 1 {
-            node -= 1;
-            has_changed |= self.try_change(seed_count, |plan| remove_node(plan, NodeId(node)));
+        let mut block_size = self.plan.nodes / 2;
+        while self.plan.nodes > BLOCKS_MAX && block_size > (self.plan.nodes / BLOCKS_MAX).max(1) {
+            has_changed |= self.remove_blocks(seed_count, block_size);
+            block_size = block_size.min(self.plan.nodes) / 2;
+        }
+        has_changed | (self.plan.nodes <= SINGLE_NODES_MAX && self.remove_blocks(seed_count, 1))
+    }
+
+    fn remove_blocks(&mut self, seed_count: u64, block_size: u32) -> bool {
+        let mut has_changed = false;
+        let mut end = self.plan.nodes;
+        while end >= block_size && self.plan.nodes > block_size {
+            has_changed |= self.try_change(seed_count, |plan| remove_range(plan, &(end - block_size..end)));
+            end -= block_size;
         }
         has_changed
     }
 }
 
-pub(super) fn remove_node(plan: &mut Plan, removed: NodeId) {
+pub(super) fn remove_range(plan: &mut Plan, removed: &Range<u32>) {
     let old_count = plan.nodes;
-    plan.nodes -= 1;
+    let new_count = old_count - (removed.end - removed.start);
+    plan.nodes = new_count;
     // Renumbers a set and returns whether any node remains in it.
     let renumber_set = |set: &mut NodeSet| {
-        *set = set.iter().filter(|node| *node != removed).map(|node| renumber(node, removed)).collect();
+        *set = set.iter().filter(|node| !removed.contains(&node.0)).map(|node| renumber(node, removed)).collect();
         !set.is_empty()
     };
     // Assume that an option equal to the node count, such as the number of members, should shrink along with it.
@@ -46,8 +64,8 @@ pub(super) fn remove_node(plan: &mut Plan, removed: NodeId) {
     plan.clocks.retain_mut(|group| renumber_set(&mut group.nodes));
     plan.faults.retain_mut(|entry| {
         if let Some(target) = &mut entry.target {
-            // `members` holds offsets from a node chosen at run time. With one node fewer, the largest offset is out of range.
-            target.members.iter_mut().for_each(|set| *set = set.without(&NodeSet::one(NodeId(old_count - 1))));
+            // `members` holds offsets from a node chosen at run time. With fewer nodes, the largest offsets are out of range.
+            target.members.iter_mut().for_each(|set| *set = set.without(&NodeSet::range(new_count, old_count)));
         }
         let has_target = entry.target.is_some();
         if let Some(nodes) = entry.trigger.as_mut().and_then(|trigger| trigger.nodes.as_mut()) {
@@ -73,7 +91,7 @@ pub(super) fn remove_node(plan: &mut Plan, removed: NodeId) {
         }
         if let LoadModel::Listed { operations } = &mut entry.population.load_model {
             operations.retain_mut(|listed| {
-                listed.to = NodeId(renumber(listed.to, removed).0.min(old_count - 2));
+                listed.to = NodeId(renumber(listed.to, removed).0.min(new_count - 1));
                 renumber_command(&mut listed.operation, removed)
             });
         }
@@ -81,15 +99,15 @@ pub(super) fn remove_node(plan: &mut Plan, removed: NodeId) {
     remove_idle_clients(plan);
 }
 
-fn renumber(node: NodeId, removed: NodeId) -> NodeId {
-    NodeId(node.0 - u32::from(node > removed))
+fn renumber(node: NodeId, removed: &Range<u32>) -> NodeId {
+    NodeId(node.0 - (node.0.clamp(removed.start, removed.end) - removed.start))
 }
 
-/// Renumbers the nodes in an admin command. Returns false if the command referred only to the removed node.
-fn renumber_command(operation: &mut ClientOperation, removed: NodeId) -> bool {
+/// Renumbers the nodes in an admin command. Returns false if the command referred only to removed nodes.
+fn renumber_command(operation: &mut ClientOperation, removed: &Range<u32>) -> bool {
     match operation {
         ClientOperation::Administer(AdminCommand::TransferLeadership(node)) => {
-            let is_kept = *node != removed;
+            let is_kept = !removed.contains(&node.0);
             *node = renumber(*node, removed);
             is_kept
         }
@@ -99,7 +117,7 @@ fn renumber_command(operation: &mut ClientOperation, removed: NodeId) -> bool {
             | AdminCommand::RemoveMembers(nodes)
             | AdminCommand::SetMembers(nodes),
         ) => {
-            *nodes = nodes.iter().filter(|node| *node != removed).map(|node| renumber(node, removed)).collect();
+            *nodes = nodes.iter().filter(|node| !removed.contains(&node.0)).map(|node| renumber(node, removed)).collect();
             !nodes.is_empty()
         }
         _ => true,

@@ -4,10 +4,9 @@
 
 use super::Shrinker;
 use super::cut::{truncate_after, truncate_before};
-use super::nodes::remove_node;
+use super::nodes::remove_range;
 use super::simplify::quiet_network;
 use crate::plan::Plan;
-use quorate_engine::id::NodeId;
 use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey};
 use quorate_engine::time::{SECOND, Time};
 use quorate_harness::options::Value;
@@ -97,8 +96,8 @@ impl OriginalRun<'_> {
         if plan.regions.is_empty() && plan.network.links.is_empty() && plan.network.matrix.is_none() {
             let nodes = if rng.coin_flip() { SMALL_CLUSTER_NODES } else { rng.below(plan.nodes.into()) as u32 + 1 };
             while plan.nodes > nodes {
-                let removed = NodeId(rng.below(plan.nodes.into()) as u32);
-                remove_node(&mut plan, removed);
+                let removed = rng.below(plan.nodes.into()) as u32;
+                remove_range(&mut plan, &(removed..removed + 1));
             }
         }
         plan

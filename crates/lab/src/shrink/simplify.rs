@@ -1,6 +1,6 @@
 //! Shrinking passes that simplify values: they try ideal hosts and links, default options, and rounded times.
 
-use super::{Shrinker, is_degradation};
+use super::{Failure, Shrinker, is_degradation};
 use crate::expect::{Claim, Expectation};
 use crate::plan::{Ci, NetworkPlan, Plan, PopulationEntry};
 use crate::text::NO_BACKOFF;
@@ -15,20 +15,23 @@ use quorate_engine::workload::{ClientOperation, ListedOperation, LoadModel, Popu
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+/// If a bound needs more times than this, they are not rounded one by one.
+const ROUNDED_TIMES_MAX: usize = 32;
+
 /// Removes all expectations except the failing one, and updates the scenario's summary.
-pub(super) fn keep_only_property(plan: &mut Plan, property: &str) {
+pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
+    let property = failure.property.as_str();
     plan.summary = format!("A small run in which {property} fails.");
     plan.teaches = None;
-    let check = plan.protocol.0.checks.iter().find(|check| check.name == property);
+    let check = plan.protocol.0.checks.iter().find(|check| !failure.is_bound && check.name == property);
     // A scenario may expect `converges` even if the protocol declares no such check.
     let is_convergence = |claim: &Claim| property == "converges" && *claim == Claim::Check("converges");
     plan.expectations.retain(|expectation| expectation.name == property || is_convergence(&expectation.claim));
     if let Some(check) = check {
         plan.expectations =
             vec![Expectation { name: property.to_string(), text: check.name.to_string(), claim: Claim::Check(check.name) }];
-        plan.parameters.clear();
     }
-    plan.slices.clear();
+    plan.slices.retain(|slice| plan.expectations.iter().any(|expectation| expectation.reading() == Some(slice)));
     // Only the scenario's own seed is known to fail, so CI must not try others.
     plan.ci = Ci { seeds: 1, skip: false };
 }
@@ -83,8 +86,9 @@ impl Shrinker<'_> {
 
     /// Tries default options, simpler clients and rounder times. Returns whether any change was kept.
     pub(super) fn simplify(&mut self, seed_count: u64) -> bool {
-        let mut has_changed = false;
-        for field in self.plan.protocol.0.options {
+        let (cause, mut has_changed) = (self.cause, false);
+        // Any option could be the cause of a missed bound, unless the cause is known.
+        for field in self.plan.protocol.0.options.iter().filter(|_| !cause.is_guessed) {
             has_changed |= self.try_change(seed_count, |plan| plan.options.set(field.name, field.default.value()));
         }
         has_changed |= self.try_change(seed_count, |plan| {
@@ -104,7 +108,8 @@ impl Shrinker<'_> {
         for step in [100 * MILLISECOND, 10 * MILLISECOND, MILLISECOND] {
             let round = |nanos: Nanos| (nanos + step / 2) / step * step;
             has_changed |= self.try_change(seed_count, |plan| for_each_time(plan, |_, time| *time = round(*time)));
-            for selected in 0..count_times(&self.plan) {
+            let time_count = count_times(&self.plan);
+            for selected in (0..time_count).filter(|_| !cause.failure.is_bound || time_count <= ROUNDED_TIMES_MAX) {
                 let round_one = |index: usize, time: &mut Nanos| {
                     if index == selected {
                         *time = round(*time);

@@ -49,6 +49,7 @@ mod timeline;
 mod topology;
 mod tree;
 mod workload;
+mod written;
 
 pub(crate) use clients::NO_BACKOFF;
 pub use editing_session::{EditingSession, SessionTransaction};
@@ -60,6 +61,7 @@ pub(crate) use table::UnparsedValue;
 pub use table::{is_table, parse_table_file};
 pub(crate) use timeline::ending_fault;
 pub use topology::{EdgeListError, parse_edge_list};
+pub(crate) use written::scenario_as_written;
 
 use crate::arithmetic::Parameters;
 use crate::plan::Plan;

@@ -1,7 +1,7 @@
 //! Writes verdicts as JUnit XML: one test suite per file and one test case per expectation or check. Timings are omitted, so that
 //! the output is deterministic.
 
-use super::print::seeds;
+use super::print::{culprit, seeds};
 use super::{CheckedCase, CheckedFile};
 use crate::output::CliError;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
@@ -41,6 +41,10 @@ fn test_case(file: &CheckedFile, checked_case: &CheckedCase) -> TestCase {
             text += &format!("line {line} of {}\n", file.file.display());
         }
         let mut message = checked_case.case.observed.clone();
+        if let Some(culprit) = culprit(file, checked_case) {
+            message += &format!("; {culprit}");
+            text += &format!("{culprit}\n");
+        }
         if let Some(failure) = &checked_case.failure {
             message += &format!("; worst seed {}", failure.seed);
             text += &format!("worst seed {}\ndigest {}\nreplay: {}\n", failure.seed, failure.digest, failure.replay);

@@ -7,21 +7,22 @@ mod junit;
 mod print;
 pub(crate) mod scenario_test;
 
-use crate::command_line::{command_words, replay_command};
 use crate::files::write_file;
 use crate::flags::{CheckFlags, Format};
 use crate::output::{CliError, Status, print, print_json};
 use crate::parallel::{run_jobs, run_until_error};
 use crate::report::{self, ScenarioSource};
+use crate::reproduction::Reproduction;
 use crate::run::{classify_failure, run_error};
 use crate::scenario_file::{self, SourceTexts};
 use crate::spill;
 use crate::validate::scenario_files;
 use quorate_harness::registry::Registry;
-use quorate_lab::expect::VerdictStatus;
+use quorate_lab::expect::{Claim, VerdictStatus};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
 use quorate_lab::run::{MultiRunReport, RunAccumulator, RunFailure, StoppingTest, check_with_protocol, run_seed_result};
+use quorate_lab::shrink::expectation_of_one_run;
 use quorate_lab::text::{is_table, line_of};
 use std::path::{Path, PathBuf};
 
@@ -45,6 +46,8 @@ struct CheckedCase {
     case: Case,
     /// The worst run, if the case failed.
     failure: Option<Failure>,
+    /// The number of runs that miss the bound, if the case did not hold and a single run can miss it.
+    missed: Option<u64>,
     /// Line of the expectation in its file.
     line: Option<usize>,
 }
@@ -52,10 +55,10 @@ struct CheckedCase {
 struct Failure {
     seed: u64,
     digest: String,
-    /// Command that replays the run.
+    /// Command that shows the verdict: it replays the run, or all runs if no single one fails.
     replay: String,
-    /// Command that reduces the run to a small scenario.
-    shrink: String,
+    /// Command that reduces the run to a small scenario, if the run fails by itself.
+    shrink: Option<String>,
 }
 
 /// Checks all files, writes the requested reports, and prints the verdicts.
@@ -147,17 +150,21 @@ fn check_file<'p>(flags: &CheckFlags, file: &Path, plan: &'p Plan) -> Result<(Ch
     let source = SourceTexts::read(file)?;
     let overrides = scenario_file::overrides(&flags.set)?;
     let add_replay = |case: Case| {
+        let reproduction = Reproduction::of_case(&report, &case);
         let describe_failure = |seed| {
             runs.digest_of(seed).map_err(spill::error).map(|digest| Failure {
                 seed,
                 digest: digest.to_string(),
-                replay: replay_command(file, &flags.set, seed),
-                shrink: command_words("shrink", file, &flags.set, seed).join(" "),
+                replay: reproduction.command("run", file, &flags.set).join(" "),
+                shrink: reproduction
+                    .shrink_command(file, &flags.set)
+                    .filter(|_| case.standing == VerdictStatus::Failed)
+                    .map(|words| words.join(" ")),
             })
         };
         let failure = case.seed.map(describe_failure).transpose()?;
         let line = case.expectation.as_ref().and_then(|name| line_of(&source.source(), &overrides, "expect", name));
-        Ok(CheckedCase { case, failure, line })
+        Ok(CheckedCase { missed: count_missed_runs(&report, &case), case, failure, line })
     };
     let checked = CheckedFile {
         file: file.to_path_buf(),
@@ -170,6 +177,16 @@ fn check_file<'p>(flags: &CheckFlags, file: &Path, plan: &'p Plan) -> Result<(Ch
         cases: report.cases().into_iter().map(add_replay).collect::<Result<_, CliError>>()?,
     };
     Ok((checked, report))
+}
+
+/// Counts the runs that miss the bound of a case that did not hold. The evidence of a check already has that number.
+fn count_missed_runs(report: &MultiRunReport<'_>, case: &Case) -> Option<u64> {
+    let mut judged = report.plan.expectations.iter().zip(&report.expectations);
+    let (expectation, verdict) = judged.find(|(expectation, _)| Some(&expectation.name) == case.expectation.as_ref())?;
+    let has_count = matches!(expectation.claim, Claim::Compare(_)) && expectation_of_one_run(expectation).is_some();
+    // A single run leaves a rate undecided, and is not counted.
+    let is_counted = case.standing == VerdictStatus::Failed || case.standing == VerdictStatus::Undecided && report.seeds > 1;
+    (has_count && is_counted).then_some(verdict.failed)
 }
 
 /// How many seeds to run.

@@ -36,9 +36,9 @@ pub(super) fn text(checked: &[CheckedFile], counts: &VerdictCounts) -> String {
             text += "  the scenario has no expectations, and its protocol has no checks\n";
         }
     }
-    let first_failure = checked.iter().flat_map(|file| &file.cases).find_map(|checked_case| checked_case.failure.as_ref());
-    let hint = first_failure
-        .map_or_else(String::new, |failure| format!("Reduce the first failure to a small scenario: {}\n", failure.shrink));
+    let mut failures = checked.iter().flat_map(|file| &file.cases).filter_map(|checked_case| checked_case.failure.as_ref());
+    let shrink = failures.find_map(|failure| failure.shrink.as_ref());
+    let hint = shrink.map_or_else(String::new, |shrink| format!("Reduce the first failure to a small scenario: {shrink}\n"));
     text + &hint + &counts.describe() + "\n"
 }
 
@@ -54,10 +54,21 @@ fn file_heading(file: &CheckedFile) -> String {
 pub(super) fn line(file: &CheckedFile, checked_case: &CheckedCase) -> String {
     let text = one_line(&checked_case.case.text);
     let mut line = format!("{text}  observed {}  seeds {}", shorten(&checked_case.case.observed), seeds(file));
+    if let Some(culprit) = culprit(file, checked_case) {
+        line += &format!("  {culprit}");
+    }
     if let Some(failure) = &checked_case.failure {
         line += &format!("  worst seed {}  replay: {}", failure.seed, failure.replay);
     }
     line
+}
+
+/// Names an expectation that did not hold, and says how many runs missed its bound: `expectation soon: 12 of 40 runs missed`.
+pub(super) fn culprit(file: &CheckedFile, checked_case: &CheckedCase) -> Option<String> {
+    let name = checked_case.case.expectation.as_ref().filter(|_| checked_case.case.standing != VerdictStatus::Held)?;
+    let runs = if file.seeds == 1 { "run" } else { "runs" };
+    let missed = checked_case.missed.map_or_else(String::new, |missed| format!(": {missed} of {} {runs} missed", file.seeds));
+    Some(format!("expectation {}{missed}", one_line(name)))
 }
 
 /// Formats the number of seeds that ran, as `312 of 1000` if the check stopped early.
@@ -102,7 +113,8 @@ fn markdown_section(file: &CheckedFile) -> String {
     text += "| | expectation | observed | worst seed |\n|---|---|---|---|\n";
     for checked_case in &file.cases {
         let seed = checked_case.failure.as_ref().map_or_else(String::new, |failure| failure.seed.to_string());
-        let observed = escape::markdown(&shorten(&checked_case.case.observed));
+        let culprit = culprit(file, checked_case).map_or_else(String::new, |culprit| format!("; {culprit}"));
+        let observed = escape::markdown(&(shorten(&checked_case.case.observed) + &culprit));
         let expectation = escape::markdown_code(&checked_case.case.text);
         text += &format!("| {} | {expectation} | {observed} | {seed} |\n", status_word(checked_case.case.standing));
     }
@@ -128,6 +140,7 @@ pub(super) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
             "expectation": checked_case.case.expectation,
             "verdict": checked_case.case.standing.name(),
             "observed": checked_case.case.observed,
+            "missed": checked_case.missed,
             "line": checked_case.line,
             "worst": checked_case.failure.as_ref().map(|failure| json!({
                 "seed": failure.seed,

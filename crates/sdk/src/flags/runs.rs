@@ -125,7 +125,13 @@ pub(crate) struct ShrinkFlags {
     /// Check or expectation that must still fail. Default: the one that failed first.
     #[arg(long, value_name = "NAME")]
     pub(crate) property: Option<String>,
-    /// Maximum number of runs to spend on shrinking.
+    /// A setting with which the run holds, and with which the small run must hold too. Can be repeated. Default: undo --set.
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub(crate) holds_with: Vec<String>,
+    /// Shrink the failing ones among N consecutive seeds until one shrinks well, and keep the smallest result.
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) seeds: u32,
+    /// Maximum number of runs to spend on shrinking each seed.
     #[arg(long, value_name = "N", default_value_t = quorate_lab::shrink::RUNS_MAX)]
     pub(crate) runs: u64,
     /// Write the scenario to this file, and its diagram next to it. Default: print the scenario.

@@ -2,11 +2,12 @@
 
 use super::{TracedRun, figures_html, reject_run_flags, render_page};
 use crate::check::{self, Seeds};
-use crate::command_line::{program, replay_command, shell_quoted};
+use crate::command_line::shell_quoted;
 use crate::flags::ReportFlags;
 use crate::output::{CliError, Status};
 use crate::parallel::thread_pool;
 use crate::plot::runs::{RunResult, run_seeds};
+use crate::reproduction::Reproduction;
 use crate::run::run_error;
 use crate::scenario_file;
 use crate::spill;
@@ -56,11 +57,12 @@ pub(crate) enum ScenarioSource<'a> {
 }
 
 impl ScenarioSource<'_> {
-    fn replay(&self, plan: &Plan, seed: u64) -> String {
-        match self {
-            ScenarioSource::File { path, sets } => replay_command(path, sets, seed),
-            ScenarioSource::Page => format!("{} run {} --seed {seed}", program(), saved_file_name(&plan.name)),
-        }
+    fn replay(&self, plan: &Plan, runs: &Reproduction) -> String {
+        let words = match self {
+            ScenarioSource::File { path, sets } => runs.command("run", path, sets),
+            ScenarioSource::Page => runs.command("run", Path::new(&format!("{}.toml", safe_file_name(&plan.name))), &[]),
+        };
+        words.join(" ")
     }
 }
 
@@ -87,7 +89,9 @@ pub(crate) fn page(
 ) -> Result<String, CliError> {
     let cases: Vec<Case> =
         report.cases().into_iter().map(|case| Case { observed: describe_observation(report.seeds, &case), ..case }).collect();
-    let failing_seed = cases.iter().find_map(|case| case.seed.filter(|_| case.standing != VerdictStatus::Held));
+    let failed_cases = cases.iter().filter(|case| case.standing == VerdictStatus::Failed);
+    let failing_run = failed_cases.map(|case| Reproduction::of_case(report, case)).find(|runs| runs.seeds == 1);
+    let failing_seed = failing_run.as_ref().map(|run| run.seed);
     let seed = failing_seed.unwrap_or(report.first_seed);
     let traced_run = TracedRun::record(plan, seed).map_err(|failure| run_error(seed, &failure))?;
     let last_seed = report.first_seed + (report.seeds - 1);
@@ -125,9 +129,10 @@ pub(crate) fn page(
 
     let mut saved_plan = plan.clone();
     saved_plan.seed = seed;
-    let mut commands = vec![(format!("seed {seed}"), origin.replay(plan, seed))];
+    let mut commands =
+        vec![(format!("seed {seed}"), origin.replay(plan, &failing_run.unwrap_or(Reproduction::of_seeds(seed, 1))))];
     if report.seeds > 1 {
-        let all_seeds_command = format!("{} --seeds {}", origin.replay(plan, report.first_seed), report.seeds);
+        let all_seeds_command = origin.replay(plan, &Reproduction::of_seeds(report.first_seed, report.seeds));
         commands.insert(0, ("all seeds".to_string(), all_seeds_command));
     }
     let caption = match origin {

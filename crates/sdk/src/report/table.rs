@@ -1,7 +1,7 @@
 //! Builds the HTML report for a table.
 
 use super::{TracedRun, figures_html, render_page};
-use crate::command_line::shell_quoted;
+use crate::command_line::{file_argument, program, shell_quoted};
 use crate::flags::ReportFlags;
 use crate::output::CliError;
 use crate::plot::table::default_figure;
@@ -47,7 +47,7 @@ pub(super) fn table_page(registry: &Registry, flags: &ReportFlags, path: &Path) 
 
     let failing_run = first_failed_run(&plan, &report);
     let traced_run = failing_run.and_then(|(plan, seed)| TracedRun::record(plan, seed).ok());
-    let mut command = format!("quorate table {}", shell_quoted(&flags.input.display().to_string()));
+    let mut command = format!("{} table {}", program(), file_argument(&flags.input));
     flags.seeds.iter().for_each(|seeds| command += &format!(" --seeds {seeds}"));
     flags.set.iter().for_each(|set| command += &format!(" --set {}", shell_quoted(set)));
     let digests: Vec<_> = provenance(&report).map(|provenance| provenance.digest).collect();

@@ -1,0 +1,206 @@
+//! Tests that `shrink` and `why` keep the cause of a missed bound: the small run fails by a measured value, and holds once the
+//! setting that caused the failure is restored.
+
+mod common;
+
+use common::{Output, TestFolder, assert_contains, check, collapse_whitespace, items, words};
+use serde_json::{Value, json};
+
+const GOSSIP: &str = r#"schema = 1
+name = "gossip"
+duration = "8s"
+nodes = 8
+
+[parameters]
+outage = "500ms"
+
+[protocol.gossip]
+fanout = 2
+interval = "100ms"
+
+[network]
+latency = { uniform = ["1ms", "10ms"] }
+
+[[faults]]
+at = "200ms"
+for = "300ms"
+pause = 7
+
+[[faults]]
+at = "1s"
+for = "outage"
+partition = { groups = ["0..4", "4..8"] }
+
+[[workload.updates]]
+at = "1.1s"
+from = 0
+count = 3
+every = "100ms"
+"#;
+
+const RAFT: &str = r#"schema = 1
+name = "raft"
+duration = "5s"
+nodes = 3
+
+[parameters]
+down = 1
+
+[protocol.raft]
+
+[network]
+latency = "5ms"
+
+[[faults]]
+at = "1.5s"
+for = "1.5s"
+crash = "0..down"
+
+[[workload.clients]]
+count = 2
+at = "1s"
+until = "3.5s"
+rate = "10/s"
+timeout = "1s"
+retries = { attempts = 5, patience = "200ms", elsewhere = true }
+"#;
+
+/// The scenario, a bound that it meets, a key, the value with which it misses the bound, and the key's original value.
+const CASES: [(&str, &str, &str, &str, &str); 24] = [
+    (GOSSIP, "convergence.time <= 1s", "parameters.outage", "3s", "500ms"),
+    (GOSSIP, "convergence.after_heal <= 400ms", "protocol.gossip.interval", "900ms", "100ms"),
+    (GOSSIP, "convergence.rounds <= 10", "faults[1].for", "3s", "500ms"),
+    (GOSSIP, "messages.total <= 3000", "protocol.gossip.fanout", "6", "2"),
+    (GOSSIP, "messages.per_op <= 1000", "protocol.gossip.fanout", "6", "2"),
+    (GOSSIP, "messages.dropped <= 100", "network.loss", "0.4", "0"),
+    (GOSSIP, "messages.delivered >= 2000", "network.loss", "0.4", "0"),
+    (GOSSIP, "messages.duplicated == 0", "network.duplication", "0.3", "0"),
+    (GOSSIP, "messages.to_convergence <= 700", "protocol.gossip.fanout", "6", "2"),
+    (GOSSIP, "bytes.total <= 100KB", "nodes", "16", "8"),
+    (GOSSIP, "links.wait_max <= 5ms", "network.bandwidth", "2KB/s", "1GB/s"),
+    (RAFT, "availability >= 50%", "parameters.down", "2", "1"),
+    (RAFT, "availability.longest_gap <= 1s", "parameters.down", "2", "1"),
+    (RAFT, "availability.recovery <= 1s", "parameters.down", "2", "1"),
+    (RAFT, "leader.longest_gap <= 1s", "parameters.down", "2", "1"),
+    (RAFT, "ops.ok >= 10", "parameters.down", "2", "1"),
+    (RAFT, "ops.throughput >= 2", "workload.clients[0].rate", "2/s", "10/s"),
+    (RAFT, "ops.retries == 0", "network.latency", "30ms", "5ms"),
+    (RAFT, "op.latency <= 20ms", "network.latency", "30ms", "5ms"),
+    (RAFT, "op.latency_p99 <= 50ms", "disks.sync", "30ms", "1us"),
+    (RAFT, "hosts.busy_max <= 10%", "hosts.service", "8ms", "1us"),
+    (RAFT, "disk.forced_writes <= 50", "workload.clients[0].rate", "40/s", "10/s"),
+    (RAFT, "messages(role = heartbeat) <= 600", "protocol.raft.heartbeat", "10ms", "50ms"),
+    (RAFT, "raft.messages_per_commit <= 15", "protocol.raft.heartbeat", "10ms", "50ms"),
+];
+
+impl TestFolder {
+    fn with_bound(scenario: &str, bound: &str) -> TestFolder {
+        TestFolder::with("large.toml", format!("{scenario}\n[expect]\nbound = \"{bound}\"\n"))
+    }
+
+    /// Shrinks `large.toml` to `small.toml`.
+    fn shrink(&self, flags: &str) -> Output {
+        let output = self.run(&words(&format!("shrink large.toml --runs 300 --out small.toml {flags}")));
+        check(&output, 0, &[]);
+        output
+    }
+
+    /// Asserts that `small.toml` fails by a measured value of `metric`, and holds with the override. Returns the value.
+    #[track_caller]
+    fn check_cause(&self, metric: &str, restored: &str) -> f64 {
+        let small = self.read("small.toml");
+        let report = self.json(&["run", "small.toml"]);
+        assert_eq!(report["expectations"][0]["verdict"], "failed", "{small}");
+        let restored = self.run(&["run", "small.toml", "--set", restored]);
+        assert_eq!(restored.status, 0, "{}{}{small}", restored.stdout, restored.stderr);
+        report["metrics"][metric].as_f64().unwrap_or_else(|| panic!("{metric} has no value: {small}"))
+    }
+}
+
+#[test]
+fn a_shrunk_run_misses_the_bound_and_holds_without_the_cause() {
+    for (scenario, bound, key, failing, original) in CASES {
+        let folder = TestFolder::with_bound(scenario, bound);
+        check(&folder.run(&["run", "large.toml"]), 0, &[]);
+        let output = folder.shrink(&format!("--set {key}={failing}"));
+        let metric = bound.rsplitn(3, ' ').last().unwrap();
+        let value = folder.check_cause(metric, &format!("{key}={original}"));
+        println!("{bound}, {key}={failing}: {value}; {}", output.stdout.lines().next().unwrap());
+    }
+}
+
+#[test]
+fn a_cause_in_the_file_is_guessed_or_named() {
+    for (scenario, bound, (from, to), restored) in [
+        (RAFT, "availability.longest_gap <= 1s", ("down = 1", "down = 2"), "parameters.down=1"),
+        (RAFT, "ops.ok >= 10", ("down = 1", "down = 2"), "parameters.down=1"),
+        (GOSSIP, "convergence.time <= 1s", ("outage = \"500ms", "outage = \"3s"), "parameters.outage=500ms"),
+        (GOSSIP, "messages.per_op <= 1000", ("fanout = 2", "fanout = 4"), "protocol.gossip.fanout=2"),
+    ] {
+        let folder = TestFolder::with_bound(&scenario.replace(from, to), bound);
+        for flags in [String::new(), format!("--holds-with {restored}")] {
+            folder.shrink(&flags);
+            folder.check_cause(words(bound)[0], restored);
+        }
+        check(&folder.run(&words("shrink large.toml --holds-with ties=source")), 2, &["does not hold with"]);
+        check(&folder.run(&words("shrink large.toml --holds-with nodez=3")), 2, &["nodez"]);
+    }
+}
+
+#[test]
+fn a_parameter_still_selects_the_crashed_nodes() {
+    let folder = TestFolder::new();
+    let result = folder.json(&words("shrink course/committee --set parameters.crashes=2 --out small.toml"));
+    assert_eq!((&result["faults"], &result["operations"]), (&json!(1), &json!(1)));
+    assert_eq!(result["holds_with"], json!([["parameters.crashes=1"]]));
+    assert!(folder.check_cause("commit.blocked", "parameters.crashes=1") > 3.0);
+}
+
+#[test]
+fn an_operation_that_the_end_cuts_off_is_another_failure() {
+    let scenario = RAFT.replace("retries = ", "# ").replace("10/s", "40/s");
+    let folder = TestFolder::with_bound(&scenario, "ops.unknown == 0");
+    folder.shrink("");
+    for (change, status) in [("duration=20s", 1), ("faults=[]", 0)] {
+        check(&folder.run(&["run", "small.toml", "--set", change]), status, &[]);
+    }
+    // If the original run fails for that reason only, a note says so.
+    let folder = TestFolder::with_bound(RAFT, "ops.unknown == 0");
+    let output = folder.shrink("--set faults=[] --set duration=3.5s --set network.client-latency=80ms");
+    assert_contains(&collapse_whitespace(&output.stderr), &["holds if the original run goes on for 3.5s"]);
+}
+
+#[test]
+fn a_run_that_ends_before_convergence_is_lengthened_to_measure_it() {
+    let folder = TestFolder::with_bound(&GOSSIP.replace("8s", "2s"), "convergence.time <= 500ms");
+    let slow = "--set protocol.gossip.interval=1s";
+    assert_eq!(folder.json(&words(&format!("run large.toml {slow}")))["metrics"]["convergence.time"], Value::Null);
+    folder.shrink(&format!("{slow} --property bound"));
+    assert!(folder.check_cause("convergence.time", "protocol.gossip.interval=100ms") > 0.5);
+}
+
+#[test]
+fn why_does_not_count_a_missing_value_as_the_failure() {
+    let folder = TestFolder::with_bound(GOSSIP, "convergence.after_heal <= 400ms");
+    let only_partition = r#"faults=[{at="1s",for="500ms",partition={groups=["0..4","4..8"]}}]"#;
+    let why = ["why", "large.toml", "--set", "protocol.gossip.interval=900ms", "--set", only_partition];
+    let result = folder.json(&why);
+    assert_eq!(result["with_all"]["result_in_seed"], "fails");
+    assert_eq!(items(&result["faults"])[0]["without"], json!({ "in_seed": false, "in_others": 0, "result_in_seed": "no value" }));
+    assert_contains(&folder.run(&why).stdout, &["  no value   0 fail "]);
+}
+
+#[test]
+fn a_seed_that_shrinks_badly_is_reported_and_others_can_be_tried() {
+    let folder = TestFolder::new();
+    let shrink = |flags: &str| folder.run(&words(&format!("shrink {flags} --format json")));
+    let bad = shrink("course/dinner --set nodes=30 --set expect.quiet=messages.total<1 --runs 0");
+    assert_eq!(bad.json()["small"], false);
+    assert_contains(&collapse_whitespace(&bad.stderr), &["seed 1 shrank badly", "budget of runs is spent", "--seeds 20"]);
+    // Seed 1 holds, and seed 2 fails.
+    let planted = "paxos/swarm --set variant=acceptor-amnesia --runs 200 --seed 1";
+    check(&shrink(planted), 2, &["choose a failing seed"]);
+    let result = shrink(&format!("{planted} --seeds 5")).json();
+    assert_eq!((&result["original_seed"], &result["small"]), (&json!(2), &json!(true)));
+    check(&shrink("gossip/push --seeds 3"), 2, &["The seeds up to 3 have no failure"]);
+}

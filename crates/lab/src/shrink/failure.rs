@@ -1,0 +1,201 @@
+//! Decides whether another run shows the same failure. A failed verdict is not enough: a bound also fails if its metric has no
+//! value, or if the run ends before an answer arrives.
+
+use super::condition::expectation_of_one_run;
+use super::first_failure;
+use crate::expect::{Claim, Expectation, VerdictStatus};
+use crate::plan::Plan;
+use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, status_of_check};
+use quorate_engine::outcome::OperationStatus;
+use quorate_engine::time::{Nanos, SECOND};
+
+/// What became of a failure in another run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Recurrence {
+    /// The run fails in the same way.
+    Fails,
+    /// The check or expectation holds.
+    Holds,
+    /// The run has no value for the metric, whereas the original run had one.
+    NoValue,
+    /// The run fails only because it ends too early.
+    TooShort,
+    /// The run cannot decide the check or expectation.
+    Undecided,
+    /// The scenario is invalid or the protocol panicked.
+    Error,
+}
+
+impl Recurrence {
+    /// The word for reports, such as `no value`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Recurrence::Fails => "fails",
+            Recurrence::Holds => "holds",
+            Recurrence::NoValue => "no value",
+            Recurrence::TooShort => "too short",
+            Recurrence::Undecided => "undecided",
+            Recurrence::Error => "error",
+        }
+    }
+}
+
+/// How a property fares in one run.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Symptom {
+    Holds,
+    Undecided,
+    Violation,
+    /// A measured value misses the bound by this much, in the unit of the metric.
+    Beyond(f64),
+    NoValue,
+}
+
+/// The failure of a check or an expectation in the original run.
+#[derive(Clone, Debug)]
+pub(crate) struct Failure {
+    pub(crate) property: String,
+    /// Whether the property is a bound on a metric rather than a check.
+    pub(super) is_bound: bool,
+    pub(super) symptom: Symptom,
+    /// Whether the property is judged on the finished run, and so may depend on when the run ends.
+    pub(super) depends_on_end: bool,
+    /// Whether the failure disappears if the original run goes on for `extra_time`.
+    pub(super) is_cut_off: bool,
+    pub(super) extra_time: Nanos,
+    /// The number of operations that the original run answers only in the extra time.
+    late_answers: usize,
+}
+
+impl Failure {
+    /// Runs the seed and confirms that `property` fails, or else takes the property that failed first. Also returns the plan in
+    /// which that failure is to be sought: an expectation on a rate is replaced by its condition.
+    pub(crate) fn find(plan: &Plan, seed: u64, property: Option<&str>) -> Result<(Failure, Plan), RunFailure> {
+        let report = run(plan, seed)?;
+        let failed_condition = |expectation: &Expectation| {
+            expectation_of_one_run(expectation).filter(|condition| condition.judge_one(&report).standing == VerdictStatus::Failed)
+        };
+        let first = || first_failure(&report).or_else(|| Some(plan.expectations.iter().find_map(failed_condition)?.name));
+        let name = property.map(str::to_string).or_else(first);
+        let name = name.ok_or_else(|| nothing_fails(plan, None))?;
+        let mut plan = plan.clone();
+        let (property, is_bound) = if check_status(&report, &name) == Some(VerdictStatus::Failed) {
+            (name, false)
+        } else {
+            let index = plan.expectations.iter().position(|expectation| expectation.name == name);
+            let found = index.and_then(|index| Some((index, failed_condition(&plan.expectations[index])?)));
+            let (index, condition) = found.ok_or_else(|| nothing_fails(&plan, Some(&name)))?;
+            let found = match condition.claim {
+                Claim::Check(check) if condition != plan.expectations[index] => (check.to_string(), false),
+                Claim::Check(_) => (name, false),
+                Claim::Compare(_) => (name, true),
+            };
+            plan.expectations[index] = condition;
+            found
+        };
+        Ok((Failure::observe(&plan, seed, property, is_bound)?, plan))
+    }
+
+    /// Records how the property fails in this run.
+    pub(super) fn observe(plan: &Plan, seed: u64, property: String, is_bound: bool) -> Result<Failure, RunFailure> {
+        let report = run(plan, seed)?;
+        let expectation = plan.expectations.iter().find(|expectation| expectation.name == property);
+        let check = expectation.and_then(|expectation| expectation.claim.check()).unwrap_or(&property);
+        let mut violations = report.outcome.violations.iter();
+        let is_timed = violations.any(|violation| violation.broken.property == check && violation.at < report.outcome.ended);
+        let mut failure = Failure {
+            symptom: symptom(&report, &property, is_bound),
+            property,
+            is_bound,
+            depends_on_end: is_bound || !is_timed,
+            is_cut_off: false,
+            extra_time: plan.duration.clamp(SECOND, 60 * SECOND),
+            late_answers: 0,
+        };
+        if failure.depends_on_end
+            && let Ok(longer) = run(&failure.lengthened(plan), seed)
+        {
+            failure.is_cut_off = failure.symptom_in(&longer) == Symptom::Holds;
+            failure.late_answers = unanswered(&report).saturating_sub(unanswered(&longer));
+        }
+        Ok(failure)
+    }
+
+    /// The same run with more time at its end, in which no further operation or fault is planned.
+    pub(super) fn lengthened(&self, plan: &Plan) -> Plan {
+        Plan { duration: plan.duration.saturating_add(self.extra_time), ..plan.clone() }
+    }
+
+    pub(super) fn symptom_in(&self, report: &RunReport<'_>) -> Symptom {
+        symptom(report, &self.property, self.is_bound)
+    }
+
+    pub(crate) fn recurrence(&self, plan: &Plan, seed: u64) -> Recurrence {
+        run(plan, seed).map_or(Recurrence::Error, |report| self.recurrence_in(&report, false))
+    }
+
+    /// With `needs_all_answers`, a run is also too short if its end cuts off more operations than that of the original run.
+    pub(super) fn recurrence_in(&self, report: &RunReport<'_>, needs_all_answers: bool) -> Recurrence {
+        let recurrence = self.compare(report);
+        if recurrence != Recurrence::Fails || !self.depends_on_end || self.is_cut_off {
+            return recurrence;
+        }
+        match run(&self.lengthened(report.plan), report.seed) {
+            Ok(longer) if self.symptom_in(&longer) == Symptom::Holds => Recurrence::TooShort,
+            Ok(longer) if needs_all_answers && unanswered(report) > unanswered(&longer) + self.late_answers => {
+                Recurrence::TooShort
+            }
+            _ => Recurrence::Fails,
+        }
+    }
+
+    fn compare(&self, report: &RunReport<'_>) -> Recurrence {
+        match self.symptom_in(report) {
+            Symptom::Holds => Recurrence::Holds,
+            Symptom::Undecided => Recurrence::Undecided,
+            Symptom::NoValue if self.symptom != Symptom::NoValue => Recurrence::NoValue,
+            Symptom::Violation | Symptom::Beyond(_) | Symptom::NoValue => Recurrence::Fails,
+        }
+    }
+}
+
+pub(super) fn run(plan: &Plan, seed: u64) -> Result<RunReport<'_>, RunFailure> {
+    run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)
+}
+
+fn symptom(report: &RunReport<'_>, property: &str, is_bound: bool) -> Symptom {
+    let mut expectations = report.plan.expectations.iter().zip(&report.expectations);
+    let expectation = expectations.find(|(expectation, _)| expectation.name == property);
+    let status = check_status(report, property).filter(|_| !is_bound).or(expectation.map(|(_, verdict)| verdict.standing));
+    match (status, expectation.map(|(expectation, verdict)| (&expectation.claim, verdict.value))) {
+        (Some(VerdictStatus::Held), _) => Symptom::Holds,
+        (Some(VerdictStatus::Undecided) | None, _) => Symptom::Undecided,
+        (Some(VerdictStatus::Failed), Some((Claim::Compare(comparison), value))) if is_bound => value
+            .filter(|value| value.is_finite())
+            .map_or(Symptom::NoValue, |value| Symptom::Beyond((value - comparison.bound).abs())),
+        (Some(VerdictStatus::Failed), _) => Symptom::Violation,
+    }
+}
+
+fn check_status(report: &RunReport<'_>, name: &str) -> Option<VerdictStatus> {
+    report.checks.iter().find(|check| check.name == name).map(|check| status_of_check(&check.verdict))
+}
+
+fn unanswered(report: &RunReport<'_>) -> usize {
+    report.outcome.operations.iter().filter(|operation| operation.status == OperationStatus::Unknown).count()
+}
+
+/// The error for a run in which `property`, or every property, does not fail.
+fn nothing_fails(plan: &Plan, property: Option<&str>) -> RunFailure {
+    let Some(property) = property else {
+        return RunFailure::new("--seed", "no check and no expectation fails in this run; choose a failing seed");
+    };
+    let message = match plan.expectations.iter().find(|expectation| expectation.name == property) {
+        Some(expectation) if expectation_of_one_run(expectation).is_none() => {
+            format!("\"{property}\" can fail only over several runs; state a bound that one run can miss")
+        }
+        _ => format!("\"{property}\" does not fail in this run; omit --property or choose another seed"),
+    };
+    RunFailure::new("--property", message)
+}

@@ -1,0 +1,91 @@
+//! The result of shrinking: the scenario file, the settings with which it holds, and the reasons to distrust it.
+
+use super::cause::Cause;
+use super::failure::{Symptom, run};
+use super::{Shrunk, concise};
+use crate::expect::VerdictStatus;
+use crate::plan::Plan;
+use crate::schedule::{ScheduleScope, parse_json_scenario, write_out};
+use quorate_engine::time::format_duration;
+use serde_json::Value;
+
+/// A run with more faults, operations or nodes than these is too large to follow.
+const SMALL_FAULTS_MAX: usize = 10;
+const SMALL_OPERATIONS_MAX: usize = 20;
+const SMALL_NODES_MAX: u32 = 25;
+
+/// A shrunk run, with what is known about its cause.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Reduction {
+    /// The small run.
+    pub shrunk: Shrunk,
+    /// The scenario as TOML. Its parameters still take effect wherever shrinking left their values unchanged.
+    pub scenario: String,
+    /// The number of faults in the run, including random ones and scripted messages.
+    pub faults: usize,
+    /// The number of operations in the run, including those that clients generate.
+    pub operations: usize,
+    /// Each entry has the values of `--set` flags with which the scenario holds, as the original run does.
+    pub holds_with: Vec<Vec<String>>,
+    /// Sentences that say why the result may not show the cause.
+    pub notes: Vec<String>,
+    /// Whether the failure disappears if the run lasts longer.
+    pub is_cut_off: bool,
+}
+
+impl Reduction {
+    pub(super) fn new(shrunk: Shrunk, cause: &Cause) -> Reduction {
+        let plan = &shrunk.plan;
+        let mut scenario = cause.scenario(plan);
+        // Parameters matter only through the values that use them, so unused ones are removed.
+        let meaning = |scenario: &Value| {
+            let changed = cause.controls.iter().map(|(control, _)| control.apply(plan, scenario));
+            let plans = [parse_json_scenario(plan, scenario).ok()].into_iter().chain(changed);
+            plans.map(|plan| plan.map(|plan| Plan { parameters: Vec::new(), ..plan })).collect::<Vec<_>>()
+        };
+        let text = concise::to_toml(&mut scenario, meaning);
+        let holds = |changed: Plan| run(&changed, plan.seed).is_ok_and(|report| report.verdict == VerdictStatus::Held);
+        let controls = cause.controls.iter().filter(|(control, _)| control.apply(plan, &scenario).is_some_and(holds));
+        let mut holds_with: Vec<Vec<String>> = controls.filter_map(|(control, _)| control.to_overrides(&scenario)).collect();
+        holds_with.dedup();
+        let explicit = write_out(plan, plan.seed, ScheduleScope::Plan).map(|plan| Shrunk { plan, ..shrunk.clone() });
+        let explicit = explicit.as_ref().unwrap_or(&shrunk);
+        Reduction {
+            scenario: text,
+            faults: explicit.faults(),
+            operations: explicit.operations(),
+            holds_with,
+            notes: notes(cause, plan),
+            is_cut_off: cause.failure.depends_on_end && cause.failure.is_cut_off,
+            shrunk,
+        }
+    }
+
+    /// Whether the run is small enough to follow.
+    pub fn is_small(&self) -> bool {
+        self.faults <= SMALL_FAULTS_MAX && self.operations <= SMALL_OPERATIONS_MAX && self.shrunk.plan.nodes <= SMALL_NODES_MAX
+    }
+}
+
+fn notes(cause: &Cause, plan: &Plan) -> Vec<String> {
+    let (failure, mut notes) = (&cause.failure, Vec::new());
+    let property = &failure.property;
+    if failure.depends_on_end && failure.is_cut_off {
+        notes.push(format!(
+            "{property} holds if the original run goes on for {} without new operations, so the small run keeps its duration. If \
+             the end of the run only cut something off, raise duration or stop the clients earlier.",
+            format_duration(failure.extra_time)
+        ));
+    }
+    if run(plan, plan.seed).is_ok_and(|report| failure.symptom_in(&report) == Symptom::NoValue) {
+        notes.push(format!("{property} fails because its metric has no value, in the original run and in the small one."));
+    }
+    if cause.is_guessed && cause.controls.is_empty() {
+        notes.push(format!(
+            "no setting was found with which {property} holds, so the small run may fail for another reason. Name one with \
+             --holds-with KEY=VALUE."
+        ));
+    }
+    notes
+}
