@@ -27,7 +27,7 @@ const FAILING: [(&str, bool); 15] = [
     ("late = 'rate(convergence.time > (1 + 2) * interval) <= 5%'", true),
     ("quiet = 'rate(messages(kind = push-pull) < 5) >= 90%'", true),
     ("copies = 'rate(messages.duplicated == 0) < 50%'", true),
-    ("\"-it's $HOME \\u001b[31m\\n##[x]\" = 'rate(convergence.time <= 300ms) >= 99%'", true),
+    ("\"-it's $HOME \\u001b[31m\\n##[x]\" = 'rate(convergence.time <= 300ms) >= 90%'", true),
     ("converges = 'convergence.time <= 300ms'", true),
     ("steady = 'stddev(convergence.time) <= 1ms'", false),
     ("rarely = 'rate(converges) <= 10%'", false),
@@ -120,12 +120,11 @@ fn the_commands_for_every_form_of_expectation_show_the_failure() {
 #[test]
 fn the_commands_for_built_in_scenarios_variants_and_odd_names_show_the_failure() {
     let folder = TestFolder::with("-a.toml", format!("{SCENARIO}\n[expect]\nsoon = 'convergence.time <= 1ms'\n"));
-    folder.write("mostly.toml", format!("{SCENARIO}\n[expect]\nmostly = 'rate(converges) >= 99%'\n"));
     for line in [
         "quorate run course/committee --set parameters.crashes=2",
         "quorate run course/booking --set variant=local-read",
         "quorate check paxos/swarm --set variant=acceptor-amnesia --seeds 5",
-        "quorate check mostly.toml --set network.loss=0.97",
+        r#"quorate check course/booking --set variant=local-read --set 'expect={a="rate(linearizable) >= 60%"}' --seeds 4"#,
         "quorate run --set 'summary=a ##[b] \"c\"' -- -a.toml",
         "cp ./-a.toml small.toml; quorate run small.toml",
         "quorate describe acceptor-amnesia",

@@ -158,7 +158,7 @@ fn a_parameter_still_selects_the_crashed_nodes() {
 
 #[test]
 fn an_operation_that_the_end_cuts_off_is_another_failure() {
-    let scenario = RAFT.replace("retries = ", "# ").replace("10/s", "40/s");
+    let scenario = RAFT.replace("retries = ", "# ").replace("latency = ", "client-latency = \"5ms\"\nlatency = ");
     let folder = TestFolder::with_bound(&scenario, "ops.unknown == 0");
     folder.shrink("");
     for (change, status) in [("duration=20s", 1), ("faults=[]", 0)] {
