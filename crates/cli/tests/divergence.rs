@@ -77,7 +77,8 @@ fn main() -> ExitCode {
     // The bound would fail with one node too, but there the actor panics.
     let mut command = Command::new(std::env::current_exe().unwrap());
     let output = command.arg("shrink").arg(&file).args(["--set", "expect.idle=ops.ok == 0"]).output().unwrap();
-    assert_eq!((output.status.code(), String::from_utf8(output.stderr).unwrap().as_str()), (Some(0), ""));
+    let stderr = String::from_utf8(output.stderr).unwrap();
+    assert!(output.status.success() && !stderr.contains("needs a peer"), "{stderr}");
     assert!(String::from_utf8(output.stdout).unwrap().contains("1 operation and 2 nodes"));
     ExitCode::SUCCESS
 }

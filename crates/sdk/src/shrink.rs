@@ -17,7 +17,7 @@ use quorate_engine::time::format_duration;
 use quorate_engine::trace::TraceSelection;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
-use quorate_lab::report::escape::one_line;
+use quorate_lab::report::escape::{self, one_line};
 use quorate_lab::run::trace_seed;
 use quorate_lab::shrink::{Reduction, Request, first_failure, reduce};
 use quorate_lab::text::Override;
@@ -179,7 +179,7 @@ fn header_comment(reduction: &Reduction, story: &[Sentence], name: &str, seed: u
     for sets in &reduction.holds_with {
         text += &format!("# It holds with {}\n", set_flags(sets).join(" "));
     }
-    text + &format!("#\n{}#\n", format_story(story, "#"))
+    escape::log(&format!("{text}#\n{}#\n", format_story(story, "#"))).into_owned()
 }
 
 fn to_json(reduction: &Reduction, original_seed: u64, story: &[Sentence], scenario: &str) -> Value {

@@ -68,7 +68,7 @@ pub(super) fn culprit(file: &CheckedFile, checked_case: &CheckedCase) -> Option<
     let name = checked_case.case.expectation.as_ref().filter(|_| checked_case.case.standing != VerdictStatus::Held)?;
     let runs = if file.seeds == 1 { "run" } else { "runs" };
     let missed = checked_case.missed.map_or_else(String::new, |missed| format!(": {missed} of {} {runs} missed", file.seeds));
-    Some(format!("expectation {}{missed}", one_line(name)))
+    Some(escape::log(&format!("expectation {}{missed}", one_line(name))).into_owned())
 }
 
 /// Formats the number of seeds that ran, as `312 of 1000` if the check stopped early.
