@@ -3,7 +3,7 @@
 use super::evidence::Checks;
 use super::{Cells, Evidence, Manifest, PointSummary, Rows};
 use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, Subject, VerdictStatus};
-use crate::run::{CheckSummary, SeedResult, SpillFile, StoredRuns};
+use crate::run::{CheckSummary, SeedResult, SpillFile, StoredRuns, Unanswered};
 use crate::statistics::Latencies;
 use quorate_check::Verdict;
 use quorate_engine::outcome::Digest;
@@ -175,6 +175,15 @@ impl<'e> PointJudge<'e> {
 }
 
 impl PointVerdict {
+    /// Adds a large share of unanswered operations to the verdicts on latencies, as the report of many seeds does.
+    #[must_use]
+    pub fn with_unanswered(mut self, manifest: &Manifest, summary: &PointSummary) -> PointVerdict {
+        if let Some(unanswered) = Unanswered::of_point(manifest, summary) {
+            self.findings.iter_mut().for_each(|finding| unanswered.add_remark(&finding.expectation.claim, &mut finding.verdict));
+        }
+        self
+    }
+
     /// The index of the first run that fails the point by itself. `None` if only statistics over the runs failed.
     pub fn decisive_run(&self) -> Option<usize> {
         let holds_for_each_run = |finding: &&Finding| {

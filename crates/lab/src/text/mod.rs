@@ -52,6 +52,7 @@ mod topology;
 mod tree;
 mod unused;
 mod workload;
+mod written;
 
 pub(crate) use clients::NO_BACKOFF;
 pub use copy::{with_defaults, with_paths};
@@ -65,6 +66,7 @@ pub use table::{is_table, parse_table_file};
 pub(crate) use timeline::ending_fault;
 pub use topology::{EdgeListError, parse_edge_list};
 pub use unused::unused_settings;
+pub(crate) use written::scenario_as_written;
 
 use crate::arithmetic::Parameters;
 use crate::plan::Plan;

@@ -14,7 +14,8 @@ use std::time::Duration;
 /// The manifest, which describes the sweep.
 const MANIFEST_FILE: &str = "sweep.json";
 /// The summaries of a complete sweep, each with words that every version writes into it.
-const SUMMARIES: [(&str, &str); 3] = [("verdicts.csv", "point_verdict,expectation,"), ("summary.csv", "runs,failed,undecided,"), ("summary.md", " each. Digest ")];
+const SUMMARIES: [(&str, &str); 3] =
+    [("verdicts.csv", "point_verdict,expectation,"), ("summary.csv", "runs,failed,undecided,"), ("summary.md", " each. Digest ")];
 const TEMPORARY_PREFIX: &str = ".quorate-";
 /// Temporary files of other hosts are removed if they have not been modified for this long.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3_600);

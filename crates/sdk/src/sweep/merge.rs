@@ -81,8 +81,10 @@ pub(crate) fn summarise_points(
                 digest.merge(&complete_digest);
             }
         }
-        points.push(finish_summary(results, &mut summariser, point, &all_columns)?);
-        verdicts.push(judge.map(|judge| judge.finish()).transpose().map_err(spill::error)?);
+        let summary = finish_summary(results, &mut summariser, point, &all_columns)?;
+        let verdict = judge.map(|judge| judge.finish()).transpose().map_err(spill::error)?;
+        verdicts.push(verdict.map(|verdict| verdict.with_unanswered(manifest, &summary)));
+        points.push(summary);
         progress.inc(manifest.seeds);
     }
     progress.finish_and_clear();
