@@ -79,6 +79,7 @@ fn a_plan_has_its_released_fields_and_methods() {
 }
 
 #[test]
+#[allow(clippy::unnecessary_min_or_max, reason = "the limit was finite in version 0.1")]
 fn a_report_has_its_released_fields_and_methods() {
     let plan = faulty_plan();
     let RunReport { expectations, checks, outcome, history, .. } =

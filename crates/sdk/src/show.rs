@@ -2,7 +2,7 @@
 
 use crate::flags::{ScenarioFormat, ShowFlags};
 use crate::library;
-use crate::output::{CliError, Status, json_text, print, print_to_stderr};
+use crate::output::{CliError, Status, json_text, print, print_raw, print_to_stderr};
 use crate::scenario_file::{self, SourceTexts};
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
@@ -46,7 +46,9 @@ pub(crate) fn print_scenario(registry: &Registry, flags: &ShowFlags) -> Result<S
 fn print_source(file: &Path) -> Result<Status, CliError> {
     let (texts, folder) = (SourceTexts::read(file)?, file.parent().unwrap_or(Path::new("")));
     let text = with_paths(&texts.source(), |path| portable_path(&library::join(folder, path)));
-    print(&escape::json(&text.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts)))?))?;
+    let text = text.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts)))?;
+    // `print` would escape the carriage returns of a file from Windows.
+    print_raw(&escape::log(&escape::json(&text)))?;
     Ok(Status::Held)
 }
 

@@ -99,7 +99,8 @@ fn check_one_leader(job: &Job<'_>, outcome: &Outcome, timeline: &Timeline, guara
     if let UniqueLeader::IfSynchronous { round_trip_max } = guarantees.unique_leader
         && let Some(cause) = find_synchrony_violation(job.setup, outcome, round_trip_max, first_overlap.from)
     {
-        return Verdict::NotJudged(format!("{evidence}; the algorithm assumes that live nodes answer in time, but {cause}"));
+        let reason = format!("the algorithm assumes that live nodes answer in time, but {cause}");
+        return quorate::judge::not_promised(&Verdict::Violation(evidence), &reason);
     }
     Verdict::Violation(evidence)
 }

@@ -182,9 +182,9 @@ mod tests {
             let folder = temporary.path();
             fill(folder, &[old, &[USER_FILE]].concat(), "old").unwrap();
             let steps_left = Cell::new(steps);
-            let before_step = || match steps_left.get() {
-                0 => Err(io::Error::other("killed")),
-                left => Ok(steps_left.set(left - 1)),
+            let before_step = || {
+                steps_left.set(steps_left.get() - 1);
+                if steps_left.get() < 0 { Err(io::Error::other("killed")) } else { Ok(()) }
             };
             let switch = Switch { before_step: &before_step, ..Switch::of(folder) };
             let result = match by_links {
