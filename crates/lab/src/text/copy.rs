@@ -22,6 +22,18 @@ pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -
     if let Some(regions) = resolved.get("regions") {
         scenario.entry("regions").or_insert_with(|| regions.clone());
     }
+    // The edges of a graph file can add entries to those that are written.
+    let written_links = root.get("network").and_then(|network| network.get("links"));
+    if let (Some(written), Some(all_links)) = (written_links, resolved["network"]["links"].as_array()) {
+        let copied = scenario["network"]["links"].take();
+        let mut links = if matches!(written.content, Content::List(_)) {
+            copied.as_array().cloned().unwrap_or_default()
+        } else {
+            vec![copied]
+        };
+        links.extend(all_links.iter().skip(links.len()).cloned());
+        scenario["network"]["links"] = links.into();
+    }
     let written_matrix = root.get("network").and_then(|network| network.get("matrix"));
     if let Some(tail) = written_matrix.filter(|matrix| matrix.get("file").is_some()).and_then(|matrix| matrix.get("tail")) {
         restore_tail(&mut scenario["network"]["matrix"], copy(tail, &Value::Null, &[]));
