@@ -167,16 +167,16 @@ fn a_diagram_shows_what_happened() {
     }
 }
 
-/// In this variant, followers truncate entries that do not conflict with the leader's message. Of the run's 117 messages, the
+/// In this variant, followers truncate entries that do not conflict with the leader's message. Of the run's 120 messages, the
 /// diagram shows only the five that led to the violation.
 #[test]
 fn the_diagram_shows_only_the_causes_of_a_violation() {
-    let svg = run_successfully(&["trace", "raft/swarm", "--set", "variant=truncate-always", "--seed", "7"], &[]);
+    let svg = run_successfully(&["trace", "raft/swarm", "--set", "variant=truncate-always", "--seed", "4"], &[]);
     for label in [
-        ">truncated its log from entry 10 in term 1<",
+        ">truncated its log from entry 9 in term 1<",
         ">leader, term 1<",
         ">committed-kept is violated here<",
-        "5 of 117 messages that led to it",
+        "5 of 120 messages that led to it",
     ] {
         assert!(svg.contains(label), "{label}: {svg}");
     }

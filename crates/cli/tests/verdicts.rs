@@ -138,9 +138,15 @@ fn check_and_report_agree_with_run() {
     ];
     for (expectation, seeds, status) in borderline {
         let folder = folder_with(&[expectation]);
-        let flags = if seeds == 36 { "--set duration=3s" } else { "--set network.loss=0.4" };
+        let flags = match seeds {
+            36 => "s.toml --set duration=3s".to_string(),
+            _ => format!(
+                "gossip/clock-skew --set variant=wall-clock --set seed=1 --set expect={{e=\"{}\"}}",
+                expectation.replace(' ', "")
+            ),
+        };
         for command in ["run", "check", "report --out page.html"] {
-            let output = folder.run(&words(&format!("{command} s.toml --seeds {seeds} {flags}")));
+            let output = folder.run(&words(&format!("{command} {flags} --seeds {seeds}")));
             assert_eq!(output.status, status, "{command}, {expectation}: {}", output.stdout);
         }
     }

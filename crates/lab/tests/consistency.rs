@@ -44,8 +44,11 @@ fn contradictions(run: &RunReport<'_>) -> Vec<String> {
     require(metric("messages.to_convergence").is_null() != has_converged, "messages.to_convergence does not match convergence");
     require(verdict("converges") != Some("ok") || has_converged, "check `converges` held, but the run did not converge");
     require(verdict("converges") != Some("violation") || !has_converged, "check `converges` failed, but the run converged");
+    let is_too_short =
+        run.checks.iter().any(|check| check.name == "converges" && check.verdict.evidence().starts_with("the run is too short"));
+    let denial = if is_too_short { " Convergence not yet" } else { " Convergence never" };
     require(
-        unwrapped_text.contains(" Convergence never") != (has_converged || convergence["replicated"] == false),
+        unwrapped_text.contains(denial) != (has_converged || convergence["replicated"] == false),
         "the text's convergence section contradicts the JSON",
     );
     let headline = text.split("\n\n").next().unwrap();
