@@ -191,9 +191,15 @@ fn planted_variants_are_caught() {
         let is_tested_here =
             |variant: &&Variant| !needs_other_crdt_setup(protocol, variant.name) && !only_delays_replies(protocol, variant);
         for variant in protocol.variants.iter().filter(is_tested_here) {
+            let mut options = default_options(protocol);
+            // This mistake needs logs of different lengths. Followers fall behind if they get one entry at a time.
+            if variant.name == "vote-by-length" {
+                options.set("batch", Value::Integer(1));
+                options.set("pipeline", Value::Integer(1));
+            }
             // Alternates between the worlds, because most variants are caught with one of the first seeds.
             let first_catch = (0..SEED_COUNT).flat_map(|seed| FAULTY_WORLDS.map(|world| (world, seed))).find(|&(world, seed)| {
-                let report = world.run(protocol, seed, &default_options(protocol), variant.name);
+                let report = world.run(protocol, seed, &options, variant.name);
                 let check = report.checks.iter().find(|check| check.name == variant.caught_by);
                 check.expect("the report must contain the check").verdict.name() == "violation"
             });
