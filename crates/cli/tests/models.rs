@@ -292,3 +292,11 @@ fn commit_when_calm_accuses_no_protocol_of_late_or_duplicated_messages() {
         assert_eq!(find_check(&run("3s", seed), "commit-when-calm")["verdict"], "not-judged", "seed {seed}");
     }
 }
+
+/// Without pre-vote, n0 has an old configuration and a fast clock. Only n4 can win, with the vote of n0, but n0 does not know n4 as
+/// a member and so never tells it of a new term.
+#[test]
+fn a_stale_raft_server_does_not_keep_the_only_electable_one_a_term_behind() {
+    let report = TestFolder::new().json(&words("run raft/swarm --seed 501"));
+    assert_eq!((&report["verdict"], &report["metrics"]["consensus.unserved"]), (&json!("held"), &json!(0)));
+}

@@ -32,8 +32,9 @@ impl Raft {
         let pre_vote_request = Message::RequestVote { term, last, is_pre_vote: true, is_transfer: false };
         // Also ask the voters that `Removed` messages have named. Their responses may reveal a newer configuration.
         ctx.multicast(std::mem::take(&mut self.known_voters), pre_vote_request.clone());
+        let may_be_behind = std::mem::take(&mut self.has_refused_newer_outsider);
         // A server that is not a member always uses pre-vote, to avoid disrupting a working leader.
-        if !ctx.options().pre_vote && self.is_member {
+        if !ctx.options().pre_vote && self.is_member && !may_be_behind {
             return self.start_election(ctx, ElectionCause::Timeout);
         }
         self.role = Role::PreCandidate(BTreeSet::from([self.me]));
@@ -101,6 +102,8 @@ impl Raft {
             self.restart_election_timer(ctx);
             self.when_durable(ctx, AfterSync::Vote(term, from));
         } else {
+            self.has_refused_newer_outsider |=
+                last > self.log.last_position() && self.configuration.members().all(|server| server.node != from);
             self.when_durable(ctx, AfterSync::Send(from, Message::Vote(self.refusal())));
         }
     }

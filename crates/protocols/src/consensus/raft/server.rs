@@ -43,6 +43,9 @@ pub struct Raft {
     pub(super) removed_as_of: Option<Index>,
     /// The voters that `Removed` messages have named. The next pre-vote also asks them, in case they know a newer configuration.
     pub(super) known_voters: BTreeSet<NodeId>,
+    /// Whether this server refused a candidate that has a newer log but is not in its configuration. The next election then begins
+    /// with a pre-vote. Such a candidate never hears of this server's terms, so a faster timer here could keep it behind for ever.
+    pub(super) has_refused_newer_outsider: bool,
     /// Whether `configuration` includes this server, as a voter or a learner.
     pub(super) is_member: bool,
     pub(super) role: Role,
@@ -119,6 +122,7 @@ impl Actor for Raft {
             configuration_index: 0,
             removed_as_of: None,
             known_voters: BTreeSet::new(),
+            has_refused_newer_outsider: false,
             // `recover` sets the real value once the configuration is known.
             is_member: true,
             role: Role::Follower,
