@@ -266,7 +266,7 @@ def use_of_method(release: Release, crate: str, block: Json, member: Json) -> It
 
 def main() -> None:
     release = Release(Path(sys.argv[1]))
-    print("#![allow(warnings)]")
+    print('#![allow(warnings, reason = "the program names items without using them")]')
     paths = sorted(set(release.paths))
     for path in paths:
         print(f"const _: () = {{ use {path}; }};")
