@@ -57,7 +57,8 @@ def read_scenarios():
 
 
 def read_planted():
-    for row in csv.DictReader((SCENARIOS / "planted.tsv").read_text(encoding="utf-8").splitlines(), delimiter="\t"):
+    tables = sorted(SCENARIOS.parent.glob("crates/families/*/planted.tsv"))
+    for row in (row for table in tables for row in csv.DictReader(table.read_text(encoding="utf-8").splitlines(), delimiter="\t")):
         overrides = ([] if row["own"] == "yes" else [f"protocol={row['protocol']}"]) + [f"variant={row['variant']}"]
         yield {"protocol": row["protocol"], "variant": row["variant"], "fields": {"scenario": row["scenario"], "seed": row["seed"], "set": overrides}}
 

@@ -95,7 +95,7 @@ const panel = new Panel(library, {
   },
 });
 
-/** If a planted mistake went unnoticed, offers the run that scenarios/planted.tsv lists for it. */
+/** If a planted mistake went unnoticed, offers the run that its family's planted.tsv lists for it. */
 function plantedHint({ scenario, run, seeds }) {
   const example = library.planted.find(({ protocol, variant }) => protocol === scenario.protocol && variant === scenario.variant);
   if (!example || (run ?? seeds).verdict !== 'held') return null;

@@ -13,7 +13,8 @@ const { open, test } = session;
 const packed = readdirSync(site).find((name) => name.startsWith('packed-'));
 const readPackedJson = (name) => JSON.parse(spawnSync('xz', ['--decompress', '--stdout', `${site}/${packed}/${name}.lzma`], { maxBuffer: 1 << 28 }).stdout);
 const library = readPackedJson('library.json');
-const golden = new Map(readFileSync('crates/cli/tests/golden-digests.txt', 'utf8').trim().split('\n').map((line) => line.split('.toml ')));
+const goldenFiles = ['cli', ...readdirSync('crates/families').map((family) => `families/${family}`)].map((crate) => `crates/${crate}/tests/golden-digests.txt`);
+const golden = new Map(goldenFiles.flatMap((file) => readFileSync(file, 'utf8').trim().split('\n')).map((line) => line.split('.toml ')));
 const scratch = mkdtempSync(`${tmpdir()}/playground-`);
 
 /** Runs a command line that begins with `quorate`, in an empty folder. */

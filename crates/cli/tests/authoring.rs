@@ -1,9 +1,7 @@
 //! Tests the commands for scenario authors: `validate`, `show`, `describe`, `new`, `completions` and `man`.
 
-mod common;
-
-use common::{
-    TestFolder, assert_fits_80_columns, check, collapse_whitespace, items, json, root, run, scenario, scenarios, tables,
+use crate::common::{
+    self, TestFolder, assert_fits_80_columns, check, collapse_whitespace, items, json, root, run, scenario, scenarios, tables,
 };
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Files, Source, parse, required_files};

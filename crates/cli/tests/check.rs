@@ -1,8 +1,6 @@
 //! Tests `quorate check` as a CI job uses it: the exit status, the output files, and the command that replays a failure.
 
-mod common;
-
-use common::{Output, TestFolder, assert_contains, capture, items};
+use crate::common::{Output, TestFolder, assert_contains, capture, items};
 use serde_json::Value;
 
 const BASE_SCENARIO: &str = "schema = 1\nname = \"three\"\nseed = 7\nduration = \"2s\"\nnodes = 3\n\n[protocol.gossip]\nfanout = 1\n\

@@ -1,9 +1,7 @@
 //! Tests the behaviour that scripts rely on: exit statuses, output streams, output files, and the keys of JSON documents.
 
-mod common;
-
-use common::{
-    Output, TestFolder, assert_fits_80_columns, assert_has_values, capture, file_names, items, json, keys, quorate, run,
+use crate::common::{
+    self, Output, TestFolder, assert_fits_80_columns, assert_has_values, capture, file_names, items, json, keys, quorate, run,
     scenario, words,
 };
 use serde_json::Value;
@@ -277,8 +275,11 @@ fn writing_a_result_leaves_no_temporary_files() {
 
 #[test]
 fn reports_fit_one_screen_and_have_colors_only_on_demand() {
-    for name in common::fast_scenarios().iter().filter(|name| *name != "gossip/bench.toml") {
-        let file = scenario(name);
+    for name in common::fast_scenarios().into_iter().chain(common::effort(None, Some("gossip/million.toml".into()))) {
+        if name == "gossip/bench.toml" {
+            continue;
+        }
+        let file = scenario(&name);
         for flags in [&[][..], &["--full"], &["--seeds", "2"]] {
             let text = capture(quorate(&["run", &file]).args(flags)).stdout;
             // A line with a path may be longer, because paths are never wrapped.

@@ -1,8 +1,6 @@
 //! Tests `quorate advise` and comparisons: tables with one row per mechanism, which is a protocol with certain options.
 
-mod common;
-
-use common::{TestFolder, assert_contains, assert_fits_80_columns, collapse_whitespace, items, json, root, run};
+use crate::common::{self, TestFolder, assert_contains, assert_fits_80_columns, collapse_whitespace, items, json, root, run};
 use quorate_lab::table;
 use quorate_lab::text::Source;
 use quorate_lab::text::schema::{COMPARISON, Key, ValueShape};

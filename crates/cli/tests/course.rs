@@ -1,10 +1,8 @@
 //! Runs every command of the lessons in `docs/course/` in an empty folder, and compares the exit status, the quoted report and
-//! the picture. `QUORATE_BLESS=1 cargo test -p quorate --test course` rewrites reports and pictures. It never changes a verdict,
+//! the picture. `QUORATE_BLESS=1 cargo test -p quorate --test cli course::` rewrites reports and pictures. It never changes a verdict,
 //! because the text of a lesson depends on it: to quote a new report, write a `text` block with only `HELD` or `FAILED`.
 
-mod common;
-
-use common::{TestFolder, file_names};
+use crate::common::{self, TestFolder, file_names};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;

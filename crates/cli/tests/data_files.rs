@@ -1,8 +1,6 @@
 //! Tests the rules of `docs/data-files.md` on every kind of data file: the values that are read, the warnings and the errors.
 
-mod common;
-
-use common::{Output, TestFolder, assert_contains, check};
+use crate::common::{self, Output, TestFolder, assert_contains, check};
 use serde_json::{Value, json};
 
 const SAMPLES: &str = "[network]\nlatency = { empirical = { file = \"data\" } }\n";

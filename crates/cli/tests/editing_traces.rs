@@ -1,9 +1,7 @@
 //! Replays recorded text-editing sessions. The repository contains one small session. The test with sessions of real documents is
 //! skipped unless `QUORATE_EDITING_TRACES` names a folder that contains them.
 
-mod common;
-
-use common::{TestFolder, json, run, scenario};
+use crate::common::{self, TestFolder, json, run, scenario};
 use serde_json::{Value, json};
 use std::path::Path;
 

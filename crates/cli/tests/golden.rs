@@ -1,45 +1,20 @@
-//! Golden tests of digests, names, the README's sample report and the schema files. A digest is a hash of everything that
-//! happened in a run. `golden-digests.txt` lists one per scenario, which must be the same in all builds and on all platforms.
-//! `QUORATE_BLESS=1 cargo test -p quorate --test golden` updates the files. Say in the commit message why digests changed.
+//! Golden tests of the README's sample report, the schema files, and the digests of the scenarios that belong to no family.
+//! `QUORATE_BLESS=1 cargo test -p quorate --test cli golden::` updates the files. Say in the commit message why digests changed.
 
-mod common;
-
-use serde_json::Value;
+use crate::common;
 use std::fmt::Write as _;
 use std::path::Path;
 
 #[test]
-fn digests_of_all_scenarios_are_unchanged() {
+fn digests_of_the_scenarios_of_costs_are_unchanged() {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden-digests.txt");
     let mut digests = String::new();
-    for name in common::fast_scenarios() {
+    for name in common::scenarios().into_iter().filter(|name| name.starts_with("costs/")) {
         let report = common::json(&["run", &common::scenario(&name), "--format", "json"]);
         assert_eq!(report["verdict"], "held", "{name}: {}", report["expectations"]);
         writeln!(digests, "{name} {}", report["digest"].as_str().unwrap()).unwrap();
     }
     common::assert_golden(&golden, &digests);
-}
-
-/// The derives make these names from Rust identifiers, so a renamed field or variant could break users' files unnoticed.
-#[test]
-fn names_in_scenarios_and_reports_are_unchanged() {
-    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden-names.txt");
-    let name_of = |item: &Value| item["name"].as_str().unwrap().to_string();
-    let mut lines = String::new();
-    for protocol in common::items(&common::json(&["list", "protocols", "--format", "json"])) {
-        for group in ["options", "variants", "checks", "metrics", "kinds", "facts"] {
-            let mut names = Vec::new();
-            for item in common::items(&protocol[group]) {
-                let choices = item["choices"].as_array().into_iter().flatten();
-                names.push(name_of(item));
-                names.extend(choices.map(|choice| format!("{}={}", name_of(item), name_of(choice))));
-            }
-            if !names.is_empty() {
-                writeln!(lines, "{} {group}: {}", name_of(protocol), names.join(" ")).unwrap();
-            }
-        }
-    }
-    common::assert_golden(&golden, &lines);
 }
 
 #[test]

@@ -1,8 +1,6 @@
 //! Tests `quorate history`, which checks recorded client histories: verdicts, limits, error messages, and file formats.
 
-mod common;
-
-use common::{
+use crate::common::{
     Output, TestFolder, assert_contains, assert_fits_80_columns, capture, items, json, keys, quorate, root, run, scenario,
 };
 use std::fs;

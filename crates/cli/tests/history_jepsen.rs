@@ -1,8 +1,6 @@
 //! Tests that `quorate history` judges the files of Jepsen, Maelstrom and Elle as their authors mean them, and says what it skips.
 
-mod common;
-
-use common::{Output, TestFolder, assert_contains, collapse_whitespace};
+use crate::common::{Output, TestFolder, assert_contains, collapse_whitespace};
 
 /// Expands operations to EDN. `0 read nil ok 5` is an invocation of process 0 with its completion, and a trailing ` final` marks
 /// both. Fields are separated by single spaces; an underscore stands for a space within a value.

@@ -1,9 +1,8 @@
 //! Tests files that a scenario includes: paths are relative to the scenario, and errors point to the key that names the file.
 //! Also tests that the JSON scenario embedded in a report runs on its own.
 
-mod common;
-
-use common::TestFolder;
+use crate::common;
+use crate::common::TestFolder;
 use std::fs::{self, File};
 use std::path::Path;
 

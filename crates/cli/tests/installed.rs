@@ -1,8 +1,6 @@
 //! Tests the command outside its repository: built-in scenarios and tables, output folders, and closed pipes.
 
-mod common;
-
-use common::{TestFolder, file_names, json, scenario};
+use crate::common::{self, TestFolder, file_names, json, scenario};
 use std::fs;
 use std::process::Stdio;
 

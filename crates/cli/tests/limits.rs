@@ -2,9 +2,7 @@
 
 #![cfg(target_os = "linux")]
 
-mod common;
-
-use common::{Output, TestFolder, assert_contains, capture, check, items, json, root, run, words};
+use crate::common::{Output, TestFolder, assert_contains, capture, check, items, json, root, run, words};
 use std::process::Command;
 
 /// Runs `quorate` in an empty folder under `ulimit -v`.

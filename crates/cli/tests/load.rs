@@ -1,9 +1,7 @@
 //! Tests what quorate says about runs that end while clients are active or hosts are overloaded: liveness checks, the check
 //! `answered`, `ops.goodput`, and the unanswered operations behind a latency.
 
-mod common;
-
-use common::{TestFolder, assert_contains, collapse_whitespace, items};
+use crate::common::{self, TestFolder, assert_contains, collapse_whitespace, items};
 use serde_json::Value;
 
 /// Clients write until the last instant.

@@ -1,9 +1,7 @@
 //! Tests runs that are long in some respect: checks and metrics must cover all of such a run, and PBFT's writes must stay in
 //! proportion to it. `scripts/growth` measures time and memory.
 
-mod common;
-
-use common::{TestFolder, items};
+use crate::common::{TestFolder, items};
 use serde_json::Value;
 
 /// Runs a scenario, given without its first lines, and returns the report.

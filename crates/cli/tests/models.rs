@@ -1,8 +1,6 @@
 //! Tests that protocols, hosts and links behave as real ones do under slow links, crashes, pauses and long work.
 
-mod common;
-
-use common::{TestFolder, check, items, words};
+use crate::common::{TestFolder, check, items, words};
 use serde_json::{Value, json};
 
 /// A folder with the scenario `s.toml`, which consists of a fixed header and `body`.

@@ -2,9 +2,7 @@
 
 #![cfg(unix)]
 
-mod common;
-
-use common::{TestFolder, assert_contains, capture, check, file_names, words};
+use crate::common::{TestFolder, assert_contains, capture, check, file_names, words};
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt, symlink};

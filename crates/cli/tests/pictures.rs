@@ -1,13 +1,10 @@
 //! Tests what stories and diagrams tell a reader: real values, no debug text, and never an empty picture.
 
-mod common;
-
-use common::{TestFolder, assert_contains, check, run};
+use crate::common::{self, TestFolder, assert_contains, check, run};
 use regex_lite::Regex;
 use serde_json::Value;
 
 /// These take most of a minute or more. `gossip/bench` and `crdt/ten-thousand` are their smaller siblings.
-const TOO_LARGE: [&str; 2] = ["crdt/million.toml", "gossip/million.toml"];
 
 /// The number of messages that a diagram draws.
 fn arrow_count(svg: &str) -> usize {
@@ -27,7 +24,7 @@ fn shown_period(svg: &str) -> Option<(f64, f64)> {
 
 /// Checks every second scenario, so that two tests share the work.
 fn check_default_diagrams(first: usize) {
-    for name in common::scenarios().iter().filter(|name| !TOO_LARGE.contains(&name.as_str())).skip(first).step_by(2) {
+    for name in common::fast_scenarios().iter().skip(first).step_by(2) {
         let svg = run(&["trace", &common::scenario(name)]).success();
         assert!(shown_period(&svg).is_none_or(|(from, until)| from < until), "{name}: {:?}", svg.lines().nth(2));
         if arrow_count(&svg) == 0 {
@@ -141,7 +138,6 @@ fn stories_and_diagrams_of_planted_mistakes_have_values_and_no_debug_text() {
     // Names of types, fields, hashes, unfilled placeholders and letters for states.
     let debug_text = Regex::new(r"[a-z][A-Z]|[A-Z]\w*(\(| \{)|[a-z]_[a-z]|\d{12}|hash|[ (]…[ .,;)]|^[A-T]$").unwrap();
     let svg_text = Regex::new(r">([^<>]+)</(text|title)>").unwrap();
-    let planted = std::fs::read_to_string(common::scenario("planted.tsv")).unwrap();
     for (protocol, variant, words) in [
         ("gossip", "wall-clock", "now has {0: "),
         ("flooding-broadcast", "no-resend", "broadcast "),
@@ -161,9 +157,8 @@ fn stories_and_diagrams_of_planted_mistakes_have_values_and_no_debug_text() {
         ("ricart-agrawala", "answers-always", "After reply (number "),
         ("coordination-pattern", "ack-early", "learned that [n"),
     ] {
-        let line = planted.lines().find(|line| line.starts_with(&format!("{protocol}\t{variant}\t"))).unwrap();
-        let [_, _, scenario, seed, _] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
-        let args = [scenario, "--set", &format!("variant={variant}"), "--seed", seed, "--runs", "100"];
+        let run = quorate_protocols::FAMILIES.iter().find_map(|family| family.planted_run(protocol, variant)).unwrap();
+        let args = [run.scenario, "--set", &format!("variant={variant}"), "--seed", &run.seed.to_string(), "--runs", "100"];
         let (story, svg) = shrink(&TestFolder::new(), &args);
         assert!(story.contains(words) && !debug_text.is_match(&story), "{protocol}: {story}");
         for text in svg_text.captures_iter(&svg) {

@@ -1,8 +1,7 @@
 //! Tests the link that opens a run in the playground, quorate's web page. `scripts/check-playground` tests links in a browser.
 
-mod common;
-
-use common::TestFolder;
+use crate::common;
+use crate::common::TestFolder;
 use std::io::Read;
 
 const PAGE: &str = "http://127.0.0.1:8000/play/";

@@ -1,8 +1,6 @@
 //! Tests `quorate plot`: every kind of figure shows the same numbers as the reports, and is reproducible byte for byte.
 
-mod common;
-
-use common::{TestFolder, assert_contains, check, json, words};
+use crate::common::{TestFolder, assert_contains, check, json, words};
 use std::collections::BTreeMap;
 use std::fs;
 

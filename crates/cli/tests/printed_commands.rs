@@ -3,9 +3,7 @@
 
 #![cfg(unix)]
 
-mod common;
-
-use common::{Output, TestFolder, assert_contains, capture, words};
+use crate::common::{Output, TestFolder, assert_contains, capture, words};
 use regex_lite::Regex;
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! Tests that `docs/reference.md` equals the output of `quorate schema --format markdown`, and covers every key and option.
-//! `QUORATE_BLESS=1 cargo test -p quorate --test reference` updates the page.
+//! `QUORATE_BLESS=1 cargo test -p quorate --test cli reference::` updates the page.
 
-mod common;
+use crate::common;
 
 #[test]
 fn the_reference_is_up_to_date() {

@@ -1,8 +1,6 @@
 //! Tests `quorate report`: the HTML page of a scenario, result, sweep or table is self-contained and escapes all user text.
 
-mod common;
-
-use common::{TestFolder, assert_contains, words};
+use crate::common::{self, TestFolder, assert_contains, words};
 use std::fs;
 
 /// Runs `quorate report`, which must exit with `status`, and returns the page. Asserts that the page loads no external resource

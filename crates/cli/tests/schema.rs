@@ -1,9 +1,9 @@
 //! Tests that the output of `quorate schema` accepts every scenario, and rejects every key that the parser rejects.
 
-mod common;
 #[path = "common/json_schema.rs"]
 mod json_schema;
 
+use crate::common;
 use quorate_lab::text::{Files, Source, parse};
 use serde_json::Value;
 use std::path::Path;

@@ -1,8 +1,6 @@
 //! Tests that options and parameters survive the choice of a protocol and the copies that `show` prints, or else cause a warning.
 
-mod common;
-
-use common::{TestFolder, assert_contains, check, root, scenario, scenarios, words};
+use crate::common::{self, TestFolder, assert_contains, check, root, scenario, scenarios, words};
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Files, Override, Source, parse, required_files};
 use serde_json::json;

@@ -1,9 +1,7 @@
 //! Tests the commands for debugging a failing run: `run --record`, `replay`, `shrink` (minimise the run) and `why` (find the
 //! faults that matter).
 
-mod common;
-
-use common::{TestFolder, check, items, run};
+use crate::common::{TestFolder, check, items, run};
 
 #[test]
 fn a_recorded_run_is_replayed() {

@@ -1,9 +1,7 @@
 //! Tests that `shrink` and `why` keep the cause of a missed bound: the small run fails by a measured value, and holds once the
 //! setting that caused the failure is restored.
 
-mod common;
-
-use common::{Output, TestFolder, assert_contains, check, collapse_whitespace, items, words};
+use crate::common::{Output, TestFolder, assert_contains, check, collapse_whitespace, items, words};
 use serde_json::{Value, json};
 
 const GOSSIP: &str = r#"schema = 1

@@ -2,9 +2,7 @@
 //! sweep runs many seeds at each point of a parameter grid. It writes one row per run into Parquet files, called parts.
 #![cfg(feature = "parquet")]
 
-mod common;
-
-use common::{Output, TestFolder, assert_has_values, file_names, words};
+use crate::common::{self, Output, TestFolder, assert_has_values, file_names, words};
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::Field;
 use serde_json::Value;

@@ -1,9 +1,9 @@
 //! Tests `quorate table`, which compares published values with measurements: its JSON document, the sharing of runs between
 //! cells, its layout, and the examples in the manual. A museum is a table of known bugs that the checks must find.
 
-mod common;
-
-use common::{Output, TestFolder, assert_fits_80_columns, capture, check, items, json, quorate, root, run, scenario};
+use crate::common::{
+    self, Output, TestFolder, assert_fits_80_columns, capture, check, items, json, quorate, root, run, scenario,
+};
 use quorate_lab::text::schema::{BUG, COLUMN, MUSEUM, ROW, TABLE};
 use serde_json::Value;
 use std::fs;
@@ -60,7 +60,7 @@ fn every_table_runs_and_fits_80_columns() {
     for (index, name) in tables.iter().enumerate() {
         let file = scenario(name);
         // The largest column of `growth` keeps 16 million messages in flight.
-        let size = if name.ends_with("/growth.toml") { &["--quick"][..] } else { &[] };
+        let size = if common::effort(true, name.ends_with("/growth.toml")) { &["--quick"][..] } else { &[] };
         assert_fits_80_columns(&run(&[&["table", &file, "--seeds", "1"], size].concat()).success());
         let document = json(&[&["table", &file, "--seeds", "2", "--format", "json"], size].concat());
         let stem = Path::new(name).file_stem().unwrap().to_str().unwrap();

@@ -1,9 +1,7 @@
 //! Tests that the list of tables in `docs/tables.md` matches the table files and their results in `results/tables/`.
-//! `QUORATE_BLESS=1 cargo test -p quorate --test table_list` updates the list.
+//! `QUORATE_BLESS=1 cargo test -p quorate --test cli table_list::` updates the list.
 
-mod common;
-
-use common::{assert_golden, root, scenario};
+use crate::common::{self, assert_golden, root, scenario};
 use quorate_lab::metrics::Unit;
 use quorate_lab::report::escape::markdown;
 use quorate_lab::table::{Cell, parse};

@@ -1,8 +1,6 @@
 //! Tests `quorate trace` on runs with known events. Each export format must follow its published specification.
 
-mod common;
-
-use common::{TestFolder, check, items, run};
+use crate::common::{self, TestFolder, check, items, run};
 use quorate_engine::NodeId;
 use quorate_engine::trace::{TraceEventKind, TraceSelection};
 use quorate_lab::plan::Plan;

@@ -1,9 +1,7 @@
 //! Tests that names and summaries from user files are escaped in all output, so that terminals, CI runners, spreadsheets and
 //! Markdown renderers show them as plain text.
 
-mod common;
-
-use common::{Output, TestFolder, capture};
+use crate::common::{Output, TestFolder, capture};
 use serde_json::Value;
 
 /// Combines a spreadsheet formula, GitHub Actions workflow commands, markup, 7-bit and 8-bit escape sequences, and a

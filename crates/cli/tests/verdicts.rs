@@ -1,9 +1,7 @@
 //! Tests that `run`, `check`, `sweep`, `merge`, `plot` and `report` give the same verdict for the same seeds.
 #![cfg(feature = "parquet")]
 
-mod common;
-
-use common::{TestFolder, assert_contains, check, fast_scenarios, file_names, items, root, words};
+use crate::common::{self, TestFolder, assert_contains, check, fast_scenarios, file_names, items, root, words};
 use serde_json::{Value, json};
 use std::fs;
 

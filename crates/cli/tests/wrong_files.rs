@@ -1,10 +1,8 @@
 //! Golden tests of error messages. Each invalid scenario in `tests/wrong/` must be rejected at the position given in its first
-//! line. `tests/wrong-tables/` holds invalid tables. `QUORATE_BLESS=1 cargo test -p quorate --test wrong_files` updates the
+//! line. `tests/wrong-tables/` holds invalid tables. `QUORATE_BLESS=1 cargo test -p quorate --test cli wrong_files::` updates the
 //! expected messages.
 
-mod common;
-
-use common::{assert_golden, capture, file_names, quorate, root};
+use crate::common::{assert_golden, capture, file_names, quorate, root};
 use std::path::{Path, PathBuf};
 
 fn invalid_scenarios_folder() -> PathBuf {

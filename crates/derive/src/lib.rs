@@ -87,7 +87,10 @@ pub fn derive_fact(input: TokenStream) -> TokenStream {
 ///
 /// Scenarios select a mistake by its variant's name, and its doc comment becomes the help text.
 /// `#[variant("name", caught_by = "check")]` overrides the name (optional) and names the check that must catch the mistake.
-#[proc_macro_derive(Variant, attributes(variant))]
+///
+/// `#[exempt(worlds = "reason", search = "reason", only = ["protocol"])]` says which of a family's shared tests cannot expose the
+/// mistake, and why; see `Exemption`. Each argument is optional.
+#[proc_macro_derive(Variant, attributes(variant, exempt))]
 pub fn derive_variant(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), variant::derive)
 }

@@ -3,7 +3,7 @@
 use crate::history::HistoryAdapter;
 use crate::objects::Object;
 use crate::options::{Field, OptionError, Options};
-use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Laws, MetricInfo, Protocol, Report, Variant};
+use crate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protocol, Report, Variant};
 use crate::run::{self, CONVERGES, DIGESTS_MATCH_STATES, RunView};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::Model;
@@ -108,10 +108,7 @@ impl Protocol {
             metrics: D::METRICS,
             scenarios: D::SCENARIOS,
             run: run::run_erased::<D>,
-            explore: |job, bounds| match D::UNEXPLORABLE {
-                None => run::explore::<D>(job, bounds),
-                Some(reason) => Err(JobError::Unexplorable(reason)),
-            },
+            explore: run::explore_if_possible::<D>,
             replay: run::replay::<D>,
             trace: run::trace_erased::<D>,
             laws: D::LAWS,

@@ -1,6 +1,6 @@
 //! Describes a protocol's options as data. Validation, defaults, help and the schema are all generated from one table of fields.
 
-use crate::registry::{Job, Variant};
+use crate::registry::{Exemption, Job, Variant};
 use quorate_engine::time::{MICROSECOND, Nanos, SECOND, format_duration};
 use quorate_engine::{Actor, Context};
 use std::collections::BTreeMap;
@@ -215,6 +215,8 @@ impl Options for () {
 /// The planted mistakes of a protocol. Usually derived.
 pub trait Variants: Sized {
     const VARIANTS: &'static [Variant];
+    /// The shared tests that cannot expose a mistake.
+    const EXEMPTIONS: &'static [Exemption] = &[];
 
     fn from_name(name: &str) -> Option<Self>;
 }

@@ -3,6 +3,7 @@
 
 #![warn(missing_docs)]
 
+pub use crate::family::{Exemption, Family, PlantedRun, SharedTest};
 pub use crate::footprint::Footprint;
 use crate::options::{Field, OptionError, Values};
 use quorate_check::history::History;
@@ -46,6 +47,17 @@ impl Registry {
         self
     }
 
+    /// Returns the registry with the protocols of a family added, and their footprints.
+    ///
+    /// # Panics
+    /// In the same cases as [`Registry::and`].
+    #[must_use]
+    #[track_caller]
+    pub fn and_family(self, family: &Family) -> Registry {
+        let add_footprint = |registry: Registry, protocol| registry.with_footprint(protocol, (family.footprint)(protocol));
+        family.protocols.iter().fold(self.and(family.protocols), add_footprint)
+    }
+
     /// Returns the registry with an estimate of the memory that the nodes of a protocol need. A scenario with more nodes than fit
     /// into memory is then refused before it runs.
     #[must_use]
@@ -85,7 +97,7 @@ impl fmt::Debug for Registry {
 pub struct Protocol {
     /// The name in scenario files: `[protocol.NAME]`.
     pub name: &'static str,
-    /// The protocol's family, which is also the name of its source folder.
+    /// The protocol's family, which is also the name of its crate's folder.
     pub family: &'static str,
     /// A one-line description.
     pub summary: &'static str,

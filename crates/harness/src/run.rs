@@ -2,6 +2,7 @@
 //! return plain data. Replicas *publish* digests of their states, which the engine compares to detect convergence.
 //!
 //! The compiler builds a generic function again for every protocol, so these leave most of their work to functions that are not.
+//! The entry points are `inline(never)`, which lets a crate that lists a protocol again use the code of the protocol's own crate.
 
 use crate::declaration::{Declaration, OptionsOf, RequestOf};
 use crate::options::Field;
@@ -78,6 +79,7 @@ pub const DIGESTS_MATCH_STATES: CheckInfo =
     CheckInfo::new("verified", "the state digests that replicas publish match their states; checked with --verify");
 
 /// Simulates a job on an engine that is monomorphised for the protocol.
+#[inline(never)]
 pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     let (options, workload) = prepare::<D>(job)?;
     let run = simulate::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
@@ -85,6 +87,7 @@ pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 }
 
 /// Simulates a job and records the selected events.
+#[inline(never)]
 pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
@@ -95,6 +98,7 @@ pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result
 }
 
 /// Like [`run`], but on the type-erased engine that all protocols share.
+#[inline(never)]
 pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     let (options, workload) = prepare::<D>(job)?;
     let run = erased::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
@@ -102,6 +106,7 @@ pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 }
 
 /// Like [`trace`], but on the type-erased engine that all protocols share.
+#[inline(never)]
 pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
@@ -193,7 +198,17 @@ pub fn explore<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<S
     Ok(erased::explore::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload, bounds))
 }
 
+/// Like [`explore`], but refuses a protocol that declares itself unexplorable.
+#[inline(never)]
+pub(crate) fn explore_if_possible<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
+    match D::UNEXPLORABLE {
+        None => explore::<D>(job, bounds),
+        Some(reason) => Err(JobError::Unexplorable(reason)),
+    }
+}
+
 /// Simulates a job, replays its schedule, and compares the two executions.
+#[inline(never)]
 pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
     let (options, workload) = prepare::<D>(job)?;
     let (record, difference) =

@@ -2,6 +2,8 @@
 //! crate opens no files and uses no threads or clocks: callers pass in bytes, and storage for large results.
 
 pub mod arithmetic;
+#[doc(hidden)]
+pub mod bundle;
 pub mod compare;
 pub mod describe;
 pub mod expect;

@@ -3,9 +3,6 @@
 
 use std::path::{Component, Path, PathBuf};
 
-/// All files below `scenarios/` as (name, contents), sorted by name. Empty in builds without the built-in protocols.
-static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/library.rs"));
-
 const BUILT_IN_PREFIX: &str = "built-in:";
 const TABLES_FOLDER: &str = "tables/";
 
@@ -30,11 +27,6 @@ pub(crate) fn read(path: &Path) -> Option<Result<&'static [u8], String>> {
 /// Resolves `path` relative to `folder`, unless it is a built-in path.
 pub(crate) fn join(folder: &Path, path: &str) -> PathBuf {
     if path.starts_with(BUILT_IN_PREFIX) { PathBuf::from(path) } else { folder.join(path) }
-}
-
-/// Returns the text of a built-in file, or `None` if it does not exist.
-pub(crate) fn text(name: &str) -> Option<&'static str> {
-    contents(name).map(|bytes| std::str::from_utf8(bytes).expect("built-in files are UTF-8"))
 }
 
 /// The path as a user types it, such as `gossip/push` for a built-in scenario.
@@ -63,7 +55,8 @@ pub(crate) fn tables() -> impl Iterator<Item = PathBuf> {
 }
 
 fn paths(is_selected: fn(&str) -> bool) -> impl Iterator<Item = PathBuf> {
-    let names = FILES.iter().map(|(name, _)| *name).filter(move |name| name.ends_with(".toml") && is_selected(name));
+    let names =
+        crate::bundle::get().files.iter().map(|(name, _)| *name).filter(move |name| name.ends_with(".toml") && is_selected(name));
     names.map(|name| PathBuf::from(format!("{BUILT_IN_PREFIX}{name}")))
 }
 
@@ -82,15 +75,19 @@ fn built_in_name(path: &Path) -> Option<String> {
 }
 
 fn contents(name: &str) -> Option<&'static [u8]> {
-    FILES.binary_search_by(|(other, _)| other.cmp(&name)).ok().map(|index| FILES[index].1)
+    crate::bundle::get().file(name)
 }
 
-#[cfg(all(test, feature = "protocols"))]
+#[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_lab::bundle::Bundle;
+
+    static BUNDLE: Bundle = Bundle { files: &[("data/ec2-2021-02-13.csv", b""), ("gossip/push.toml", b"")], ..Bundle::EMPTY };
 
     #[test]
     fn built_in_files_are_found_with_and_without_extension() {
+        crate::install_bundle(&BUNDLE);
         let path = PathBuf::from("built-in:gossip/push.toml");
         // Omit the `scenarios/` prefix, with which the path would match a file on disk.
         for argument in ["gossip/push", "gossip/push.toml"] {
@@ -103,6 +100,7 @@ mod tests {
 
     #[test]
     fn built_in_files_can_include_built_in_files() {
+        crate::install_bundle(&BUNDLE);
         let included_file = Path::new("built-in:raft/regions.toml").parent().unwrap().join("../data/ec2-2021-02-13.csv");
         assert!(read(&included_file).unwrap().is_ok());
         assert!(read(Path::new("built-in:../../data/none.csv")).unwrap().is_err());

@@ -45,7 +45,8 @@ fn ask_edited(text: &str, mut fields: Value) -> Vec<Value> {
 
 #[test]
 fn a_run_has_the_golden_digest() {
-    let golden = read("crates/cli/tests/golden-digests.txt");
+    let golden =
+        ["epidemic", "commit"].map(|family| read(&format!("crates/families/{family}/tests/golden-digests.txt"))).concat();
     for scenario in ["gossip/push-pull-100", "commit/coordinator-crash"] {
         let messages = ask(scenario, json!({}));
         assert_eq!(kinds(&messages), ["scenario", "run", "diagram"]);

@@ -1,7 +1,9 @@
 //! Helpers that run `quorate` as a child process, and that manage temporary folders and golden files.
 
-#![allow(dead_code, reason = "each test file uses only some of the helpers")]
+#![cfg_attr(not(all(target_os = "linux", feature = "parquet")), allow(dead_code, reason = "some tests are left out"))]
 
+pub(crate) use quorate_testkit::effort;
+pub(crate) use quorate_testkit::golden::{assert_golden, is_blessing};
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -146,22 +148,6 @@ impl TestFolder {
     }
 }
 
-/// Whether `QUORATE_BLESS=1` is set, which makes the tests update golden files instead of comparing with them.
-pub(crate) fn is_blessing() -> bool {
-    std::env::var_os("QUORATE_BLESS").is_some_and(|value| value == "1")
-}
-
-/// Asserts that a golden file has this content. With `QUORATE_BLESS=1`, updates the file first.
-#[track_caller]
-pub(crate) fn assert_golden(path: &Path, content: &str) {
-    if is_blessing() {
-        fs::write(path, content).unwrap();
-    }
-    let golden = fs::read_to_string(path).unwrap_or_default();
-    let difference = content.lines().zip(golden.lines()).find(|(new, old)| new != old);
-    assert!(content == golden, "{path:?} is out of date; update it with QUORATE_BLESS=1. First difference: {difference:?}");
-}
-
 /// The root folder of the repository.
 pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
@@ -201,9 +187,11 @@ pub(crate) fn json(args: &[&str]) -> Value {
     output.json()
 }
 
-/// Like [`scenarios`], without the one that takes minutes in test builds.
+/// Like [`scenarios`], without those of a million nodes. Only a thorough test includes the other large ones.
 pub(crate) fn fast_scenarios() -> Vec<String> {
-    scenarios().into_iter().filter(|name| name != "crdt/million.toml").collect()
+    let large = ["crdt/ten-thousand.toml", "gossip/bench.toml", "order/channels-load.toml", "order/sequencer-load.toml"];
+    let is_fast = |name: &String| !name.ends_with("/million.toml") && effort(!large.contains(&name.as_str()), true);
+    scenarios().into_iter().filter(is_fast).collect()
 }
 
 /// All scenario files, relative to `scenarios/` and sorted.

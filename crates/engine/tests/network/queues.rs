@@ -56,9 +56,10 @@ fn measure_sojourn_time(setup: impl Fn() -> Setup, load: f64, request: &Command)
     (mean, 6.6 * (variance / RUNS as f64).sqrt())
 }
 
-/// Compares the measured mean sojourn time with `exact_time` at loads of 50, 80 and 95 %.
+/// Compares the measured mean sojourn time with `exact_time` at loads of 50 and 80 %, and in `scripts/test-thoroughly` of 95 %.
 fn check_sojourn_time(name: &str, setup: impl Fn() -> Setup, request: &Command, exact_time: impl Fn(f64) -> f64) {
-    for load in [0.5, 0.8, 0.95] {
+    let is_thorough = std::env::var_os("QUORATE_THOROUGH").is_some_and(|value| value == "1");
+    for load in [0.5, 0.8].into_iter().chain(is_thorough.then_some(0.95)) {
         let (mean, half_width) = measure_sojourn_time(&setup, load, request);
         let exact = exact_time(load);
         println!("{name} at {load}: {mean:.4} +-{half_width:.4}, expected {exact:.4}");

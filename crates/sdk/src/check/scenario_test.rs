@@ -36,7 +36,7 @@ pub fn scenario(path: impl AsRef<Path>) -> ScenarioTest {
         format: Format::Text,
         threads: None,
     };
-    ScenarioTest { registry: crate::builtin(), flags }
+    ScenarioTest { registry: crate::bundle::registry(), flags }
 }
 
 impl ScenarioTest {

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 
 /// Deterministic simulator of distributed systems. Measures what coordination costs and which guarantees survive faults.
 #[derive(Parser)]
-#[command(name = "quorate", version = crate::version::VERSION_TEXT, max_term_width = 100, disable_help_subcommand = true, after_help = STATUS_HELP)]
+#[command(name = "quorate", version = crate::version::version_text(), max_term_width = 100, disable_help_subcommand = true, after_help = STATUS_HELP)]
 struct Flags {
     #[command(subcommand)]
     command: Command,

@@ -149,7 +149,7 @@ pub(crate) fn page(
         _ => (report.digest.to_string(), vec![("digest of the run shown", run_digest)]),
     };
     let source = Source {
-        version: crate::version::VERSION_TEXT,
+        version: crate::version::version_text(),
         subject: format!("scenario {}, {seeds_text}", plan.name),
         digest,
         commands,

@@ -59,7 +59,7 @@ pub(super) fn sweep_page(registry: &Registry, flags: &ReportFlags, folder: &Path
     let mut commands = vec![("whole sweep".to_string(), resume_command(manifest, folder))];
     commands.extend(first_failure.map(|failure| ("first failed run".to_string(), failure.command)));
     let source = Source {
-        version: crate::version::VERSION_TEXT,
+        version: crate::version::version_text(),
         subject: format!("sweep of scenario {}, {seeds_text}", manifest.scenario),
         digest: digest.to_string(),
         commands,

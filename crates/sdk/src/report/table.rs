@@ -52,7 +52,7 @@ pub(super) fn table_page(registry: &Registry, flags: &ReportFlags, path: &Path) 
     flags.set.iter().for_each(|set| command += &format!(" --set {}", shell_quoted(set)));
     let digests: Vec<_> = provenance(&report).map(|provenance| provenance.digest).collect();
     let source = Source {
-        version: crate::version::VERSION_TEXT,
+        version: crate::version::version_text(),
         subject: format!("table {}, {} runs", report.name, report.runs),
         digest: combined_digest(&digests).to_string(),
         commands: vec![("whole table".to_string(), command)],

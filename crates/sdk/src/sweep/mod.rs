@@ -7,6 +7,7 @@ mod columns;
 pub(crate) mod folder;
 pub(crate) mod judge;
 pub(crate) mod merge;
+pub(crate) mod overhead;
 mod part;
 mod part_rows;
 pub(crate) mod read;
@@ -144,7 +145,6 @@ pub(crate) fn run_parts(sweep: &Sweep, path: &Path, parts: Range<u64>, pool: &ra
 }
 
 /// Sums the file sizes of all parts. A missing part counts as 0 bytes.
-#[cfg(feature = "protocols")]
 pub(crate) fn total_part_size_bytes(sweep: &Sweep, path: &Path) -> u64 {
     let folder = Folder::new(path);
     let size = |part| std::fs::metadata(folder.part_path(part)).map_or(0, |file| file.len());

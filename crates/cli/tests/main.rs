@@ -1,0 +1,37 @@
+//! Tests the command as users run it. `cargo test -p quorate --test cli NAME::` runs the tests of one file.
+
+mod authoring;
+mod check;
+mod command;
+mod common;
+mod comparison;
+mod course;
+mod data_files;
+mod editing_traces;
+mod golden;
+mod history;
+mod history_jepsen;
+mod included;
+mod installed;
+mod limits;
+mod load;
+mod long_runs;
+mod models;
+mod outputs;
+mod pictures;
+mod playground;
+mod plot;
+mod printed_commands;
+mod reference;
+mod report;
+mod schema;
+mod settings;
+mod shrink;
+mod shrink_cause;
+mod sweep;
+mod table;
+mod table_list;
+mod trace;
+mod user_text;
+mod verdicts;
+mod wrong_files;

@@ -1,0 +1,189 @@
+//! The end-of-run report of PBFT and HotStuff: checks validity and termination, and measures the cost of a decision.
+
+use super::monitor::{ACCOUNTABILITY, AGREEMENT, EquivocationProof, Fact, TERMINATION, VALIDITY, describe_proof};
+use super::options::{Algorithm, quorum};
+use super::service::BftReplica;
+use quorate::judge;
+use quorate::liveness::{UNANSWERED_OPERATIONS, unanswered_metric};
+use quorate::prelude::*;
+use quorate_engine::fault::Fault;
+use quorate_engine::outcome::{FaultRecord, Outcome};
+use serde_json::json;
+
+pub(super) const CHECKS: &[CheckInfo] = &[
+    CheckInfo::new(AGREEMENT, "no two honest replicas decide different batches for a sequence number"),
+    CheckInfo::new(ACCOUNTABILITY, "only replicas that are byzantine or have lost their disk are caught equivocating"),
+    CheckInfo::new(VALIDITY, "honest replicas decide only requests that clients made"),
+    CheckInfo::new(
+        TERMINATION,
+        "once the network has settled, every honest replica executes each new request; judged only if a quorum is honest and up",
+    ),
+    judge::LINEARIZABLE,
+    judge::SESSION_GUARANTEES,
+    judge::STRICT_SERIALIZABLE,
+    judge::MUTUAL_EXCLUSION,
+    judge::FENCING_TOKENS,
+    judge::READS_WERE_WRITTEN,
+];
+
+const DECISIONS: &str = "byzantine.decisions";
+const MESSAGES_PER_DECISION: &str = "byzantine.messages_per_decision";
+const BYTES_PER_DECISION: &str = "byzantine.bytes_per_decision";
+const VIEW_CHANGES: &str = "byzantine.view_changes";
+const EQUIVOCATORS: &str = "byzantine.equivocators";
+const SIGNATURES_MADE: &str = "signatures.made";
+const SIGNATURES_VERIFIED: &str = "signatures.verified";
+const SIGNATURES_REJECTED: &str = "signatures.rejected";
+
+pub(super) const METRICS: &[MetricInfo] = &[
+    MetricInfo::count(DECISIONS, "Non-empty batches or blocks decided by an honest replica"),
+    MetricInfo::count(
+        MESSAGES_PER_DECISION,
+        "Proposals, votes, phase certificates and HotStuff new-view messages per decision, including those resent or sent after a timeout",
+    ),
+    MetricInfo::bytes(BYTES_PER_DECISION, "Bytes per decision in the messages that byzantine.messages_per_decision counts"),
+    MetricInfo::count(VIEW_CHANGES, "View changes that an honest replica completed after a timeout"),
+    MetricInfo::count(EQUIVOCATORS, "Replicas caught equivocating"),
+    MetricInfo::count(SIGNATURES_MADE, "Signatures made by replicas"),
+    MetricInfo::count(SIGNATURES_VERIFIED, "Signatures and certificates checked by replicas"),
+    MetricInfo::count(SIGNATURES_REJECTED, "Signatures and certificates rejected as invalid"),
+    UNANSWERED_OPERATIONS,
+];
+
+pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
+    report.checks.push(Check { name: VALIDITY, verdict: check_validity(run) });
+    report.checks.push(Check { name: TERMINATION, verdict: check_termination(run, &report.outcome) });
+    report.checks.extend(judge::consistency_checks(run.options.object, run, report));
+
+    let decision_count = run.monitor.decisions.values().filter(|decision| !decision.batch.is_empty()).count();
+    let view_entered_by_honest_replica = |(_, node, fact): &(Time, NodeId, Fact)| match fact {
+        Fact::ViewChanged { view } if !run.byzantine_nodes.contains(node) => Some(*view),
+        _ => None,
+    };
+    let view_change_count = run.facts.iter().filter_map(view_entered_by_honest_replica).collect::<BTreeSet<u32>>().len();
+    let signatures = report.outcome.signatures;
+    let normal_case_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| A::NORMAL_CASE_KINDS.contains(&kind.name));
+    let (message_count, bytes) =
+        normal_case_kinds.fold((0, 0), |(sent, bytes), (_, counts)| (sent + counts.sent, bytes + counts.bytes));
+    let per_decision = |amount: u64| (decision_count > 0).then(|| amount as f64 / decision_count as f64);
+    report.metrics.push((DECISIONS, decision_count as f64));
+    report.metrics.extend(per_decision(message_count).map(|value| (MESSAGES_PER_DECISION, value)));
+    report.metrics.extend(per_decision(bytes).map(|value| (BYTES_PER_DECISION, value)));
+    report.metrics.extend([
+        (VIEW_CHANGES, view_change_count as f64),
+        (EQUIVOCATORS, run.monitor.equivocation_proofs.len() as f64),
+        (SIGNATURES_MADE, signatures.made as f64),
+        (SIGNATURES_VERIFIED, signatures.verified as f64),
+        (SIGNATURES_REJECTED, signatures.rejected as f64),
+        unanswered_metric(run, report),
+    ]);
+    report.evidence = run.details_if_requested(|| {
+        let n = u64::from(run.options.node_count);
+        // PBFT: n-1 pre-prepares, (n-1)^2 prepares and n(n-1) commits. HotStuff: eight steps of n-1 messages to or from the
+        // leader, or two steps per block if chained.
+        let expected_message_count = match run.options.algorithm {
+            Algorithm::Pbft => json!({ "messages_per_decision": 2 * n * (n - 1) }),
+            Algorithm::HotStuff => json!({ "messages_per_decision": 8 * (n - 1) }),
+            Algorithm::ChainedHotStuff => json!({ "messages_per_block": 2 * (n - 1) }),
+        };
+        let describe_equivocator =
+            |(node, proof): (&NodeId, &EquivocationProof)| (node.to_string(), json!(describe_proof(proof)));
+        json!({
+            "tolerated_faults": run.options.faulty_max(),
+            "quorum": run.options.quorum(),
+            "equivocators": run.monitor.equivocation_proofs.iter().map(describe_equivocator).collect::<serde_json::Map<_, _>>(),
+            "closed_form": expected_message_count,
+            "measured": { "messages_per_decision": per_decision(message_count) },
+        })
+    });
+}
+
+/// Checks that a client made every decided request. Compares the contents of the requests instead of trusting signatures.
+fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
+    for (sequence, decision) in &run.monitor.decisions {
+        for (operation, request) in decision.batch.iter().map(|signed| &**signed) {
+            if run.client_calls.get(operation.index()).is_none_or(|(client_request, _)| client_request != request) {
+                let (node, operation) = (decision.node, operation.0);
+                let decided = format!("{node} decided {request:?} for operation {operation} at sequence {sequence}");
+                return Verdict::Violation(format!("{decided}, but no client made that request"));
+            }
+        }
+    }
+    Verdict::Ok
+}
+
+/// Checks that every live honest replica has executed each request that was made after the network settled. Ignores requests
+/// made within the grace period before the end of the run.
+fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> Verdict {
+    let Some(settled_at) = settling_time(&outcome.strikes) else {
+        let reason = "a partition, a degraded link, a pause, or a slow host or disk lasts until the end";
+        return Verdict::NotJudged(reason.to_string());
+    };
+    let (honest_count, quorum_size) = (run.live().count(), quorum(run.options.node_count));
+    if honest_count < quorum_size as usize {
+        let reason = format!("progress needs {quorum_size} live honest replicas, but the run ends with {honest_count}");
+        return Verdict::NotJudged(reason);
+    }
+    // Extend the grace period for the worst case: the faulty replicas lead in turn, and each of their views times out.
+    let faulty_count = run.options.node_count - honest_count as u32;
+    let grace_ns = (0..faulty_count)
+        .map(|failed_view_count| run.options.view_timeout_after(failed_view_count))
+        .fold(run.options.termination_grace, Nanos::saturating_add);
+    let checked_period = settled_at..=Time(run.job.setup.duration.saturating_sub(grace_ns));
+    let mut verdict = Verdict::NotJudged(format!(
+        "no request reached an honest replica after the last fault and at least {} before the end (`grace`, plus the view timeouts of faulty leaders)",
+        Time(grace_ns)
+    ));
+    for (operation, operation_outcome) in (0..).map(OpId).zip(&outcome.operations) {
+        let Some(invoked) = operation_outcome.invoked().filter(|time| checked_period.contains(time)) else { continue };
+        let has_executed = |replica: &A| replica.service().machine.has_applied(operation);
+        // Skip a request that no honest replica has received, because the network may have lost all copies.
+        if !run.live().any(|(_, replica)| has_executed(replica) || replica.service().pending_requests.contains_key(&operation)) {
+            continue;
+        }
+        if let Some((node, _)) = run.live().find(|(_, replica)| !has_executed(replica)) {
+            return Verdict::Violation(format!(
+                "n{node} never executed operation {}, which was requested at {invoked}; the network had settled at {settled_at}",
+                operation.0
+            ));
+        }
+        verdict = Verdict::Ok;
+    }
+    verdict
+}
+
+/// The slowdown factor of [`Fault::Slow`] and [`Fault::SlowDisk`] at which a node runs at normal speed.
+const NORMAL_SPEED_PERMILLE: u32 = 1_000;
+
+/// Returns when the network settled (the global stabilisation time, GST): the time of the last non-byzantine fault or repair.
+/// Returns `None` if a partition, a degraded link, a pause or a slowdown never ends.
+fn settling_time(faults: &[FaultRecord]) -> Option<Time> {
+    let is_byzantine_toggle = |record: &FaultRecord| matches!(record.planned.fault, Fault::Byzantine(..) | Fault::Honest(_));
+    let last_applied_at = |record: &FaultRecord| record.instants.iter().map(|(time, _)| *time).chain(record.first).max();
+    let benign_faults = faults.iter().filter(|record| !is_byzantine_toggle(record));
+    let mut faults_by_time: Vec<_> = benign_faults.filter_map(|record| Some((last_applied_at(record)?, record))).collect();
+    // The sort is stable, so a repair ends a simultaneous fault only if the repair is listed after that fault.
+    faults_by_time.sort_by_key(|(time, _)| *time);
+    let has_ended = |index: usize| {
+        let (_, record) = faults_by_time[index];
+        let later_faults = || faults_by_time[index + 1..].iter().map(|(_, record)| record);
+        let ends_on_all_nodes = |is_end: fn(&Fault) -> bool| {
+            let ends = later_faults().filter(|end| is_end(&end.planned.fault));
+            ends.fold(record.changed_nodes.nodes(), |nodes, end| nodes.without(&end.changed_nodes.nodes())).is_empty()
+        };
+        match record.planned.fault {
+            Fault::Partition(fault_id, _) => later_faults().any(|end| end.planned.fault == Fault::Heal(fault_id)),
+            Fault::Degrade(fault_id, _) => later_faults().any(|end| end.planned.fault == Fault::Mend(fault_id)),
+            Fault::Pause(_) => ends_on_all_nodes(|end| matches!(end, Fault::Resume(_) | Fault::Crash(..) | Fault::Leave(_))),
+            // A crash does not end a slowdown. Leaving or joining replaces the disk, so it ends a slow disk but not a slow host.
+            Fault::Slow(_, factor) if factor > NORMAL_SPEED_PERMILLE => {
+                ends_on_all_nodes(|end| matches!(end, Fault::Slow(_, ..=NORMAL_SPEED_PERMILLE)))
+            }
+            Fault::SlowDisk(_, factor) if factor > NORMAL_SPEED_PERMILLE => ends_on_all_nodes(|end| {
+                matches!(end, Fault::SlowDisk(_, ..=NORMAL_SPEED_PERMILLE) | Fault::Leave(_) | Fault::Join(_))
+            }),
+            _ => true,
+        }
+    };
+    (0..faults_by_time.len()).all(has_ended).then(|| faults_by_time.last().map_or(Time::ZERO, |(time, _)| *time))
+}

@@ -1,0 +1,124 @@
+//! Atomic commitment: a transaction that spans several nodes takes effect on all of them or on none. The protocols differ in
+//! their cost and in the failures that block them.
+//!
+//! All protocols share the [`transaction`] types, the [`store`] with its locks, the correctness conditions ([`monitor`]) and most
+//! of the report. Each protocol has its own folder with its actor, messages and options.
+
+// The derive macros generate paths that start with `quorate::`.
+extern crate quorate_harness as quorate;
+
+mod actor;
+mod client_table;
+mod family;
+pub mod monitor;
+mod options;
+pub mod paxos_commit;
+mod report;
+mod resource;
+pub mod store;
+pub mod three_phase;
+mod timers;
+pub mod transaction;
+pub mod two_phase;
+
+pub use actor::CommitActor;
+use actor::summarize;
+pub use client_table::ClientTable;
+pub use family::FAMILY;
+use monitor::AGREEMENT;
+pub use monitor::{CommitMonitor, Fact};
+pub use options::{CommonOptions, RetryOptions};
+pub use resource::ResourceManager;
+pub use store::{LockOutcome, LockPolicy, Store, WaitPolicy};
+pub use timers::{Timer, TimerId, TimerQueue};
+pub use transaction::{
+    AbortReason, Access, Action, Committed, Decision, ObjectType, Reads, Transaction, TxId, Value, Work, participant_of,
+};
+
+use quorate::history::{intern_key, intern_optional_value, intern_value};
+use quorate::options::Options;
+use quorate::prelude::*;
+use quorate_check::history::{self, ReadResult};
+
+/// The protocol-specific part of a commit protocol's declaration.
+pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
+    /// `NAME`, `SUMMARY`, `SOURCE` (the citation) and `SCENARIOS` have the same meaning as in [`Declaration`].
+    const NAME: &'static str;
+    const SUMMARY: &'static str;
+    const SOURCE: &'static str;
+    const SCENARIOS: &'static [&'static str];
+
+    /// Returns the published cost (messages, message delays, forced writes) of a commit that writes on every participant.
+    fn closed_form(options: &Self::Options) -> serde_json::Value;
+}
+
+/// Implements [`Declaration`] for any [`CommitProtocol`].
+struct CommitDeclaration<A>(A);
+
+impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
+    type Actor = A;
+    type Object = Transactions;
+
+    const NAME: &'static str = A::NAME;
+    const FAMILY: &'static str = "commit";
+    const SUMMARY: &'static str = A::SUMMARY;
+    const SOURCE: &'static str = A::SOURCE;
+    const CHECKS: &'static [CheckInfo] = &report::CHECKS;
+    const METRICS: &'static [MetricInfo] = &report::METRICS;
+    const SCENARIOS: &'static [&'static str] = A::SCENARIOS;
+
+    fn request(options: &A::Options, number: u64, operation: &ClientOperation) -> Result<Transaction, String> {
+        A::common(options).object.request(number, operation)
+    }
+
+    fn history(options: &A::Options) -> HistoryAdapter<A> {
+        let adapter = HistoryAdapter::of::<Transactions>();
+        match A::common(options).object {
+            ObjectType::Kv => adapter,
+            ObjectType::ListAppend => HistoryAdapter { model: Model::ListAppend, ..adapter },
+            // No history checker models accounts, so the history is empty. `money-conserved` checks the bank.
+            ObjectType::Bank => HistoryAdapter { is_in_history: |_| false, ..adapter },
+        }
+    }
+
+    fn report(run: &RunView<'_, A>, report: &mut Report) {
+        report::report(run, report);
+    }
+}
+
+/// The history model for transactions over registers. [`CommitDeclaration::history`] adapts it to the other workloads.
+pub struct Transactions;
+
+impl objects::Object for Transactions {
+    type Request = Transaction;
+    type Response = Committed;
+
+    const MODEL: Model = Model::MultiRegister;
+    /// Empty, because the applicable checks depend on the option `object`. [`report::report`] selects and runs them.
+    const GUARANTEES: &'static [&'static str] = &[];
+
+    fn request(number: u64, operation: &ClientOperation) -> Result<Transaction, String> {
+        ObjectType::Kv.request(number, operation)
+    }
+
+    fn to_history_call(transaction: &Transaction, names: &mut ValueTable) -> (history::Value, Call) {
+        let to_history_access = |access: &Access| history::Access {
+            key: intern_key(access.key, names),
+            act: match access.action {
+                Action::Write(value) => history::Act::Write(intern_value(value, names)),
+                // Only the bank workload uses `Add`, and that workload records no history.
+                Action::Read | Action::Add(_) => history::Act::Read,
+            },
+        };
+        (history::Value::NULL, Call::Transaction(transaction.0.iter().map(to_history_access).collect()))
+    }
+
+    fn to_history_answer(response: &Committed, names: &mut ValueTable) -> Option<Answer> {
+        let read_result = |value: &Value| match value {
+            Value::Register(content) => ReadResult::Value(intern_optional_value(*content, names)),
+            Value::List(values) => ReadResult::List(values.iter().map(|value| intern_value(*value, names)).collect()),
+            Value::Balance(balance) => ReadResult::Value(names.int(*balance)),
+        };
+        Some(Answer::Found(response.0.iter().map(read_result).collect()))
+    }
+}

@@ -1,0 +1,290 @@
+//! The report that all commit protocols share: checks, the cost of a transaction, and how long participants were blocked. A
+//! participant is *in doubt* from its yes vote until it applies the decision. AC1 to AC4 are defined in [`super::monitor`].
+
+use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
+use crate::{Access, CommitActor, CommitDeclaration, CommitProtocol, Fact, ObjectType, TxId};
+use quorate::history;
+use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, run_history_check};
+use quorate::liveness::count_unanswered;
+use quorate::measurements::mean;
+use quorate::options::Value as OptionValue;
+use quorate::prelude::*;
+use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::time::{format_duration, seconds};
+use serde_json::{Value, json};
+
+pub(super) const MONEY_CONSERVED: CheckInfo =
+    CheckInfo::new("money-conserved", "once all transactions are decided, the sum of all balances is unchanged");
+
+const RESPONSES_MATCH_DECISIONS: CheckInfo =
+    CheckInfo::new("answers-true", "a confirmed operation commits exactly once, and a refused one never commits");
+
+pub(super) const CHECKS: [CheckInfo; 8] = [
+    CheckInfo::new(AGREEMENT, "all nodes that decide a transaction reach the same decision (AC1)"),
+    CheckInfo::new(IRREVOCABILITY, "no node reverses a decision or a vote, even after a restart (AC2)"),
+    CheckInfo::new(UNANIMITY, "a transaction is committed only if every participant voted yes (AC3)"),
+    CheckInfo::new(
+        NON_TRIVIALITY,
+        "a transaction is committed if every participant voted yes and no node failed or was suspected (AC4); not judged if a message is lost, or later than a timeout",
+    ),
+    MONEY_CONSERVED,
+    RESPONSES_MATCH_DECISIONS,
+    LINEARIZABLE,
+    STRICT_SERIALIZABLE,
+];
+
+const DECIDED_TRANSACTIONS: &str = "commit.transactions";
+const COMMITTED_TRANSACTIONS: &str = "commit.committed";
+const ABORT_RATE: &str = "commit.abort_rate";
+const MESSAGES_PER_TRANSACTION: &str = "commit.messages";
+const FORCED_WRITES: &str = "commit.forced_writes";
+const COMMIT_DELAYS: &str = "commit.delays";
+const ABORT_DELAYS: &str = "commit.delays_of_aborts";
+const DECISION_DELAYS: &str = "commit.delays_of_decision";
+const LATENCY: &str = "commit.latency";
+const IN_DOUBT_TIME_MEAN: &str = "commit.in_doubt";
+const IN_DOUBT_TIME_MAX: &str = "commit.blocked";
+const LOCK_TIME: &str = "commit.lock_time";
+const UNDECIDED_TRANSACTIONS: &str = "commit.undecided";
+const LOCKED_KEYS: &str = "commit.locked";
+const WRONG_HEURISTICS: &str = "commit.damaged";
+const UNSERVED_OPERATIONS: &str = "commit.unserved";
+
+pub(super) const METRICS: [MetricInfo; 16] = [
+    MetricInfo::count(DECIDED_TRANSACTIONS, "Decided transactions; each retry counts separately"),
+    MetricInfo::count(COMMITTED_TRANSACTIONS, "Committed transactions"),
+    MetricInfo::ratio(ABORT_RATE, "Share of the decided transactions that were aborted"),
+    MetricInfo::count(
+        MESSAGES_PER_TRANSACTION,
+        "Messages between replicas per decided transaction, excluding recovery and the work phase before the vote",
+    ),
+    MetricInfo::count(FORCED_WRITES, "Forced writes per decided transaction"),
+    MetricInfo::count(
+        COMMIT_DELAYS,
+        "Mean number of message delays from the start of a transaction until the last participant applies its commit",
+    ),
+    MetricInfo::count(
+        ABORT_DELAYS,
+        "Mean number of message delays from the start of a transaction until the last participant applies its abort",
+    ),
+    MetricInfo::count(
+        DECISION_DELAYS,
+        "Mean number of message delays from the last yes vote until the last participant applies the commit",
+    ),
+    MetricInfo::seconds(LATENCY, "Mean time from the start of a transaction until the last participant applies the decision"),
+    MetricInfo::seconds(IN_DOUBT_TIME_MEAN, "Mean time from a participant's yes vote until it applies the decision"),
+    MetricInfo::seconds(
+        IN_DOUBT_TIME_MAX,
+        "Longest time from a participant's yes vote until it applies the decision, or until the run ends",
+    ),
+    MetricInfo::seconds(LOCK_TIME, "Mean time for which a participant holds a transaction's locks"),
+    MetricInfo::count(UNDECIDED_TRANSACTIONS, "Transactions still undecided at the end, summed over the live participants"),
+    MetricInfo::count(LOCKED_KEYS, "Keys that are still locked on live participants at the end"),
+    MetricInfo::count(WRONG_HEURISTICS, "Heuristic decisions that turned out to be wrong"),
+    MetricInfo::count(UNSERVED_OPERATIONS, "Operations started after the last fault whose outcome the client never learned"),
+];
+
+/// The timeline of one transaction. The *depth* of an event is the length of the longest chain of messages that led to it.
+#[derive(Default)]
+struct Timeline {
+    /// The time and depth at which the transaction began.
+    began: Option<(Nanos, u16)>,
+    /// `true` for commit, `false` for abort, `None` while undecided.
+    is_committed: Option<bool>,
+    /// The greatest depth of any yes vote.
+    last_yes_depth: u16,
+    /// The time and the depth at which the last participant applied the decision.
+    ended: Option<(Nanos, u16)>,
+}
+
+/// The costs of all transactions, computed from the facts (events) that the nodes reported.
+#[derive(Default)]
+struct Costs {
+    transactions: BTreeMap<TxId, Timeline>,
+    /// For each yes vote, the time until the participant applied the decision.
+    in_doubt_durations: Vec<Nanos>,
+    /// Participants that are still in doubt, with the time of their vote.
+    in_doubt_since: BTreeMap<(TxId, NodeId), Nanos>,
+    /// How long participants held the locks of a transaction.
+    lock_durations: Vec<Nanos>,
+    wrong_guess_count: usize,
+}
+
+impl Costs {
+    fn from_facts<A: CommitActor>(run: &RunView<'_, A>) -> Costs {
+        let mut costs = Costs::default();
+        let mut locked_since: BTreeMap<(TxId, NodeId), Nanos> = BTreeMap::new();
+        for ((time, node, fact), depth) in run.facts.iter().zip(run.causal_depths) {
+            let elapsed = |since: Nanos| time.0 - since;
+            match *fact {
+                Fact::Began { tx, .. } => costs.transactions.entry(tx).or_default().began = Some((time.0, *depth)),
+                Fact::Locked(tx) => _ = locked_since.insert((tx, *node), time.0),
+                Fact::Voted { tx, yes: true } => {
+                    costs.in_doubt_since.entry((tx, *node)).or_insert(time.0);
+                    let timeline = costs.transactions.entry(tx).or_default();
+                    timeline.last_yes_depth = timeline.last_yes_depth.max(*depth);
+                }
+                Fact::Decided { tx, commit } => _ = costs.transactions.entry(tx).or_default().is_committed.get_or_insert(commit),
+                Fact::Applied { tx, commit } => {
+                    let timeline = costs.transactions.entry(tx).or_default();
+                    timeline.is_committed.get_or_insert(commit);
+                    if let Some(voted_at) = costs.in_doubt_since.remove(&(tx, *node)) {
+                        costs.in_doubt_durations.push(elapsed(voted_at));
+                        let (last_time, max_depth) = timeline.ended.unwrap_or_default();
+                        timeline.ended = Some((last_time.max(time.0), max_depth.max(*depth)));
+                    }
+                    costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed));
+                }
+                Fact::HeuristicDecision { tx, .. } => costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed)),
+                Fact::HeuristicDamage(_) => costs.wrong_guess_count += 1,
+                Fact::Voted { .. } | Fact::Precommitted(_) | Fact::TimedOut(_) | Fact::Restarted | Fact::Recovered { .. } => {}
+            }
+        }
+        costs
+    }
+}
+
+/// Adds the checks, metrics and evidence that all commit protocols share.
+pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Report) {
+    let common = A::common(run.options);
+    let history = history::history(&CommitDeclaration::<A>::history(run.options), run, &report.outcome.operations);
+    let check_history = |info: &CheckInfo, object_type: ObjectType, skip_reason: &str| match common.object == object_type {
+        true => run_history_check(info.name, &history),
+        false => Check { name: info.name, verdict: Verdict::NotJudged(skip_reason.to_string()) },
+    };
+    if let Some(reason) = find_disturbance(run, &report.outcome)
+        && let Some(check) = report.checks.iter_mut().find(|check| check.name == NON_TRIVIALITY)
+    {
+        check.verdict = Verdict::NotJudged(reason);
+    }
+    let costs = Costs::from_facts(run);
+    let undecided: Vec<(u32, _)> =
+        run.live().flat_map(|(id, node)| node.undecided_transactions().map(move |entry| (id, entry))).collect();
+    let undecided_writer_count =
+        undecided.iter().filter(|(_, (_, accesses, _))| accesses.iter().any(|access| access.is_write())).count();
+    let locked_key_count: usize = run.live().map(|(_, node)| node.store().locks.len()).sum();
+    report.checks.push(Check { name: MONEY_CONSERVED.name, verdict: check_money_conserved(run, undecided_writer_count, &costs) });
+    report.checks.push(Check { name: RESPONSES_MATCH_DECISIONS.name, verdict: check_responses(run, report) });
+    report.checks.push(check_history(&LINEARIZABLE, ObjectType::Kv, "the workload has no registers; set object = \"kv\""));
+    let no_lists = "the workload has no lists; set object = \"list-append\"";
+    report.checks.push(check_history(&STRICT_SERIALIZABLE, ObjectType::ListAppend, no_lists));
+
+    let ledger = &report.outcome.ledger;
+    // `work` and `worked` are the request and the response of the work phase, which precedes the commit protocol.
+    let is_commit_protocol_message =
+        |kind: &MessageKind| kind.role == MessagePurpose::Protocol && !["work", "worked"].contains(&kind.name);
+    let sent: u64 = ledger.by_kind().filter(|(kind, _)| is_commit_protocol_message(kind)).map(|(_, tally)| tally.sent).sum();
+    // A long run records only the facts of its first transactions, so take the totals from the monitor.
+    let (decided, committed) = run.monitor.count_decisions();
+    let end = report.outcome.ended.0;
+    let per_transaction = |amount: u64| (decided > 0).then(|| amount as f64 / decided as f64);
+    let mean_delays = |commit: bool, start_depth: fn(&Timeline) -> Option<u16>| {
+        let transactions = costs.transactions.values().filter(move |timeline| timeline.is_committed == Some(commit));
+        mean(transactions.filter_map(|timeline| Some(f64::from(timeline.ended?.1.saturating_sub(start_depth(timeline)?)))))
+    };
+    let began_depth = |timeline: &Timeline| timeline.began.map(|(_, depth)| depth);
+    let mean_seconds = |times: &[Nanos]| mean(times.iter().map(|nanos| seconds(*nanos)));
+    let ongoing_in_doubt_durations = costs.in_doubt_since.values().map(|since| end.saturating_sub(*since));
+    let optional_metrics = [
+        (DECIDED_TRANSACTIONS, Some(decided as f64)),
+        (COMMITTED_TRANSACTIONS, Some(committed as f64)),
+        (UNDECIDED_TRANSACTIONS, Some(undecided.len() as f64)),
+        (LOCKED_KEYS, Some(locked_key_count as f64)),
+        (WRONG_HEURISTICS, Some(costs.wrong_guess_count as f64)),
+        (UNSERVED_OPERATIONS, Some(count_unanswered(run, report, |_, _| true))),
+        (ABORT_RATE, per_transaction((decided - committed) as u64)),
+        (MESSAGES_PER_TRANSACTION, per_transaction(sent)),
+        (FORCED_WRITES, per_transaction(ledger.forced_writes)),
+        (COMMIT_DELAYS, mean_delays(true, began_depth)),
+        (ABORT_DELAYS, mean_delays(false, began_depth)),
+        (DECISION_DELAYS, mean_delays(true, |timeline| Some(timeline.last_yes_depth))),
+        (LATENCY, mean(costs.transactions.values().filter_map(|timeline| Some(seconds(timeline.ended?.0 - timeline.began?.0))))),
+        (IN_DOUBT_TIME_MEAN, mean_seconds(&costs.in_doubt_durations)),
+        (IN_DOUBT_TIME_MAX, ongoing_in_doubt_durations.chain(costs.in_doubt_durations.iter().copied()).max().map(seconds)),
+        (LOCK_TIME, mean_seconds(&costs.lock_durations)),
+    ];
+    let metrics: Vec<_> = optional_metrics.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+    report.evidence = run.details_if_requested(|| {
+        let by_kind = ledger.by_kind().filter(|(_, tally)| tally.sent > 0);
+        let describe_undecided = |(node, (tx, _, stage)): &(u32, (TxId, &[Access], &str))| {
+            json!({ "node": format!("n{node}"), "transaction": tx.to_string(), "stage": stage })
+        };
+        json!({
+            "transactions": decided,
+            "committed": committed,
+            "aborted": decided - committed,
+            "undecided_at_end": undecided.iter().take(UNDECIDED_LISTED_MAX).map(describe_undecided).collect::<Vec<Value>>(),
+            // The cost according to the published formulas, for comparison with `measured`.
+            "closed_form": A::closed_form(run.options),
+            "sent": by_kind.map(|(kind, tally)| (kind.name.to_string(), json!(tally.sent))).collect::<serde_json::Map<_, _>>(),
+            "measured": metrics.iter().map(|(name, value)| (name.to_string(), json!(value))).collect::<serde_json::Map<_, _>>(),
+        })
+    });
+    report.metrics.extend(metrics);
+}
+
+const UNDECIDED_LISTED_MAX: usize = 20;
+
+/// Explains why AC4 does not apply to the run, if it does not. A node cannot tell a late or lost message from a failure.
+fn find_disturbance<A: CommitActor>(run: &RunView<'_, A>, outcome: &Outcome) -> Option<String> {
+    let has_lost_messages = outcome.ledger.between_replicas().lost() > 0;
+    if !A::common(run.options).is_failure_free || has_lost_messages || outcome.overflows > 0 {
+        return Some("it applies only to runs without faults, message loss or forced aborts".to_string());
+    }
+    let values = run.job.options;
+    let has_lock_timeout = values.iter().any(|option| option == ("concurrency", &OptionValue::Choice("timeout")));
+    let names = ["prepare-timeout", "commit-timeout"].into_iter().chain(has_lock_timeout.then_some("lock-timeout"));
+    let (timeout, name) = names.map(|name| (values.duration(name), name)).min()?;
+    let delay_max = outcome.ledger.delays().quantile(1.0)? + outcome.host_waits.longest;
+    (delay_max > timeout).then(|| format!("a message took longer than {name} ({})", format_duration(timeout)))
+}
+
+/// Checks that each client's response agrees with the decision, and that no operation committed twice.
+fn check_responses<A: CommitActor>(run: &RunView<'_, A>, report: &Report) -> Verdict {
+    // Counts, for each operation, its committed transactions that were not read-only.
+    let mut commit_counts: BTreeMap<OpId, u32> = BTreeMap::new();
+    for (tx, has_voters) in run.monitor.committed_transactions() {
+        *commit_counts.entry(tx.operation).or_default() += u32::from(has_voters);
+    }
+    let first_mismatch = (0..).map(OpId).zip(&report.outcome.operations).find_map(|(operation, outcome)| {
+        let problem = match (outcome.status, commit_counts.get(&operation)) {
+            (_, Some(2..)) => "was committed more than once",
+            (OperationStatus::Ok, None) => "was confirmed, but never committed",
+            (OperationStatus::Refused, Some(1)) => "was refused, but committed",
+            _ => return None,
+        };
+        Some(format!("operation {} {problem}", operation.0))
+    });
+    first_mismatch.map_or(Verdict::Ok, Verdict::Violation)
+}
+
+/// Checks that the sum of all balances is unchanged. The check is skipped while writing transactions are undecided.
+/// `undecided_writer_count` counts those transactions, once per participant.
+fn check_money_conserved<A: CommitActor>(run: &RunView<'_, A>, undecided_writer_count: usize, costs: &Costs) -> Verdict {
+    if A::common(run.options).object != ObjectType::Bank {
+        return Verdict::NotJudged("the workload has no accounts; set object = \"bank\"".to_string());
+    }
+    if run.replicas.iter().any(Option::is_none) {
+        return Verdict::NotJudged("a node is down, so its balances are unknown".to_string());
+    }
+    if undecided_writer_count > 0 {
+        let subject = if undecided_writer_count == 1 { "part of a transaction is" } else { "parts of transactions are" };
+        return Verdict::NotJudged(format!("{undecided_writer_count} {subject} undecided and may still change balances"));
+    }
+    let verdict = check_balances(run);
+    match costs.wrong_guess_count {
+        0 => verdict,
+        count => {
+            quorate::judge::not_promised(&verdict, &format!("heuristic decisions were wrong ({WRONG_HEURISTICS} = {count})"))
+        }
+    }
+}
+
+fn check_balances<A: CommitActor>(run: &RunView<'_, A>) -> Verdict {
+    let balance_change: i64 = run.replicas.iter().flatten().map(|node| node.store().balance_change()).sum();
+    if balance_change == 0 {
+        return Verdict::Ok;
+    }
+    let (difference, comparison) = (balance_change.abs(), if balance_change > 0 { "more" } else { "less" });
+    Verdict::Violation(format!("all transactions are decided, but the accounts hold {difference} {comparison} than at the start"))
+}

@@ -1,0 +1,86 @@
+//! Multiplexes any number of logical timers, such as one timeout per transaction, onto a single timer of the simulation engine.
+
+use crate::TxId;
+use quorate::prelude::*;
+
+/// The single engine timer that drives a node's [`TimerQueue`].
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
+pub enum Timer {
+    /// The earliest deadline in the queue has been reached.
+    Deadline,
+}
+
+/// The logical timers of all commit protocols. Each protocol uses a subset. Simultaneous timers fire in declaration order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum TimerId {
+    /// The coordinator has timed out waiting for votes, for precommits, or for another node's decision.
+    CoordinatorTimeout(TxId),
+    /// Paxos Commit: the leader has timed out waiting for votes or acceptors, and starts a higher ballot.
+    BallotTimeout(TxId),
+    /// Two-phase commit: the coordinator has timed out waiting for acknowledgements.
+    ResendDecision(TxId),
+    /// A participant has timed out waiting for the decision, and asks other nodes for the decision.
+    DecisionTimeout(TxId),
+    /// Three-phase commit: the leader of a termination attempt has timed out waiting for responses.
+    AttemptTimeout(TxId),
+    /// A participant has timed out waiting for locks, and votes no.
+    LockTimeout(TxId),
+    /// Two-phase commit: a participant stops waiting for the decision and commits or aborts on its own.
+    DecideHeuristically(TxId),
+    /// The back-off has elapsed, and the node retries the aborted operation.
+    Retry(OpId),
+}
+
+/// The pending logical timers of one node. Deadlines are in ns on the node's elapsed (monotonic) clock.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub struct TimerQueue {
+    by_deadline: BTreeSet<(Nanos, TimerId)>,
+    deadlines: BTreeMap<TimerId, Nanos>,
+}
+
+impl TimerQueue {
+    /// Schedules `timer` to fire after `delay`, replacing any earlier deadline for that timer.
+    pub fn set<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: TimerId, delay: Nanos) {
+        let deadline = ctx.monotonic_clock().saturating_add(delay);
+        if let Some(previous_deadline) = self.deadlines.insert(timer, deadline) {
+            self.by_deadline.remove(&(previous_deadline, timer));
+        }
+        self.by_deadline.insert((deadline, timer));
+        self.rearm_engine_timer(ctx);
+    }
+
+    pub fn cancel<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: TimerId) {
+        if let Some(deadline) = self.deadlines.remove(&timer) {
+            self.by_deadline.remove(&(deadline, timer));
+            self.rearm_engine_timer(ctx);
+        }
+    }
+
+    pub fn cancel_participant_timers<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, tx: TxId) {
+        for timer in [TimerId::DecisionTimeout(tx), TimerId::DecideHeuristically(tx), TimerId::LockTimeout(tx)] {
+            self.cancel(ctx, timer);
+        }
+    }
+
+    /// Removes and returns the timers with the earliest deadline. Call this when the engine timer fires.
+    pub fn take_due<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>) -> Vec<TimerId> {
+        let earliest_deadline = self.by_deadline.first().map(|(deadline, _)| *deadline);
+        let mut expired = Vec::new();
+        while let Some(&(deadline, timer)) = self.by_deadline.first()
+            && Some(deadline) == earliest_deadline
+        {
+            self.by_deadline.pop_first();
+            self.deadlines.remove(&timer);
+            expired.push(timer);
+        }
+        self.rearm_engine_timer(ctx);
+        expired
+    }
+
+    /// Sets the engine timer to the earliest deadline, or cancels the engine timer if the queue is empty.
+    fn rearm_engine_timer<A: Actor<Timer = Timer>>(&self, ctx: &mut Context<'_, A>) {
+        let Some((deadline, _)) = self.by_deadline.first() else { return ctx.cancel_timer(Timer::Deadline) };
+        let now = ctx.monotonic_clock();
+        ctx.set_timer(Timer::Deadline, deadline.saturating_sub(now));
+    }
+}

@@ -1,0 +1,35 @@
+//! Tests the family's protocols through the registry, as users run them.
+
+mod three_phase;
+mod two_phase;
+
+use quorate_engine::time::MILLISECOND;
+use quorate_harness::options::{Value, Values};
+use quorate_testkit::{Suite, family_tests};
+
+const SUITE: Suite = Suite {
+    options: &[
+        ("prepare-timeout", Value::Duration(400 * MILLISECOND)),
+        ("commit-timeout", Value::Duration(200 * MILLISECOND)),
+        ("lock-timeout", Value::Duration(100 * MILLISECOND)),
+        ("backoff", Value::Duration(50 * MILLISECOND)),
+    ],
+    options_for_two_nodes: &[("faults", Value::Integer(0))],
+    // The first needs registers instead of accounts, the second a run without faults.
+    conditional_checks: &["linearizable", "commit-when-calm"],
+    complete_variation,
+    ..Suite::of(&quorate_commit::FAMILY)
+};
+
+family_tests!(SUITE);
+
+fn complete_variation(options: &mut Values) -> bool {
+    let chosen = |option: &str| options.iter().find(|(name, _)| *name == option).map(|(_, value)| value.to_string());
+    // Skeen's three-phase commit has no quorums and tolerates only crashes, but the worlds have partitions.
+    let is_skeen = chosen("termination").is_some_and(|termination| termination == "skeen");
+    // Only centralised two-phase commit supports presumed abort or commit, so other forms need "remember" (none).
+    if chosen("form").is_some_and(|form| form != "central") {
+        options.set("presumption", Value::Choice("remember"));
+    }
+    !is_skeen
+}

@@ -1,0 +1,20 @@
+//! Majority-based consensus protocols. A decision is never undone, even if nodes crash or the network partitions.
+
+// The derive macros generate paths that start with `quorate::`.
+extern crate quorate_harness as quorate;
+
+mod family;
+mod log_tail;
+pub mod paxos;
+pub mod raft;
+mod reads;
+
+pub use family::FAMILY;
+use quorate_engine::PropertyViolation;
+
+type CheckResult = Result<(), PropertyViolation>;
+
+/// Returns a violation of `property` if `holds` is false. `evidence` builds the violation's message.
+fn ensure(property: &'static str, holds: bool, evidence: impl FnOnce() -> String) -> CheckResult {
+    if holds { Ok(()) } else { Err(PropertyViolation { property, evidence: evidence() }) }
+}

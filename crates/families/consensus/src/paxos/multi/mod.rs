@@ -1,0 +1,106 @@
+//! Multi-Paxos: a log of instances under one stable leader ("Paxos made simple", §3; Chandra, Griesemer and Redstone, "Paxos made
+//! live: an engineering perspective", PODC 2007; van Renesse and Altinbuken, "Paxos made moderately complex", ACM Computing
+//! Surveys 2015).
+//!
+//! | papers | implementation |
+//! |---|---|
+//! | phase 1 for all instances at once (§3) | module `election`; an acceptor has one promise for all slots |
+//! | "no-op" command for a gap (§3) | [`message::Value::Noop`] |
+//! | phase 2 for each command (§3) | module `proposing` |
+//! | master lease ("Paxos made live", §5.2) | options `reads` and `check-quorum`; acceptors refuse candidates while a leader is live |
+//! | snapshots, catch-up ("Paxos made live", §5.5) | module `learning` |
+//! | decision ("Paxos made moderately complex") | the leader's messages carry its commit index, the end of the chosen prefix |
+//!
+//! Multi-Paxos shares its requests, responses and state machine with Raft: see [`quorate::machine`].
+
+mod catch_up;
+mod election;
+mod leader;
+mod learning;
+pub mod message;
+pub mod monitor;
+mod options;
+mod proposing;
+mod report;
+pub mod server;
+
+use crate::log_tail::SNAPSHOT_TAIL;
+use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
+use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
+use options::Options;
+use quorate::history::HistoryAdapter;
+use quorate::judge::{self, history_adapter};
+use quorate::liveness::UNANSWERED_OPERATIONS;
+use quorate::machine::Request;
+use quorate::options::{Field, Options as _, join_fields};
+use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
+use quorate::run::RunView;
+use quorate_harness::declaration::Declaration;
+use quorate_harness::objects::KeyValue;
+use server::MultiPaxos;
+
+pub const PROTOCOL: Protocol = Protocol::of::<MultiPaxos>();
+
+const ELECTIONS: &str = "multi-paxos.elections";
+const CHOSEN_SLOTS: &str = "multi-paxos.chosen";
+const RETAINED_LOG_LENGTH: &str = "multi-paxos.log_held";
+
+impl Declaration for MultiPaxos {
+    type Actor = MultiPaxos;
+    type Object = KeyValue;
+
+    const NAME: &'static str = "multi-paxos";
+    const FAMILY: &'static str = "consensus";
+    const SUMMARY: &'static str = "a log of Paxos instances with a stable leader that runs phase 1 once for all instances";
+    const SOURCE: &'static str = "Lamport 2001, §3; Chandra, Griesemer and Redstone, PODC 2007; van Renesse and Altinbuken 2015";
+    /// Empty, because the option `object` determines which consistency checks apply. `report` runs those checks.
+    const GUARANTEES: &'static [&'static str] = &[];
+    const CONVERGES: bool = true;
+    const CHECKS: &'static [CheckInfo] = &[
+        CheckInfo::new(AGREEMENT, "one value is chosen per slot, and no node learns a different one"),
+        CheckInfo::new(VALIDITY, "every chosen value is a client's command or a no-op, and was proposed"),
+        CheckInfo::new(PROMISE_MONOTONE, "an acceptor's promise never decreases, not even after a restart"),
+        CheckInfo::new(ONE_VALUE_PER_BALLOT, "at most one value is proposed per slot and ballot"),
+        CheckInfo::new(
+            STATE_MACHINE_SAFETY,
+            "all state machines agree after each slot, and every snapshot matches the state at its last slot",
+        ),
+        CheckInfo::new(BALLOT_MONOTONE, "a server uses a higher ballot each time it campaigns, even after a restart"),
+        // Checks of the client history.
+        judge::LINEARIZABLE,
+        judge::SESSION_GUARANTEES,
+        judge::STRICT_SERIALIZABLE,
+        judge::MUTUAL_EXCLUSION,
+        judge::FENCING_TOKENS,
+        judge::READS_WERE_WRITTEN,
+    ];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL];
+    const METRICS: &'static [MetricInfo] = &[
+        MetricInfo::count(ELECTIONS, "Elections won"),
+        MetricInfo::count(CHOSEN_SLOTS, "Slots whose chosen value is known to a live server"),
+        MetricInfo::count(RETAINED_LOG_LENGTH, "Length of the longest log at the end of the run, excluding compacted slots"),
+        UNANSWERED_OPERATIONS,
+    ];
+    const SCENARIOS: &'static [&'static str] = &[
+        "paxos/steady.toml",
+        "paxos/leader-failure.toml",
+        "paxos/multi-swarm.toml",
+        "paxos/healthy-swarm.toml",
+        "paxos/leader-swarm.toml",
+        "paxos/once-swarm.toml",
+        "paxos/lost-disk-swarm.toml",
+    ];
+
+    fn request(options: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
+        options.object.request(operation_number, operation)
+    }
+
+    fn history(options: &Options) -> HistoryAdapter<MultiPaxos> {
+        history_adapter(options.object)
+    }
+
+    fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
+        report::report(run, report);
+    }
+}

@@ -1,0 +1,64 @@
+//! Builds the report of a Multi-Paxos run: consistency checks on the client history, metrics, and a JSON summary (`evidence`).
+
+use super::monitor::Fact;
+use super::server::MultiPaxos;
+use super::{CHOSEN_SLOTS, ELECTIONS, RETAINED_LOG_LENGTH};
+use quorate::judge;
+use quorate::liveness;
+use quorate::registry::Report;
+use quorate::run::RunView;
+use serde_json::{Map, Value, json};
+
+/// Maximum number of ballots that the JSON summary lists.
+const BALLOTS_LISTED_MAX: usize = 100;
+
+pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
+    let object = run.options.object;
+    report.checks.extend(judge::consistency_checks(object, run, report));
+    let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
+    let election_count = count_facts(|fact| matches!(fact, Fact::Elected(_)));
+    let chosen_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
+    let longest_log_length = run.live().map(|(_, server)| server.commit_index - server.compacted_upto).max().unwrap_or(0);
+    report.metrics.extend([(ELECTIONS, election_count as f64), (CHOSEN_SLOTS, chosen_count as f64)]);
+    report.metrics.extend([(RETAINED_LOG_LENGTH, longest_log_length as f64), liveness::unanswered_metric(run, report)]);
+    report.evidence = run.details_if_requested(|| {
+        let follower_count = run.job.setup.nodes - 1;
+        let ledger = &report.outcome.ledger;
+        let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, counts)| counts.sent);
+        let phase_2_messages = sent_count("accept") + sent_count("accepted");
+        let won_ballots = run.facts.iter().filter_map(|(time, node, fact)| {
+            let Fact::Elected(ballot) = fact else { return None };
+            Some(json!({ "ballot": ballot.to_string(), "leader": node.to_string(), "elected_at": time.seconds() }))
+        });
+        json!({
+            "servers": run.job.setup.nodes,
+            "ballots": won_ballots.take(BALLOTS_LISTED_MAX).collect::<Vec<Value>>(),
+            "elections": election_count,
+            "candidacies": count_facts(|fact| matches!(fact, Fact::Candidate(_))), // elections started
+            "depositions": count_facts(|fact| matches!(fact, Fact::Deposed(_))), // leaders that stepped down
+            "snapshots": count_facts(|fact| matches!(fact, Fact::Snapshot { .. })),
+            "snapshots_installed": count_facts(|fact| matches!(fact, Fact::Installed { .. })),
+            "chosen_slots": chosen_count,
+            "servers_at_end": run.live().map(|(node, server)| (format!("n{node}"), server.describe())).collect::<Map<_, _>>(),
+            // The theoretical cost of one command without concurrency or failures, in messages and message delays, excluding
+            // client messages. The commit index is piggybacked on the next message.
+            "closed_form": {
+                "messages_per_command": 2 * follower_count,
+                "delays_before_answer": if follower_count > 0 { 2 } else { 0 },
+            },
+            "measured": {
+                "messages_per_command": (chosen_count > 0).then(|| phase_2_messages as f64 / chosen_count as f64),
+                "prepare": sent_count("prepare"),
+                "promise": sent_count("promise"),
+                "accept": sent_count("accept"),
+                "accept_again": sent_count("accept-again"), // retransmissions
+                "accepted": sent_count("accepted"),
+                "heartbeat": sent_count("heartbeat"),
+                "heard": sent_count("heard"), // heartbeat responses
+                "chosen": sent_count("chosen"), // catch-up messages
+                "install_snapshot": sent_count("install-snapshot"),
+                "forced_writes": ledger.forced_writes, // fsyncs
+            },
+        })
+    });
+}

@@ -1,0 +1,372 @@
+//! A Multi-Paxos server: an acceptor and learner, and also the proposer while it leads. This module handles persistence and
+//! dispatches events to [`super::election`], [`super::proposing`] and [`super::learning`].
+
+use super::leader::Leader;
+use super::message::{Batch, Message, Proposals, Record, SharedSnapshot, Slot, Timer, Value};
+use super::monitor::{Fact, Invariants, WHOLE_LOG};
+use super::options::{Options, ReadMode};
+use crate::paxos::acceptor::{Acceptor, NO_TIMESTAMP};
+use crate::paxos::ballot::{Ballot, Proposal};
+use crate::paxos::monitor::{Digest, ProtocolStep};
+use crate::paxos::options::Mistake;
+use quorate::journal::{Journal, SyncQueue};
+use quorate::lost_disk::detect_lost_disk;
+use quorate::machine::{Machine, Request, Response};
+use quorate::retransmission::RepeatedRequest;
+use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, MultiPaxos>;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct MultiPaxos {
+    pub(super) me: NodeId,
+    /// One acceptor for all slots after the snapshot. Changes are logged, but may not be durable yet.
+    pub(super) acceptor: Acceptor<Slot, Value>,
+    /// The highest ballot round that this server has used or seen.
+    pub(super) highest_round: u64,
+    /// The latest snapshot, which replaces the compacted prefix of the log.
+    pub(super) snapshot: Option<SharedSnapshot>,
+    /// `acceptor` has discarded the slots up to this one. Later slots that the snapshot includes are the tail of the log, which
+    /// only serves lagging servers.
+    pub(super) compacted_upto: Slot,
+    /// For each server that was sent a snapshot because of its own message: the snapshot's last slot, and the requests since.
+    pub(super) snapshot_requests: BTreeMap<NodeId, (Slot, RepeatedRequest)>,
+    /// The highest ballot whose leader has announced a commit index to this server, and the highest such index.
+    pub(super) leader_commit: (Ballot, Slot),
+    /// All slots up to this one are chosen and applied. `acceptor` holds their values until they are compacted.
+    pub(super) commit_index: Slot,
+    pub(super) machine: Machine,
+    /// The write-ahead log.
+    pub(super) journal: Journal,
+    /// Actions deferred until the log records that they depend on are durable.
+    after_sync: SyncQueue<AfterSync>,
+    pub(super) role: Role,
+    /// The presumed leader, known either directly or from another server's `LeaderHint`.
+    pub(super) leader: Option<NodeId>,
+    /// Whether this server has heard from a leader within the minimum election timeout. If so, and `check_quorum` is set, the
+    /// acceptor refuses other candidates.
+    pub(super) has_recent_leader_contact: bool,
+    pub(super) requests_awaiting_leader: VecDeque<(OpId, Request)>,
+    /// Operations to answer when their commands are applied.
+    pub(super) operations_awaiting_apply: BTreeSet<OpId>,
+    /// Set if the disk has ever lost durable records. The server may have forgotten promises, so it stops participating.
+    has_lost_disk: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) enum Role {
+    Follower,
+    Candidate(Candidate),
+    Leader(Box<Leader>),
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
+pub(super) struct Candidate {
+    pub(super) ballot: Ballot,
+    /// The other servers that have promised.
+    pub(super) promises: BTreeSet<NodeId>,
+    /// The highest-ballot proposal reported for each slot.
+    pub(super) highest_proposals: BTreeMap<Slot, Proposal<Value>>,
+    /// Whether `promises` and the local acceptor together form a majority.
+    pub(super) has_majority: bool,
+}
+
+/// An action deferred until the log is durable.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) enum AfterSync {
+    /// Send `Prepare`, once the ballot is on disk, so that a restart cannot reuse the ballot.
+    SendPrepare(Ballot),
+    /// Become leader, once the local promise that completes the majority is durable.
+    BecomeLeader(Ballot),
+    /// Send a promise to a candidate.
+    SendPromise(NodeId, Ballot, Proposals),
+    /// Send this heartbeat response, which grants a lease, once the promise to the leader is durable.
+    GrantLease(NodeId, Ballot, Message),
+    /// Send `Accepted` to the leader for consecutive slots, starting at the given slot. The digests go to the safety monitor.
+    SendAccepted(NodeId, Ballot, Slot, Vec<Digest>),
+}
+
+impl Actor for MultiPaxos {
+    type Options = Options;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+    type Fact = Fact;
+    type Request = Request;
+    type Response = Response;
+    type Monitor = Invariants;
+
+    fn summary(&self) -> StateSummary {
+        let (role, round) = match &self.role {
+            Role::Follower => ("follower", self.highest_round),
+            Role::Candidate(candidate) => ("candidate", candidate.ballot.round),
+            Role::Leader(leader) => ("leader", leader.ballot.round),
+        };
+        let values = [("round", round), ("chosen", self.commit_index)];
+        StateSummary::new(role, values).highlighted_if(matches!(self.role, Role::Leader(_)))
+    }
+
+    fn new(node: NodeId, _: u32, options: &Options) -> MultiPaxos {
+        MultiPaxos {
+            me: node,
+            acceptor: Acceptor::default(),
+            highest_round: 0,
+            snapshot: None,
+            compacted_upto: 0,
+            snapshot_requests: BTreeMap::new(),
+            leader_commit: (Ballot::default(), 0),
+            commit_index: 0,
+            machine: Machine::new(options.object),
+            journal: Journal::recovered(0),
+            after_sync: SyncQueue::default(),
+            role: Role::Follower,
+            leader: None,
+            has_recent_leader_contact: false,
+            requests_awaiting_leader: VecDeque::new(),
+            operations_awaiting_apply: BTreeSet::new(),
+            has_lost_disk: false,
+        }
+    }
+
+    fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
+        self.journal = Journal::recovered(records.len());
+        self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
+        if self.has_lost_disk {
+            ctx.fact(Fact::DiskLost);
+            return ctx.exclude_from_convergence();
+        }
+        let mut commit_index = 0;
+        for record in records {
+            match record {
+                Record::Attempted(round) => self.highest_round = self.highest_round.max(*round),
+                Record::Promised(ballot) => _ = self.acceptor.prepare(*ballot),
+                Record::Accepted(slot, proposal) => {
+                    _ = self.acceptor.accept(*slot, proposal.clone(), NO_TIMESTAMP, ctx.options().mistake)
+                }
+                Record::Chosen(slot, proposal) => self.acceptor.force_accept(*slot, proposal.clone()),
+                Record::CommitIndex(slot) => commit_index = commit_index.max(*slot),
+                Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone(), 0),
+                Record::DiskLost => unreachable!("a server that lost its disk does not replay its log"),
+            }
+        }
+        self.highest_round = self.highest_round.max(self.acceptor.promised_ballot().round);
+        if let Some(snapshot) = &self.snapshot {
+            (self.commit_index, self.machine) = (snapshot.last, snapshot.machine.clone());
+            self.machine.report_applied_updates(ctx);
+        }
+        self.apply_while(ctx, |slot, _| slot <= commit_index);
+        ctx.report_digest(self.machine.digest());
+        // Before the crash, this server may have granted a lease. Refuse other candidates until any such lease has expired.
+        if ctx.options().read_mode == ReadMode::Lease {
+            self.has_recent_leader_contact = true;
+            ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
+        }
+        self.restart_election_timer(ctx);
+    }
+
+    fn message(&mut self, ctx: Ctx<'_, '_>, from: NodeId, message: Message) {
+        if self.has_lost_disk {
+            return;
+        }
+        match message {
+            Message::Prepare(ballot, first) => self.handle_prepare(ctx, from, ballot, first),
+            Message::Promise(ballot, accepted) => self.handle_promise(ctx, from, ballot, accepted),
+            Message::Accept { batch, .. } => self.handle_accept(ctx, from, batch),
+            Message::Accepted { ballot, first, count } => self.handle_accepted(ctx, from, ballot, first, count),
+            Message::Refuse { ballot, promised } => self.handle_ballot_refused(ctx, ballot, promised),
+            Message::Heartbeat { ballot, round, leader_commit } => self.handle_heartbeat(ctx, from, ballot, round, leader_commit),
+            Message::HeartbeatResponse(response) => self.handle_heartbeat_response(ctx, from, response),
+            Message::Chosen(batch) => self.handle_chosen(ctx, from, batch),
+            Message::InstallSnapshot(ballot, snapshot) => self.handle_install_snapshot(ctx, from, ballot, snapshot),
+            Message::LeaderHint(leader) => self.handle_leader_hint(ctx, from, leader),
+            Message::CatchUp(first) => self.handle_catch_up_request(ctx, from, first),
+            Message::CatchUpResponse { snapshot, chosen } => self.handle_catch_up_response(ctx, from, snapshot, chosen),
+        }
+    }
+
+    fn timer(&mut self, ctx: Ctx<'_, '_>, timer: Timer) {
+        match timer {
+            Timer::Election => self.start_election(ctx),
+            Timer::LeaderSilence => self.has_recent_leader_contact = false,
+            Timer::Heartbeat => self.send_heartbeats(ctx),
+            Timer::QuorumCheck => self.handle_quorum_check(ctx),
+        }
+    }
+
+    fn synced(&mut self, ctx: Ctx<'_, '_>, upto: u64) {
+        self.journal.synced(upto);
+        while let Some(action) = self.after_sync.pop_durable(&self.journal) {
+            self.run_after_sync(ctx, action);
+        }
+        if !self.after_sync.is_empty() {
+            self.journal.sync_if_idle(ctx);
+        }
+    }
+
+    fn request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
+        if self.has_lost_disk {
+            return ctx.refuse(operation);
+        }
+        match (&self.role, self.leader) {
+            (Role::Leader(_), _) => self.handle_client_request(ctx, operation, request),
+            (_, Some(leader)) => ctx.redirect(operation, leader),
+            (_, None) => {
+                // A retry replaces the earlier attempt.
+                self.requests_awaiting_leader.retain(|(waiting_operation, _)| *waiting_operation != operation);
+                self.requests_awaiting_leader.push_back((operation, request));
+            }
+        }
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(self.machine.describe())
+    }
+
+    fn replica_digest(&self) -> Option<u64> {
+        (!self.has_lost_disk).then(|| self.machine.compute_digest())
+    }
+
+    fn observed_value(request: &Request, response: &Response) -> Option<(u32, u64)> {
+        request.observed_value(response)
+    }
+
+    fn reads_clocks(options: &Options) -> bool {
+        options.read_mode == ReadMode::Lease || options.mistake == Some(Mistake::StateTtl)
+    }
+}
+
+impl MultiPaxos {
+    /// Phase 2b: accepts a batch of proposals or refuses it.
+    pub(super) fn handle_accept(&mut self, ctx: Ctx<'_, '_>, from: NodeId, batch: Batch) {
+        let Batch { ballot, first, values, leader_commit } = batch;
+        if !self.try_follow_leader(ctx, from, ballot) {
+            return;
+        }
+        if first <= self.snapshot_last_slot() {
+            // The message is merely late if its sender is known to have learned the slot since.
+            if self.leader_commit < (ballot, first) {
+                self.offer_snapshot(ctx, from, ballot, first);
+            }
+            return;
+        }
+        let accepted_at = self.time_if_proposals_expire(ctx).unwrap_or(0);
+        for (value, slot) in values.iter().zip(first..) {
+            let proposal = Proposal { ballot, value: value.clone() };
+            let is_new = self.acceptor.accepted_proposal(slot) != Some(&proposal);
+            self.acceptor.accept(slot, proposal.clone(), accepted_at, ctx.options().mistake);
+            if is_new {
+                self.log_acceptor_state(ctx, Record::Accepted(slot, proposal));
+            }
+        }
+        let digests = values.iter().map(Value::digest).collect();
+        self.learn_upto(ctx, ballot, leader_commit);
+        self.when_durable(ctx, AfterSync::SendAccepted(from, ballot, first, digests));
+    }
+
+    /// Follows `from` as the leader of `ballot` and returns `true`. If a higher ballot has been promised, sends `Refuse` and
+    /// returns `false`.
+    pub(super) fn try_follow_leader(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot) -> bool {
+        self.highest_round = self.highest_round.max(ballot.round);
+        let promised = self.acceptor.promised_ballot();
+        if ballot < promised {
+            ctx.send(from, Message::Refuse { ballot, promised });
+            return false;
+        }
+        if from != self.me {
+            self.become_follower(ctx, Some(from));
+            self.has_recent_leader_contact = true;
+            ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
+            self.restart_election_timer(ctx);
+        }
+        true
+    }
+
+    /// Logs a change of acceptor state, which must be durable before the acceptor replies.
+    pub(super) fn log_acceptor_state(&mut self, ctx: Ctx<'_, '_>, record: Record) {
+        if ctx.options().mistake != Some(Mistake::AcceptorAmnesia) {
+            self.journal.append(ctx, record);
+        }
+    }
+
+    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`], the planted mistake that expires proposals.
+    pub(super) fn time_if_proposals_expire(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
+        (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall_clock())
+    }
+
+    /// Runs `action` once everything logged so far is durable.
+    pub(super) fn when_durable(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
+        if self.journal.is_durable() {
+            return self.run_after_sync(ctx, action);
+        }
+        self.after_sync.push(&self.journal, action);
+        self.journal.request_sync(ctx, ctx.options().group_commit);
+    }
+
+    fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
+        match action {
+            AfterSync::SendPrepare(ballot) => self.send_prepare(ctx, ballot),
+            AfterSync::BecomeLeader(ballot) => self.become_leader(ctx, ballot),
+            AfterSync::SendPromise(to, ballot, accepted) => {
+                ctx.fact(Fact::Step(ProtocolStep::Promised { scope: WHOLE_LOG, ballot }));
+                ctx.send(to, Message::Promise(ballot, accepted));
+            }
+            AfterSync::GrantLease(to, ballot, response) => {
+                ctx.fact(Fact::Step(ProtocolStep::Promised { scope: WHOLE_LOG, ballot }));
+                ctx.send(to, response);
+            }
+            AfterSync::SendAccepted(to, ballot, first, digests) => {
+                for (value, instance) in digests.iter().zip(first..) {
+                    ctx.fact(Fact::Step(ProtocolStep::Accepted { scope: WHOLE_LOG, instance, ballot, value: *value }));
+                }
+                let count = digests.len() as u32;
+                if to == self.me {
+                    self.handle_accepted(ctx, to, ballot, first, count);
+                } else {
+                    ctx.send(to, Message::Accepted { ballot, first, count });
+                }
+            }
+        }
+    }
+
+    /// Steps down to follower. If the new `leader` is known, redirects the waiting clients there.
+    pub(super) fn become_follower(&mut self, ctx: Ctx<'_, '_>, leader: Option<NodeId>) {
+        if let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Follower) {
+            ctx.fact(Fact::Deposed(leader.ballot));
+            ctx.cancel_timer(Timer::Heartbeat);
+            ctx.cancel_timer(Timer::QuorumCheck);
+            self.has_recent_leader_contact = false;
+            self.requests_awaiting_leader.extend(leader.into_pending_requests());
+            self.restart_election_timer(ctx);
+        }
+        self.leader = leader;
+        if let Some(leader) = leader {
+            self.redirect_waiting_clients(ctx, leader);
+        }
+    }
+
+    pub(super) fn redirect_waiting_clients(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
+        for (operation, _) in self.requests_awaiting_leader.drain(..) {
+            ctx.redirect(operation, leader);
+        }
+    }
+
+    pub(super) fn restart_election_timer(&mut self, ctx: Ctx<'_, '_>) {
+        ctx.set_timer_within(Timer::Election, ctx.options().election_min, ctx.options().election_max);
+    }
+
+    /// The last slot that the snapshot covers, or 0 if there is no snapshot.
+    pub(super) fn snapshot_last_slot(&self) -> Slot {
+        self.snapshot.as_ref().map_or(0, |snapshot| snapshot.last)
+    }
+
+    /// The state of the server, for the report.
+    pub(super) fn describe(&self) -> serde_json::Value {
+        serde_json::json!({
+            "role": self.summary().role,
+            "promised": self.acceptor.promised_ballot().to_string(),
+            "known": self.commit_index, // the last slot known to be chosen
+            "snapshot": self.snapshot_last_slot(),
+        })
+    }
+}

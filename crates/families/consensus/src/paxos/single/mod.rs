@@ -1,0 +1,87 @@
+//! Single-decree Paxos (Lamport, "Paxos made simple", §2). Each key is an independent instance; every node is proposer, acceptor
+//! and learner. Clients see write-once registers: an update proposes its value and returns the chosen value, and a read returns
+//! the chosen value, if any.
+//!
+//! | paper | implementation |
+//! |---|---|
+//! | prepare request, promise (§2.2, phase 1) | [`message::Message::Prepare`], [`message::Message::Promise`] |
+//! | accept request (§2.2, phase 2) | [`message::Message::Accept`], [`message::Message::Accepted`] |
+//! | "inform the proposer, who should then abandon its proposal" (§2.2) | [`message::Message::Refuse`], then a random backoff |
+//! | distinguished learner (§2.3) | the proposer counts acceptances and announces the result: [`message::Message::Chosen`] |
+//! | a learner that missed the outcome "can have a proposer issue a proposal" (§2.3) | `catch_up` in module `learner` |
+//!
+//! Learners that missed chosen values fetch them from other learners in batches.
+
+mod learner;
+pub mod message;
+pub mod node;
+mod options;
+mod proposer;
+mod report;
+
+use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
+use node::Paxos;
+use options::Options;
+use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN};
+use quorate::liveness::UNANSWERED_OPERATIONS;
+use quorate::machine::Request;
+use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
+use quorate::run::{RunView, unsupported_message};
+use quorate_harness::declaration::Declaration;
+use quorate_harness::objects::KeyValue;
+
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Paxos>();
+
+const BALLOTS_STARTED: &str = "paxos.rounds";
+const BALLOTS_PREEMPTED: &str = "paxos.preempted";
+const KEYS_DECIDED: &str = "paxos.decided";
+
+impl Declaration for Paxos {
+    type Actor = Paxos;
+    type Object = KeyValue;
+
+    const NAME: &'static str = "paxos";
+    const FAMILY: &'static str = "consensus";
+    const SUMMARY: &'static str = "for each key a majority of acceptors chooses one value, whichever node proposes it";
+    const SOURCE: &'static str = "Lamport, \"Paxos Made Simple\", 2001";
+    /// Empty, because `report` runs the two history checks itself, so that the client history is built only once.
+    const GUARANTEES: &'static [&'static str] = &[];
+    const CONVERGES: bool = true;
+    const CHECKS: &'static [CheckInfo] = &[
+        CheckInfo::new(AGREEMENT, "one value is chosen per key, and no node learns a different one"),
+        CheckInfo::new(VALIDITY, "every chosen value was submitted by a client and proposed"),
+        CheckInfo::new(PROMISE_MONOTONE, "an acceptor's promise never decreases, not even after a restart"),
+        CheckInfo::new(ONE_VALUE_PER_BALLOT, "at most one value is proposed per key and ballot"),
+        LINEARIZABLE,
+        READS_WERE_WRITTEN,
+    ];
+    const METRICS: &'static [MetricInfo] = &[
+        MetricInfo::count(BALLOTS_STARTED, "Ballots that proposers started"),
+        MetricInfo::count(BALLOTS_PREEMPTED, "Ballots that were abandoned because of a higher ballot"),
+        MetricInfo::count(KEYS_DECIDED, "Keys whose chosen value is known to a live node"),
+        UNANSWERED_OPERATIONS,
+    ];
+    const SCENARIOS: &'static [&'static str] = &[
+        "paxos/dueling.toml",
+        "paxos/swarm.toml",
+        "museum/paxos-accept-no-promise.toml",
+        "museum/paxos-acceptor-amnesia.toml",
+        "museum/paxos-ballot-reuse.toml",
+        "museum/paxos-state-ttl.toml",
+        "course/number.toml",
+        "course/duel.toml",
+    ];
+
+    /// An update becomes a compare-and-set that succeeds only if the key is unset. Every update proposes a distinct value.
+    fn request(_: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
+        match *operation {
+            ClientOperation::Read { key } => Ok(Request::Read(key)),
+            ClientOperation::Update { key, .. } => Ok(Request::Cas { key, expected: None, value: operation_number + 1 }),
+            _ => Err(unsupported_message(operation)),
+        }
+    }
+
+    fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
+        report::report(run, report);
+    }
+}

@@ -1,0 +1,50 @@
+//! Builds the report of a single-decree Paxos run: checks on the client history, metrics, and a JSON summary (`evidence`).
+
+use super::node::{Fact, Paxos};
+use super::{BALLOTS_PREEMPTED, BALLOTS_STARTED, KEYS_DECIDED};
+use quorate::judge;
+use quorate::liveness;
+use quorate::machine::Object;
+use quorate::registry::Report;
+use quorate::run::RunView;
+use serde_json::{Value, json};
+
+pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
+    let history = judge::history(Object::Kv, run, report);
+    report.checks.push(judge::check_linearizable(&history));
+    report.checks.push(judge::check_reads_were_written(Object::Kv, &history));
+    let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
+    let ballot_count = count_facts(|fact| matches!(fact, Fact::BallotStarted(_)));
+    let preempted_count = count_facts(|fact| matches!(fact, Fact::Preempted(_)));
+    let decided_count = run.live().map(|(_, node)| node.chosen_values.len()).max().unwrap_or(0);
+    report.metrics.extend([(BALLOTS_STARTED, ballot_count as f64), (BALLOTS_PREEMPTED, preempted_count as f64)]);
+    report.metrics.extend([(KEYS_DECIDED, decided_count as f64), liveness::unanswered_metric(run, report)]);
+    report.evidence = run.details_if_requested(|| {
+        let peer_count = run.job.setup.nodes - 1;
+        let ledger = &report.outcome.ledger;
+        let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, counts)| counts.sent);
+        let message_kinds = ["prepare", "promise", "accept", "accepted", "refuse", "chosen"];
+        let message_count: u64 = message_kinds.into_iter().map(sent_count).sum();
+        let learned_counts = run.live().map(|(id, node)| (format!("n{id}"), json!(node.chosen_values.len())));
+        json!({
+            "nodes": run.job.setup.nodes,
+            "decided": decided_count,
+            "ballots": ballot_count,
+            "preempted": preempted_count,
+            "learned_at_end": Value::Object(learned_counts.collect()), // the number of chosen values that each node knows
+            // The theoretical cost of one decision without contention or failures, in messages and message delays: two round
+            // trips, plus the announcement of the chosen value.
+            "closed_form": { "messages_per_decision": 5 * peer_count, "delays_before_answer": if peer_count > 0 { 4 } else { 0 } },
+            "measured": {
+                "messages_per_decision": (decided_count > 0).then(|| message_count as f64 / decided_count as f64),
+                "prepare": sent_count("prepare"),
+                "promise": sent_count("promise"),
+                "accept": sent_count("accept"),
+                "accepted": sent_count("accepted"),
+                "refuse": sent_count("refuse"),
+                "chosen": sent_count("chosen"),
+                "forced_writes": ledger.forced_writes, // fsyncs
+            },
+        })
+    });
+}

@@ -1,0 +1,214 @@
+//! Raft (Ongaro and Ousterhout, "In search of an understandable consensus algorithm", USENIX ATC 2014, extended version; Ongaro's
+//! thesis, "Consensus: bridging theory and practice", Stanford 2014): a leader replicates a log of commands to a majority.
+//!
+//! | paper | implementation (lowercase names are modules) |
+//! |---|---|
+//! | `currentTerm`, `votedFor`, `log[]`, `commitIndex`, `lastApplied` (figure 2) | fields of [`server::Raft`] |
+//! | `nextIndex[]`, `matchIndex[]` (figure 2) | `leader::Progress`, one per follower |
+//! | AppendEntries (figure 2, §5.3) | [`message::Message::Append`], [`message::Message::AppendResponse`]; `replication` |
+//! | RequestVote (figure 2, §5.2, §5.4.1) | [`message::Message::RequestVote`], [`message::Message::Vote`]; `election` |
+//! | InstallSnapshot (figure 13, §7) | [`message::Message::InstallSnapshot`], [`message::Message::InstallSnapshotResponse`]; `snapshots` |
+//! | `readIndex`, leases (thesis §6.4) | `reads` |
+//! | PreVote (thesis §9.6), CheckQuorum (thesis §6.2), leader stickiness (thesis §4.2.3) | [`options`], `election` |
+//! | the safety properties (figure 3) | [`monitor`] |
+//!
+//! Figure 2 requires some state to be on stable storage before a server responds. The server appends that state to its on-disk
+//! journal, and defers the response until the write is durable (see `server::AfterSync`).
+
+mod admin_check;
+mod by_index;
+#[cfg(test)]
+mod cases;
+pub mod config;
+mod disks;
+mod election;
+mod followers;
+mod leader;
+pub mod log;
+mod membership;
+pub mod message;
+pub mod monitor;
+pub mod options;
+mod reads;
+mod replication;
+mod report;
+mod schedule;
+pub mod server;
+mod snapshots;
+mod transfer;
+
+use crate::log_tail::SNAPSHOT_TAIL;
+use options::Options;
+use quorate::history::HistoryAdapter;
+use quorate::judge::{self, history_adapter};
+use quorate::liveness::UNANSWERED_OPERATIONS;
+use quorate::machine::Request;
+use quorate::options::{Field, Options as _, join_fields};
+use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
+use quorate::run::RunView;
+use quorate_harness::declaration::Declaration;
+use quorate_harness::objects::KeyValue;
+use server::Raft;
+
+/// Raft's entry in the protocol registry. Each run first validates the scenario's scheduled membership changes.
+pub const PROTOCOL: Protocol = Protocol {
+    run: |job| {
+        schedule::validate(job)?;
+        (UNVALIDATED_PROTOCOL.run)(job)
+    },
+    ..UNVALIDATED_PROTOCOL
+};
+
+const UNVALIDATED_PROTOCOL: Protocol = Protocol::of::<RaftDeclaration>();
+
+const ELECTIONS: &str = "raft.elections";
+const UNANSWERED_ADMIN_COMMANDS: &str = "raft.unanswered_orders"; // "orders" are admin commands
+const ABSENT_VOTERS: &str = "raft.absent_voters";
+const TERMS: &str = "raft.terms";
+const COMMITTED_ENTRIES: &str = "raft.committed";
+const RETAINED_LOG_LENGTH: &str = "raft.log_held";
+const SNAPSHOT_BYTES: &str = "raft.snapshot_bytes";
+const MESSAGES_PER_COMMIT: &str = "raft.messages_per_commit";
+const BYTES_PER_COMMIT: &str = "raft.bytes_per_commit";
+const FSYNCS_PER_COMMIT: &str = "raft.forced_per_commit";
+const ELECTION_TIME: &str = "raft.election_time";
+const FIRST_ELECTION_TERMS: &str = "raft.first_election_terms";
+const SPLIT_VOTES: &str = "raft.split_votes";
+
+/// Carries Raft's declaration: its name, checks, metrics and scenarios.
+struct RaftDeclaration;
+
+impl Declaration for RaftDeclaration {
+    type Actor = Raft;
+    /// The default replicated data type. `request` and `history` below use the data type that the option `object` selects.
+    type Object = KeyValue;
+
+    const NAME: &'static str = "raft";
+    const FAMILY: &'static str = "consensus";
+    const SUMMARY: &'static str = "an elected leader replicates a log of commands to a majority";
+    const SOURCE: &'static str = "Ongaro and Ousterhout, USENIX ATC 2014; Ongaro's thesis, 2014";
+    const CONVERGES: bool = true;
+    /// Empty, because the option `object` determines which consistency checks apply. [`report`] runs those checks.
+    const GUARANTEES: &'static [&'static str] = &[];
+    const CHECKS: &'static [CheckInfo] = &[
+        monitor::ELECTION_SAFETY,
+        monitor::TERM_AND_VOTE,
+        monitor::LEADER_APPEND_ONLY,
+        monitor::LOG_MATCHING,
+        monitor::LEADER_COMPLETENESS,
+        monitor::STATE_MACHINE_SAFETY,
+        monitor::COMMITTED_KEPT,
+        monitor::MAJORITY_ON_DISK,
+        monitor::MAJORITIES_OVERLAP,
+        admin_check::ADMIN_COMMANDS_EFFECTIVE,
+        // Checks of the client history.
+        judge::LINEARIZABLE,
+        judge::SESSION_GUARANTEES,
+        judge::STRICT_SERIALIZABLE,
+        judge::MUTUAL_EXCLUSION,
+        judge::FENCING_TOKENS,
+        judge::READS_WERE_WRITTEN,
+    ];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL];
+    const METRICS: &'static [MetricInfo] = &[
+        MetricInfo::count(ELECTIONS, "elections won"),
+        UNANSWERED_OPERATIONS,
+        MetricInfo::count(
+            UNANSWERED_ADMIN_COMMANDS,
+            "membership changes and leadership transfers requested after the last fault that were neither confirmed nor refused",
+        ),
+        MetricInfo::count(
+            ABSENT_VOTERS,
+            "voters in the last leader's configuration that are down at the end or have lost their disk",
+        ),
+        MetricInfo::count(TERMS, "the highest term that any server started"),
+        MetricInfo::count(COMMITTED_ENTRIES, "committed log entries"),
+        MetricInfo::count(RETAINED_LOG_LENGTH, "length of the longest log at the end of the run, excluding compacted entries"),
+        MetricInfo::bytes(SNAPSHOT_BYTES, "size of the largest snapshot at the end"),
+        MetricInfo::count(MESSAGES_PER_COMMIT, "append messages per committed entry, including retries and responses"),
+        MetricInfo::bytes(BYTES_PER_COMMIT, "bytes of append messages per committed entry, including retries and responses"),
+        MetricInfo::count(FSYNCS_PER_COMMIT, "forced writes (fsyncs) per committed entry, summed over all servers"),
+        MetricInfo::seconds(ELECTION_TIME, "time from the start of the run until the first leader was elected"),
+        MetricInfo::count(FIRST_ELECTION_TERMS, "terms needed to elect the first leader, including the successful term"),
+        MetricInfo::ratio(
+            SPLIT_VOTES,
+            "1 if the first term ended without a leader, else 0; the mean over many runs is the split-vote rate",
+        ),
+    ];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/consensus-load.toml",
+        "raft/bench.toml",
+        "raft/bridge-partition.toml",
+        "raft/client-distance.toml",
+        "raft/clock-drift.toml",
+        "raft/counter.toml",
+        "raft/disk-loss.toml",
+        "raft/downtime.toml",
+        "raft/elections.toml",
+        "raft/flapping-link-without-pre-vote.toml",
+        "raft/flapping-link.toml",
+        "raft/healthy-swarm.toml",
+        "raft/hung-disk.toml",
+        "raft/late-swarm.toml",
+        "raft/leader-crash.toml",
+        "raft/leader-swarm.toml",
+        "raft/lease-swarm.toml",
+        "raft/lock.toml",
+        "raft/majority-partition.toml",
+        "raft/membership.toml",
+        "raft/minority-partition.toml",
+        "raft/one-way-partition.toml",
+        "raft/operator-swarm.toml",
+        "raft/partial-partition.toml",
+        "raft/regions.toml",
+        "raft/removed-leader.toml",
+        "raft/restart-swarm.toml",
+        "raft/lagging-swarm.toml",
+        "raft/deposed-swarm.toml",
+        "raft/rolling-restart.toml",
+        "raft/slow-disk.toml",
+        "raft/split-votes.toml",
+        "raft/steady.toml",
+        "raft/swarm.toml",
+        "raft/transactions.toml",
+        "raft/wan-failover.toml",
+        "museum/raft-ack-before-fsync.toml",
+        "museum/raft-commit-past-match.toml",
+        "museum/raft-config-on-commit.toml",
+        "museum/raft-cut-link.toml",
+        "museum/raft-deaf-follower.toml",
+        "museum/raft-fig8.toml",
+        "museum/raft-hung-disk.toml",
+        "museum/raft-lease-drift.toml",
+        "museum/raft-lease-pause.toml",
+        "museum/raft-local-read.toml",
+        "museum/raft-match-from-next.toml",
+        "museum/raft-minority-leader.toml",
+        "museum/raft-own-entry-relabelled.toml",
+        "museum/raft-prevote-deadlock.toml",
+        "museum/raft-readindex-new-leader.toml",
+        "museum/raft-single-server-change.toml",
+        "museum/raft-stuck-transfer.toml",
+        "museum/raft-truncate-always.toml",
+        "museum/raft-vote-amnesia.toml",
+        "museum/raft-vote-no-uptodate.toml",
+        "course/booking.toml",
+    ];
+
+    /// Converts a client operation into a request: an admin command for Raft itself, or an operation on the replicated data type.
+    fn request(options: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
+        match operation {
+            ClientOperation::Administer(change) => Ok(Request::Change(change.clone())),
+            operation => options.object.request(operation_number, operation),
+        }
+    }
+
+    fn history(options: &Options) -> HistoryAdapter<Raft> {
+        history_adapter(options.object)
+    }
+
+    fn report(run: &RunView<'_, Raft>, report: &mut Report) {
+        report::report(run, report);
+    }
+}

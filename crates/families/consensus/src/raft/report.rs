@@ -1,0 +1,136 @@
+//! Builds the report of a Raft run: consistency checks on the client history, metrics, and a JSON summary (`evidence`).
+
+use super::admin_check;
+use super::monitor::Fact;
+use super::server::Raft;
+use super::{
+    ABSENT_VOTERS, BYTES_PER_COMMIT, COMMITTED_ENTRIES, ELECTION_TIME, ELECTIONS, FIRST_ELECTION_TERMS, FSYNCS_PER_COMMIT,
+    MESSAGES_PER_COMMIT, RETAINED_LOG_LENGTH, SNAPSHOT_BYTES, SPLIT_VOTES, TERMS, UNANSWERED_ADMIN_COMMANDS,
+};
+use quorate::judge;
+use quorate::liveness;
+use quorate::machine::Request;
+use quorate::registry::Report;
+use quorate::run::RunView;
+use quorate_engine::outcome::OperationOutcome;
+use quorate_engine::{NodeId, Time, Wire};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
+
+/// Maximum number of terms that the JSON summary lists.
+const TERMS_LISTED_MAX: usize = 100;
+
+struct Election {
+    time: Time,
+    leader: NodeId,
+    term: u64,
+}
+
+pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
+    let object = run.options.object;
+    report.checks.extend(judge::consistency_checks(object, run, report));
+    report.checks.push(admin_check::check(run, report));
+    let to_election = |&(time, leader, ref fact): &(Time, NodeId, Fact)| match *fact {
+        Fact::Elected(term) => Some(Election { time, leader, term }),
+        _ => None,
+    };
+    let elections: Vec<Election> = run.facts.iter().filter_map(to_election).collect();
+    let committed_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
+    let longest_log_length = run.live().map(|(_, server)| server.log.last_index() - server.log.base().index).max();
+    let largest_snapshot_bytes = run.live().filter_map(|(_, server)| server.snapshot.as_ref()).map(Wire::wire_len).max();
+    report.metrics.extend([
+        (ELECTIONS, elections.len() as f64),
+        (TERMS, run.facts.iter().filter_map(|(_, _, fact)| campaign_term(fact)).max().unwrap_or(0) as f64),
+        (COMMITTED_ENTRIES, committed_count as f64),
+        (RETAINED_LOG_LENGTH, longest_log_length.unwrap_or(0) as f64),
+        (SNAPSHOT_BYTES, largest_snapshot_bytes.unwrap_or(0) as f64),
+    ]);
+    if committed_count > 0 {
+        let per_commit = |amount: u64| amount as f64 / committed_count as f64;
+        // The message kinds of new appends, retransmissions and append responses.
+        let append_traffic = ["append", "append-again", "appended"].map(|kind| messages_and_bytes(report, kind));
+        report.metrics.extend([
+            (MESSAGES_PER_COMMIT, per_commit(append_traffic.iter().map(|(sent, _)| sent).sum())),
+            (BYTES_PER_COMMIT, per_commit(append_traffic.iter().map(|(_, bytes)| bytes).sum())),
+            (FSYNCS_PER_COMMIT, per_commit(report.outcome.ledger.forced_writes)),
+        ]);
+    }
+    // A refused admin command counts as answered, even if an earlier attempt of the same command timed out.
+    let is_unrefused_admin_command =
+        |request: &Request, operation: &OperationOutcome| matches!(request, Request::Change(_)) && !operation.ended_by_refusal();
+    report.metrics.extend([
+        liveness::unanswered_metric(run, report),
+        (UNANSWERED_ADMIN_COMMANDS, liveness::count_unanswered(run, report, is_unrefused_admin_command)),
+        (ABSENT_VOTERS, count_absent_voters(run) as f64),
+    ]);
+    report.metrics.extend(first_election_metrics(run, &elections));
+    report.evidence = run.details_if_requested(|| evidence(run, report, &elections, committed_count));
+}
+
+fn campaign_term(fact: &Fact) -> Option<u64> {
+    if let Fact::Candidate(term) = fact { Some(*term) } else { None }
+}
+
+/// Returns (message count, total bytes) for the sent messages of one kind.
+fn messages_and_bytes(report: &Report, kind_name: &str) -> (u64, u64) {
+    let counts = report.outcome.ledger.by_kind().find(|(kind, _)| kind.name == kind_name);
+    counts.map_or((0, 0), |(_, counts)| (counts.sent, counts.bytes))
+}
+
+/// Counts the voters in the last leader's configuration that are down or have lost their disks.
+fn count_absent_voters(run: &RunView<'_, Raft>) -> usize {
+    let leaders = run.live().filter_map(|(_, server)| Some((server.leading_term()?, server)));
+    let Some((_, leader)) = leaders.max_by_key(|(term, _)| *term) else { return 0 };
+    leader.configuration.voters.iter().filter(|voter| run.live().all(|(_, server)| server.me != **voter)).count()
+}
+
+/// Returns the metrics of the first election. Omits the time and the term count if no leader was elected. A long run stops
+/// recording facts (events) at some point ([`quorate_engine::outcome`]), but the facts of the first election are always kept.
+fn first_election_metrics(run: &RunView<'_, Raft>, elections: &[Election]) -> Vec<(&'static str, f64)> {
+    let until_elected = run.facts.iter().map(|(_, _, fact)| fact).take_while(|fact| !matches!(fact, Fact::Elected(_)));
+    let started_terms: BTreeSet<u64> = until_elected.filter_map(campaign_term).collect();
+    let mut metrics = Vec::new();
+    if let Some(Election { time, .. }) = elections.first() {
+        metrics.extend([(ELECTION_TIME, time.seconds()), (FIRST_ELECTION_TERMS, started_terms.len() as f64)]);
+    }
+    if let Some(first_term) = started_terms.first() {
+        let is_split = elections.iter().all(|election| election.term != *first_term);
+        metrics.push((SPLIT_VOTES, f64::from(u8::from(is_split))));
+    }
+    metrics
+}
+
+/// Builds the JSON summary, which is Raft's own section of the report.
+fn evidence(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], committed_count: u64) -> Value {
+    let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
+    let follower_count = run.job.setup.nodes - 1;
+    let sent_count = |kind_name| messages_and_bytes(report, kind_name).0;
+    let describe_election =
+        |won: &Election| json!({ "term": won.term, "leader": won.leader.to_string(), "elected_at": won.time.seconds() });
+    json!({
+        "servers": run.job.setup.nodes,
+        "terms": elections.iter().take(TERMS_LISTED_MAX).map(describe_election).collect::<Vec<Value>>(),
+        "elections": elections.len(),
+        "candidacies": count_facts(|fact| matches!(fact, Fact::Candidate(_))), // elections started
+        "depositions": count_facts(|fact| matches!(fact, Fact::Deposed(_))), // leaders that stepped down
+        "reconfigurations": count_facts(|fact| matches!(fact, Fact::Reconfigured(_))),
+        "transfers": count_facts(|fact| matches!(fact, Fact::TimeoutNowSent(_))),
+        "replaced_disks": count_facts(|fact| matches!(fact, Fact::NewGeneration)),
+        "snapshots": count_facts(|fact| matches!(fact, Fact::Snapshot { .. })),
+        "snapshots_installed": count_facts(|fact| matches!(fact, Fact::Installed { .. })),
+        "committed_entries": committed_count,
+        "servers_at_end": run.live().map(|(node, server)| (format!("n{node}"), server.describe())).collect::<Map<_, _>>(),
+        // The theoretical cost of one command without concurrency or failures, in server messages and message delays.
+        "closed_form": { "messages_per_commit": 2 * follower_count, "delays_before_answer": if follower_count > 0 { 2 } else { 0 } },
+        "measured": {
+            "append": sent_count("append"),
+            "appended": sent_count("appended"), // append responses
+            "append_again": sent_count("append-again"), // retransmissions and probes
+            "heartbeat": sent_count("heartbeat"),
+            "heartbeat_answer": sent_count("heartbeat-answer"),
+            "request_vote": sent_count("request-vote"),
+            "install_snapshot": sent_count("install-snapshot"),
+            "forced_writes": report.outcome.ledger.forced_writes, // fsyncs
+        },
+    })
+}

@@ -1,0 +1,347 @@
+//! Declares each data type as a protocol, with its name, options, checks, metrics and planted mistakes (deliberately buggy
+//! variants that the checks must catch). All these protocols run the same actor, [`Replica`].
+
+use super::data::CrdtKind;
+use super::judge::{DURABILITY_CHECK, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, SPECIFICATION_CHECK};
+use super::mistakes::Mistake;
+use super::monitor::STRONGLY_CONVERGES;
+use super::replica::Replica;
+use super::replica::message::Request;
+use super::replica::options::Options;
+use super::types::laws::RequestKind::{self, Add, Clear, Edit, Move, Remove, TransferRights, Write};
+use super::types::numbers::{BoundedCounter, EventLog, ReadModifyWrite, ResettableCounter};
+use super::types::registers::{LwwRegisters, MvRegisters};
+use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TwoPhaseSet};
+use super::types::{Cart, CounterMap, CrdtConfig, PnCounter, Text, Tree};
+use super::{law_tests, metrics, object, report};
+use quorate::options::{Field, OptionError, Options as _, Variants as _};
+use quorate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protocol, Report, Variant};
+use quorate::run::RunView;
+use quorate_harness::declaration::Declaration;
+
+pub const G_COUNTER: Protocol = Protocol::of::<Replicated<GCounter>>();
+pub const PN_COUNTER: Protocol = Protocol::of::<Replicated<PnCounter>>();
+pub const BOUNDED_COUNTER: Protocol = Protocol::of::<Replicated<BoundedCounter>>();
+pub const RESETTABLE_COUNTER: Protocol = Protocol::of::<Replicated<ResettableCounter>>();
+pub const EVENT_LOG: Protocol = Protocol::of::<Replicated<EventLog>>();
+pub const READ_ADD_WRITE: Protocol = Protocol::of::<Replicated<ReadModifyWrite>>();
+pub const LWW_REGISTER: Protocol = Protocol::of::<Replicated<LwwRegisters>>();
+pub const MV_REGISTER: Protocol = Protocol::of::<Replicated<MvRegisters>>();
+pub const G_SET: Protocol = Protocol::of::<Replicated<GrowSet>>();
+pub const TWO_PHASE_SET: Protocol = Protocol::of::<Replicated<TwoPhaseSet>>();
+pub const OR_SET: Protocol = Protocol::of::<Replicated<AddWinsSet>>();
+pub const REMOVE_WINS_SET: Protocol = Protocol::of::<Replicated<RemoveWinsSet>>();
+pub const OR_MAP: Protocol = Protocol::of::<Replicated<CounterMap>>();
+pub const SHOPPING_CART: Protocol = Protocol::of::<Replicated<Cart>>();
+pub const TEXT: Protocol = Protocol::of::<Replicated<Text>>();
+pub const REPLICATED_TREE: Protocol = Protocol::of::<Replicated<Tree>>();
+
+/// The part of a protocol declaration that differs between data types. [`Replicated`] supplies the rest.
+pub(super) trait CrdtDeclaration: 'static {
+    const NAME: &'static str;
+    const SUMMARY: &'static str;
+    const SOURCE: &'static str = "";
+    const SCENARIOS: &'static [&'static str];
+    const KIND: CrdtKind;
+    /// The kinds of request from which the tests of the CRDT laws (commutativity, idempotence, ...) generate histories.
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove];
+    const MISTAKES: &'static [Mistake] = &[Mistake::DeltaGap, Mistake::ActorIdReuse];
+    /// Type-specific options, checks and metrics, which are appended to the common ones.
+    const OPTIONS: &'static [Field] = &[];
+    const CHECKS: &'static [CheckInfo] = &[];
+    const METRICS: &'static [MetricInfo] = &[];
+
+    /// Converts a scenario's client operation to a request, or explains why this data type does not support the operation.
+    fn request(operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
+        object::to_request(Self::KIND, operation_number, operation)
+    }
+}
+
+/// The G-Counter: a [`PnCounter`] that rejects decrements.
+struct GCounter;
+
+impl CrdtDeclaration for GCounter {
+    const NAME: &'static str = "g-counter";
+    const SUMMARY: &'static str = "a grow-only counter, replicated by sending states, deltas or operations";
+    const SOURCE: &'static str = "Shapiro et al. 2011, specification 6";
+    const SCENARIOS: &'static [&'static str] =
+        &["crdt/counter-growing.toml", "crdt/counter-of-three.toml", "crdt/growing-swarm.toml", "museum/delta-gap.toml"];
+    const KIND: CrdtKind = CrdtKind::Counter;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
+    const MISTAKES: &'static [Mistake] = PnCounter::MISTAKES;
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
+
+    fn request(operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
+        match *operation {
+            ClientOperation::Update { amount, .. } if amount < 0 => Err(format!(
+                "a g-counter cannot decrease, but the amount is {amount}; use a pn-counter or an amount of 0 or more"
+            )),
+            ClientOperation::Remove { .. } => Err("a g-counter cannot decrease; use a pn-counter".to_string()),
+            _ => object::to_request(CrdtKind::Counter, operation_number, operation),
+        }
+    }
+}
+
+impl CrdtDeclaration for PnCounter {
+    const NAME: &'static str = "pn-counter";
+    const SUMMARY: &'static str = "a counter with increments and decrements, replicated by states, deltas or operations";
+    const SOURCE: &'static str = "Shapiro et al. 2011, specification 7";
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/counter-partition.toml",
+        "crdt/counter-crash.toml",
+        "crdt/plus-one-sent.toml",
+        "crdt/counter-swarm.toml",
+        "crdt/counter-healthy-swarm.toml",
+        "crdt/counter-quiet-swarm.toml",
+        "crdt/counter-gossip-swarm.toml",
+        "crdt/ten-thousand.toml",
+        "world/churn.toml",
+        "museum/counter-dup-op.toml",
+    ];
+    const KIND: CrdtKind = CrdtKind::Counter;
+    const MISTAKES: &'static [Mistake] = &[Mistake::SumMerge, Mistake::DeltaGap, Mistake::ApplyTwice, Mistake::ActorIdReuse];
+    const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
+}
+
+impl CrdtDeclaration for BoundedCounter {
+    const NAME: &'static str = "bounded-counter";
+    const SUMMARY: &'static str = "a counter that never goes below zero: each replica may subtract only its own share (escrow)";
+    const SOURCE: &'static str = "Balegas et al. 2015";
+    const SCENARIOS: &'static [&'static str] = &["crdt/overdraft.toml", "crdt/bounded-swarm.toml"];
+    const KIND: CrdtKind = CrdtKind::Bounded;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, TransferRights];
+    const OPTIONS: &'static [Field] = &[RIGHTS_OPTION];
+    const CHECKS: &'static [CheckInfo] = &[NEVER_OVERDRAWN_CHECK];
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
+}
+
+impl CrdtDeclaration for ResettableCounter {
+    const NAME: &'static str = "resettable-counter";
+    const SUMMARY: &'static str = "a counter that can be reset; concurrent increments survive the reset";
+    const SOURCE: &'static str = "Baquero, Almeida and Lerche 2016";
+    const SCENARIOS: &'static [&'static str] = &["crdt/reset-swarm.toml", "museum/pncounter-reset.toml"];
+    const KIND: CrdtKind = CrdtKind::Resettable;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, Clear];
+    const MISTAKES: &'static [Mistake] = &[Mistake::ResetToZero];
+    const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
+}
+
+impl CrdtDeclaration for EventLog {
+    const NAME: &'static str = "event-log";
+    const SUMMARY: &'static str = "an account stored as a log of events; the balance is the sum of their amounts";
+    const SCENARIOS: &'static [&'static str] = &["crdt/account.toml", "crdt/log-swarm.toml", "course/kitty.toml"];
+    const KIND: CrdtKind = CrdtKind::Log;
+    const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
+}
+
+impl CrdtDeclaration for ReadModifyWrite {
+    const NAME: &'static str = "read-add-write";
+    const SUMMARY: &'static str = "a naive read-modify-write counter: it loses concurrent updates, and the report counts them";
+    const SCENARIOS: &'static [&'static str] = &["crdt/plus-one.toml", "crdt/read-add-write-swarm.toml"];
+    const KIND: CrdtKind = CrdtKind::ReadModifyWrite;
+    const OPTIONS: &'static [Field] = &[CLOCK_OPTION, FLOOR_OPTION];
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
+}
+
+impl CrdtDeclaration for LwwRegisters {
+    const NAME: &'static str = "lww-register";
+    const SUMMARY: &'static str = "last-writer-wins (or first-writer-wins) registers with wall, Lamport or hybrid clocks";
+    const SOURCE: &'static str = "Shapiro et al. 2011, specifications 8 and 9";
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/clocks.toml",
+        "crdt/register-swarm.toml",
+        "crdt/first-writer-swarm.toml",
+        "museum/lww-skew.toml",
+        "museum/lww-tie.toml",
+    ];
+    const KIND: CrdtKind = CrdtKind::LastWriterWins;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
+    const MISTAKES: &'static [Mistake] = &[Mistake::WallClock, Mistake::NoTieBreak, Mistake::DeltaGap];
+    const OPTIONS: &'static [Field] = &[CLOCK_OPTION, WINS_OPTION];
+    const CHECKS: &'static [CheckInfo] = &[NO_LOST_UPDATE_CHECK];
+    const METRICS: &'static [MetricInfo] = metrics::FOR_LWW_REGISTERS;
+}
+
+impl CrdtDeclaration for MvRegisters {
+    const NAME: &'static str = "mv-register";
+    const SUMMARY: &'static str = "registers that keep concurrent writes as siblings until a client reads and overwrites them";
+    const SOURCE: &'static str = "DeCandia et al. 2007; Preguiça et al. 2010; Shapiro et al. 2011, specification 10";
+    const SCENARIOS: &'static [&'static str] = &["crdt/siblings-swarm.toml", "museum/vv-per-server.toml"];
+    const KIND: CrdtKind = CrdtKind::MultiValue;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Write];
+    const MISTAKES: &'static [Mistake] = &[Mistake::PerServerVersions, Mistake::ActorIdReuse];
+}
+
+impl CrdtDeclaration for GrowSet {
+    const NAME: &'static str = "g-set";
+    const SUMMARY: &'static str = "a grow-only set: elements cannot be removed";
+    const SOURCE: &'static str = "Shapiro et al. 2011, specification 11";
+    const SCENARIOS: &'static [&'static str] = &["crdt/merkle.toml", "crdt/grow-set-swarm.toml"];
+    const KIND: CrdtKind = CrdtKind::GrowSet;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
+}
+
+impl CrdtDeclaration for TwoPhaseSet {
+    const NAME: &'static str = "two-phase-set";
+    const SUMMARY: &'static str = "a set in which a removed element cannot be added again";
+    const SOURCE: &'static str = "Shapiro et al. 2011, specification 12";
+    const SCENARIOS: &'static [&'static str] = &["crdt/two-phase-swarm.toml"];
+    const KIND: CrdtKind = CrdtKind::TwoPhaseSet;
+}
+
+/// With `form = "tombstones"`, this protocol stores a [`CrdtKind::TombstoneSet`] instead of an `AddWinsSet`.
+impl CrdtDeclaration for AddWinsSet {
+    const NAME: &'static str = "or-set";
+    const SUMMARY: &'static str = "a set in which an addition wins over a concurrent removal, with or without tombstones";
+    const SOURCE: &'static str = "Shapiro et al. 2011, specification 15; Bieniusa et al. 2012";
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/alice-and-bob.toml",
+        "crdt/set-swarm.toml",
+        "crdt/set-healthy-swarm.toml",
+        "crdt/set-quiet-swarm.toml",
+        "crdt/anti-entropy-swarm.toml",
+        "crdt/delta-sizes.toml",
+        "crdt/million.toml",
+        "museum/actor-id-reuse.toml",
+        "museum/orset-no-tombstone.toml",
+        "museum/tombstone-doomstone.toml",
+    ];
+    const KIND: CrdtKind = CrdtKind::AddWinsSet;
+    const MISTAKES: &'static [Mistake] =
+        &[Mistake::MissingTombstone, Mistake::EarlyTombstoneRemoval, Mistake::DeltaGap, Mistake::ActorIdReuse];
+    const OPTIONS: &'static [Field] = &[FORM_OPTION];
+}
+
+impl CrdtDeclaration for RemoveWinsSet {
+    const NAME: &'static str = "remove-wins-set";
+    const SUMMARY: &'static str = "a set in which a removal wins over a concurrent addition";
+    const SOURCE: &'static str = "Bieniusa et al. 2012";
+    const SCENARIOS: &'static [&'static str] = &["crdt/removes-win-swarm.toml"];
+    const KIND: CrdtKind = CrdtKind::RemoveWinsSet;
+}
+
+impl CrdtDeclaration for CounterMap {
+    const NAME: &'static str = "or-map";
+    const SUMMARY: &'static str =
+        "a map of counters; removing an entry removes only the increments that the replica had observed";
+    const SOURCE: &'static str = "Almeida, Shoker and Baquero 2018, §7.4";
+    const SCENARIOS: &'static [&'static str] = &["crdt/map-swarm.toml"];
+    const KIND: CrdtKind = CrdtKind::Map;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, Clear];
+}
+
+impl CrdtDeclaration for Cart {
+    const NAME: &'static str = "shopping-cart";
+    const SUMMARY: &'static str = "a shopping cart with a counter per item";
+    const SCENARIOS: &'static [&'static str] = &["crdt/book-cart.toml", "crdt/cart-swarm.toml"];
+    const KIND: CrdtKind = CrdtKind::Cart;
+    const MISTAKES: &'static [Mistake] = &[Mistake::SharedReplicaId, Mistake::DropEarlyRemoval, Mistake::ClampNegative];
+}
+
+impl CrdtDeclaration for Text {
+    const NAME: &'static str = "text";
+    const SUMMARY: &'static str = "collaborative text editing with RGA or Fugue";
+    const SOURCE: &'static str = "Roh et al. 2011; Attiya et al. 2016; Weidner and Kleppmann 2023";
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/three-editors.toml",
+        "crdt/interleaving.toml",
+        "crdt/text-swarm.toml",
+        "crdt/text-trace.toml",
+        "museum/rga-no-skip.toml",
+        "museum/text-three-writers.toml",
+    ];
+    const KIND: CrdtKind = CrdtKind::Text;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Edit];
+    const MISTAKES: &'static [Mistake] = &[Mistake::IgnoreConcurrentInserts, Mistake::SortById, Mistake::ActorIdReuse];
+    const OPTIONS: &'static [Field] = &[ORDER_OPTION];
+    const METRICS: &'static [MetricInfo] = metrics::FOR_TEXT;
+}
+
+impl CrdtDeclaration for Tree {
+    const NAME: &'static str = "replicated-tree";
+    const SUMMARY: &'static str = "a tree whose nodes can be moved concurrently without creating cycles";
+    const SOURCE: &'static str = "Kleppmann, Mulligan, Gomes and Beresford 2022";
+    const SCENARIOS: &'static [&'static str] = &["crdt/tree.toml", "crdt/tree-swarm.toml", "museum/tree-move-cycle.toml"];
+    const KIND: CrdtKind = CrdtKind::Tree;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Move];
+    const MISTAKES: &'static [Mistake] = &[Mistake::UncheckedMove, Mistake::ActorIdReuse];
+}
+
+// The options that `CrdtConfig` declares. The indices follow the order of its fields.
+const CLOCK_OPTION: Field = CrdtConfig::FIELDS[0];
+const FLOOR_OPTION: Field = CrdtConfig::FIELDS[1];
+const WINS_OPTION: Field = CrdtConfig::FIELDS[2];
+const RIGHTS_OPTION: Field = CrdtConfig::FIELDS[3];
+const FORM_OPTION: Field = CrdtConfig::FIELDS[4];
+const ORDER_OPTION: Field = CrdtConfig::FIELDS[5];
+
+/// The replication options that all types share: the fields of [`Options`] that precede the fields of [`CrdtConfig`].
+const COMMON_OPTIONS: &[Field] = Options::FIELDS.split_at(Options::FIELDS.len() - CrdtConfig::FIELDS.len()).0;
+const COMMON_CHECKS: &[CheckInfo] = &[
+    CheckInfo::new(STRONGLY_CONVERGES, "at every step, replicas that have applied the same operations are in the same state"),
+    SPECIFICATION_CHECK,
+    DURABILITY_CHECK,
+];
+
+/// The protocol that replicates the data type `T`.
+pub(super) struct Replicated<T>(T);
+
+impl<T: CrdtDeclaration> Declaration for Replicated<T> {
+    type Actor = Replica;
+    type Object = Replicated<T>;
+
+    const NAME: &'static str = T::NAME;
+    const FAMILY: &'static str = "crdt";
+    const SUMMARY: &'static str = T::SUMMARY;
+    const SOURCE: &'static str = T::SOURCE;
+    const CONVERGES: bool = true;
+    const CHECKS: &'static [CheckInfo] =
+        concat_padded(COMMON_CHECKS, T::CHECKS).split_at(COMMON_CHECKS.len() + T::CHECKS.len()).0;
+    const METRICS: &'static [MetricInfo] =
+        concat_padded(metrics::COMMON, T::METRICS).split_at(metrics::COMMON.len() + T::METRICS.len()).0;
+    const SCENARIOS: &'static [&'static str] = T::SCENARIOS;
+    const OPTIONS: &'static [Field] =
+        concat_padded(COMMON_OPTIONS, T::OPTIONS).split_at(COMMON_OPTIONS.len() + T::OPTIONS.len()).0;
+    const VARIANTS: &'static [Variant] = variants_padded(T::MISTAKES).split_at(T::MISTAKES.len()).0;
+    const LAWS: Option<fn(&str) -> Laws> = Some(test_laws::<T>);
+
+    fn options(job: &Job<'_>) -> Result<Options, OptionError> {
+        Options::for_type(T::KIND, job)
+    }
+
+    fn report(run: &RunView<'_, Replica>, report: &mut Report) {
+        report::report(T::NAME, run, report);
+    }
+}
+
+/// The capacity of the lists that are built at compile time. A `const fn` cannot return a slice of computed length, so the
+/// functions below return a padded array, and their callers cut off the padding.
+const PADDED_LENGTH: usize = 16;
+
+const fn concat_padded<I: Copy>(common: &[I], specific: &[I]) -> [I; PADDED_LENGTH] {
+    let mut joined = [common[0]; PADDED_LENGTH];
+    let mut index = 0;
+    while index < common.len() + specific.len() {
+        joined[index] = if index < common.len() { common[index] } else { specific[index - common.len()] };
+        index += 1;
+    }
+    joined
+}
+
+const fn variants_padded(mistakes: &[Mistake]) -> [Variant; PADDED_LENGTH] {
+    let mut variants = [Mistake::VARIANTS[0]; PADDED_LENGTH];
+    let mut index = 0;
+    while index < mistakes.len() {
+        variants[index] = Mistake::VARIANTS[mistakes[index] as usize];
+        index += 1;
+    }
+    variants
+}
+
+/// Never inlined, like the other functions of a registry entry, so that only this crate compiles it.
+#[inline(never)]
+fn test_laws<T: CrdtDeclaration>(variant: &str) -> Laws {
+    law_tests::test_laws(T::KIND, T::LAW_TEST_REQUESTS, variant)
+}

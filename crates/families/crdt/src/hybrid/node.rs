@@ -1,0 +1,376 @@
+//! A replica of the hybrid counter. The replica adds increments to its own *tally* (running total), and periodically commits the
+//! tally through an embedded Raft server (the *slow path*). Raft stores one tally per *origin*: a node id and a generation number
+//! that changes when the node loses its disk.
+
+use super::log::SharedLog;
+use super::message::{Message, Proposal, Record, Request, Response, Timer};
+use super::monitor::{Fact, TallyMonitor};
+use super::options::{Mistake, Options, ReadMode};
+use super::tally::{Tallies, origin_from_register_key, register_key};
+use crate::types::dot::Origin;
+use quorate::journal::SyncQueue;
+use quorate::machine;
+use quorate_consensus::raft::server::Raft;
+use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) type Ctx<'a> = Context<'a, HybridReplica>;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct HybridReplica {
+    pub(super) origin: Origin,
+    /// The sum of the replica's own durable increments.
+    pub(super) tally: u64,
+    /// The ids of the client requests in the log, for deduplicating retries.
+    logged_request_ids: BTreeSet<OpId>,
+    /// `(request id, amount)` of the increments that are waiting for the log to be synced. The amount is `None` for a duplicate.
+    awaiting_sync: SyncQueue<(OpId, Option<u32>)>,
+    log: SharedLog,
+    raft: Raft,
+    /// The digest of Raft's state machine when this replica last read the tallies. A changed digest signals new commits.
+    raft_digest: u64,
+    /// The latest tallies that this replica knows Raft has committed. A copy is kept in the log.
+    pub(super) committed: Tallies,
+    /// The tally sent in the latest attempt of the in-flight proposal. `None` if no proposal is in flight.
+    proposed_tally: Option<u64>,
+    /// The counter from which the request ids of proposals are derived. It jumps ahead on a restart, so that no id is reused.
+    proposal_count: u32,
+    /// Linearizable reads in progress at this replica, by read number.
+    pending_reads: BTreeMap<u32, PendingRead>,
+    last_read_number: u32,
+    /// Linearizable reads, local or remote, that are waiting for this replica's tally to be committed.
+    waiting_readers: Vec<WaitingReader>,
+}
+
+/// A linearizable read, coordinated by `node`, that needs this replica's tally to be committed.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct WaitingReader {
+    node: NodeId,
+    /// The number that `node` assigned to the read.
+    read_number: u32,
+    /// This replica's tally when the read arrived. At least this much must be committed.
+    required_tally: u64,
+}
+
+/// A linearizable read that this replica coordinates.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct PendingRead {
+    operation: OpId,
+    /// The replicas that have reported their tally.
+    responders: BTreeSet<NodeId>,
+    /// The reported tallies. The result of the read must include all of them.
+    required_tallies: Tallies,
+}
+
+impl HybridReplica {
+    /// The value that a fast read returns: the committed tallies plus this replica's uncommitted increments.
+    pub fn fast_read_value(&self) -> u64 {
+        (self.committed.sum() - self.own_committed_tally()).saturating_add(self.tally)
+    }
+
+    fn own_committed_tally(&self) -> u64 {
+        self.committed.get_or_zero(self.origin)
+    }
+
+    /// Runs a handler of the embedded Raft server, and then picks up any tallies that Raft has newly committed.
+    fn run_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
+        let records_before = self.raft.records();
+        ctx.embed(|ctx| handler(&mut self.raft, ctx));
+        self.log.note_raft_appends(self.raft.records() - records_before);
+        let digest = self.raft.machine().digest();
+        if digest != self.raft_digest {
+            self.raft_digest = digest;
+            let mut committed = Tallies::default();
+            self.raft.machine().registers().for_each(|(key, tally)| committed.raise(origin_from_register_key(key), tally));
+            self.learn_committed(ctx, &committed);
+        }
+    }
+
+    /// Merges `committed` into the known tallies, and completes the proposal and the reads that were waiting for the new values.
+    /// Tallies only grow, so a stale message has no effect.
+    fn learn_committed(&mut self, ctx: &mut Ctx<'_>, committed: &Tallies) {
+        if !self.committed.merge(committed) {
+            return;
+        }
+        // No sync is needed: a replica that loses this record learns the tallies again.
+        self.log.append_counter_record(ctx, Record::Committed(self.committed.clone()));
+        ctx.fact(Fact::Learned(self.committed.clone()));
+        ctx.report_digest(self.committed.wire_digest());
+        let committed_tally = self.own_committed_tally();
+        if let Some(proposed) = self.proposed_tally.take_if(|proposed| *proposed <= committed_tally) {
+            if ctx.options().mistake == Some(Mistake::ResetLoses) {
+                self.tally = committed_tally;
+                self.log.append_counter_record(ctx, Record::Reset(self.tally));
+                self.log.counter_journal.sync_if_idle(ctx);
+            }
+            ctx.fact(Fact::ProposalCommitted { origin: self.origin, proposed, tally: self.tally });
+        }
+        self.notify_readers(ctx);
+        self.complete_reads(ctx);
+    }
+
+    /// Proposes the replica's tally if it has uncommitted increments and no proposal is in flight.
+    fn start_slow_path(&mut self, ctx: &mut Ctx<'_>) {
+        if self.proposed_tally.is_none() && self.tally > self.own_committed_tally() {
+            ctx.fact(Fact::Proposed(self.tally));
+            self.propose(ctx);
+            ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
+        }
+    }
+
+    /// Sends one attempt of a proposal, under a fresh request id. All attempts are compare-and-set commands that expect the same
+    /// committed tally, so at most one of them takes effect.
+    fn propose(&mut self, ctx: &mut Ctx<'_>) {
+        self.proposed_tally = Some(self.tally);
+        self.proposal_count = self.proposal_count.wrapping_add(1);
+        // Nodes use disjoint request ids: each is the node's id plus a multiple of the cluster size, truncated to 31 bits.
+        let request_id = self.proposal_count.wrapping_mul(ctx.nodes()).wrapping_add(ctx.node().0) & (u32::MAX >> 1);
+        let expected_tally = self.committed.get(self.origin);
+        let proposal = Proposal { request_id: OpId(request_id), origin: self.origin, expected_tally, new_tally: self.tally };
+        match self.raft.leader() {
+            Some(leader) if leader == ctx.node() => self.submit_proposal(ctx, proposal),
+            Some(leader) => ctx.send(leader, Message::Propose(proposal)),
+            None => ctx.broadcast(Message::Propose(proposal)),
+        }
+    }
+
+    /// As the leader, submits a proposal to Raft.
+    fn submit_proposal(&mut self, ctx: &mut Ctx<'_>, Proposal { request_id, origin, expected_tally, new_tally }: Proposal) {
+        let command = machine::Request::Cas { key: register_key(origin), expected: expected_tally, value: new_tally };
+        self.run_raft(ctx, |raft, ctx| raft.request(ctx, request_id, command));
+    }
+
+    /// Answers an out-of-date proposal with the committed tallies. Otherwise submits the proposal if this replica is the leader.
+    fn handle_propose(&mut self, ctx: &mut Ctx<'_>, from: NodeId, proposal: Proposal) {
+        if self.committed.get(proposal.origin) > proposal.expected_tally {
+            ctx.send(from, Message::Committed(self.committed.clone()));
+        } else if self.raft.leading_term().is_some() {
+            self.submit_proposal(ctx, proposal);
+        }
+    }
+
+    /// Answers each waiting reader whose required tally is committed. If any reader is left waiting, proposes the current tally.
+    fn notify_readers(&mut self, ctx: &mut Ctx<'_>) {
+        let committed_tally = self.own_committed_tally();
+        let ready: Vec<_> = self.waiting_readers.extract_if(.., |reader| reader.required_tally <= committed_tally).collect();
+        for WaitingReader { node, read_number, required_tally: tally } in ready {
+            if node == ctx.node() {
+                self.handle_tally_response(node, read_number, self.origin, tally);
+            } else {
+                ctx.send(node, Message::TallyResponse { read_number, origin: self.origin, tally });
+            }
+        }
+        if !self.waiting_readers.is_empty() {
+            self.start_slow_path(ctx);
+        }
+    }
+
+    /// Handles a request from the coordinator of a linearizable read: commit the current tally, then report it to `reader`.
+    fn handle_tally_request(&mut self, ctx: &mut Ctx<'_>, reader: NodeId, read_number: u32) {
+        if !self.waiting_readers.iter().any(|waiting| (waiting.node, waiting.read_number) == (reader, read_number)) {
+            self.waiting_readers.push(WaitingReader { node: reader, read_number, required_tally: self.tally });
+        }
+        self.notify_readers(ctx);
+    }
+
+    /// Records a replica's committed tally, which includes every increment that the replica had acknowledged when the read began.
+    fn handle_tally_response(&mut self, from: NodeId, read_number: u32, origin: Origin, tally: u64) {
+        if let Some(read) = self.pending_reads.get_mut(&read_number) {
+            read.responders.insert(from);
+            read.required_tallies.raise(origin, tally);
+        }
+    }
+
+    /// Completes each read for which all replicas have reported a tally and all reported tallies are known to be committed. The
+    /// committed tallies reflect a prefix of Raft's log, so the results of all reads are totally ordered.
+    fn complete_reads(&mut self, ctx: &mut Ctx<'_>) {
+        let (committed, node_count) = (&self.committed, ctx.nodes() as usize);
+        self.pending_reads.retain(|_, read| {
+            let is_done = read.responders.len() == node_count && read.required_tallies.first_exceeding(committed).is_none();
+            if is_done {
+                ctx.reply(read.operation, Response::Value(committed.sum()));
+            }
+            !is_done
+        });
+    }
+
+    /// Starts a linearizable read by asking every replica to commit its tally. Ignores a retry of a read that is in progress.
+    fn start_linearizable_read(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
+        if self.pending_reads.values().any(|read| read.operation == operation) {
+            return;
+        }
+        self.last_read_number = self.last_read_number.wrapping_add(1);
+        let read = PendingRead { operation, responders: BTreeSet::new(), required_tallies: Tallies::default() };
+        self.pending_reads.insert(self.last_read_number, read);
+        ctx.broadcast(Message::TallyRequest(self.last_read_number));
+        ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
+        self.handle_tally_request(ctx, ctx.node(), self.last_read_number);
+        self.complete_reads(ctx);
+    }
+
+    fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
+        for (read_number, read) in &self.pending_reads {
+            let unresponsive = ctx.others().iter().filter(|node| !read.responders.contains(node));
+            ctx.multicast(unresponsive, Message::TallyRequest(*read_number));
+        }
+        if self.proposed_tally.is_some() {
+            self.propose(ctx);
+        }
+        if self.proposed_tally.is_some() || !self.pending_reads.is_empty() {
+            ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
+        }
+    }
+
+    /// Logs a client's increment unless it is a duplicate. The client gets its response once the record is durable.
+    fn log_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, amount: u32) {
+        let is_new = self.logged_request_ids.insert(operation);
+        if is_new {
+            self.log.append_counter_record(ctx, Record::Increment(operation, amount));
+        }
+        self.awaiting_sync.push(&self.log.counter_journal, (operation, is_new.then_some(amount)));
+        self.log.counter_journal.sync_if_idle(ctx);
+        self.apply_durable_increments(ctx);
+    }
+
+    /// Adds the increments that have become durable to the tally, and responds to their clients.
+    fn apply_durable_increments(&mut self, ctx: &mut Ctx<'_>) {
+        while let Some((operation, new_amount)) = self.awaiting_sync.pop_durable(&self.log.counter_journal) {
+            if let Some(amount) = new_amount {
+                self.tally = self.tally.saturating_add(u64::from(amount));
+                ctx.fact(Fact::Incremented(self.origin, amount));
+            }
+            ctx.reply(operation, Response::Done);
+        }
+    }
+
+    /// Switches to a new origin, with a tally of 0, after a disk loss.
+    fn start_generation(&mut self, generation: u8) {
+        self.origin.generation = generation;
+        self.tally = 0;
+        self.logged_request_ids.clear();
+    }
+}
+
+impl Actor for HybridReplica {
+    type Options = Options;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+    type Fact = Fact;
+    type Request = Request;
+    type Response = Response;
+    type Monitor = TallyMonitor;
+
+    fn summary(&self) -> StateSummary {
+        let raft = self.raft.summary();
+        StateSummary { values: [raft.values[0], ("counted", self.tally), ("agreed", self.committed.sum())], ..raft }
+    }
+
+    fn new(node: NodeId, nodes: u32, options: &Options) -> HybridReplica {
+        let raft = Raft::new(node, nodes, &options.raft.0);
+        HybridReplica {
+            origin: Origin::initial(node),
+            tally: 0,
+            logged_request_ids: BTreeSet::new(),
+            awaiting_sync: SyncQueue::default(),
+            log: SharedLog::recovered(0, 0),
+            raft_digest: raft.machine().digest(),
+            raft,
+            committed: Tallies::default(),
+            proposed_tally: None,
+            proposal_count: 0,
+            pending_reads: BTreeMap::new(),
+            last_read_number: 0,
+            waiting_readers: Vec::new(),
+        }
+    }
+
+    fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
+        let mut raft_records = Vec::new();
+        for record in records {
+            match record {
+                Record::Raft(inner) => raft_records.push(inner.clone()),
+                Record::Increment(operation, amount) => {
+                    self.logged_request_ids.insert(*operation);
+                    self.tally = self.tally.saturating_add(u64::from(*amount));
+                }
+                Record::Committed(committed) => _ = self.committed.merge(committed),
+                Record::Generation(generation) => self.start_generation(*generation),
+                Record::Reset(tally) => self.tally = *tally,
+            }
+        }
+        self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
+        // Give each restart its own range of request ids and read numbers, so that a late response cannot match a new request.
+        (self.proposal_count, self.last_read_number) = (ctx.restarts() << 16, ctx.restarts() << 16);
+        if ctx.disk_is_new() {
+            let generation = ctx.restarts() as u8;
+            self.start_generation(generation);
+            self.log.append_counter_record(ctx, Record::Generation(generation));
+        }
+        if ctx.restarts() > 0 {
+            ctx.fact(Fact::Restarted(self.origin, self.tally));
+        }
+        let replayed_count = raft_records.len() as u64;
+        // Raft may append records during its recovery.
+        ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
+        self.log.note_raft_appends(self.raft.records() - replayed_count);
+        // The empty handler makes `run_raft` read the tallies from Raft's recovered state machine.
+        self.run_raft(ctx, |_, _| {});
+        ctx.report_digest(self.committed.wire_digest());
+        ctx.set_timer(Timer::Sync, ctx.options().sync_interval);
+    }
+
+    fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
+        match message {
+            Message::Raft(inner) => self.run_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
+            Message::Propose(proposal) => self.handle_propose(ctx, from, proposal),
+            Message::Committed(committed) => self.learn_committed(ctx, &committed),
+            Message::TallyRequest(read_number) => self.handle_tally_request(ctx, from, read_number),
+            Message::TallyResponse { read_number, origin, tally } => {
+                self.handle_tally_response(from, read_number, origin, tally);
+                self.complete_reads(ctx);
+            }
+        }
+    }
+
+    fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
+        match timer {
+            Timer::Raft(inner) => self.run_raft(ctx, |raft, ctx| raft.timer(ctx, inner)),
+            Timer::Sync => {
+                self.start_slow_path(ctx);
+                ctx.set_timer(Timer::Sync, ctx.options().sync_interval);
+            }
+            Timer::Retry => self.retransmit(ctx),
+        }
+    }
+
+    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
+        match request {
+            Request::Increment(amount) => self.log_increment(ctx, operation, amount),
+            Request::Read if ctx.options().read_mode == ReadMode::Linearizable => self.start_linearizable_read(ctx, operation),
+            Request::Read => ctx.reply(operation, Response::Value(self.fast_read_value())),
+        }
+    }
+
+    fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
+        self.log.handle_synced(durable_count);
+        self.apply_durable_increments(ctx);
+        let durable_raft_count = self.log.durable_raft_count;
+        self.run_raft(ctx, |raft, ctx| raft.synced(ctx, durable_raft_count));
+        self.log.counter_journal.sync_if_idle(ctx);
+    }
+
+    /// The fast path replies before other replicas have the increment, so the increment is lost if the replica's disk is lost.
+    fn update_guarantee(_: &Options) -> UpdateGuarantee {
+        UpdateGuarantee::IfAnyCopySurvives
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        Some(format!("agreed total {}", self.committed.sum()))
+    }
+
+    fn replica_digest(&self) -> Option<u64> {
+        Some(self.committed.wire_digest())
+    }
+}

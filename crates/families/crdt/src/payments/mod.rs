@@ -1,0 +1,73 @@
+//! Idempotent payments. Node 0 keeps the ledger, and clients may contact any node. Every other node is a gateway, which forwards
+//! payments to the ledger and retries after a timeout, so delivery is at-least-once. To charge each payment exactly once,
+//! the ledger stores the payment's id with its charge, and acknowledges a known id without charging again (the "call identifier"
+//! of Birrell and Nelson, "Implementing remote procedure calls", 1984; Helland, "Idempotence is not a medical condition", 2012).
+//!
+//! The ledger cannot keep payment ids forever. Their lifetime, set by the option `remember`, must exceed the whole retry period.
+//!
+//! For a ledger that survives the loss of a disk, see `primary-backup`. For accounts that must not be overdrawn, see
+//! `two-phase-commit` with `object = "bank"`.
+
+pub mod message;
+pub mod monitor;
+pub mod node;
+pub mod options;
+mod report;
+
+use monitor::CHARGED_ONCE;
+use node::PaymentNode;
+use options::Options;
+use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
+use quorate::run::RunView;
+use quorate_harness::declaration::Declaration;
+use quorate_harness::objects::Object;
+use quorate_patterns::sums::{Request, Sums};
+
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Payments>();
+
+const LEDGER_MATCHES_PAYMENTS_CHECK: &str = "paid-is-charged";
+const DOUBLE_CHARGED_METRIC: &str = "payments.double_charged";
+const OVERCHARGED_METRIC: &str = "payments.overcharged";
+const DUPLICATES_IGNORED_METRIC: &str = "payments.turned_away";
+
+struct Payments;
+
+impl Declaration for Payments {
+    type Actor = PaymentNode;
+    /// The client interface: each key is an account, whose value is the sum of its charges.
+    type Object = Sums<()>;
+
+    const NAME: &'static str = "payments";
+    const FAMILY: &'static str = "crdt";
+    const SUMMARY: &'static str =
+        "idempotent payments: delivered at least once, but charged only once thanks to deduplication by id";
+    const SOURCE: &'static str = "Helland 2012";
+    const CONVERGES: bool = true;
+    const CHECKS: &'static [CheckInfo] = &[
+        CheckInfo::new(CHARGED_ONCE, "no payment is charged more than once, however often it is delivered"),
+        CheckInfo::new(
+            LEDGER_MATCHES_PAYMENTS_CHECK,
+            "at the end every acknowledged payment is in the ledger, and every charge belongs to a requested payment",
+        ),
+    ];
+    const METRICS: &'static [MetricInfo] = &[
+        MetricInfo::count(DOUBLE_CHARGED_METRIC, "duplicate charges"),
+        MetricInfo::count(OVERCHARGED_METRIC, "total amount of the duplicate charges"),
+        MetricInfo::count(DUPLICATES_IGNORED_METRIC, "duplicate deliveries that the ledger recognised by id and did not charge"),
+    ];
+    const SCENARIOS: &'static [&'static str] =
+        &["crdt/payments.toml", "crdt/payments-swarm.toml", "museum/idempotency-expiry.toml"];
+
+    fn request(_: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
+        match operation {
+            ClientOperation::Update { amount, .. } if !(1..=i64::from(u32::MAX)).contains(amount) => {
+                Err(format!("the payment amount {amount} is out of range; use 1 to {}", u32::MAX))
+            }
+            _ => Self::Object::request(operation_number, operation),
+        }
+    }
+
+    fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
+        report::report(run, report);
+    }
+}

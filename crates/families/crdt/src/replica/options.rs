@@ -1,0 +1,112 @@
+//! The options that select what CRDT replicas send each other, when, and to whom. A *round* is one firing of the gossip timer.
+
+use super::super::data::CrdtKind;
+use super::super::types::CrdtConfig;
+use super::recording::Recording;
+use quorate::options::{OptionError, Options as _, Values};
+use quorate::registry::Job;
+use quorate_derive::{Choice, Options};
+use quorate_epidemic::gossip::options::{Mode, Rounds};
+use std::rc::Rc;
+
+#[derive(Clone, Debug, Options)]
+#[options(finalize = Options::check_combination)]
+pub struct Options {
+    /// What replicas send each other: states, deltas or operations.
+    #[option(default = Replication::State)]
+    pub replication: Replication,
+    /// How updates are disseminated to other replicas.
+    #[option(name = "spread", default = Dissemination::Gossip)]
+    pub dissemination: Dissemination,
+    /// How two replicas find their differences during anti-entropy.
+    #[option(name = "summary", default = Comparison::Digest)]
+    pub comparison: Comparison,
+    #[option(group)]
+    pub rounds: Rounds,
+    /// Depth of the Merkle tree, not counting the root. Each tree node has 16 children.
+    #[option(default = 2, range = 1..=4)]
+    pub merkle_depth: u32,
+    /// Number of deltas that a replica buffers for its peers. A peer that is further behind receives the whole state.
+    #[option(name = "delta-buffer", default = 1_000, range = 1..=1_000_000)]
+    pub delta_buffer_capacity: usize,
+    #[option(group)]
+    pub config: CrdtConfig,
+    /// The data type. Set by [`Options::for_type`], not by the scenario.
+    #[option(computed, default = CrdtKind::Counter)]
+    pub kind: CrdtKind,
+    /// Text CRDT only: the recorded editing session that the clients replay.
+    #[option(computed)]
+    pub recording: Option<Rc<Recording>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
+pub enum Replication {
+    /// State-based: replicas send and merge whole states.
+    State,
+    /// Delta-based: replicas send and merge the changes since the peer's last acknowledgement.
+    Delta,
+    /// Operation-based: each operation is delivered exactly once, in causal order.
+    Operation,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
+pub enum Dissemination {
+    /// Send each update to all neighbours immediately, and repair losses in every round.
+    Direct,
+    /// In every round, exchange updates with `fanout` random peers.
+    Gossip,
+    /// In every round, compare states with `fanout` random peers, using the method that `summary` selects.
+    AntiEntropy,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
+pub enum Comparison {
+    /// Always exchange whole states, without comparing them first.
+    Full,
+    /// Compare digests of the whole state, and exchange states only if the digests differ.
+    Digest,
+    /// Compare Merkle trees, and exchange only the parts of the state that differ.
+    Merkle,
+}
+
+impl Options {
+    /// Parses the options of the protocol that replicates the data type `kind`.
+    pub(crate) fn for_type(kind: CrdtKind, job: &Job<'_>) -> Result<Options, OptionError> {
+        // Each protocol exposes only some of the options. The rest keep their defaults.
+        let mut values = Values::defaults(Options::FIELDS);
+        job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
+        let mut options = Options::from_job(&Job { options: &values, ..job.clone() })?;
+        options.config.replica_count = job.setup.nodes;
+        options.config.apply_clock_mistake();
+        options.kind = options.config.select_representation(kind);
+        if kind == CrdtKind::Text {
+            options.recording = Recording::from_workload(job.workload, &options);
+        }
+        Ok(options)
+    }
+
+    /// The initial value of a counter. Only a bounded counter may start above 0.
+    pub(crate) fn initial_sum(&self) -> i128 {
+        if self.kind == CrdtKind::Bounded { self.config.initial_sum() } else { 0 }
+    }
+
+    /// Rejects combinations of `replication`, `spread`, `summary` and `mode` that do not work together.
+    fn check_combination(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
+        let (field, message) = match (self.replication, self.dissemination) {
+            (Replication::Delta, Dissemination::AntiEntropy) => (
+                "spread",
+                "deltas are acknowledged, so they need no anti-entropy; use \"direct\" or \"gossip\", or replication = \"state\"",
+            ),
+            (Replication::Operation, Dissemination::AntiEntropy) if self.comparison == Comparison::Merkle => {
+                ("summary", "operation-based replication compares version vectors, not Merkle trees; use \"digest\"")
+            }
+            (Replication::State, Dissemination::Gossip) => return Ok(()),
+            _ if self.rounds.mode == Mode::PushPull => return Ok(()),
+            _ => (
+                "mode",
+                "push and pull apply only to state-based gossip; use \"push-pull\", or spread = \"gossip\" with replication = \"state\"",
+            ),
+        };
+        Err(OptionError { field, message: message.to_string() })
+    }
+}

@@ -1,0 +1,126 @@
+//! PN-Counters replicated as in Riak (Basho's riak_core and riak_kv). Keys are hashed onto a ring of partitions, each served by a
+//! virtual node (*vnode*). A key's counter is stored by the `n-val` vnodes that follow the key's position on the ring. These
+//! vnodes form the key's *preference list* (Karger et al., "Consistent hashing and random trees", 1997; DeCandia et al.,
+//! "Dynamo", 2007, §4.2 and §4.3). The options `w` and `r` are the write quorum and the read quorum.
+//!
+//! **Increments.** If the contacted node is in the key's preference list, it handles the increment itself; otherwise it forwards
+//! the increment to a node in the list. That vnode durably updates its own entry of the counter, sends the counter to the other
+//! vnodes, and responds once `w` vnodes have stored the counter.
+//!
+//! **Reads** query the whole preference list and return the join of the first `r` states. Read repair then updates stale vnodes.
+//!
+//! **Anti-entropy.** Every `interval`, a node compares digests with a random peer, and the two exchange the counters that differ.
+//!
+//! **Actor ids.** A counter has one entry per writer (*actor*), and a merge takes the maximum of each entry. A vnode that lost
+//! its disk therefore needs a new actor id. If the vnode counted from zero under its old id, merges would discard its new
+//! increments. Riak had this bug (riak_kv issue 679, pull requests 1094 and 1643), which the variant `actor-id-reuse` reproduces.
+//!
+//! **Lost increments.** With `w = 1`, an acknowledged increment may exist on only one disk, and is lost if that disk fails before
+//! the increment is replicated. This is not a violation; the metric `riak.lost_with_disks` sums such increments.
+//!
+//! | Riak | here |
+//! |---|---|
+//! | `riak_kv:update_counter` | `start_put` of [`node::RiakNode`] |
+//! | `riak_kv:read_counter` | `start_get` of [`node::RiakNode`] |
+//! | preference list (`riak_core_apl`) | [`options::Options::preference_list`] |
+//! | read repair, active anti-entropy | `try_complete_get`, `timer` of [`node::RiakNode`] |
+//! | vnode id and epoch | [`crate::types::dot::Origin`] |
+//!
+//! Not implemented: sloppy quorums and hinted handoff, nodes that join and leave the ring, and deletion.
+
+pub mod message;
+pub mod monitor;
+pub mod node;
+pub mod options;
+mod report;
+
+use message::{Request, Response};
+use monitor::UNIQUE_ACTORS;
+use node::RiakNode;
+use quorate::history;
+use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
+use quorate::run::{RunView, unsupported_message};
+use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
+use quorate_harness::declaration::Declaration;
+use quorate_harness::objects::Object;
+
+pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<RiakCounters>();
+
+const FINAL_VALUE_CHECK: &str = "bucket-value";
+const DURABILITY_CHECK: &str = "survivors-kept";
+const LOST_WITH_DISKS_METRIC: &str = "riak.lost_with_disks";
+const READ_REPAIRS_METRIC: &str = "riak.read_repairs";
+const STALE_READS_METRIC: &str = "riak.stale_reads";
+const REPLICATION_DELAY_METRIC: &str = "riak.remote_delay";
+
+struct RiakCounters;
+
+impl Declaration for RiakCounters {
+    type Actor = RiakNode;
+    type Object = RiakCounters;
+
+    const NAME: &'static str = "riak-counter";
+    const FAMILY: &'static str = "crdt";
+    const SUMMARY: &'static str = "Riak-style counters on a consistent-hashing ring, with read repair and anti-entropy";
+    const SOURCE: &'static str = "Basho riak_kv";
+    const CHECKS: &'static [CheckInfo] = &[
+        CheckInfo::new(UNIQUE_ACTORS, "a vnode never reuses an actor id with a lower count than that id had reached"),
+        CheckInfo::new(
+            FINAL_VALUE_CHECK,
+            "at the end each vnode of a key has the sum of all acknowledged increments, except those lost with disks",
+        ),
+        CheckInfo::new(DURABILITY_CHECK, "at the end each vnode of a key has every increment that survived on any disk"),
+    ];
+    const METRICS: &'static [MetricInfo] = &[
+        MetricInfo::count(
+            LOST_WITH_DISKS_METRIC,
+            "sum of the acknowledged increments that were lost with all disks that held them",
+        ),
+        MetricInfo::count(READ_REPAIRS_METRIC, "read repairs: stale vnodes that a read detected and updated"),
+        MetricInfo::ratio(
+            STALE_READS_METRIC,
+            "fraction of reads that returned less than the total acknowledged before they began; only for counters that never decrease",
+        ),
+        MetricInfo::seconds(
+            REPLICATION_DELAY_METRIC,
+            "mean time from an increment at one vnode until another vnode has merged it",
+        ),
+    ];
+    const SCENARIOS: &'static [&'static str] = &["crdt/riak.toml", "crdt/riak-swarm.toml"];
+
+    fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
+        report::report(run, report);
+    }
+}
+
+/// One counter per key.
+impl Object for RiakCounters {
+    type Request = Request;
+    type Response = Response;
+
+    const MODEL: Model = Model::Counter;
+    const GUARANTEES: &'static [&'static str] = &[];
+
+    fn request(_: u64, operation: &ClientOperation) -> Result<Request, String> {
+        match *operation {
+            ClientOperation::Update { key, amount } => Ok(Request::Add { key, amount }),
+            ClientOperation::Remove { key, amount } => Ok(Request::Add { key, amount: -amount }),
+            ClientOperation::Read { key } => Ok(Request::Read(key)),
+            _ => Err(unsupported_message(operation)),
+        }
+    }
+
+    fn to_history_call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
+        match *request {
+            Request::Add { key, amount } => (history::intern_key(key, value_table), Call::Increment(amount)),
+            Request::Read(key) => (history::intern_key(key, value_table), Call::Read),
+        }
+    }
+
+    fn to_history_answer(response: &Response, _: &mut ValueTable) -> Option<Answer> {
+        Some(match *response {
+            Response::Done => Answer::Done,
+            Response::Value(value) => Answer::Number(value),
+        })
+    }
+}

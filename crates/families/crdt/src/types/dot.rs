@@ -1,0 +1,266 @@
+//! Operation ids (*dots*) and sets of dots (version vectors and causal contexts), as in Almeida, Shoker and Baquero 2018, §7.1.
+
+use quorate::sorted_map::SortedMap;
+use quorate_derive::Wire;
+use quorate_engine::{NodeId, Sink, UpdateId, Wire};
+use std::collections::BTreeSet;
+use std::fmt;
+
+/// The actor id under which a replica numbers its operations: a node id and a generation. A node that loses its disk starts a new
+/// generation, because the node no longer knows which sequence numbers it has used.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Origin {
+    pub node: NodeId,
+    /// The node's restart count when the generation began. The simulator preserves this count even if the disk is lost.
+    pub generation: u8,
+}
+
+/// The unique id of an operation: its origin and a sequence number.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Dot {
+    pub origin: Origin,
+    /// The sequence number. Starts at 1 for each origin, and is at most [`SEQUENCE_NUMBER_MAX`].
+    pub number: u32,
+}
+
+/// The highest sequence number in one generation. The wire format packs the generation and the sequence number into four bytes.
+pub const SEQUENCE_NUMBER_MAX: u32 = (1 << 24) - 1;
+
+impl Origin {
+    /// The origin of a node that has never lost its disk.
+    pub const fn initial(node: NodeId) -> Origin {
+        Origin { node, generation: 0 }
+    }
+
+    pub fn dot(self, number: u32) -> Dot {
+        Dot { origin: self, number }
+    }
+}
+
+impl Dot {
+    // The lowest and the highest possible dot, for range queries.
+    pub const MIN: Dot = Dot { origin: Origin::initial(NodeId(0)), number: 0 };
+    pub const MAX: Dot = Dot { origin: Origin { node: NodeId(u32::MAX), generation: u8::MAX }, number: u32::MAX };
+
+    /// Converts the dot to the id under which the simulator tracks which replicas have received an update.
+    pub fn to_update_id(self) -> UpdateId {
+        UpdateId { origin: self.origin.node, number: (u32::from(self.origin.generation) << 24) | self.number }
+    }
+
+    /// Packs the dot into a unique integer: the node in the upper half, generation and sequence number in the lower half.
+    pub fn to_u64(self) -> u64 {
+        let UpdateId { origin, number } = self.to_update_id();
+        u64::from(origin.0) << 32 | u64::from(number)
+    }
+}
+
+/// A gap-free set of operations: for each origin, the set contains the sequence numbers from 1 up to that origin's count.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub struct VersionVector {
+    /// The number of operations of each origin in the set. Invariant: no count is 0.
+    counts: SortedMap<Origin, u32>,
+}
+
+impl VersionVector {
+    /// The number of operations of `origin` in the set.
+    pub fn count(&self, origin: Origin) -> u32 {
+        self.counts.get_or_default(origin)
+    }
+
+    pub fn contains(&self, dot: Dot) -> bool {
+        dot.number <= self.count(dot.origin)
+    }
+
+    /// Adds `dot` and all earlier operations of the same origin.
+    pub fn extend_to(&mut self, dot: Dot) {
+        if !self.contains(dot) {
+            self.counts.insert(dot.origin, dot.number);
+        }
+    }
+
+    /// Set union: takes the maximum of each origin's count.
+    pub fn merge(&mut self, other: &VersionVector) {
+        other.iter().for_each(|(origin, count)| self.extend_to(origin.dot(count)));
+    }
+
+    /// Whether this set is a superset of `other`.
+    pub fn covers(&self, other: &VersionVector) -> bool {
+        other.counts.iter().all(|(origin, count)| self.count(origin) >= *count)
+    }
+
+    /// Each origin with its count, in ascending order.
+    pub fn iter(&self) -> impl Iterator<Item = (Origin, u32)> {
+        self.counts.iter().map(|(origin, count)| (origin, *count))
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.counts.is_empty()
+    }
+
+    pub fn operation_count(&self) -> u64 {
+        self.counts.iter().map(|(_, count)| u64::from(*count)).sum()
+    }
+}
+
+/// An arbitrary set of dots, stored as a version vector plus a "dot cloud" for the dots that follow a gap. The cloud stays small
+/// if the set has few gaps. The representation is canonical, so `==` compares the sets.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Wire)]
+pub struct CausalContext {
+    /// The contiguous part: for each origin, the operations up to its first gap.
+    pub(super) vector: VersionVector,
+    /// The dots that follow a gap. Invariant: no dot in the cloud directly follows its origin's count in `vector`.
+    pub(super) cloud: BTreeSet<Dot>,
+}
+
+impl CausalContext {
+    pub fn contains(&self, dot: Dot) -> bool {
+        self.vector.contains(dot) || self.cloud.contains(&dot)
+    }
+
+    pub fn insert(&mut self, dot: Dot) {
+        if !self.vector.contains(dot) {
+            self.cloud.insert(dot);
+            self.compact(dot.origin);
+        }
+    }
+
+    pub fn merge(&mut self, other: &CausalContext) {
+        for (origin, count) in other.vector.iter() {
+            if count > self.vector.count(origin) {
+                self.vector.extend_to(origin.dot(count));
+                self.compact(origin);
+            }
+        }
+        other.cloud.iter().for_each(|dot| self.insert(*dot));
+    }
+
+    /// Whether this set is a superset of `other`.
+    pub fn covers(&self, other: &CausalContext) -> bool {
+        // Our cloud never holds the dot right after our count, so a lower count always means that a dot is missing.
+        self.vector.covers(&other.vector) && other.cloud.iter().all(|dot| self.contains(*dot))
+    }
+
+    /// The set difference `self - other`. Dots that both version vectors contain are skipped without being enumerated.
+    pub fn difference(&self, other: &CausalContext) -> impl Iterator<Item = Dot> {
+        let after_prefix = |(origin, count)| (other.vector.count(origin) + 1..=count).map(move |number| Dot { origin, number });
+        let from_vector = self.vector.iter().flat_map(after_prefix).filter(|dot| !other.cloud.contains(dot));
+        from_vector.chain(self.cloud.iter().copied().filter(|dot| !other.contains(*dot)))
+    }
+
+    /// Restores the canonical form: moves the origin's dots that have become contiguous from the cloud into the vector.
+    fn compact(&mut self, origin: Origin) {
+        let mut next = origin.dot(self.vector.count(origin) + 1);
+        while self.cloud.remove(&next) {
+            next.number += 1;
+        }
+        self.vector.extend_to(origin.dot(next.number - 1));
+        // Drop the cloud dots that the vector now covers.
+        while let Some(stale) = self.cloud.range(origin.dot(0)..=origin.dot(self.vector.count(origin))).next().copied() {
+            self.cloud.remove(&stale);
+        }
+    }
+}
+
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.generation {
+            0 => self.node.fmt(f),
+            generation => write!(f, "{}'{generation}", self.node),
+        }
+    }
+}
+
+impl fmt::Display for Dot {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}#{}", self.origin, self.number)
+    }
+}
+
+impl fmt::Debug for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+impl fmt::Debug for Dot {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+impl fmt::Debug for CausalContext {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let vector = self.vector.iter().map(|(origin, count)| format!("{origin}#1..={count}"));
+        let parts: Vec<String> = vector.chain(self.cloud.iter().map(Dot::to_string)).collect();
+        write!(f, "{{{}}}", parts.join(", "))
+    }
+}
+
+/// An origin is encoded like a dot with the sequence number 0, in eight bytes.
+impl Wire for Origin {
+    fn encode(&self, sink: &mut impl Sink) {
+        self.dot(0).encode(sink);
+    }
+}
+
+impl Wire for Dot {
+    fn encode(&self, sink: &mut impl Sink) {
+        self.to_update_id().encode(sink);
+    }
+}
+
+impl Wire for VersionVector {
+    fn encode(&self, sink: &mut impl Sink) {
+        sink.u32(self.counts.len() as u32);
+        self.iter().for_each(|(origin, count)| origin.dot(count).encode(sink));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Three operations of each of two origins.
+    fn sample_dots() -> Vec<Dot> {
+        (0..2).flat_map(|node| (1..=3).map(move |number| Origin::initial(NodeId(node)).dot(number))).collect()
+    }
+
+    /// Builds the subset of `sample_dots()` that the bitmask selects.
+    fn context_from_mask(mask: u32) -> CausalContext {
+        let mut context = CausalContext::default();
+        sample_dots().into_iter().enumerate().filter(|(bit, _)| mask >> bit & 1 == 1).for_each(|(_, dot)| context.insert(dot));
+        context
+    }
+
+    #[test]
+    fn contexts_behave_like_sets() {
+        for our_mask in 0..64 {
+            for their_mask in 0..64 {
+                let (ours, theirs) = (context_from_mask(our_mask), context_from_mask(their_mask));
+                let mut union = ours.clone();
+                union.merge(&theirs);
+                assert_eq!(union, context_from_mask(our_mask | their_mask), "{our_mask:b} {their_mask:b}");
+                assert_eq!(ours.covers(&theirs), our_mask & their_mask == their_mask, "{our_mask:b} {their_mask:b}");
+                let mut difference = CausalContext::default();
+                ours.difference(&theirs).for_each(|dot| difference.insert(dot));
+                assert_eq!(difference, context_from_mask(our_mask & !their_mask), "{our_mask:b} {their_mask:b}");
+            }
+            for (bit, dot) in sample_dots().into_iter().enumerate() {
+                assert_eq!(context_from_mask(our_mask).contains(dot), our_mask >> bit & 1 == 1);
+            }
+        }
+    }
+
+    #[test]
+    fn a_version_vector_contains_all_operations_up_to_its_counts() {
+        let dots = sample_dots();
+        let mut vector = VersionVector::default();
+        vector.extend_to(dots[1]);
+        assert!(vector.contains(dots[0]) && !vector.contains(dots[2]) && !vector.contains(dots[3]));
+        let mut other = VersionVector::default();
+        other.extend_to(dots[3]);
+        assert!(!vector.covers(&other));
+        vector.merge(&other);
+        assert!(vector.covers(&other) && vector.operation_count() == 3);
+    }
+}

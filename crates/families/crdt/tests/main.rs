@@ -1,0 +1,17 @@
+//! Tests the family's protocols through the registry, as users run them.
+
+mod reports;
+
+use quorate_engine::time::MILLISECOND;
+use quorate_harness::options::Value;
+use quorate_testkit::{Suite, family_tests};
+
+const SUITE: Suite = Suite {
+    options: &[("sync-interval", Value::Duration(1_000 * MILLISECOND))],
+    // The hybrid counter is linearizable only with linearizable reads.
+    conditional_checks: &["linearizable"],
+    slow_scenarios: &["crdt/million.toml", "crdt/ten-thousand.toml"],
+    ..Suite::of(&quorate_crdt::FAMILY)
+};
+
+family_tests!(SUITE);

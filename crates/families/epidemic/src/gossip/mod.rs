@@ -1,0 +1,100 @@
+//! Gossip of a versioned key-value state: anti-entropy between random peers (Demers et al., "Epidemic algorithms for replicated
+//! database maintenance", PODC 1987, §1.3).
+//!
+//! Each key has a value and a timestamp, and the higher timestamp wins ([`store`]). Timestamps come from a Lamport or hybrid
+//! clock. Messages carry whole states; for deltas and Merkle trees, see [`quorate_crdt`].
+
+pub mod actor;
+pub mod message;
+pub mod monitor;
+pub mod options;
+pub mod report;
+pub mod store;
+
+use actor::Replica;
+use monitor::NO_LOST_UPDATE;
+use options::Rounds;
+use quorate::objects::register::Register;
+use quorate::prelude::*;
+use quorate::run::CONVERGES;
+
+pub const PROTOCOL: Protocol = Protocol::of::<Gossip>();
+
+const REGISTER_CHECK: &str = "register";
+pub const ROUNDS_METRIC: &str = "gossip.rounds";
+
+struct Gossip;
+
+impl Declaration for Gossip {
+    type Actor = Replica;
+    type Object = Register;
+
+    const NAME: &'static str = "gossip";
+    const FAMILY: &'static str = "epidemic";
+    const SUMMARY: &'static str = "replicas exchange a versioned key-value state with random peers until all agree";
+    const SOURCE: &'static str = "Demers et al. 1987";
+    // Gossip is only eventually consistent, so none of the standard consistency checks for registers applies.
+    const GUARANTEES: &'static [&'static str] = &[];
+    const CONVERGES: bool = true;
+    const CHECKS: &'static [CheckInfo] = &[
+        CheckInfo::new(NO_LOST_UPDATE, "an overwritten value never replaces the write that overwrote it"),
+        CheckInfo::new(REGISTER_CHECK, "each register's final value comes from a write that no acknowledged write replaced"),
+    ];
+    const METRICS: &'static [MetricInfo] =
+        &[MetricInfo::count(ROUNDS_METRIC, "rounds from the last update until it reached every live replica")];
+    const SCENARIOS: &'static [&'static str] = &[
+        "gossip/push-pull-100.toml",
+        "gossip/push.toml",
+        "gossip/pull.toml",
+        "gossip/clock-skew.toml",
+        "gossip/two-writers.toml",
+        "gossip/rounds.toml",
+        "gossip/bench.toml",
+        "gossip/million.toml",
+        "gossip/churn.toml",
+        "world/nemesis.toml",
+        "world/regions.toml",
+        "world/topologies.toml",
+        "world/bandwidth.toml",
+        "world/relay.toml",
+        "world/clocks.toml",
+        "world/byzantine.toml",
+        "course/chat.toml",
+        "course/restaurant.toml",
+    ];
+
+    fn report(run: &RunView<'_, Replica>, report: &mut Report) {
+        report::report(run, report);
+    }
+}
+
+#[derive(Clone, Debug, Options)]
+pub struct Options {
+    #[option(group)]
+    pub rounds: Rounds,
+    /// The clock that gives each write its timestamp (version). The write with the highest timestamp wins.
+    #[option(name = "version", default = ClockKind::Lamport)]
+    pub clock: ClockKind,
+    #[option(mistake)]
+    pub mistake: Option<Mistake>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
+pub enum ClockKind {
+    /// A Lamport clock: one more than the highest timestamp that the writer knows.
+    Lamport,
+    /// A hybrid logical clock: the wall clock, but always above the highest timestamp that the writer knows.
+    // Unlike the clock of Kulkarni et al. 2014, this one has no separate logical counter: it increments the nanoseconds.
+    Hybrid,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+pub enum Mistake {
+    /// Timestamps come from the local wall clock, so under clock skew an older write can replace a newer one.
+    #[variant(caught_by = NO_LOST_UPDATE)]
+    WallClock,
+    /// Only a strictly higher timestamp wins and ties are not broken, so replicas can keep different writes forever.
+    #[variant("strict-timestamp", caught_by = CONVERGES.name)]
+    #[exempt(search = "a failure to converge shows only at the end of a run")]
+    NoTieBreak,
+}

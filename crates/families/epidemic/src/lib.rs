@@ -1,0 +1,13 @@
+//! Epidemic protocols: replicas contact random peers or all their neighbours, and updates spread like an infection. There is no
+//! leader and no replica waits for another. With random peers, convergence is probabilistic.
+
+// The derive macros generate paths that start with `quorate::`.
+extern crate quorate_harness as quorate;
+
+mod family;
+pub mod flooding;
+pub mod gossip;
+pub mod newest;
+pub mod rumor;
+
+pub use family::FAMILY;

@@ -1,0 +1,11 @@
+//! Tests the family's protocols through the registry, as users run them.
+
+mod reports;
+mod rounds;
+mod rumors;
+
+use quorate_testkit::{Suite, family_tests};
+
+const SUITE: Suite = Suite { slow_scenarios: &["gossip/million.toml"], ..Suite::of(&quorate_epidemic::FAMILY) };
+
+family_tests!(SUITE);

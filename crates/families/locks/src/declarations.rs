@@ -1,0 +1,180 @@
+//! Declares the four lock services as protocols. They share one actor, and differ in their options, checks and planted mistakes
+//! (deliberate bugs). In each, *holders* acquire a lock in order to access a *resource*, which runs on the last node.
+
+use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
+use super::options::{FailoverOptions, Guard, Mistake, Options, RaftOptions, RestartPolicy, Service, limit_server_count};
+use super::renewal::{RENEW, RenewingNode};
+use super::report;
+use quorate::options::{Field, OptionError, Options as _, Variants, join_fields};
+use quorate::prelude::*;
+use quorate::registry::{self, Job};
+
+/// The mistake's entry in the protocol registry.
+const fn variant_info(mistake: Mistake) -> registry::Variant {
+    <Mistake as Variants>::VARIANTS[mistake as usize]
+}
+
+/// Expands to the associated items that are identical in all four `Declaration` impls.
+macro_rules! common_declaration_items {
+    () => {
+        type Actor = RenewingNode;
+        type Object = objects::Counter;
+
+        const FAMILY: &'static str = "locks";
+        const METRICS: &'static [MetricInfo] = report::METRICS;
+        const OPTIONS: &'static [Field] = &join_fields::<{ Self::FIELDS.len() + 1 }>(&[Self::FIELDS, Self::ADDED_OPTIONS]);
+        const ADDED_OPTIONS: &'static [Field] = &[RENEW];
+
+        fn report(run: &RunView<'_, RenewingNode>, report: &mut Report) {
+            report::report(run, report);
+        }
+    };
+}
+
+#[derive(Clone, Options)]
+pub(super) struct LeaseLock {
+    /// How the resource protects itself against a lock holder whose lease has expired.
+    #[option(default = Guard::Fencing)]
+    guard: Guard,
+    #[option(group)]
+    common: Options,
+}
+
+impl Declaration for LeaseLock {
+    common_declaration_items!();
+
+    const NAME: &'static str = "lease-lock";
+    const SUMMARY: &'static str = "one server grants leases with increasing fencing tokens, and logs each grant";
+    const SOURCE: &'static str = "Gray and Cheriton 1989; Kleppmann, How to do distributed locking, 2016";
+    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
+    const VARIANTS: &'static [registry::Variant] = &[
+        variant_info(Mistake::NoFencing),
+        variant_info(Mistake::UnfencedReads),
+        variant_info(Mistake::ResourceForgetsToken),
+        variant_info(Mistake::CountsLeaseFromGrant),
+        variant_info(Mistake::NoDriftAllowance),
+        variant_info(Mistake::ReleaseIgnoresOwner),
+        variant_info(Mistake::GrantBeforeSync),
+    ];
+    const SCENARIOS: &'static [&'static str] = &[
+        "locks/fencing.toml",
+        "locks/no-fencing.toml",
+        "locks/long-work.toml",
+        "locks/renewal.toml",
+        "locks/cost.toml",
+        "locks/pauses.toml",
+        "locks/lease-swarm.toml",
+        "museum/lock-no-fencing.toml",
+    ];
+
+    fn options(job: &Job<'_>) -> Result<Options, OptionError> {
+        let LeaseLock { guard, common } = Self::from_job(job)?;
+        Ok(Options { guard, ..common })
+    }
+}
+
+#[derive(Clone, Options)]
+pub(super) struct ReplicatedLock {
+    /// Number of lock servers, which run on the first nodes. Capped at `nodes` - 1, because the last node runs the resource.
+    #[option(name = "servers", default = 2, range = 1..=1_000)]
+    server_count: u32,
+    /// How the resource protects itself against a lock holder whose lease has expired.
+    #[option(default = Guard::CheckAndSet)]
+    guard: Guard,
+    #[option(group)]
+    common: Options,
+    #[option(group)]
+    failover: FailoverOptions,
+}
+
+impl Declaration for ReplicatedLock {
+    common_declaration_items!();
+
+    const NAME: &'static str = "replicated-lock";
+    const SUMMARY: &'static str = "a primary grants leases and replicates them asynchronously; a failover may lose grants";
+    const SOURCE: &'static str = "Redis documentation, Distributed locks with Redis";
+    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
+    const VARIANTS: &'static [registry::Variant] =
+        &[variant_info(Mistake::BackupGrants), variant_info(Mistake::ReexecutesDuplicateRead)];
+    const SCENARIOS: &'static [&'static str] = &["locks/failover.toml", "locks/replicated-swarm.toml"];
+
+    fn options(job: &Job<'_>) -> Result<Options, OptionError> {
+        let ReplicatedLock { server_count, guard, common, failover } = Self::from_job(job)?;
+        let server_count = limit_server_count(server_count, job);
+        Ok(Options { guard, server_count, service: Service::Replicated(failover), ..common })
+    }
+}
+
+#[derive(Clone, Options)]
+pub(super) struct RaftLock {
+    /// Number of lock servers, which run on the first nodes. Capped at `nodes` - 1, because the last node runs the resource.
+    #[option(name = "servers", default = 3, range = 1..=1_000)]
+    server_count: u32,
+    /// How the resource protects itself against a lock holder whose lease has expired.
+    #[option(default = Guard::Fencing)]
+    guard: Guard,
+    #[option(group)]
+    common: Options,
+    #[option(group)]
+    raft: RaftOptions,
+}
+
+impl Declaration for RaftLock {
+    common_declaration_items!();
+
+    const NAME: &'static str = "raft-lock";
+    const SUMMARY: &'static str = "a Raft cluster commits each lease, so fencing tokens keep increasing across leader changes";
+    const SOURCE: &'static str = "Burrows, The Chubby lock service, 2006; Ongaro and Ousterhout 2014";
+    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
+    const VARIANTS: &'static [registry::Variant] =
+        &[variant_info(Mistake::GrantBeforeCommit), variant_info(Mistake::NewLeaderIgnoresLeases)];
+    const SCENARIOS: &'static [&'static str] =
+        &["locks/raft-failover.toml", "locks/server-crashes.toml", "locks/raft-swarm.toml"];
+
+    fn options(job: &Job<'_>) -> Result<Options, OptionError> {
+        let RaftLock { server_count, guard, common, raft } = Self::from_job(job)?;
+        Ok(Options { guard, server_count: limit_server_count(server_count, job), service: Service::Raft(raft), ..common })
+    }
+}
+
+#[derive(Clone, Options)]
+pub(super) struct Redlock {
+    /// Number of lock servers, which run on the first nodes. Capped at `nodes` - 1, because the last node runs the resource.
+    #[option(name = "servers", default = 5, range = 1..=1_000)]
+    server_count: u32,
+    /// How the resource protects itself against a lock holder whose lease has expired.
+    #[option(default = Guard::CheckAndSet)]
+    guard: Guard,
+    #[option(group)]
+    common: Options,
+    /// When a restarted server resumes granting locks. A crash erases the server's locks.
+    #[option(default = RestartPolicy::Delayed)]
+    restart: RestartPolicy,
+}
+
+impl Declaration for Redlock {
+    common_declaration_items!();
+
+    const NAME: &'static str = "redlock";
+    const SUMMARY: &'static str = "a holder needs leases from a majority of independent servers; its token is a random value";
+    const SOURCE: &'static str = "Redis documentation, Distributed locks with Redis; Sanfilippo, Is Redlock safe?, 2016";
+    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT];
+    const VARIANTS: &'static [registry::Variant] = &[
+        variant_info(Mistake::CountsLeaseFromGrant),
+        variant_info(Mistake::CountsDuplicateGrants),
+        variant_info(Mistake::DelayFromZero),
+    ];
+    const SCENARIOS: &'static [&'static str] = &[
+        "locks/redlock-clock-jump.toml",
+        "locks/redlock-restart.toml",
+        "locks/redlock-late-grants.toml",
+        "locks/redlock-random-tokens.toml",
+        "locks/clock-faults.toml",
+        "locks/redlock-swarm.toml",
+    ];
+
+    fn options(job: &Job<'_>) -> Result<Options, OptionError> {
+        let Redlock { server_count, guard, common, restart } = Self::from_job(job)?;
+        Ok(Options { guard, server_count: limit_server_count(server_count, job), service: Service::Redlock(restart), ..common })
+    }
+}

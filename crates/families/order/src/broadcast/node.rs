@@ -1,0 +1,272 @@
+//! The actor of the broadcast protocols: its state, recovery and event dispatch. A process logs each broadcast, received message
+//! and delivery before it sends or reports anything that depends on that record.
+
+use super::ack_tracker::AckTracker;
+use super::detector::FailureDetector;
+use super::fact::Fact;
+use super::handlers::extend_digest;
+use super::hold_back_queue::{Announcement, HoldBackQueue};
+use super::message::{Envelope, Message, Record, Timer};
+use super::options::{Guarantee, Mistake, Options, Relay};
+use crate::MessageId;
+use crate::checks::DeliveryMonitor;
+use crate::log::{Log, detect_lost_disk};
+use crate::request::{Request, Response};
+use quorate::prelude::*;
+use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::trace::list_briefly;
+
+pub(super) type Ctx<'a> = Context<'a, Process>;
+
+/// A process of any of the six broadcast protocols. The *origin* of a message is the process that broadcast it.
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
+pub struct Process {
+    /// Once set, the process stops participating, because it could reuse message ids or deliver a message twice.
+    pub(super) has_lost_disk: bool,
+    pub(super) log: Log<AfterSync>,
+    /// All messages in the log, durable or not.
+    pub(super) logged_messages: BTreeMap<MessageId, Envelope>,
+    /// Logged messages that are not delivered yet.
+    pub(super) hold_back_queue: HoldBackQueue,
+    pub(super) ack_tracker: AckTracker,
+    /// The delivered messages whose delivery records are durable, in delivery order.
+    pub(super) delivered: Vec<MessageId>,
+    /// The digest of `delivered`.
+    pub(super) digest: u64,
+    /// The message that this process broadcast for each client operation. Used to recognise client retries.
+    message_by_operation: BTreeMap<OpId, MessageId>,
+    /// Client operations that have not been answered yet.
+    pub(super) waiting_clients: BTreeSet<OpId>,
+    /// The highest timestamp in the log, durable or not.
+    pub(super) lamport_clock: u64,
+    /// The highest timestamp on disk. The process announces this instead of `lamport_clock`, which a crash can lower.
+    pub(super) durable_timestamp: u64,
+    /// Number of this process's own broadcasts that are durable.
+    pub(super) durable_broadcast_count: u32,
+    /// Per origin: how many of the origin's messages have arrived without a gap.
+    pub(super) contiguous_counts: BTreeMap<NodeId, u32>,
+    pub(super) detector: FailureDetector,
+    /// Per origin: the message number up to which all processes have every message, as reported in the origin's heartbeats.
+    pub(super) held_by_all_upto: BTreeMap<NodeId, u32>,
+    pub(super) is_resend_timer_set: bool,
+}
+
+/// An action deferred until its log record is durable.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) enum AfterSync {
+    Broadcast(MessageId),
+    /// Relay a new message if [`Process::must_relay`] says so; otherwise acknowledge it to the given sender.
+    RelayOrAcknowledge(MessageId, NodeId),
+    /// Acknowledge a duplicate to the given sender.
+    Acknowledge(MessageId, NodeId),
+    Deliver(MessageId),
+    /// Reply to a client that retried its request after the message was delivered.
+    Reply(OpId),
+}
+
+impl Process {
+    /// Adds a logged message to the in-memory state. Returns how many of its origin's messages have arrived without a gap.
+    pub(super) fn add_message(&mut self, envelope: &Envelope) -> u32 {
+        self.logged_messages.insert(envelope.id, envelope.clone());
+        self.hold_back_queue.insert(envelope);
+        self.lamport_clock = self.lamport_clock.max(envelope.timestamp);
+        self.update_contiguous_count(envelope.id.origin)
+    }
+
+    /// Updates and returns how many of `origin`'s messages have arrived without a gap.
+    pub(super) fn update_contiguous_count(&mut self, origin: NodeId) -> u32 {
+        let contiguous_count = self.contiguous_counts.entry(origin).or_default();
+        while self.logged_messages.contains_key(&MessageId { origin, number: *contiguous_count + 1 }) {
+            *contiguous_count += 1;
+        }
+        *contiguous_count
+    }
+
+    fn replay_log(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
+        let forgets_deliveries = ctx.options().mistake == Some(Mistake::ForgetsDelivered);
+        let mut held_by_all = BTreeSet::new();
+        for record in records {
+            match record {
+                Record::Broadcast(envelope) => {
+                    self.add_message(envelope);
+                    self.message_by_operation.insert(envelope.operation, envelope.id);
+                    ctx.fact(Fact::Broadcast { id: envelope.id, channel: envelope.channel });
+                }
+                Record::Received(envelope) => _ = self.add_message(envelope),
+                Record::Delivered(_) if forgets_deliveries => {}
+                Record::Delivered(id) => {
+                    let envelope = self.logged_messages[id].clone();
+                    self.hold_back_queue.remove_delivered(&envelope);
+                    self.record_delivery(ctx, &envelope);
+                    ctx.fact(Fact::RecoveredDelivery { id: *id, channel: envelope.channel });
+                }
+                Record::HeldByAll(id) => _ = held_by_all.insert(*id),
+                Record::LostDisk => {}
+            }
+        }
+        self.durable_timestamp = self.lamport_clock;
+        self.durable_broadcast_count = self.contiguous_counts.get(&ctx.node()).copied().unwrap_or(0);
+        let not_held_by_all: Vec<MessageId> =
+            self.logged_messages.keys().filter(|id| !held_by_all.contains(id)).copied().collect();
+        for id in not_held_by_all {
+            self.track_holders(ctx, id);
+            if self.must_retransmit(ctx, id.origin) {
+                self.ack_tracker.start_retransmitting(id);
+            }
+        }
+    }
+
+    /// Handles a client's broadcast request. A retry is not broadcast again; it is answered once the original is delivered.
+    fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
+        self.waiting_clients.insert(operation);
+        if let Some(id) = self.message_by_operation.get(&operation) {
+            if !self.hold_back_queue.contains(&self.logged_messages[id]) {
+                self.log.defer_until_durable(AfterSync::Reply(operation));
+            }
+            return self.make_progress(ctx);
+        }
+        let id = MessageId { origin: ctx.node(), number: self.update_contiguous_count(ctx.node()) + 1 };
+        let guarantee = ctx.options().guarantee;
+        let timestamp = if guarantee == Guarantee::Total { self.lamport_clock + 1 } else { 0 };
+        let vector_clock =
+            if guarantee == Guarantee::Causal { self.hold_back_queue.vector_clock(ctx.nodes()) } else { Vec::new() };
+        let envelope = Envelope { id, operation, channel, value, timestamp, vector_clock };
+        self.message_by_operation.insert(operation, id);
+        self.add_message(&envelope);
+        self.track_holders(ctx, id);
+        self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Broadcast(id));
+        self.make_progress(ctx);
+    }
+
+    /// Whether this process must retransmit `origin`'s messages until all processes have them.
+    pub(super) fn must_retransmit(&self, ctx: &Ctx<'_>, origin: NodeId) -> bool {
+        !ctx.options().assumes_lossless_links() && (origin == ctx.node() || self.must_relay(ctx.options(), origin))
+    }
+
+    pub(super) fn must_relay(&self, options: &Options, origin: NodeId) -> bool {
+        match (options.guarantee, options.relay) {
+            (Guarantee::BestEffort | Guarantee::Total, _) => false,
+            _ if options.mistake == Some(Mistake::NoRelay) => false,
+            (_, Relay::Eager) => true,
+            (_, Relay::Lazy) => self.detector.suspected.contains(&origin),
+        }
+    }
+}
+
+impl Actor for Process {
+    type Options = Options;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+    type Fact = Fact;
+    type Request = Request;
+    type Response = Response;
+    type Monitor = DeliveryMonitor;
+
+    fn summary(&self) -> StateSummary {
+        let delivered_count = self.delivered.len() as u64;
+        let held_back_count = (self.logged_messages.len() as u64).saturating_sub(delivered_count);
+        StateSummary::without_role([("delivered", delivered_count), ("held back", held_back_count)])
+    }
+
+    fn new(_: NodeId, _: u32, _: &Options) -> Process {
+        Process::default()
+    }
+
+    fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
+        self.has_lost_disk = detect_lost_disk(ctx, records, Record::LostDisk);
+        if self.has_lost_disk {
+            return ctx.exclude_from_convergence();
+        }
+        self.log = Log::recovered(records.len());
+        self.replay_log(ctx, records);
+        ctx.report_digest(self.digest);
+        if ctx.options().relay == Relay::Lazy {
+            ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
+        }
+        self.make_progress(ctx);
+    }
+
+    fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
+        if self.has_lost_disk {
+            // Tell the sender to stop waiting for this process. `Ack` and `Clock` expect no reply.
+            if !matches!(message, Message::LostDisk | Message::Ack(_) | Message::Clock { .. }) {
+                ctx.send(from, Message::LostDisk);
+            }
+            return;
+        }
+        if message != Message::LostDisk {
+            self.detector.record_message(from);
+            self.ack_tracker.recently_heard_from.insert(from);
+        }
+        match message {
+            Message::Data(envelope) | Message::Relay(envelope) | Message::Retransmission(envelope) => {
+                self.handle_data(ctx, from, envelope)
+            }
+            Message::Ack(id) => self.record_holder(ctx, id, from),
+            Message::Clock { timestamp, broadcast_count } => {
+                let contiguous_count = self.update_contiguous_count(from);
+                self.hold_back_queue.record_announcement(from, Announcement { timestamp, broadcast_count }, contiguous_count);
+            }
+            Message::RequestClock => ctx.send(from, self.clock_message()),
+            Message::Heartbeat(held_by_all_upto) => self.handle_heartbeat(from, held_by_all_upto),
+            Message::LostDisk => self.handle_lost_disk(ctx, from),
+        }
+        self.make_progress(ctx);
+    }
+
+    fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
+        match timer {
+            Timer::Resend => {
+                self.is_resend_timer_set = false;
+                self.handle_resend_timer(ctx);
+            }
+            Timer::Heartbeat => self.handle_heartbeat_timer(ctx),
+        }
+        self.make_progress(ctx);
+    }
+
+    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
+        match request {
+            _ if self.has_lost_disk => ctx.refuse(operation),
+            Request::Broadcast { channel, value } => self.broadcast(ctx, operation, channel, value),
+            Request::Read { channel } => {
+                let envelopes = self.delivered.iter().map(|id| &self.logged_messages[id]);
+                let values = envelopes.filter(|envelope| envelope.channel == channel).map(|envelope| envelope.value).collect();
+                ctx.reply(operation, Response::Values(values));
+            }
+        }
+    }
+
+    fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+        self.log.handle_synced(upto);
+        if !self.has_lost_disk {
+            self.make_progress(ctx);
+        }
+    }
+
+    fn update_guarantee(options: &Options) -> UpdateGuarantee {
+        match options.guarantee {
+            // Agreement is uniform: if any process has delivered a message, all correct ones do.
+            Guarantee::Uniform | Guarantee::Total => UpdateGuarantee::All,
+            // A message may be lost if only crashed processes have delivered it.
+            Guarantee::Reliable | Guarantee::Fifo | Guarantee::Causal => UpdateGuarantee::IfAnyCopySurvives,
+            // Best effort promises no agreement, so its declaration disables the convergence check. Return `All` anyway, so that
+            // the convergence metrics count every lost message.
+            Guarantee::BestEffort => UpdateGuarantee::All,
+        }
+    }
+
+    fn describe_state(&self, _: &Options) -> Option<String> {
+        // The digest covers the order of deliveries only under total order.
+        Some(match self.delivered.iter().any(|id| self.logged_messages[id].timestamp > 0) {
+            true => format!("deliveries [{}]", list_briefly(&self.delivered)),
+            false => format!("deliveries {{{}}}", list_briefly(BTreeSet::from_iter(&self.delivered))),
+        })
+    }
+
+    fn replica_digest(&self) -> Option<u64> {
+        let envelopes = self.delivered.iter().map(|id| &self.logged_messages[id]);
+        (!self.has_lost_disk).then(|| envelopes.fold(0, extend_digest))
+    }
+}

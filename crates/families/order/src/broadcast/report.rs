@@ -1,0 +1,83 @@
+//! The report of a broadcast run: the final checks, held-back messages, and the measured cost next to the theoretical cost.
+
+use super::fact::Fact;
+use super::node::Process;
+use super::options::{Guarantee, Options, Relay};
+use crate::MessageId;
+use crate::checks::{self, AGREEMENT};
+use crate::costs::{self, MessageTimelines};
+use quorate::judge::not_promised;
+use quorate::measurements::metrics_as_json;
+use quorate::prelude::*;
+use quorate::registry::concat_arrays;
+use quorate::run::CONVERGES;
+use quorate_check::order::{Property, Scope};
+use serde_json::{Value, json};
+
+/// Property BEB1 of best-effort broadcast (Cachin, Guerraoui and Rodrigues 2011, Module 3.1).
+pub(super) const VALIDITY_CHECK: CheckInfo =
+    CheckInfo::new("validity", "every correct process delivers every message that a correct process broadcasts");
+
+const HELD_BACK: MetricInfo =
+    MetricInfo::count("broadcast.held", "Messages that could not be delivered on arrival and were held back");
+
+pub(super) const METRICS: [MetricInfo; 8] = concat_arrays(costs::METRICS, [HELD_BACK]);
+
+pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
+    checks::add_to_report(run, report);
+    let options = run.options;
+    if options.guarantee == Guarantee::BestEffort {
+        let has_correct_origin = |id: MessageId, correct: &BTreeSet<u32>| correct.contains(&id.origin.0);
+        let properties = [Property::Validity, Property::Agreement(Scope::All)];
+        let verdict = checks::check_history(run, &properties, has_correct_origin);
+        report.checks.push(Check { name: VALIDITY_CHECK.name, verdict });
+    }
+    let has_lost_messages = report.outcome.ledger.between_replicas().lost() > 0;
+    let has_injected_faults = !report.outcome.strikes.is_empty();
+    if options.assumes_lossless_links() && (has_lost_messages || has_injected_faults) {
+        // The liveness checks assume that every message arrives. Without retransmission, that assumption has just failed.
+        let liveness_checks = [CONVERGES.name, AGREEMENT, VALIDITY_CHECK.name];
+        let reason = "links were configured as lossless, but messages were lost or nodes failed";
+        for check in report.checks.iter_mut().filter(|check| liveness_checks.contains(&check.name)) {
+            check.verdict = not_promised(&check.verdict, reason);
+        }
+    }
+    let timelines = MessageTimelines::collect(run);
+    timelines.add_metrics(run, &[], report);
+    let held_back_count = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::HeldBack(_))).count();
+    report.metrics.push((HELD_BACK.name, held_back_count as f64));
+    report.evidence = run.details_if_requested(|| {
+        json!({
+            "promised": describe_guarantee(options), // the guarantee, in words
+            "links": options.links.name(),
+            "asked_by_clients": crate::request::count_broadcast_requests(run),
+            "not_everywhere": timelines.describe_missing_deliveries(run), // messages that a correct process lacks
+            "processes": costs::describe_processes(run, |process: &Process| process.delivered.clone()),
+            "sent": costs::sent_by_kind(report),
+            "closed_form": theoretical_cost(options, u64::from(run.job.setup.nodes)),
+            "measured": metrics_as_json(&report.metrics),
+        })
+    });
+}
+
+fn describe_guarantee(options: &Options) -> &'static str {
+    match options.guarantee {
+        Guarantee::BestEffort => "if a correct process broadcasts a message, all correct processes deliver it",
+        Guarantee::Reliable => "if a correct process delivers a message, all correct processes deliver it",
+        Guarantee::Uniform => "if any process delivers a message, all correct processes deliver it",
+        Guarantee::Fifo => "reliable, in FIFO order per sender",
+        Guarantee::Causal => "reliable, in causal order",
+        Guarantee::Total => "all processes deliver the same messages in the same order",
+    }
+}
+
+/// The messages and message delays that one broadcast needs in theory, over lossless links and without concurrent broadcasts.
+fn theoretical_cost(options: &Options, node_count: u64) -> Value {
+    let (messages, delays) = match (options.guarantee, options.relay) {
+        (Guarantee::Uniform | Guarantee::Total, _) => (node_count * (node_count - 1), 2),
+        (Guarantee::BestEffort, _) | (_, Relay::Lazy) => (node_count - 1, 1),
+        (_, Relay::Eager) => (node_count * (node_count - 1), 1),
+    };
+    let messages = if options.assumes_lossless_links() { Value::from(messages) } else { Value::Null };
+    json!({ "messages": messages, "delays": delays })
+}

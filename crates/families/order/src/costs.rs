@@ -1,0 +1,139 @@
+//! The cost of broadcasts: messages, bytes and forced writes (fsyncs) per broadcast, and message delays until the last delivery.
+
+use super::checks::{BroadcastActor, DeliveryMonitor, EventKind};
+use crate::MessageId;
+use quorate::measurements::{defined_metrics, mean, ratio};
+use quorate::prelude::*;
+use quorate_engine::time::seconds;
+use serde_json::{Map, Value, json};
+
+const BROADCAST_COUNT: MetricInfo = MetricInfo::count("broadcast.broadcasts", "Number of messages broadcast");
+const DELIVERY_COUNT: MetricInfo = MetricInfo::count("broadcast.deliveries", "Number of deliveries, summed over all processes");
+const MESSAGES_PER_BROADCAST: MetricInfo =
+    MetricInfo::count("broadcast.messages", "Network messages per broadcast, excluding heartbeats and elections");
+const BYTES_PER_BROADCAST: MetricInfo =
+    MetricInfo::bytes("broadcast.bytes", "Bytes sent per broadcast, excluding heartbeats and elections");
+const MEAN_MESSAGE_DELAYS: MetricInfo =
+    MetricInfo::count("broadcast.delays", "Mean number of message delays from a broadcast until the last process delivers it");
+const MEAN_LATENCY: MetricInfo =
+    MetricInfo::seconds("broadcast.latency", "Mean time from a broadcast until the last process delivers it");
+const FORCED_WRITES_PER_BROADCAST: MetricInfo = MetricInfo::count("broadcast.forced_writes", "Forced writes per broadcast");
+
+pub(crate) const METRICS: [MetricInfo; 7] = [
+    BROADCAST_COUNT,
+    DELIVERY_COUNT,
+    MESSAGES_PER_BROADCAST,
+    BYTES_PER_BROADCAST,
+    MEAN_MESSAGE_DELAYS,
+    MEAN_LATENCY,
+    FORCED_WRITES_PER_BROADCAST,
+];
+
+const MESSAGES_SHOWN_MAX: usize = 20;
+
+/// When each message was broadcast and delivered, collected from the facts (events) that the processes reported.
+pub(crate) struct MessageTimelines {
+    by_message: BTreeMap<MessageId, MessageTimeline>,
+}
+
+/// When one message was broadcast and last delivered.
+#[derive(Default)]
+struct MessageTimeline {
+    broadcast: Option<Moment>,
+    last_delivery: Option<Moment>,
+    delivered_by: BTreeSet<NodeId>,
+}
+
+/// When an event happened, in simulated time and in message delays.
+#[derive(Clone, Copy)]
+struct Moment {
+    time: Time,
+    /// The causal depth: the length of the message chain that led to the event.
+    depth: u16,
+}
+
+impl MessageTimelines {
+    pub(crate) fn collect<A: BroadcastActor>(run: &RunView<'_, A>) -> MessageTimelines {
+        let mut by_message: BTreeMap<MessageId, MessageTimeline> = BTreeMap::new();
+        for (&(time, node, ref fact), &depth) in run.facts.iter().zip(run.causal_depths) {
+            let Some(event) = A::to_broadcast_event(fact) else { continue };
+            let (timeline, now) = (by_message.entry(event.id).or_default(), Moment { time, depth });
+            if event.kind == EventKind::Broadcast {
+                timeline.broadcast.get_or_insert(now);
+            } else if timeline.delivered_by.insert(node) {
+                let last = timeline.last_delivery.unwrap_or(now);
+                timeline.last_delivery = Some(Moment { time: last.time.max(time), depth: last.depth.max(depth) });
+            }
+        }
+        MessageTimelines { by_message }
+    }
+
+    /// Adds the cost metrics to the report. Heartbeats, recovery traffic and the message kinds in `excluded_kinds` are not
+    /// counted.
+    pub(crate) fn add_metrics<A: BroadcastActor<Monitor = DeliveryMonitor>>(
+        &self,
+        run: &RunView<'_, A>,
+        excluded_kinds: &[&str],
+        report: &mut Report,
+    ) {
+        let ledger = &report.outcome.ledger;
+        let is_counted = |kind: &MessageKind| {
+            matches!(kind.role, MessagePurpose::Protocol | MessagePurpose::Retry) && !excluded_kinds.contains(&kind.name)
+        };
+        let counted_kinds = || ledger.by_kind().filter(|(kind, _)| is_counted(kind));
+        let broadcast_count = run.monitor.broadcasts.len();
+        let per_broadcast = |amount: u64| ratio(amount, broadcast_count as u64);
+        let spans = || self.by_message.values().filter_map(|timeline| timeline.broadcast.zip(timeline.last_delivery));
+        let metrics = defined_metrics([
+            (BROADCAST_COUNT.name, Some(broadcast_count as f64)),
+            (DELIVERY_COUNT.name, Some(run.monitor.delivery_count() as f64)),
+            (MESSAGES_PER_BROADCAST.name, per_broadcast(counted_kinds().map(|(_, counts)| counts.sent).sum())),
+            (BYTES_PER_BROADCAST.name, per_broadcast(counted_kinds().map(|(_, counts)| counts.bytes).sum())),
+            (FORCED_WRITES_PER_BROADCAST.name, per_broadcast(ledger.forced_writes)),
+            (MEAN_MESSAGE_DELAYS.name, mean(spans().map(|(start, end)| f64::from(end.depth.saturating_sub(start.depth))))),
+            (MEAN_LATENCY.name, mean(spans().map(|(start, end)| seconds(end.time.0 - start.time.0)))),
+        ]);
+        report.metrics.extend(metrics);
+    }
+
+    /// Lists the messages that some correct process has not delivered.
+    pub(crate) fn describe_missing_deliveries<A: BroadcastActor>(&self, run: &RunView<'_, A>) -> Vec<Value> {
+        let correct_nodes: Vec<NodeId> =
+            run.live().filter(|(_, process)| !process.has_withdrawn()).map(|(node, _)| NodeId(node)).collect();
+        let partially_delivered = self.by_message.iter().filter_map(|(id, timeline)| {
+            let missing_at: Vec<String> =
+                correct_nodes.iter().filter(|node| !timeline.delivered_by.contains(node)).map(ToString::to_string).collect();
+            let delivered_by: Vec<String> = timeline.delivered_by.iter().map(ToString::to_string).collect();
+            (!missing_at.is_empty())
+                .then(|| json!({ "message": id.to_string(), "delivered_by": delivered_by, "not_by": missing_at }))
+        });
+        partially_delivered.take(MESSAGES_SHOWN_MAX).collect()
+    }
+}
+
+/// Describes each process and its first deliveries as JSON for the report. `delivered_ids` returns a process's deliveries in
+/// order.
+pub(crate) fn describe_processes<A: BroadcastActor>(
+    run: &RunView<'_, A>,
+    delivered_ids: impl Fn(&A) -> Vec<MessageId>,
+) -> Vec<Value> {
+    let describe = |(node, process): (usize, &Option<A>)| {
+        let name = format!("n{node}");
+        match process {
+            None => json!({ "process": name, "is": "down" }),
+            Some(process) if process.has_withdrawn() => json!({ "process": name, "is": "without its disk" }),
+            Some(process) => {
+                let delivered = delivered_ids(process);
+                let first_ids: Vec<String> = delivered.iter().take(MESSAGES_SHOWN_MAX).map(ToString::to_string).collect();
+                json!({ "process": name, "delivered": delivered.len(), "first": first_ids })
+            }
+        }
+    };
+    run.replicas.iter().enumerate().map(describe).collect()
+}
+
+/// The number of messages sent, by kind, as JSON for the report.
+pub(crate) fn sent_by_kind(report: &Report) -> Map<String, Value> {
+    let sent = report.outcome.ledger.by_kind().filter(|(_, counts)| counts.sent > 0);
+    sent.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()
+}

@@ -1,0 +1,37 @@
+//! Message delivery and ordering, from fire and forget to total order broadcast (Hadzilacos and Toueg 1994; Défago, Schiper and
+//! Urbán 2004; Cachin, Guerraoui and Rodrigues 2011). All broadcast protocols share the modules [`checks`] (delivery guarantees),
+//! [`request`] (client requests) and `log` (write-ahead log).
+//!
+//! | protocols | module |
+//! |---|---|
+//! | one sender, one receiver: fire and forget, at least once, exactly once | [`point_to_point`] |
+//! | broadcasts: best effort, reliable, uniform, FIFO, causal, total order by Lamport timestamps | [`broadcast`] |
+//! | total order by consensus, by one sequencer, or by a sequencer per channel | [`via_consensus`], [`sequencer`] |
+//! | total order by a token ring or a moving sequencer | [`ring`] |
+//! | mutual exclusion | [`mutex`], over [`quorate_harness::links`] |
+//! | unique ids | [`ids`] |
+//!
+//! The failure model is crash-recovery with stable storage. A process logs each delivery before the delivery takes effect. A
+//! process is *correct* if it is up at the end of the run and has never lost its disk. A process that loses its disk *withdraws*:
+//! it leaves the protocol permanently.
+
+// The derive macros generate paths that start with `quorate::`.
+extern crate quorate_harness as quorate;
+
+pub mod broadcast;
+pub mod checks;
+mod costs;
+mod family;
+pub mod ids;
+mod log;
+pub mod mutex;
+pub mod point_to_point;
+pub mod request;
+pub mod ring;
+pub mod sequencer;
+pub mod via_consensus;
+
+pub use family::FAMILY;
+
+/// Identifies a message by the node that first sent it (`origin`) and by a 1-based counter at that node (`number`).
+pub type MessageId = quorate_engine::UpdateId;

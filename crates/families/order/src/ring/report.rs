@@ -1,0 +1,115 @@
+//! The report of a ring run: the wait for the token, messages per broadcast, each process's share of the sequencing, and
+//! regenerations (replacements of a lost token). Each token has its own *epoch*.
+
+use super::message::Message;
+use super::monitor::Fact;
+use super::node::Process;
+use super::options::SequencingMode;
+use super::{BUSIEST_SHARE, MESSAGES_PER_BROADCAST, REGENERATIONS, ROTATION_TIME, TOKEN_HOPS, TOKEN_WAIT};
+use crate::MessageId;
+use crate::sequencer::epoch::Epoch;
+use crate::{checks, request};
+use quorate::measurements::{defined_metrics, mean, ratio};
+use quorate::prelude::*;
+use quorate_engine::time::seconds;
+use serde_json::{Value, json};
+
+const REGENERATIONS_SHOWN_MAX: usize = 20;
+
+/// When messages were broadcast and sequenced, and when tokens rotated, according to the events that processes reported.
+#[derive(Default)]
+struct Timeline {
+    /// When each message became durable at its sender.
+    durable_at: BTreeMap<MessageId, Time>,
+    /// Per message: (time at which it was first sequenced, number of times it was sequenced).
+    sequenced: BTreeMap<MessageId, (Time, u64)>,
+    /// Per token epoch: samples of (arrival time at the ring's first member, rotation count).
+    rotations: BTreeMap<Epoch, Vec<(Time, u64)>>,
+    /// One JSON description per regenerated token.
+    regenerations: Vec<Value>,
+}
+
+impl Timeline {
+    /// The mean duration of one rotation of the token, in seconds.
+    fn mean_rotation_sec(&self) -> Option<f64> {
+        let (mut total_ns, mut rotation_count) = (0, 0);
+        for pair in self.rotations.values().flat_map(|samples| samples.windows(2)) {
+            let ((start, start_count), (end, end_count)) = (pair[0], pair[1]);
+            // Skip pairs whose count did not increase. Such pairs occur if a planted mistake duplicates the token.
+            if end_count > start_count {
+                total_ns += end.0 - start.0;
+                rotation_count += end_count - start_count;
+            }
+        }
+        (rotation_count > 0).then(|| seconds(total_ns) / rotation_count as f64)
+    }
+}
+
+pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
+    checks::add_to_report(run, report);
+    let timeline = collect_timeline(run);
+    let wait_sec = |id, sequenced_at: Time| Some(seconds(sequenced_at.0 - timeline.durable_at.get(&id)?.0));
+    let token_waits_sec = || timeline.sequenced.iter().filter_map(|(&id, &(sequenced_at, _))| wait_sec(id, sequenced_at));
+    let mean_rotation_sec = timeline.mean_rotation_sec();
+    let assigned_total: u64 = run.monitor.assigned_counts.values().sum();
+    let busiest_share = run.monitor.assigned_counts.values().max().map(|count| *count as f64 / assigned_total as f64);
+    let sent_count: u64 =
+        report.outcome.ledger.by_kind().take(Message::BROADCAST_KIND_COUNT).map(|(_, counts)| counts.sent).sum();
+    let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<BTreeSet<&MessageId>>().len();
+    report.metrics.extend(defined_metrics([
+        (TOKEN_WAIT.name, mean(token_waits_sec())),
+        (ROTATION_TIME.name, mean_rotation_sec),
+        (MESSAGES_PER_BROADCAST.name, ratio(sent_count, sequenced_count as u64)),
+        (BUSIEST_SHARE.name, busiest_share),
+        (REGENERATIONS.name, Some(timeline.regenerations.len() as f64)),
+        (TOKEN_HOPS.name, Some(run.monitor.hop_count as f64)),
+    ]));
+    let delivered_count = |(_, process): (u32, &Process)| process.delivered.len();
+    let last_position = run.live().map(|(_, process)| process.last_seen_position).max();
+    report.evidence = run.details_if_requested(|| json!({
+        "order": match run.options.sequencing {
+            SequencingMode::PrivilegeBased => "privilege-based: the token holder sequences its own messages",
+            SequencingMode::MovingSequencer => "moving sequencer: the token holder sequences all messages that it has received",
+        },
+        "delivery": if run.options.waits_for_majority() { "once a majority has accepted the message" } else { "once the message is sequenced" },
+        "messages": {
+            "asked_by_clients": request::count_broadcast_requests(run),
+            "broadcast": timeline.durable_at.len(),
+            "numbered": sequenced_count, // messages that were given a sequence number
+            "numbered_again_by_a_later_token": timeline.sequenced.values().filter(|(_, sequencing_count)| *sequencing_count > 1).count(),
+            "delivered_most": run.live().map(delivered_count).max(), // the most deliveries at any one process
+            "delivered_least": run.live().filter(|(_, process)| !process.has_lost_disk).map(delivered_count).min(),
+        },
+        "wait_for_a_number_sec": { "mean": mean(token_waits_sec()), "most": token_waits_sec().reduce(f64::max) },
+        "token": {
+            "hops": run.monitor.hop_count,
+            "rotation_sec": mean_rotation_sec,
+            "generations": timeline.rotations.len(), // the number of epochs in which a token circulated
+            "last": last_position.map(|position| json!({ "round": position.epoch.round, "made_by": position.epoch.node.0, "hop": position.hop })),
+            "made_anew": timeline.regenerations.iter().take(REGENERATIONS_SHOWN_MAX).collect::<Vec<_>>(), // regenerations
+        },
+        // How many sequence numbers each process assigned.
+        "numbers_given": run.monitor.assigned_counts.iter().map(|(node, count)| (node.to_string(), json!(count))).collect::<serde_json::Map<_, _>>(),
+        "out": run.live().filter(|(_, process)| process.has_lost_disk).map(|(node, _)| node).collect::<Vec<u32>>(), // withdrawn
+    }));
+}
+
+fn collect_timeline(run: &RunView<'_, Process>) -> Timeline {
+    let mut timeline = Timeline::default();
+    for (time, node, fact) in run.facts {
+        match *fact {
+            Fact::Broadcast(id) => _ = timeline.durable_at.entry(id).or_insert(*time),
+            Fact::Sequenced { id, .. } => timeline.sequenced.entry(id).or_insert((*time, 0)).1 += 1,
+            Fact::Rotated { epoch, rotation_count } => timeline.rotations.entry(epoch).or_default().push((*time, rotation_count)),
+            Fact::Regenerated { epoch, first_number, unstable_count } => timeline.regenerations.push(json!({
+                "at_sec": seconds(time.0),
+                "by": node.0,
+                "round": epoch.round,
+                "next_number": first_number,
+                "found_unstable": unstable_count, // messages carried over that were not known to be stable
+            })),
+            _ => {}
+        }
+    }
+    timeline
+}

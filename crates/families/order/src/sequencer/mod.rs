@@ -1,0 +1,116 @@
+//! Total order broadcast by a fixed sequencer (Défago, Schiper and Urbán, "Total order broadcast and multicast algorithms", ACM
+//! Computing Surveys 36(4), 2004, §4.1; Kaashoek and Tanenbaum, "Group communication in the Amoeba distributed operating system",
+//! 1991): one node assigns sequence numbers to all messages, and all nodes deliver in that order. A node that misses a message
+//! holds back later messages and requests the missing one.
+//!
+//! **Message patterns.** The option `form` selects one of three patterns. In unicast-broadcast, the sender sends the message to
+//! the sequencer, which broadcasts it (n messages, 2 message delays). In broadcast-broadcast, the sender broadcasts the message
+//! and the sequencer broadcasts only the number (2(n-1) messages, 2 delays). In unicast-unicast-broadcast, the sender requests a
+//! number and then broadcasts the message itself (n+1 messages, 3 delays).
+//!
+//! **Takeover.** With `takeover = "none"`, messages are delivered on arrival, and delivery stops while the sequencer is down.
+//! With `"quorum"`, another node takes over. It *seals* a majority of the replicas, making them reject the old sequencer, and
+//! continues from the highest sequence number that they report (Balakrishnan et al., "CORFU", NSDI 2012). Delivery must then wait
+//! until a majority stores the message, which costs 2(n-1) more messages and 2 more delays. With the planted mistake
+//! `sequencer-failover`, the new sequencer continues from its own counter instead.
+//!
+//! **Channels.** A *channel* is an independently ordered stream of messages. Each channel can have its own sequencer, chosen by
+//! consistent hashing with bounded loads ([`placement`]). A failed sequencer does not affect other channels.
+//!
+//! | papers | here |
+//! |---|---|
+//! | epoch, seal (CORFU) | [`epoch::Epoch`], [`message::Message::Seal`] |
+//! | consistent hashing with bounded loads | [`placement`], `candidate_for_attempt` in [`takeover`] |
+//!
+//! A process logs a broadcast before sending it, a sequenced message before acknowledging it, and a delivery before reporting it.
+
+mod channel;
+pub mod epoch;
+pub mod fact;
+mod following;
+pub mod message;
+pub mod node;
+pub mod options;
+mod ordering;
+pub mod placement;
+mod recovery;
+mod report;
+mod takeover;
+
+use super::checks;
+use super::costs;
+use super::request::ChannelBroadcast;
+use node::Process;
+use options::{Options, PerChannelOptions};
+use placement::Placement;
+use quorate::options::{Field, OptionError, Options as _};
+use quorate::prelude::*;
+use quorate::registry::{Job, concat_arrays};
+use std::rc::Rc;
+
+pub const FIXED: Protocol = Protocol::on_shared_engine::<FixedSequencer>();
+pub const PER_CHANNEL: Protocol = Protocol::on_shared_engine::<SequencerPerChannel>();
+
+/// One sequencer for all messages.
+struct FixedSequencer;
+
+impl Declaration for FixedSequencer {
+    type Actor = Process;
+    type Object = ChannelBroadcast;
+
+    const NAME: &'static str = "fixed-sequencer";
+    const FAMILY: &'static str = "order";
+    const SUMMARY: &'static str =
+        "total order by one sequencer that numbers all messages; if it fails, another node takes over with a majority";
+    const SOURCE: &'static str = "Défago, Schiper and Urbán 2004, §4.1; Balakrishnan et al. 2012 (CORFU)";
+    const CONVERGES: bool = true;
+    const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
+    const METRICS: &'static [MetricInfo] = &concat_arrays::<MetricInfo, 7, 5, 12>(costs::METRICS, report::METRICS);
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/fixed-sequencer.toml",
+        "order/sequencer-failover.toml",
+        "order/sequencer-healthy-swarm.toml",
+        "order/sequencer-idle-swarm.toml",
+        "order/sequencer-load.toml",
+        "order/sequencer-swarm.toml",
+        "order/sequencer-takeover-swarm.toml",
+        "order/sequencer-turmoil-swarm.toml",
+        "museum/sequencer-failover.toml",
+    ];
+
+    fn report(run: &RunView<'_, Process>, report: &mut Report) {
+        report::report(run, report);
+    }
+}
+
+struct SequencerPerChannel;
+
+impl Declaration for SequencerPerChannel {
+    type Actor = Process;
+    type Object = ChannelBroadcast;
+
+    const NAME: &'static str = "sequencer-per-channel";
+    const FAMILY: &'static str = FixedSequencer::FAMILY;
+    const SUMMARY: &'static str =
+        "total order per channel: consistent hashing assigns channels to sequencers, and reassigns them after a failure";
+    const SOURCE: &'static str = "Mirrokni, Thorup and Zadimoghaddam 2018";
+    const CONVERGES: bool = true;
+    const CHECKS: &'static [CheckInfo] = FixedSequencer::CHECKS;
+    const METRICS: &'static [MetricInfo] = FixedSequencer::METRICS;
+    const SCENARIOS: &'static [&'static str] =
+        &["order/channels.toml", "order/channel-failover.toml", "order/channels-load.toml", "order/channels-swarm.toml"];
+    const OPTIONS: &'static [Field] = PerChannelOptions::FIELDS;
+
+    fn options(job: &Job<'_>) -> Result<Options, OptionError> {
+        let PerChannelOptions { placement_options, common } = PerChannelOptions::from_job(job)?;
+        Ok(Options { placement: Rc::new(Placement::new(placement_options)), ..common })
+    }
+
+    fn converges(options: &Options) -> bool {
+        options.placement.all_nodes_deliver()
+    }
+
+    fn report(run: &RunView<'_, Process>, report: &mut Report) {
+        report::report(run, report);
+    }
+}

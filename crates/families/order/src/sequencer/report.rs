@@ -1,0 +1,154 @@
+//! The report of a sequencer run: how the sequencing load is spread, and how takeovers from failed sequencers delay deliveries.
+
+use super::channel::Channel;
+use super::epoch::Epoch;
+use super::fact::Fact;
+use super::message::Envelope;
+use super::node::Process;
+use crate::MessageId;
+use crate::costs::MessageTimelines;
+use crate::{checks, request};
+use quorate::prelude::*;
+use quorate::run::CONVERGES;
+use quorate_engine::time::seconds;
+use serde_json::{Value, json};
+
+const TAKEOVERS: MetricInfo =
+    MetricInfo::count("sequencer.takeovers", "Number of times that a new sequencer took over a channel");
+const MOVED_CHANNELS: MetricInfo =
+    MetricInfo::count("sequencer.moved_channels", "Channels whose final sequencer differs from the initial one");
+const BUSIEST_SHARE: MetricInfo = MetricInfo::ratio(
+    "sequencer.busiest_share",
+    "Share of all sequence numbers that the busiest node assigned: 1 with a single sequencer",
+);
+const DELIVERY_WAIT_MAX: MetricInfo =
+    MetricInfo::seconds("sequencer.longest_wait", "Longest time from a broadcast until its first delivery, on any channel");
+const DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER: MetricInfo = MetricInfo::seconds(
+    "sequencer.wait_unmoved",
+    "Longest time from a broadcast until its first delivery, on channels without a takeover",
+);
+
+pub(super) const METRICS: [MetricInfo; 5] =
+    [TAKEOVERS, MOVED_CHANNELS, BUSIEST_SHARE, DELIVERY_WAIT_MAX, DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER];
+
+const LIST_LENGTH_MAX: usize = 20;
+
+struct Takeover {
+    channel: u32,
+    at: Time,
+    epoch: Epoch,
+}
+
+pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
+    if !run.options.placement.all_nodes_deliver() {
+        let verdict = Verdict::NotJudged("only a channel's members deliver its messages; see the agreement check".to_string());
+        report.checks.push(Check { name: CONVERGES.name, verdict });
+    }
+    checks::add_to_report(run, report);
+    MessageTimelines::collect(run).add_metrics(run, &[], report);
+    let placement = &run.options.placement;
+    let initial_sequencer = |channel: u32| placement.replicas(channel)[0];
+    let mut current_sequencers: Vec<NodeId> = (0..placement.channel_count()).map(initial_sequencer).collect();
+    let mut takeovers: Vec<Takeover> = Vec::new();
+    let mut broadcast_at: BTreeMap<MessageId, Time> = BTreeMap::new();
+    // The longest time from a broadcast until its first delivery, per channel.
+    let mut longest_waits: BTreeMap<u32, Nanos> = BTreeMap::new();
+    // How many sequence numbers each (channel, sequencer) assigned.
+    let mut assigned_counts: BTreeMap<(u32, NodeId), u64> = BTreeMap::new();
+    let mut delivered_ids: BTreeSet<MessageId> = BTreeSet::new();
+    for (time, _, fact) in run.facts {
+        match *fact {
+            Fact::BecameSequencer { channel, epoch } => {
+                current_sequencers[channel as usize] = epoch.node;
+                takeovers.extend((epoch.round > 0).then_some(Takeover { channel, at: *time, epoch }));
+            }
+            Fact::Broadcast(envelope) => _ = broadcast_at.entry(envelope.id).or_insert(*time),
+            Fact::Delivered { envelope: Envelope { id, channel, .. }, .. }
+            | Fact::RecoveredDelivery { envelope: Envelope { id, channel, .. }, .. } => {
+                if delivered_ids.insert(id) {
+                    *assigned_counts.entry((channel, current_sequencers[channel as usize])).or_default() += 1;
+                    if let Some(sent_at) = broadcast_at.get(&id) {
+                        let longest_wait = longest_waits.entry(channel).or_default();
+                        *longest_wait = time.since(*sent_at).max(*longest_wait);
+                    }
+                }
+            }
+            Fact::SealedEpoch { .. } => {}
+        }
+    }
+    takeovers.sort_by_key(|takeover| takeover.channel);
+    let moved_channel_count =
+        (0..).zip(&current_sequencers).filter(|(channel, sequencer)| **sequencer != initial_sequencer(*channel)).count();
+    let assigned_by_node = count_assigned_numbers(run, &assigned_counts, &takeovers);
+    let assigned_by_busiest = assigned_by_node.values().copied().max().unwrap_or(0);
+    let assigned_total: u64 = assigned_by_node.values().sum();
+    let longest_wait = longest_waits.values().copied().max();
+    longest_waits.retain(|channel, _| takeovers.iter().all(|takeover| takeover.channel != *channel));
+    let longest_wait_without_takeover = longest_waits.into_values().max();
+    report.metrics.extend([
+        (TAKEOVERS.name, takeovers.len() as f64),
+        (MOVED_CHANNELS.name, moved_channel_count as f64),
+        (BUSIEST_SHARE.name, if assigned_total == 0 { 0.0 } else { assigned_by_busiest as f64 / assigned_total as f64 }),
+        (DELIVERY_WAIT_MAX.name, longest_wait.map_or(0.0, seconds)),
+        (DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER.name, longest_wait_without_takeover.map_or(0.0, seconds)),
+    ]);
+    let describe_takeover = |Takeover { channel, at, epoch }: &Takeover| json!({ "channel": channel, "at_sec": seconds(at.0), "sequencer": epoch.node.0, "epoch": epoch.round });
+    report.evidence = run.details_if_requested(|| json!({
+        "channels": placement.channel_count(),
+        "sequencers": placement.sequencers().count(),
+        "most_channels_for_one": placement.options.capacity(placement.sequencers().count() as u32), // a sequencer's capacity
+        "broadcasts": request::count_broadcast_requests(run),
+        "numbers_given_by": assigned_by_node.iter().take(LIST_LENGTH_MAX).map(|(node, count)| json!({ "node": node.0, "numbers": count })).collect::<Vec<Value>>(),
+        "takeovers": takeovers.iter().take(LIST_LENGTH_MAX).map(describe_takeover).collect::<Vec<Value>>(),
+        "channels_moved": moved_channel_count,
+        "behind_at_the_end": describe_lagging_nodes(run).take(LIST_LENGTH_MAX).collect::<Vec<Value>>(),
+    }));
+}
+
+/// Counts the sequence numbers that each node assigned. For a channel without a takeover, uses the nodes' final state.
+fn count_assigned_numbers(
+    run: &RunView<'_, Process>,
+    assigned_counts: &BTreeMap<(u32, NodeId), u64>,
+    takeovers: &[Takeover],
+) -> BTreeMap<NodeId, u64> {
+    let mut by_node: BTreeMap<NodeId, u64> = BTreeMap::new();
+    for channel in 0..run.options.placement.channel_count() {
+        if takeovers.iter().any(|takeover| takeover.channel == channel) {
+            for ((_, node), count) in assigned_counts.range((channel, NodeId(0))..=(channel, NodeId(u32::MAX))) {
+                *by_node.entry(*node).or_default() += count;
+            }
+        } else {
+            let delivered = run.live().map(|(_, process)| process.channels[channel as usize].durable_deliveries().len()).max();
+            let node = run.options.placement.replicas(channel)[0];
+            *by_node.entry(node).or_default() += delivered.unwrap_or(0) as u64;
+        }
+    }
+    by_node.retain(|_, count| *count > 0);
+    by_node
+}
+
+/// Describes each receiver that lags behind another receiver of the same channel.
+fn describe_lagging_nodes<'a>(run: &'a RunView<'_, Process>) -> impl Iterator<Item = Value> + 'a {
+    let placement = &run.options.placement;
+    let receivers = move |channel: u32| {
+        let is_receiver =
+            move |(node, process): &(u32, &Process)| placement.is_receiver(channel, NodeId(*node)) && !process.has_lost_disk;
+        run.live().filter(is_receiver).map(move |(node, process)| (node, &process.channels[channel as usize]))
+    };
+    (0..placement.channel_count()).flat_map(move |channel| {
+        let delivered_count = |channel_state: &Channel| channel_state.durable_deliveries().len();
+        let highest_count = receivers(channel).map(|(_, channel_state)| delivered_count(channel_state)).max().unwrap_or(0);
+        receivers(channel).filter(move |(_, channel_state)| delivered_count(channel_state) < highest_count).map(
+            move |(node, channel_state)| {
+                json!({
+                    "node": node,
+                    "channel": channel,
+                    "delivered": delivered_count(channel_state),
+                    "of": highest_count, // deliveries at the receiver that is furthest ahead
+                    "sequencer": channel_state.epoch.node.0,
+                    "epoch": channel_state.epoch.round,
+                })
+            },
+        )
+    })
+}

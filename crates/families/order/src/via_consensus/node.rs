@@ -1,0 +1,294 @@
+//! The actor of consensus-based broadcast. A process proposes client messages to an embedded Raft server, and delivers the
+//! messages in commit order. Each *channel* is a separate list of messages in Raft's state machine.
+
+use super::fact::Fact;
+use super::log::{AfterSync, SharedLog};
+use super::message::{Envelope, Message, Record, Timer};
+use super::options::{Mistake, Options};
+use crate::MessageId;
+use crate::checks::DeliveryMonitor;
+use crate::log::detect_lost_disk;
+use crate::request::{Request, Response};
+use quorate::machine;
+use quorate::prelude::*;
+use quorate_consensus::raft::server::Raft;
+
+pub(super) type Ctx<'a> = Context<'a, Process>;
+
+/// A process that orders its broadcasts through its embedded Raft server.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct Process {
+    /// Once set, the process takes no further part in the protocol.
+    pub(super) has_lost_disk: bool,
+    log: SharedLog,
+    raft: Raft,
+    /// The digest of Raft's state machine after the last Raft handler. A different digest means that new entries were applied.
+    last_machine_digest: u64,
+    /// The message that this process broadcast for each client operation. Used to recognise client retries.
+    envelope_by_operation: BTreeMap<OpId, Envelope>,
+    /// Own messages that are durable but not yet delivered locally, keyed by `id.number`.
+    own_undelivered: BTreeMap<u32, Envelope>,
+    /// Client operations that have not been answered yet.
+    waiting_clients: BTreeSet<OpId>,
+    /// Number of deliveries appended to the log per channel, including those not yet durable.
+    logged_delivery_counts: BTreeMap<u32, usize>,
+    /// Ids of the messages counted in `logged_delivery_counts`.
+    logged_delivery_ids: BTreeSet<MessageId>,
+    /// Durable deliveries in order.
+    pub(super) delivered: Vec<Envelope>,
+    /// Per channel: (count, running digest) of the durable deliveries.
+    digest_by_channel: BTreeMap<u32, (u64, u64)>,
+    is_retry_timer_set: bool,
+}
+
+impl Process {
+    /// Runs a handler of the embedded Raft, then delivers what Raft has committed.
+    fn run_raft_and_deliver(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
+        let records_before = self.raft.records();
+        ctx.embed(|ctx| handler(&mut self.raft, ctx));
+        self.log.record_raft_appends(self.raft.records() - records_before);
+        let digest = self.raft.machine().digest();
+        if digest != self.last_machine_digest {
+            self.last_machine_digest = digest;
+            self.deliver_committed(ctx);
+        }
+    }
+
+    /// Delivers the messages that Raft has committed since the last call.
+    fn deliver_committed(&mut self, ctx: &mut Ctx<'_>) {
+        let logged_delivery_counts = &self.logged_delivery_counts;
+        let new_envelopes = self.raft.machine().lists().flat_map(|(channel, committed)| {
+            let logged_count = logged_delivery_counts.get(&channel).copied().unwrap_or(0).min(committed.len());
+            committed[logged_count..].iter().map(move |packed| Envelope::unpack(channel, *packed))
+        });
+        for envelope in new_envelopes.collect::<Vec<Envelope>>() {
+            self.log_delivery(ctx, envelope);
+        }
+    }
+
+    /// Logs the message as the next delivery of its channel. The delivery takes effect once the record is durable.
+    fn log_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
+        *self.logged_delivery_counts.entry(envelope.channel).or_default() += 1;
+        self.logged_delivery_ids.insert(envelope.id);
+        self.log.append_and_defer(ctx, Record::Delivered(envelope), AfterSync::Deliver(envelope));
+    }
+
+    /// Applies a durable delivery to the in-memory state. Returns the message's sequence number in its channel.
+    fn apply_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) -> u64 {
+        self.delivered.push(envelope);
+        if envelope.id.origin == ctx.node() {
+            self.own_undelivered.remove(&envelope.id.number);
+        }
+        let (count, digest) = self.digest_by_channel.entry(envelope.channel).or_default();
+        *count += 1;
+        *digest = (*digest, envelope).wire_digest();
+        ctx.report_accepted(envelope.operation(), envelope.id);
+        *count
+    }
+
+    /// Sums the digests of all channels. The result does not depend on how deliveries of different channels interleave.
+    fn combined_digest(&self) -> u64 {
+        let channel_digests = self.digest_by_channel.iter().map(|(channel, (_, digest))| (*channel, *digest).wire_digest());
+        channel_digests.fold(0, u64::wrapping_add)
+    }
+
+    /// Handles a client's broadcast request. A retry is not broadcast again; it is answered once the original is delivered.
+    fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
+        self.waiting_clients.insert(operation);
+        if let Some(envelope) = self.envelope_by_operation.get(&operation) {
+            if self.logged_delivery_ids.contains(&envelope.id) {
+                self.log.broadcast_log.defer_until_durable(AfterSync::Reply(operation));
+            }
+            return;
+        }
+        let id = MessageId { origin: ctx.node(), number: self.envelope_by_operation.len() as u32 + 1 };
+        let envelope = Envelope { id, channel, value };
+        self.envelope_by_operation.insert(operation, envelope);
+        self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Propose(envelope));
+    }
+
+    /// Forwards one of this process's messages to the Raft leader. `to_message` is `Message::Propose` or `Message::ProposeRetry`.
+    fn propose(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, to_message: fn(Envelope) -> Message) {
+        match self.raft.leader() {
+            Some(leader) if leader == ctx.node() => self.submit_to_raft(ctx, envelope),
+            Some(leader) => ctx.send(leader, to_message(envelope)),
+            // No leader is known: the retry timer proposes the message again.
+            None => {}
+        }
+    }
+
+    /// Submits the message to Raft if this process is the leader. Idempotent: Raft deduplicates repeated proposals.
+    fn submit_to_raft(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
+        if self.raft.leading_term().is_none() || self.logged_delivery_ids.contains(&envelope.id) {
+            return;
+        }
+        if ctx.options().mistake == Some(Mistake::DeliversBeforeCommit) {
+            self.log_delivery(ctx, envelope);
+        }
+        let MessageId { origin, number } = envelope.id;
+        // Raft deduplicates by operation id, so derive a unique operation id from the message id.
+        let raft_operation = OpId(number * ctx.nodes() + origin.0);
+        let write = machine::Request::Write(envelope.channel, envelope.pack());
+        self.run_raft_and_deliver(ctx, |raft, ctx| raft.request(ctx, raft_operation, write));
+    }
+
+    /// Replies to the client of a delivered message, at most once.
+    fn reply_if_waiting(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
+        if self.waiting_clients.remove(&operation) {
+            ctx.reply(operation, Response::Done);
+        }
+    }
+
+    /// Runs the actions whose records are durable, and sets the retry timer if messages are undelivered.
+    fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
+        while let Some(action) = self.log.broadcast_log.pop_ready_action() {
+            match action {
+                AfterSync::Propose(envelope) => {
+                    ctx.fact(Fact::Broadcast { id: envelope.id, channel: envelope.channel });
+                    self.own_undelivered.insert(envelope.id.number, envelope);
+                    self.propose(ctx, envelope, Message::Propose);
+                }
+                AfterSync::Deliver(envelope) => {
+                    let number = self.apply_delivery(ctx, envelope);
+                    ctx.fact(Fact::Delivered { id: envelope.id, channel: envelope.channel, number });
+                    ctx.report_digest(self.combined_digest());
+                    self.reply_if_waiting(ctx, envelope.operation());
+                }
+                AfterSync::Reply(operation) => self.reply_if_waiting(ctx, operation),
+            }
+        }
+        self.log.broadcast_log.force_if_needed(ctx);
+        if !self.own_undelivered.is_empty() && !self.is_retry_timer_set {
+            self.is_retry_timer_set = true;
+            ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
+        }
+    }
+
+    /// Replays one record of the broadcast layer after a restart. Raft replays its own records.
+    fn replay_record(&mut self, ctx: &mut Ctx<'_>, record: &Record) {
+        match *record {
+            Record::Broadcast(envelope) => {
+                self.envelope_by_operation.insert(envelope.operation(), envelope);
+                self.own_undelivered.insert(envelope.id.number, envelope);
+                ctx.fact(Fact::Broadcast { id: envelope.id, channel: envelope.channel });
+            }
+            Record::Delivered(envelope) => {
+                *self.logged_delivery_counts.entry(envelope.channel).or_default() += 1;
+                self.logged_delivery_ids.insert(envelope.id);
+                let number = self.apply_delivery(ctx, envelope);
+                ctx.fact(Fact::RecoveredDelivery { id: envelope.id, channel: envelope.channel, number });
+            }
+            Record::Raft(_) | Record::LostDisk => {}
+        }
+    }
+}
+
+impl Actor for Process {
+    type Options = Options;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+    type Fact = Fact;
+    type Request = Request;
+    type Response = Response;
+    type Monitor = DeliveryMonitor;
+
+    fn summary(&self) -> StateSummary {
+        self.raft.summary()
+    }
+
+    fn new(node: NodeId, node_count: u32, options: &Options) -> Process {
+        let raft = Raft::new(node, node_count, &options.raft.0);
+        Process {
+            has_lost_disk: false,
+            log: SharedLog::recovered(0, 0),
+            last_machine_digest: raft.machine().digest(),
+            raft,
+            envelope_by_operation: BTreeMap::new(),
+            own_undelivered: BTreeMap::new(),
+            waiting_clients: BTreeSet::new(),
+            logged_delivery_counts: BTreeMap::new(),
+            logged_delivery_ids: BTreeSet::new(),
+            delivered: Vec::new(),
+            digest_by_channel: BTreeMap::new(),
+            is_retry_timer_set: false,
+        }
+    }
+
+    fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
+        self.has_lost_disk = detect_lost_disk(ctx, records, Record::LostDisk);
+        if self.has_lost_disk {
+            return ctx.exclude_from_convergence();
+        }
+        let mut raft_records = Vec::new();
+        for record in records {
+            match record {
+                Record::Raft(inner) => raft_records.push(inner.clone()),
+                broadcast_record => self.replay_record(ctx, broadcast_record),
+            }
+        }
+        self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
+        ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
+        self.log.record_raft_appends(self.raft.records() - raft_records.len() as u64);
+        ctx.report_digest(self.combined_digest());
+        // Deliver the entries that Raft has applied but that have no `Delivered` record yet. No Raft handler needs to run.
+        self.run_raft_and_deliver(ctx, |_, _| {});
+        self.run_durable_actions(ctx);
+    }
+
+    fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
+        if self.has_lost_disk {
+            return;
+        }
+        match message {
+            Message::Raft(inner) => self.run_raft_and_deliver(ctx, |raft, ctx| raft.message(ctx, from, inner)),
+            Message::Propose(envelope) | Message::ProposeRetry(envelope) => self.submit_to_raft(ctx, envelope),
+        }
+        self.run_durable_actions(ctx);
+    }
+
+    fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
+        match timer {
+            Timer::Raft(inner) => self.run_raft_and_deliver(ctx, |raft, ctx| raft.timer(ctx, inner)),
+            Timer::Retry => {
+                self.is_retry_timer_set = false;
+                for envelope in self.own_undelivered.clone().into_values() {
+                    self.propose(ctx, envelope, Message::ProposeRetry);
+                }
+            }
+        }
+        self.run_durable_actions(ctx);
+    }
+
+    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
+        match request {
+            _ if self.has_lost_disk => return ctx.refuse(operation),
+            Request::Broadcast { channel, value } => self.broadcast(ctx, operation, channel, value),
+            Request::Read { channel } => {
+                let delivered = self.delivered.iter().filter(|envelope| envelope.channel == channel);
+                ctx.reply(operation, Response::Values(delivered.map(|envelope| envelope.value).collect()));
+            }
+        }
+        self.run_durable_actions(ctx);
+    }
+
+    fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+        if self.has_lost_disk {
+            return;
+        }
+        self.log.handle_synced(upto);
+        let raft_durable_count = self.log.raft_durable_count;
+        self.run_raft_and_deliver(ctx, |raft, ctx| raft.synced(ctx, raft_durable_count));
+        self.run_durable_actions(ctx);
+    }
+
+    /// Recomputes the digest of the deliveries from scratch.
+    fn replica_digest(&self) -> Option<u64> {
+        let mut digest_by_channel: BTreeMap<u32, u64> = BTreeMap::new();
+        for envelope in &self.delivered {
+            let digest = digest_by_channel.entry(envelope.channel).or_default();
+            *digest = (*digest, *envelope).wire_digest();
+        }
+        (!self.has_lost_disk).then(|| digest_by_channel.into_iter().map(|entry| entry.wire_digest()).fold(0, u64::wrapping_add))
+    }
+}

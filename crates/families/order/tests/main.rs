@@ -1,0 +1,8 @@
+//! Tests the family's protocols through the registry, as users run them.
+
+use quorate_testkit::{Suite, family_tests};
+
+const SUITE: Suite =
+    Suite { conditional_checks: &["served"], slow_scenarios: &["order/channels-load.toml"], ..Suite::of(&quorate_order::FAMILY) };
+
+family_tests!(SUITE);

@@ -1,0 +1,50 @@
+//! The report of the chatty protocol: messages, forced writes (fsyncs) and time per job. A *job* is a client's batch of items.
+
+use super::node::Node;
+use super::options::Mode;
+use super::{FORCED_WRITES_PER_JOB, MEAN_JOB_TIME, MESSAGES_PER_ITEM, MESSAGES_PER_JOB, REPROCESSED_COUNT, RETRIES_PER_JOB};
+use crate::sums::Request;
+use quorate::measurements::{count_sent, defined_metrics, mean, metrics_as_json, ratio, sent_counts_as_json};
+use quorate::prelude::*;
+use quorate_engine::outcome::OperationStatus;
+use quorate_engine::time::seconds;
+use serde_json::json;
+
+pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
+    let outcome = &report.outcome;
+    let items_per_job = f64::from(run.options.items_per_job);
+    let operations = run.client_calls.iter().zip(&outcome.operations);
+    let jobs =
+        operations.filter(|((request, _), job)| matches!(request, Request::Add { .. }) && job.status != OperationStatus::Unsent);
+    let job_count = jobs.clone().count() as u64;
+    let finished_jobs = jobs.filter(|(_, job)| job.status == OperationStatus::Ok);
+    let job_durations: Vec<f64> =
+        finished_jobs.filter_map(|(_, job)| Some(seconds(job.completed()?.0 - job.invoked()?.0))).collect();
+    let ledger = &outcome.ledger;
+    let messages_per_job = ratio(count_sent(ledger, MessagePurpose::Protocol), job_count);
+    let metrics = defined_metrics([
+        (REPROCESSED_COUNT, Some(run.monitor.reprocessed_count() as f64)),
+        (MESSAGES_PER_JOB, messages_per_job),
+        (MESSAGES_PER_ITEM, messages_per_job.map(|messages| messages / items_per_job)),
+        (RETRIES_PER_JOB, ratio(count_sent(ledger, MessagePurpose::Retry), job_count)),
+        (FORCED_WRITES_PER_JOB, ratio(ledger.forced_writes, job_count)),
+        (MEAN_JOB_TIME, mean(job_durations.iter().copied())),
+    ]);
+    report.evidence = run.details_if_requested(|| {
+        json!({
+            "mode": run.options.mode.name(),
+            "items_of_a_job": run.options.items_per_job,
+            // The expected number of messages per job, if none is lost.
+            "messages_a_job_closed_form": match run.options.mode {
+                Mode::Chatty | Mode::Pipelined => 8 * u64::from(run.options.items_per_job),
+                Mode::Batch => 2,
+            },
+            // `asked` counts the jobs that clients submitted, and `processed_again` the duplicate executions.
+            "jobs": { "asked": job_count as f64, "finished": job_durations.len() },
+            "items": { "processed": run.monitor.item_count(), "processed_again": run.monitor.reprocessed_count() },
+            "sent": sent_counts_as_json(ledger),
+            "measured": metrics_as_json(&metrics),
+        })
+    });
+    report.metrics.extend(metrics);
+}

@@ -1,0 +1,12 @@
+//! Replicated key-value stores, which differ in what a write costs and what an acknowledged write guarantees. The protocols share
+//! a state machine (`machine`), a write-ahead log (`journal`), detectors of hung and lost disks, and history checks (`judge`).
+
+// The derive macros generate paths that start with `quorate::`.
+extern crate quorate_harness as quorate;
+
+mod family;
+pub mod primary_backup;
+pub mod register;
+
+pub use family::FAMILY;
+pub use quorate_harness::{disk_watch, journal, judge, lost_disk, machine};

@@ -1,0 +1,43 @@
+//! Builds the report of a single-node register run: checks the client history, and measures the effect of group commit.
+
+use super::RECORDS_PER_FSYNC_METRIC;
+use super::actor::{RECOVERS_ACKED_WRITES, RegisterNode};
+use quorate::judge;
+use quorate::machine::Object;
+use quorate::registry::Report;
+use quorate::run::{RunView, is_refuted};
+use serde_json::json;
+
+pub(super) fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
+    let history = judge::history(Object::Kv, run, report);
+    let writes = judge::possible_writes(run, report);
+    let applied_operations = match &run.replicas[0] {
+        Some(node) => node
+            .applied_operations()
+            .ok_or("n0 reported a damaged log and refuses requests; there is no second copy to restore it from"),
+        None => Err("n0 is down at the end, so its log cannot be read"),
+    };
+    report.checks.push(judge::check_linearizable(&history));
+    report.checks.push(judge::check_reads_were_written(Object::Kv, &history));
+    report.checks.push(judge::check_nothing_lost(&writes, applied_operations.map_err(str::to_string)));
+    let ledger = &report.outcome.ledger;
+    let logged_count = applied_operations.map_or(0, <[_]>::len);
+    if ledger.forced_writes > 0 && applied_operations.is_ok() {
+        report.metrics.push((RECORDS_PER_FSYNC_METRIC, logged_count as f64 / ledger.forced_writes as f64));
+    }
+    report.evidence = run.details_if_requested(|| {
+        json!({
+            "copies": 1,
+            "acknowledged_writes": writes.iter().filter(|write| write.acknowledged.is_some()).count(),
+            "logged_writes": logged_count,
+            // The theoretical cost of a write that shares its fsync with no other write.
+            "per_write_alone": { "messages_between_replicas": 0, "forced_writes": 1 },
+            "measured": {
+                "messages_between_replicas": ledger.between_replicas().sent,
+                "forced_writes": ledger.forced_writes,
+            },
+            // The failure that the data survives; null if this run lost an acknowledged write.
+            "survives": (!is_refuted(report, &[RECOVERS_ACKED_WRITES, judge::NOTHING_LOST.name])).then_some("a crash, but not the loss of its disk"),
+        })
+    });
+}

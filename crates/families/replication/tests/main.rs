@@ -1,0 +1,14 @@
+//! Tests the family's protocols through the registry, as users run them.
+
+mod replication;
+
+use quorate_harness::options::Value;
+use quorate_testkit::{Suite, family_tests};
+
+const SUITE: Suite = Suite {
+    options: &[("failover", Value::Choice("view-server"))],
+    options_for_two_nodes: &[("failover", Value::Choice("none"))],
+    ..Suite::of(&quorate_replication::FAMILY)
+};
+
+family_tests!(SUITE);

@@ -1,0 +1,42 @@
+//! Helpers that compute the metrics and the JSON details of reports. A [`Ledger`] counts the messages of a run by kind.
+
+use quorate_engine::ledger::Ledger;
+use quorate_engine::{MessagePurpose, Nanos};
+use serde_json::{Map, Value, json};
+
+pub fn count_sent(ledger: &Ledger, purpose: MessagePurpose) -> u64 {
+    ledger.by_kind().filter(|(kind, _)| kind.role == purpose).map(|(_, counts)| counts.sent).sum()
+}
+
+/// `amount / count`, or `None` if `count` is 0.
+pub fn ratio(amount: u64, count: u64) -> Option<f64> {
+    (count > 0).then(|| amount as f64 / count as f64)
+}
+
+pub fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
+    let (sum, count) = values.fold((0.0, 0u32), |(sum, count), value| (sum + value, count + 1));
+    (count > 0).then(|| sum / f64::from(count))
+}
+
+/// The nearest-rank percentile, or `None` if there are no durations. `percent` must be in `1..=100`.
+pub fn percentile(durations: &[Nanos], percent: usize) -> Option<Nanos> {
+    let mut sorted = durations.to_vec();
+    sorted.sort_unstable();
+    let index = (sorted.len() * percent).div_ceil(100).checked_sub(1)?;
+    sorted.get(index).copied()
+}
+
+/// Drops the metrics whose value is `None`, such as a [`mean`] or a [`ratio`] without samples.
+pub fn defined_metrics(metrics: impl IntoIterator<Item = (&'static str, Option<f64>)>) -> Vec<(&'static str, f64)> {
+    metrics.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+}
+
+/// The number of node-to-node messages sent, as a JSON object keyed by message kind. Omits kinds that were never sent.
+pub fn sent_counts_as_json(ledger: &Ledger) -> Map<String, Value> {
+    let between_nodes = ledger.by_kind().filter(|(kind, counts)| kind.role != MessagePurpose::Client && counts.sent > 0);
+    between_nodes.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()
+}
+
+pub fn metrics_as_json(metrics: &[(&str, f64)]) -> Map<String, Value> {
+    metrics.iter().map(|(name, value)| ((*name).to_string(), json!(value))).collect()
+}

@@ -1,7 +1,0 @@
-//! Epidemic protocols: replicas contact random peers or all their neighbours, and updates spread like an infection. There is no
-//! leader and no replica waits for another. With random peers, convergence is probabilistic.
-
-pub mod flooding;
-pub mod gossip;
-pub mod newest;
-pub mod rumor;

@@ -1,9 +1,0 @@
-//! Replicated key-value stores, which differ in what a write costs and what an acknowledged write guarantees. The protocols share
-//! a state machine (`machine`), a write-ahead log (`journal`), detectors of hung and lost disks, and history checks (`judge`).
-
-#[cfg(test)]
-mod judge_tests;
-pub mod primary_backup;
-pub mod register;
-
-pub use quorate_harness::{disk_watch, journal, judge, lost_disk, machine};

@@ -1,0 +1,206 @@
+//! Runs every protocol of a family under the same faults and workloads (a `World`). The correct variant, named "right", must
+//! pass all checks in simulation, replay and exhaustive search. Each planted variant contains one deliberate mistake, and must
+//! fail the check named in the variant's `caught_by`. A new protocol is tested without further code.
+
+use crate::script::{job, operation_at};
+use crate::suite::set_existing;
+use crate::worlds::{FAULTY_WORLDS, World};
+use crate::{Suite, effort};
+use quorate_check::Verdict;
+use quorate_engine::NodeSet;
+use quorate_engine::explore::{SearchBounds, SearchResult};
+use quorate_engine::outcome::OperationStatus;
+use quorate_harness::options::{Value, Values};
+use quorate_harness::registry::{ClientOperation, Job, JobError, Protocol, Report, SharedTest, Variant};
+
+/// The number of seeds for each protocol and world.
+const SEED_COUNT: u64 = 100;
+/// With this seed, the clock of n0 is ahead of the clock of n1. An exhaustive search uses the seed only to set the clocks.
+const CLOCKS_SEED: u64 = 1;
+
+/// Asserts that a correct protocol passes its checks, and that the report has the checks and metrics that the protocol declares.
+fn assert_report_is_correct(suite: &Suite, protocol: &Protocol, world: World, seed: u64, options: &Values, report: &Report) {
+    let case = format!("{} in {world:?}", protocol.name);
+    for check in &report.checks {
+        // With its default options, a protocol must pass every check, except checks that need other options or a fault-free
+        // world. In the remaining cases a check may also be "not-judged".
+        let may_not_apply = suite.is_conditional(check.name);
+        let must_pass = *options == suite.default_options(protocol) && !may_not_apply;
+        let must_be_ok = must_pass || !matches!(check.verdict, Verdict::NotJudged(_));
+        let expected = if must_be_ok { "ok" } else { "not-judged" };
+        assert_eq!(check.verdict.name(), expected, "{case} seed {seed}: {}: {}", check.name, check.verdict.evidence());
+    }
+    let reported: Vec<&str> = report.checks.iter().map(|check| check.name).collect();
+    for check in protocol.checks {
+        assert!(reported.contains(&check.name), "{case} declares the check {}, but reports only {reported:?}", check.name);
+    }
+    assert_eq!(reported.len(), protocol.checks.len(), "{case} reports undeclared checks: {reported:?}");
+    for (metric, value) in &report.metrics {
+        assert!(value.is_finite(), "{case}: {metric} is {value}");
+        assert!(protocol.metrics.iter().any(|info| info.name == *metric), "{case}: the metric {metric} is not declared");
+    }
+    // A protocol with the check "verified" has its incremental state digests compared with recomputed ones.
+    let is_verified = protocol.checks.iter().any(|check| check.name == "verified");
+    assert!(report.outcome.verified > 0 || !is_verified, "{case} seed {seed}");
+    assert!(report.outcome.mismatches.is_empty(), "{case} seed {seed}");
+    if world == World::Partition {
+        let all_had_effect = report.outcome.strikes.iter().all(|fault| fault.was_applied() && fault.touched > 0);
+        assert!(all_had_effect, "{case}: every fault must have an effect");
+        let unknown_count = report.outcome.operations.iter().filter(|op| op.status == OperationStatus::Unknown).count();
+        assert!(report.outcome.convergence.unacknowledged as usize <= unknown_count, "{case} seed {seed}");
+    }
+}
+
+pub fn correct_protocols_pass_all_checks_and_are_deterministic(suite: &Suite) {
+    for protocol in suite.family.protocols {
+        for (world, seed) in worlds_and_seeds(0..effort(20, SEED_COUNT)) {
+            let options = suite.default_options(protocol);
+            let report = world.run(protocol, seed, &options, "right");
+            assert_report_is_correct(suite, protocol, world, seed, &options, &report);
+            let repeated = world.run(protocol, seed, &options, "right");
+            assert_eq!(report.outcome.digest, repeated.outcome.digest, "{} in {world:?} seed {seed}", protocol.name);
+            assert_eq!(report.evidence, repeated.evidence, "{} in {world:?} seed {seed}", protocol.name);
+        }
+    }
+}
+
+/// All pairs of a world with faults and a seed.
+fn worlds_and_seeds(seeds: std::ops::Range<u64>) -> impl Iterator<Item = (World, u64)> {
+    FAULTY_WORLDS.into_iter().flat_map(move |world| seeds.clone().map(move |seed| (world, seed)))
+}
+
+pub fn every_check_is_judged_in_some_setting(suite: &Suite) {
+    for protocol in suite.family.protocols {
+        let passed_checks = |report: Report| report.checks.into_iter().filter(|check| check.verdict == Verdict::Ok);
+        let run_in_worlds = |options| [World::Partition, World::FaultFree].map(|world| world.run(protocol, 1, &options, "right"));
+        let reports = suite.option_variations(protocol).into_iter().flat_map(run_in_worlds);
+        let passed_check_names: Vec<&str> = reports.flat_map(passed_checks).map(|check| check.name).collect();
+        for check in protocol.checks {
+            assert!(passed_check_names.contains(&check.name), "{}: no setting passes the check {}", protocol.name, check.name);
+        }
+    }
+}
+
+pub fn correct_protocols_pass_all_checks_in_every_setting(suite: &Suite) {
+    for protocol in suite.family.protocols {
+        for (index, options) in suite.option_variations(protocol).iter().enumerate() {
+            for (world, seed) in worlds_and_seeds(0..effort(3, 10)) {
+                let seed = 1_000 + 10 * index as u64 + seed;
+                assert_report_is_correct(suite, protocol, world, seed, options, &world.run(protocol, seed, options, "right"));
+            }
+        }
+    }
+}
+
+pub fn replays_match_their_runs(suite: &Suite) {
+    for protocol in suite.family.protocols {
+        let variants = protocol.variants.iter().map(|variant| variant.name).chain(["right"]);
+        for variant in variants {
+            for (world, seed) in worlds_and_seeds(0..effort(3, 20)) {
+                let (setup, workload, options) = (world.setup(seed), world.workload(seed), suite.default_options(protocol));
+                let job = Job { variant, ..job(&setup, &options, &workload) };
+                let replayed = (protocol.replay)(&job).expect("the job must be valid");
+                assert_eq!(replayed.difference, None, "{} {variant} in {world:?} seed {seed}", protocol.name);
+                assert!(replayed.steps > 10, "{} {variant} in {world:?} seed {seed}", protocol.name);
+            }
+        }
+    }
+}
+
+/// Whether the mistake only delays replies, so that no check catches it. The scenarios in `museum/` catch such a mistake with a
+/// bound on the metric `availability.longest_gap`.
+fn only_delays_replies(protocol: &Protocol, variant: &Variant) -> bool {
+    let is_check = protocol.checks.iter().any(|check| check.name == variant.caught_by);
+    assert!(is_check || variant.caught_by == "availability.longest_gap", "{}: unknown check {}", variant.name, variant.caught_by);
+    !is_check
+}
+
+pub fn planted_variants_are_caught(suite: &Suite) {
+    for protocol in suite.family.protocols {
+        for variant in protocol.variants.iter().filter(|variant| !only_delays_replies(protocol, variant)) {
+            let is_exempt = suite.family.is_exempt(protocol, variant, SharedTest::Worlds);
+            // To confirm an exemption takes all seeds.
+            if is_exempt && effort(true, false) {
+                continue;
+            }
+            let mut options = suite.default_options(protocol);
+            for (_, overrides) in suite.options_for_mistakes.iter().filter(|(name, _)| *name == variant.name) {
+                set_existing(&mut options, overrides);
+            }
+            // Alternates between the worlds, because most variants are caught with one of the first seeds.
+            let first_catch = (0..SEED_COUNT).flat_map(|seed| FAULTY_WORLDS.map(|world| (world, seed))).find(|&(world, seed)| {
+                let report = world.run(protocol, seed, &options, variant.name);
+                let check = report.checks.iter().find(|check| check.name == variant.caught_by);
+                check.expect("the report must contain the check").verdict.name() == "violation"
+            });
+            let case = format!("{} of {}", variant.name, protocol.name);
+            match first_catch {
+                None => assert!(is_exempt, "no world exposes {case}; if none can, say why with #[exempt(worlds = \"…\")]"),
+                Some(run) => assert!(!is_exempt, "{run:?} exposes {case}; remove its exemption"),
+            }
+        }
+    }
+}
+
+/// Exhaustively explores the schedules of `node_count` replicas with skewed clocks. Nodes 0 and 1 each get one update. The
+/// search ignores timing.
+fn search(suite: &Suite, protocol: &Protocol, node_count: u32, variant: &str, bounds: &SearchBounds) -> SearchResult {
+    let mut setup = World::Partition.setup(CLOCKS_SEED);
+    setup.nodes = node_count;
+    setup.clocks[0].nodes = NodeSet::range(0, node_count);
+    setup.faults.clear();
+    let mut options = suite.default_options(protocol);
+    if node_count < 3 {
+        set_existing(&mut options, suite.options_for_two_nodes);
+    }
+    set_existing(&mut options, &[("fanout", Value::Integer(1))]);
+    let workload = [(0, 2), (1, 3)].map(|(to, amount)| operation_at(0, to, ClientOperation::Update { key: 1, amount }));
+    (protocol.explore)(&Job { variant, ..job(&setup, &options, &workload) }, bounds).expect("the job must be valid")
+}
+
+pub fn searches_find_planted_variants_and_nothing_in_correct_protocols(suite: &Suite) {
+    let bounds = |state_count_max| SearchBounds { depth: 8, states: state_count_max, losses: 1, duplications: 1, crashes: 1 };
+    for protocol in suite.family.protocols {
+        for (node_count, state_count_max) in effort([(2, 10_000), (3, 3_000)], [(2, 60_000), (3, 20_000)]) {
+            let result = search(suite, protocol, node_count, "right", &bounds(state_count_max));
+            let name = format!("{} on {node_count} nodes", protocol.name);
+            println!("{name}: {} states, {} transitions, complete {}", result.states, result.transitions, result.complete);
+            assert_eq!(result.violation, None, "{name}");
+            assert!(result.states > 10, "{name}");
+        }
+        let is_searched = |variant: &&Variant| {
+            !only_delays_replies(protocol, variant) && !suite.family.is_exempt(protocol, variant, SharedTest::Search)
+        };
+        for variant in protocol.variants.iter().filter(is_searched) {
+            let result = search(suite, protocol, 2, variant.name, &bounds(60_000));
+            let step_count = result.violation.as_ref().map(|(_, path)| path.len());
+            println!("{} {}: {} states, violation after {step_count:?} steps", protocol.name, variant.name, result.states);
+            assert!(
+                step_count.is_some(),
+                "no search finds {} of {}; if none can, say why with #[exempt(search = \"…\")]",
+                variant.name,
+                protocol.name
+            );
+        }
+    }
+}
+
+pub fn an_unknown_variant_is_an_error(suite: &Suite) {
+    for protocol in suite.family.protocols.iter().filter(|protocol| !protocol.variants.is_empty() || protocol.options.is_empty())
+    {
+        let (setup, options) = (World::FaultFree.setup(1), suite.default_options(protocol));
+        let error = (protocol.run)(&Job { variant: "nonesuch", ..job(&setup, &options, &[]) }).err();
+        assert!(matches!(error, Some(JobError::Options(error)) if error.message.contains("nonesuch")), "{}", protocol.name);
+    }
+}
+
+pub fn declarations_match_the_family(suite: &Suite) {
+    for protocol in suite.family.protocols {
+        assert_eq!(protocol.family, suite.family.name, "the FAMILY of {}", protocol.name);
+    }
+    for exemption in suite.family.exemptions.iter().copied().flatten() {
+        let is_covered = |protocol: &&Protocol| protocol.variants.iter().any(|variant| exemption.covers(protocol, variant));
+        let covered_count = suite.family.protocols.iter().filter(is_covered).count();
+        assert!(covered_count >= exemption.only.len().max(1), "{exemption:?} names a protocol that does not have the mistake");
+    }
+}

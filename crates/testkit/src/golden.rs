@@ -1,0 +1,71 @@
+//! Golden files of a family. A digest is a hash of everything that happened in a run. `tests/golden-digests.txt` lists one per
+//! scenario, which must be the same in all builds and on all platforms. Say in the commit message why digests changed.
+
+use crate::{Suite, effort, scenarios};
+use quorate_harness::options::{Field, FieldKind};
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::run::{Verify, run_seed};
+use std::fs;
+use std::path::Path;
+
+pub fn digests_of_all_scenarios_are_unchanged(suite: &Suite) {
+    let mut names: Vec<&str> = suite.family.protocols.iter().flat_map(|protocol| protocol.scenarios).copied().collect();
+    names.sort_unstable();
+    let path = suite.folder().join("tests/golden-digests.txt");
+    let golden = fs::read_to_string(&path).unwrap_or_default();
+    let mut digests = String::new();
+    for name in names {
+        let listed = golden.lines().find(|line| line.split(' ').next() == Some(name));
+        if let Some(line) = listed.filter(|_| suite.slow_scenarios.contains(&name) && effort(!is_blessing(), false)) {
+            digests += &format!("{line}\n");
+            continue;
+        }
+        let plan = scenarios::load(suite.family, name, &[]);
+        let report = run_seed(&plan, plan.seed, Verify::IfExpected).unwrap_or_else(|failure| panic!("{name}: {failure}"));
+        assert_eq!(report.verdict, VerdictStatus::Held, "{name}: {:?}", report.failures());
+        digests += &format!("{name} {}\n", report.outcome.digest);
+    }
+    assert_golden(&path, &digests);
+}
+
+/// The derives make these names from Rust identifiers, so a renamed field or variant could break users' files unnoticed.
+pub fn names_in_scenarios_and_reports_are_unchanged(suite: &Suite) {
+    let mut lines = String::new();
+    for protocol in suite.family.protocols {
+        let options: Vec<String> = protocol.options.iter().map(option_with_choices).collect();
+        let groups: [(&str, Vec<&str>); 6] = [
+            ("options", options.iter().map(String::as_str).collect()),
+            ("variants", protocol.variants.iter().map(|variant| variant.name).collect()),
+            ("checks", protocol.checks.iter().map(|check| check.name).collect()),
+            ("metrics", protocol.metrics.iter().map(|metric| metric.name).collect()),
+            ("kinds", protocol.kinds.iter().map(|kind| kind.name).collect()),
+            ("facts", protocol.facts.iter().map(|fact| fact.name).collect()),
+        ];
+        for (group, names) in groups.iter().filter(|(_, names)| !names.is_empty()) {
+            lines += &format!("{} {group}: {}\n", protocol.name, names.join(" "));
+        }
+    }
+    assert_golden(&suite.folder().join("tests/golden-names.txt"), &lines);
+}
+
+fn option_with_choices(field: &Field) -> String {
+    let choices = if let FieldKind::Choice(choices) = field.kind { choices } else { &[] };
+    choices.iter().fold(field.name.to_string(), |text, choice| format!("{text} {}={}", field.name, choice.name))
+}
+
+/// Whether `QUORATE_BLESS=1` is set, which makes the tests update golden files instead of comparing with them.
+pub fn is_blessing() -> bool {
+    crate::is_set("QUORATE_BLESS")
+}
+
+/// Asserts that a golden file has this content. With `QUORATE_BLESS=1`, updates the file first.
+#[track_caller]
+pub fn assert_golden(path: &Path, content: &str) {
+    let golden = fs::read_to_string(path).unwrap_or_default();
+    // Writing an unchanged file would make cargo build the crate that includes it again.
+    if content != golden && is_blessing() {
+        return fs::write(path, content).unwrap_or_else(|error| panic!("{path:?}: {error}"));
+    }
+    let difference = content.lines().zip(golden.lines()).find(|(new, old)| new != old);
+    assert!(content == golden, "{path:?} is out of date; update it with QUORATE_BLESS=1. First difference: {difference:?}");
+}

@@ -1,0 +1,60 @@
+//! The tests that every family of protocols shares, and helpers for a family's own tests. A family's `tests/main.rs` is:
+//!
+//! ```text
+//! const SUITE: quorate_testkit::Suite = quorate_testkit::Suite::of(&quorate_consensus::FAMILY);
+//! quorate_testkit::family_tests!(SUITE);
+//! ```
+//!
+//! `QUORATE_BLESS=1` updates the family's golden files. `QUORATE_THOROUGH=1`, which `scripts/test-thoroughly` sets, runs more seeds.
+
+pub mod conformance;
+pub mod golden;
+pub mod planted;
+mod scenarios;
+pub mod script;
+mod suite;
+pub mod worlds;
+
+pub use suite::Suite;
+
+/// The command's allocator. With the system's, these tests spend a tenth of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// Declares the shared tests for a [`Suite`].
+#[macro_export]
+macro_rules! family_tests {
+    ($suite:expr) => {
+        $crate::family_tests! {
+            $suite;
+            conformance::correct_protocols_pass_all_checks_and_are_deterministic,
+            conformance::correct_protocols_pass_all_checks_in_every_setting,
+            conformance::every_check_is_judged_in_some_setting,
+            conformance::replays_match_their_runs,
+            conformance::planted_variants_are_caught,
+            conformance::searches_find_planted_variants_and_nothing_in_correct_protocols,
+            conformance::an_unknown_variant_is_an_error,
+            conformance::declarations_match_the_family,
+            golden::digests_of_all_scenarios_are_unchanged,
+            golden::names_in_scenarios_and_reports_are_unchanged,
+            planted::every_planted_mistake_is_caught_by_its_listed_run,
+        }
+    };
+    ($suite:expr; $($module:ident :: $test:ident,)*) => {
+        $(
+            #[test]
+            fn $test() {
+                $crate::$module::$test(&$suite);
+            }
+        )*
+    };
+}
+
+fn is_set(variable: &str) -> bool {
+    std::env::var_os(variable).is_some_and(|value| value == "1")
+}
+
+/// Selects the size of a test: `quick` for `cargo test`, and `thorough` for `scripts/test-thoroughly`.
+pub fn effort<T>(quick: T, thorough: T) -> T {
+    if is_set("QUORATE_THOROUGH") { thorough } else { quick }
+}

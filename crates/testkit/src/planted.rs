@@ -1,0 +1,70 @@
+//! Tests that every planted mistake (a protocol variant with one deliberate bug) is caught by the scenario and seed that the
+//! family's `planted.tsv` lists. `QUORATE_BLESS=1` replaces outdated seeds.
+
+use crate::golden::{assert_golden, is_blessing};
+use crate::{Suite, scenarios};
+use quorate_check::Verdict;
+use quorate_harness::registry::{Family, Protocol, Variant};
+use quorate_lab::run::{Verify, run_seed};
+use std::ops::RangeInclusive;
+
+/// The column `own` says whether the scenario runs the protocol without an override.
+const TSV_HEADER: &str = "protocol\tvariant\tscenario\tseed\town\n";
+
+pub fn every_planted_mistake_is_caught_by_its_listed_run(suite: &Suite) {
+    let mut lines = String::from(TSV_HEADER);
+    for protocol in suite.family.protocols {
+        for variant in protocol.variants {
+            let mistake = PlantedMistake { family: suite.family, protocol, variant };
+            let listed = suite.family.planted_run(protocol.name, variant.name);
+            let case = format!("{} of {}", variant.name, protocol.name);
+            lines += &listed.and_then(|run| mistake.first_catch(run.scenario, run.seed..=run.seed)).unwrap_or_else(|| {
+                assert!(is_blessing(), "{case} is not caught by {listed:?}; use QUORATE_BLESS=1");
+                mistake.search(listed.map(|run| run.scenario)).unwrap_or_else(|| panic!("no scenario catches {case}"))
+            });
+        }
+    }
+    assert_golden(&suite.folder().join("planted.tsv"), &lines);
+}
+
+struct PlantedMistake {
+    family: &'static Family,
+    protocol: &'static Protocol,
+    variant: &'static Variant,
+}
+
+impl PlantedMistake {
+    /// Searches for a run that catches the mistake. A mistake stays in its `listed` scenario if that is in the museum (known
+    /// bugs). Otherwise tries the protocol's swarms (random faults) and museum, or all its scenarios if it has neither.
+    fn search(&self, listed: Option<&str>) -> Option<String> {
+        let all: Vec<&str> = self.protocol.scenarios.iter().map(|file| file.trim_end_matches(".toml")).collect();
+        let mut preferred = all.clone();
+        preferred.retain(|name| name.ends_with("swarm") || name.starts_with("museum/"));
+        let candidates = match listed {
+            Some(name) if name.starts_with("museum/") => vec![name],
+            _ if preferred.is_empty() => all,
+            _ => preferred,
+        };
+        // Try a few seeds of every scenario before many seeds of any, which usually finds a run sooner.
+        [1..=10, 11..=100, 101..=1_000]
+            .into_iter()
+            .find_map(|seeds| candidates.iter().find_map(|name| self.first_catch(name, seeds.clone())))
+    }
+
+    /// Finds the first seed that violates a check, or that fails an expectation on the variant's `caught_by` metric. Returns the
+    /// run as a line of `planted.tsv`.
+    fn first_catch(&self, scenario: &str, mut seeds: RangeInclusive<u64>) -> Option<String> {
+        let (file, protocol, variant) = (format!("{scenario}.toml"), self.protocol.name, self.variant.name);
+        let is_own = scenarios::load(self.family, &file, &[]).protocol.name == protocol;
+        let mut changes = vec![format!("variant={variant}")];
+        changes.extend((!is_own).then(|| format!("protocol={protocol}")));
+        let plan = scenarios::load(self.family, &file, &changes);
+        let seed = seeds.find(|seed| {
+            let report = run_seed(&plan, *seed, Verify::IfExpected).unwrap_or_else(|failure| panic!("{file}: {failure}"));
+            let mut expectations = plan.expectations.iter().zip(&report.expectations);
+            report.checks.iter().any(|check| matches!(check.verdict, Verdict::Violation(_)))
+                || expectations.any(|(expected, verdict)| expected.text.starts_with(self.variant.caught_by) && verdict.failed > 0)
+        })?;
+        Some(format!("{protocol}\t{variant}\t{scenario}\t{seed}\t{}\n", if is_own { "yes" } else { "no" }))
+    }
+}

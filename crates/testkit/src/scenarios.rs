@@ -1,0 +1,23 @@
+//! Loads the files in `scenarios/` with the protocols of one family.
+
+use quorate_harness::registry::{Family, Registry};
+use quorate_lab::plan::Plan;
+use quorate_lab::text::{Files, Override, Source, parse_with, required_files};
+use std::fs;
+use std::path::Path;
+
+/// `name` is relative to `scenarios/`. Each of `changes` is a `KEY=VALUE`, as for `--set`.
+pub(crate) fn load(family: &Family, name: &str, changes: &[String]) -> Plan {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios").join(name);
+    let bytes = fs::read(&path).unwrap_or_else(|error| panic!("scenarios/{name}: {error}"));
+    let source = Source { name: format!("scenarios/{name}"), bytes: &bytes };
+    let overrides: Vec<Override> = changes.iter().map(|change| Override::parse(change).expect("KEY=VALUE")).collect();
+    let mut files = Files::default();
+    // If this fails, so does parsing, with a better message.
+    for file in required_files(&source, &overrides).unwrap_or_default() {
+        let included = path.with_file_name(&file.path);
+        files.add(file, included.display().to_string(), fs::read(&included).map_err(|error| error.to_string()));
+    }
+    let registry = Registry::new().and_family(family);
+    parse_with(&registry, &source, &overrides, &files).unwrap_or_else(|errors| panic!("{}", errors.plain(&source, &files)))
+}
