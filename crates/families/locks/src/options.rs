@@ -3,10 +3,10 @@
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::clocks::{Clock, MILLION};
-use quorate::options::{Field, OptionError, Value, Values};
+use quorate::options::{Field, OptionError, Value};
 use quorate::prelude::*;
 use quorate::registry::Job;
-use quorate_consensus::raft::options as raft;
+use quorate_consensus::raft::{embedded, options as raft};
 
 /// The options that all lock services share. Each service's declaration sets the fields marked `computed`.
 #[derive(Clone, Debug, Options)]
@@ -188,15 +188,10 @@ impl FailoverOptions {
 }
 
 impl quorate::options::Options for RaftOptions {
-    const FIELDS: &'static [Field] = &[raft::ELECTION_MIN, raft::ELECTION_MAX, raft::HEARTBEAT];
+    const FIELDS: &'static [Field] = embedded::TIMEOUTS;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
-        let mut values = Values::defaults(raft::FIELDS);
-        for field in Self::FIELDS {
-            values.set(field.name, Value::Duration(job.options.duration(field.name)));
-        }
         let members = limit_server_count(job.options.integer("servers") as u32, job);
-        values.set("members", Value::Integer(members.into()));
-        raft::options(&Job { options: &values, variant: "right", ..job.clone() }).map(RaftOptions)
+        embedded::options_from(job, &[("members", Value::Integer(members.into()))]).map(RaftOptions)
     }
 }

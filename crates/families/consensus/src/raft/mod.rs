@@ -22,6 +22,7 @@ mod cases;
 pub mod config;
 mod disks;
 mod election;
+pub mod embedded;
 mod followers;
 mod leader;
 pub mod log;

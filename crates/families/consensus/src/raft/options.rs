@@ -215,12 +215,12 @@ impl Options {
 }
 
 // Exported for protocols that embed a Raft cluster. The indices follow the order of the fields of `Options`.
-pub const FIELDS: &[Field] = Options::FIELDS;
-pub const ELECTION_MIN: Field = FIELDS[0];
-pub const ELECTION_MAX: Field = FIELDS[1];
-pub const HEARTBEAT: Field = FIELDS[2];
+pub(crate) const FIELDS: &[Field] = Options::FIELDS;
+pub(crate) const ELECTION_MIN: Field = FIELDS[0];
+pub(crate) const ELECTION_MAX: Field = FIELDS[1];
+pub(crate) const HEARTBEAT: Field = FIELDS[2];
 
 /// Parses and validates the options that `job` sets.
-pub fn options(job: &Job<'_>) -> Result<Options, OptionError> {
+pub(crate) fn options(job: &Job<'_>) -> Result<Options, OptionError> {
     Options::from_job(job)
 }

@@ -18,8 +18,6 @@
 //! A replica that lost its disk continues under a new origin. It is no longer a Raft member, but can still propose its tally.
 //! Such a replica learns the committed tallies from the replies to its out-of-date proposals.
 
-mod embedding;
-mod log;
 pub mod message;
 pub mod monitor;
 pub mod node;

@@ -2,20 +2,21 @@
 //! tally through an embedded Raft server (the *slow path*). Raft stores one tally per *origin*: a node id and a generation number
 //! that changes when the node loses its disk.
 
-use super::log::SharedLog;
 use super::message::{Message, Proposal, Record, Request, Response, Timer};
 use super::monitor::{Fact, TallyMonitor};
 use super::options::{Mistake, Options, ReadMode};
 use super::tally::{Tallies, origin_from_register_key, register_key};
 use crate::types::dot::Origin;
-use quorate::journal::SyncQueue;
+use quorate::journal::{Journal, SyncQueue};
 use quorate::machine;
-use quorate_consensus::raft::server::Raft;
+use quorate_consensus::raft::embedded::EmbeddedRaft;
 use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type Ctx<'a> = Context<'a, HybridReplica>;
+
+quorate_consensus::embed_raft!(HybridReplica, |options| &options.raft.0);
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct HybridReplica {
@@ -26,10 +27,9 @@ pub struct HybridReplica {
     logged_request_ids: BTreeSet<OpId>,
     /// `(request id, amount)` of the increments that are waiting for the log to be synced. The amount is `None` for a duplicate.
     awaiting_sync: SyncQueue<(OpId, Option<u32>)>,
-    log: SharedLog,
-    raft: Raft,
-    /// The digest of Raft's state machine when this replica last read the tallies. A changed digest signals new commits.
-    raft_digest: u64,
+    /// Tracks which of the counter's own records are appended and durable.
+    journal: Journal,
+    raft: EmbeddedRaft,
     /// The latest tallies that this replica knows Raft has committed. A copy is kept in the log.
     pub(super) committed: Tallies,
     /// The tally sent in the latest attempt of the in-flight proposal. `None` if no proposal is in flight.
@@ -73,16 +73,20 @@ impl HybridReplica {
         self.committed.get_or_zero(self.origin)
     }
 
-    /// Runs a handler of the embedded Raft server, and then picks up any tallies that Raft has newly committed.
-    fn run_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
-        let records_before = self.raft.records();
-        ctx.embed(|ctx| handler(&mut self.raft, ctx));
-        self.log.note_raft_appends(self.raft.records() - records_before);
-        let digest = self.raft.machine().digest();
-        if digest != self.raft_digest {
-            self.raft_digest = digest;
+    fn append(&mut self, ctx: &mut Ctx<'_>, record: Record) {
+        self.journal.append(ctx, record);
+        self.raft.count_host_record();
+    }
+
+    /// Picks up any tallies that Raft has newly committed.
+    fn read_committed(&mut self, ctx: &mut Ctx<'_>) {
+        if self.raft.take_change() {
             let mut committed = Tallies::default();
-            self.raft.machine().registers().for_each(|(key, tally)| committed.raise(origin_from_register_key(key), tally));
+            self.raft
+                .server()
+                .machine()
+                .registers()
+                .for_each(|(key, tally)| committed.raise(origin_from_register_key(key), tally));
             self.learn_committed(ctx, &committed);
         }
     }
@@ -94,15 +98,15 @@ impl HybridReplica {
             return;
         }
         // No sync is needed: a replica that loses this record learns the tallies again.
-        self.log.append_counter_record(ctx, Record::Committed(self.committed.clone()));
+        self.append(ctx, Record::Committed(self.committed.clone()));
         ctx.fact(Fact::Learned(self.committed.clone()));
         ctx.report_digest(self.committed.wire_digest());
         let committed_tally = self.own_committed_tally();
         if let Some(proposed) = self.proposed_tally.take_if(|proposed| *proposed <= committed_tally) {
             if ctx.options().mistake == Some(Mistake::ResetLoses) {
                 self.tally = committed_tally;
-                self.log.append_counter_record(ctx, Record::Reset(self.tally));
-                self.log.counter_journal.sync_if_idle(ctx);
+                self.append(ctx, Record::Reset(self.tally));
+                self.journal.sync_if_idle(ctx);
             }
             ctx.fact(Fact::ProposalCommitted { origin: self.origin, proposed, tally: self.tally });
         }
@@ -128,7 +132,7 @@ impl HybridReplica {
         let request_id = self.proposal_count.wrapping_mul(ctx.nodes()).wrapping_add(ctx.node().0) & (u32::MAX >> 1);
         let expected_tally = self.committed.get(self.origin);
         let proposal = Proposal { request_id: OpId(request_id), origin: self.origin, expected_tally, new_tally: self.tally };
-        match self.raft.leader() {
+        match self.raft.server().leader() {
             Some(leader) if leader == ctx.node() => self.submit_proposal(ctx, proposal),
             Some(leader) => ctx.send(leader, Message::Propose(proposal)),
             None => ctx.broadcast(Message::Propose(proposal)),
@@ -138,14 +142,15 @@ impl HybridReplica {
     /// As the leader, submits a proposal to Raft.
     fn submit_proposal(&mut self, ctx: &mut Ctx<'_>, Proposal { request_id, origin, expected_tally, new_tally }: Proposal) {
         let command = machine::Request::Cas { key: register_key(origin), expected: expected_tally, value: new_tally };
-        self.run_raft(ctx, |raft, ctx| raft.request(ctx, request_id, command));
+        self.raft.propose(ctx, request_id, command);
+        self.read_committed(ctx);
     }
 
     /// Answers an out-of-date proposal with the committed tallies. Otherwise submits the proposal if this replica is the leader.
     fn handle_propose(&mut self, ctx: &mut Ctx<'_>, from: NodeId, proposal: Proposal) {
         if self.committed.get(proposal.origin) > proposal.expected_tally {
             ctx.send(from, Message::Committed(self.committed.clone()));
-        } else if self.raft.leading_term().is_some() {
+        } else if self.raft.server().leading_term().is_some() {
             self.submit_proposal(ctx, proposal);
         }
     }
@@ -226,16 +231,16 @@ impl HybridReplica {
     fn log_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, amount: u32) {
         let is_new = self.logged_request_ids.insert(operation);
         if is_new {
-            self.log.append_counter_record(ctx, Record::Increment(operation, amount));
+            self.append(ctx, Record::Increment(operation, amount));
         }
-        self.awaiting_sync.push(&self.log.counter_journal, (operation, is_new.then_some(amount)));
-        self.log.counter_journal.sync_if_idle(ctx);
+        self.awaiting_sync.push(&self.journal, (operation, is_new.then_some(amount)));
+        self.journal.sync_if_idle(ctx);
         self.apply_durable_increments(ctx);
     }
 
     /// Adds the increments that have become durable to the tally, and responds to their clients.
     fn apply_durable_increments(&mut self, ctx: &mut Ctx<'_>) {
-        while let Some((operation, new_amount)) = self.awaiting_sync.pop_durable(&self.log.counter_journal) {
+        while let Some((operation, new_amount)) = self.awaiting_sync.pop_durable(&self.journal) {
             if let Some(amount) = new_amount {
                 self.tally = self.tally.saturating_add(u64::from(amount));
                 ctx.fact(Fact::Incremented(self.origin, amount));
@@ -263,20 +268,18 @@ impl Actor for HybridReplica {
     type Monitor = TallyMonitor;
 
     fn summary(&self) -> StateSummary {
-        let raft = self.raft.summary();
+        let raft = self.raft.server().summary();
         StateSummary { values: [raft.values[0], ("counted", self.tally), ("agreed", self.committed.sum())], ..raft }
     }
 
     fn new(node: NodeId, nodes: u32, options: &Options) -> HybridReplica {
-        let raft = Raft::new(node, nodes, &options.raft.0);
         HybridReplica {
             origin: Origin::initial(node),
             tally: 0,
             logged_request_ids: BTreeSet::new(),
             awaiting_sync: SyncQueue::default(),
-            log: SharedLog::recovered(0, 0),
-            raft_digest: raft.machine().digest(),
-            raft,
+            journal: Journal::default(),
+            raft: EmbeddedRaft::new(node, nodes, &options.raft.0),
             committed: Tallies::default(),
             proposed_tally: None,
             proposal_count: 0,
@@ -287,10 +290,9 @@ impl Actor for HybridReplica {
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
-        let mut raft_records = Vec::new();
         for record in records {
             match record {
-                Record::Raft(inner) => raft_records.push(inner.clone()),
+                Record::Raft(_) => {}
                 Record::Increment(operation, amount) => {
                     self.logged_request_ids.insert(*operation);
                     self.tally = self.tally.saturating_add(u64::from(*amount));
@@ -300,30 +302,29 @@ impl Actor for HybridReplica {
                 Record::Reset(tally) => self.tally = *tally,
             }
         }
-        self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
+        self.journal = Journal::recovered(records.iter().filter(|record| !matches!(record, Record::Raft(_))).count());
         // Give each restart its own range of request ids and read numbers, so that a late response cannot match a new request.
         (self.proposal_count, self.last_read_number) = (ctx.restarts() << 16, ctx.restarts() << 16);
         if ctx.disk_is_new() {
             let generation = ctx.restarts() as u8;
             self.start_generation(generation);
-            self.log.append_counter_record(ctx, Record::Generation(generation));
+            self.append(ctx, Record::Generation(generation));
         }
         if ctx.restarts() > 0 {
             ctx.fact(Fact::Restarted(self.origin, self.tally));
         }
-        let replayed_count = raft_records.len() as u64;
-        // Raft may append records during its recovery.
-        ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
-        self.log.note_raft_appends(self.raft.records() - replayed_count);
-        // The empty handler makes `run_raft` read the tallies from Raft's recovered state machine.
-        self.run_raft(ctx, |_, _| {});
+        self.raft.recover(ctx, records, |record| if let Record::Raft(inner) = record { Some(inner) } else { None });
+        self.read_committed(ctx);
         ctx.report_digest(self.committed.wire_digest());
         ctx.set_timer(Timer::Sync, ctx.options().sync_interval);
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Raft(inner) => self.run_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
+            Message::Raft(inner) => {
+                self.raft.message(ctx, from, inner);
+                self.read_committed(ctx);
+            }
             Message::Propose(proposal) => self.handle_propose(ctx, from, proposal),
             Message::Committed(committed) => self.learn_committed(ctx, &committed),
             Message::TallyRequest(read_number) => self.handle_tally_request(ctx, from, read_number),
@@ -336,7 +337,10 @@ impl Actor for HybridReplica {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Raft(inner) => self.run_raft(ctx, |raft, ctx| raft.timer(ctx, inner)),
+            Timer::Raft(inner) => {
+                self.raft.timer(ctx, inner);
+                self.read_committed(ctx);
+            }
             Timer::Sync => {
                 self.start_slow_path(ctx);
                 ctx.set_timer(Timer::Sync, ctx.options().sync_interval);
@@ -354,11 +358,11 @@ impl Actor for HybridReplica {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
-        self.log.handle_synced(durable_count);
+        self.journal.synced(self.raft.durable_host_count(durable_count));
         self.apply_durable_increments(ctx);
-        let durable_raft_count = self.log.durable_raft_count;
-        self.run_raft(ctx, |raft, ctx| raft.synced(ctx, durable_raft_count));
-        self.log.counter_journal.sync_if_idle(ctx);
+        self.raft.synced(ctx, durable_count);
+        self.read_committed(ctx);
+        self.journal.sync_if_idle(ctx);
     }
 
     /// The fast path replies before other replicas have the increment, so the increment is lost if the replica's disk is lost.

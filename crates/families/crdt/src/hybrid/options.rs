@@ -1,10 +1,10 @@
 //! Options of the hybrid counter: how often replicas commit their local totals, how reads are served, and Raft's timeouts.
 
 use super::monitor::INCREMENTS_KEPT;
-use quorate::options::{Field, OptionError, Value, Values};
+use quorate::options::{Field, OptionError};
 use quorate::registry::Job;
 use quorate_consensus::raft;
-use quorate_consensus::raft::options::{ELECTION_MAX, ELECTION_MIN, HEARTBEAT};
+use quorate_consensus::raft::embedded;
 use quorate_derive::{Choice, Options, Variant};
 use quorate_engine::time::Nanos;
 
@@ -47,14 +47,9 @@ pub enum Mistake {
 pub struct RaftOptions(pub raft::options::Options);
 
 impl quorate::options::Options for RaftOptions {
-    const FIELDS: &'static [Field] = &[ELECTION_MIN, ELECTION_MAX, HEARTBEAT];
+    const FIELDS: &'static [Field] = embedded::TIMEOUTS;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
-        let mut values = Values::defaults(raft::options::FIELDS);
-        for field in Self::FIELDS {
-            values.set(field.name, Value::Duration(job.options.duration(field.name)));
-        }
-        // The variant "right" is Raft without any planted mistake.
-        raft::options::options(&Job { options: &values, variant: "right", ..job.clone() }).map(RaftOptions)
+        embedded::options_from(job, &[]).map(RaftOptions)
     }
 }

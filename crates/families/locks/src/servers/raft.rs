@@ -1,4 +1,4 @@
-//! A server of `raft-lock`. Each lock is a register in the state machine of an embedded [`Raft`]. The leader updates registers by
+//! A server of `raft-lock`. Each lock is a register in the state machine of an embedded [`Raft`](EmbeddedRaft). The leader updates registers by
 //! compare-and-set, so an update based on stale state fails, and fencing tokens increase regardless of clocks.
 //!
 //! The log contains no timestamps. Each server starts timing a lease when it applies the grant. The holder started timing
@@ -7,14 +7,14 @@
 
 use super::{has_lease_expired, lease_start_time};
 use crate::fact::Fact;
-use crate::message::{Lease, LeaseId, Message, Record, Timer};
+use crate::message::{Lease, LeaseId, Message, Record};
 use crate::node::{Ctx, Node};
-use crate::options::{Mistake, Options, RaftOptions, Service};
+use crate::options::{Mistake, RaftOptions, Service};
 use crate::renewal::Renewal;
 use quorate::machine::{Request, Response};
 use quorate::prelude::*;
-use quorate_consensus::raft::server::Raft;
-use quorate_consensus::raft::{message as raft, monitor, options as raft_options};
+use quorate_consensus::raft::embedded::EmbeddedRaft;
+use quorate_consensus::raft::message as raft;
 
 /// A Raft operation id holds the proposal number in this many low bits, and the leader's term in the remaining bits.
 const PROPOSAL_BITS: u32 = 20;
@@ -50,11 +50,9 @@ impl LockRegister {
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct RaftServer {
-    raft: Raft,
+    raft: EmbeddedRaft,
     /// Per key: the current register, and the time on this server's clock at which Raft applied that value.
     registers: BTreeMap<u32, (LockRegister, i64)>,
-    /// The digest of Raft's state machine when `registers` was last updated.
-    last_machine_digest: u64,
     /// `None` unless this server is the Raft leader.
     leader_state: Option<LeaderState>,
     /// The renewals that Raft has applied, and that this server has yet to confirm.
@@ -78,10 +76,8 @@ struct LeaderState {
 
 impl RaftServer {
     pub(crate) fn new(node: NodeId, node_count: u32, options: &RaftOptions) -> RaftServer {
-        let raft = Raft::new(node, node_count, &options.0);
         RaftServer {
-            last_machine_digest: raft.machine().digest(),
-            raft,
+            raft: EmbeddedRaft::new(node, node_count, &options.0),
             registers: BTreeMap::new(),
             leader_state: None,
             committed_renewals: Vec::new(),
@@ -89,14 +85,16 @@ impl RaftServer {
     }
 
     pub(crate) fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
-        let to_raft_record = |record: &Record| if let Record::Raft(inner) = record { Some(inner.clone()) } else { None };
-        let records: Vec<raft::Record> = records.iter().filter_map(to_raft_record).collect();
-        self.with_raft(ctx, |raft, ctx| raft.recover(ctx, &records));
+        self.raft.recover(ctx, records, |record| if let Record::Raft(inner) = record { Some(inner) } else { None });
+        self.follow_raft(ctx);
     }
 
     pub(crate) fn handle_message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
+            Message::Raft(inner) => {
+                self.raft.message(ctx, from, inner);
+                self.follow_raft(ctx);
+            }
             Message::Acquire { key, id } => self.handle_acquire(ctx, key, id),
             Message::Release(lease) => self.handle_release(ctx, lease),
             _ => {}
@@ -106,7 +104,7 @@ impl RaftServer {
     /// Proposes a grant if the lock is free or its lease has expired.
     fn handle_acquire(&mut self, ctx: &mut Ctx<'_>, key: u32, id: LeaseId) {
         let Some(leader_state) = &mut self.leader_state else {
-            return ctx.send(id.holder, Message::NotLeader { id, leader: self.raft.leader() });
+            return ctx.send(id.holder, Message::NotLeader { id, leader: self.raft.server().leader() });
         };
         // If a grant is already proposed, a second compare-and-set would fail, so answer `Busy`. Ignore a duplicate of the
         // proposed request, which is answered once the grant is applied.
@@ -169,25 +167,27 @@ impl RaftServer {
 
     fn propose(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, expected: Option<LockRegister>, new: LockRegister) {
         let request = Request::Cas { key, expected: expected.map(|register| register.0), value: new.0 };
-        self.with_raft(ctx, |raft, ctx| raft.request(ctx, operation, request));
+        self.raft.propose(ctx, operation, request);
+        self.follow_raft(ctx);
     }
 
     pub(crate) fn handle_timer(&mut self, ctx: &mut Ctx<'_>, timer: raft::Timer) {
-        self.with_raft(ctx, |raft, ctx| raft.timer(ctx, timer));
+        self.raft.timer(ctx, timer);
+        self.follow_raft(ctx);
     }
 
     pub(crate) fn handle_synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        self.with_raft(ctx, |raft, ctx| raft.synced(ctx, upto));
+        self.raft.synced(ctx, upto);
+        self.follow_raft(ctx);
     }
 
-    /// Runs a handler of the embedded Raft, and then processes newly applied entries and any change of leadership.
-    fn with_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
-        ctx.embed(|ctx| handler(&mut self.raft, ctx));
+    /// Processes newly applied entries and any change of leadership, after an event of Raft.
+    fn follow_raft(&mut self, ctx: &mut Ctx<'_>) {
         self.update_registers(ctx);
         self.answer_applied_grants(ctx);
         self.collect_applied_renewals();
         // A deposed leader forgets its proposals. If such a grant is committed later, the lease expires unused.
-        let term = self.raft.leading_term();
+        let term = self.raft.server().leading_term();
         if term != self.leader_state.as_ref().map(|leader_state| leader_state.term) {
             self.leader_state = term.map(|term| LeaderState { term, ..LeaderState::default() });
         }
@@ -195,11 +195,10 @@ impl RaftServer {
 
     /// Copies changed registers from Raft's state machine, and starts timing their leases.
     fn update_registers(&mut self, ctx: &mut Ctx<'_>) {
-        let machine = self.raft.machine();
-        if std::mem::replace(&mut self.last_machine_digest, machine.digest()) == machine.digest() {
+        if !self.raft.take_change() {
             return;
         }
-        for (key, value) in machine.registers() {
+        for (key, value) in self.raft.server().machine().registers() {
             if self.registers.get(&key).is_none_or(|(register, _)| register.0 != value) {
                 let register = LockRegister(value);
                 self.registers.insert(key, (register, lease_start_time(ctx)));
@@ -215,7 +214,7 @@ impl RaftServer {
     fn answer_applied_grants(&mut self, ctx: &mut Ctx<'_>) {
         let Some(leader_state) = &mut self.leader_state else { return };
         while let Some(entry) = leader_state.proposed_grants.first_entry()
-            && let Some(response) = self.raft.machine().cached_response(*entry.key())
+            && let Some(response) = self.raft.server().machine().cached_response(*entry.key())
         {
             let lease = entry.remove();
             if *response == Response::Swapped {
@@ -230,14 +229,14 @@ impl RaftServer {
     fn collect_applied_renewals(&mut self) {
         let Some(leader_state) = &mut self.leader_state else { return };
         leader_state.proposed_renewals.retain(|_, (operation, renewal)| {
-            let response = self.raft.machine().cached_response(*operation);
+            let response = self.raft.server().machine().cached_response(*operation);
             self.committed_renewals.extend((response == Some(&Response::Swapped)).then_some(*renewal));
             response.is_none()
         });
     }
 
     pub(crate) fn summary(&self) -> StateSummary {
-        self.raft.summary()
+        self.raft.server().summary()
     }
 }
 
@@ -254,38 +253,10 @@ impl LeaderState {
     }
 }
 
-impl Embeds<Raft> for Node {
-    const FORWARDS_REPLIES_AND_REPORTS: bool = false;
-
-    fn inner_options(options: &Options) -> &raft_options::Options {
-        let Service::Raft(raft) = &options.service else { unreachable!("only raft-lock embeds Raft") };
-        &raft.0
-    }
-
-    fn wrap_message(inner: raft::Message) -> Message {
-        Message::Raft(inner)
-    }
-
-    fn wrap_timer(inner: raft::Timer) -> Timer {
-        Timer::Raft(inner)
-    }
-
-    fn wrap_record(inner: raft::Record) -> Record {
-        Record::Raft(inner)
-    }
-
-    fn wrap_fact(inner: monitor::Fact) -> Option<Fact> {
-        match inner {
-            monitor::Fact::Elected(term) => Some(Fact::Elected(term)),
-            monitor::Fact::Deposed(_) => Some(Fact::Deposed),
-            _ => None,
-        }
-    }
-
-    fn wrap_response(_: Response) -> Response {
-        unreachable!("the embedded Raft has no clients")
-    }
-}
+quorate_consensus::embed_raft!(Node, |options| {
+    let Service::Raft(raft) = &options.service else { unreachable!("only raft-lock embeds Raft") };
+    &raft.0
+});
 
 #[cfg(test)]
 mod tests {

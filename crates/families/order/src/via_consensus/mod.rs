@@ -13,9 +13,7 @@
 //! A message's sequence number within its channel never changes. A process that loses its disk leaves the protocol and stops
 //! voting, so a majority of the processes must keep their disks.
 
-mod embedding;
 pub mod fact;
-mod log;
 pub mod message;
 pub mod node;
 pub mod options;

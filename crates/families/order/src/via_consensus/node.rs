@@ -2,16 +2,15 @@
 //! messages in commit order. Each *channel* is a separate list of messages in Raft's state machine.
 
 use super::fact::Fact;
-use super::log::{AfterSync, SharedLog};
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Mistake, Options};
 use crate::MessageId;
 use crate::checks::DeliveryMonitor;
-use crate::log::detect_lost_disk;
+use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
 use quorate::machine;
 use quorate::prelude::*;
-use quorate_consensus::raft::server::Raft;
+use quorate_consensus::raft::embedded::EmbeddedRaft;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
@@ -20,10 +19,9 @@ pub(super) type Ctx<'a> = Context<'a, Process>;
 pub struct Process {
     /// Once set, the process takes no further part in the protocol.
     pub(super) has_lost_disk: bool,
-    log: SharedLog,
-    raft: Raft,
-    /// The digest of Raft's state machine after the last Raft handler. A different digest means that new entries were applied.
-    last_machine_digest: u64,
+    /// The records of the broadcast layer, and the actions that wait for them.
+    log: Log<AfterSync>,
+    raft: EmbeddedRaft,
     /// The message that this process broadcast for each client operation. Used to recognise client retries.
     envelope_by_operation: BTreeMap<OpId, Envelope>,
     /// Own messages that are durable but not yet delivered locally, keyed by `id.number`.
@@ -41,23 +39,30 @@ pub struct Process {
     is_retry_timer_set: bool,
 }
 
+/// An action deferred until its log record is durable.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum AfterSync {
+    Propose(Envelope),
+    Deliver(Envelope),
+    /// Reply to a client that retried its request after the message was delivered.
+    Reply(OpId),
+}
+
+quorate_consensus::embed_raft!(Process, |options| &options.raft.0);
+
 impl Process {
-    /// Runs a handler of the embedded Raft, then delivers what Raft has committed.
-    fn run_raft_and_deliver(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
-        let records_before = self.raft.records();
-        ctx.embed(|ctx| handler(&mut self.raft, ctx));
-        self.log.record_raft_appends(self.raft.records() - records_before);
-        let digest = self.raft.machine().digest();
-        if digest != self.last_machine_digest {
-            self.last_machine_digest = digest;
-            self.deliver_committed(ctx);
-        }
+    fn append_and_defer(&mut self, ctx: &mut Ctx<'_>, record: Record, action: AfterSync) {
+        self.log.append_and_defer(ctx, record, action);
+        self.raft.count_host_record();
     }
 
     /// Delivers the messages that Raft has committed since the last call.
     fn deliver_committed(&mut self, ctx: &mut Ctx<'_>) {
+        if !self.raft.take_change() {
+            return;
+        }
         let logged_delivery_counts = &self.logged_delivery_counts;
-        let new_envelopes = self.raft.machine().lists().flat_map(|(channel, committed)| {
+        let new_envelopes = self.raft.server().machine().lists().flat_map(|(channel, committed)| {
             let logged_count = logged_delivery_counts.get(&channel).copied().unwrap_or(0).min(committed.len());
             committed[logged_count..].iter().map(move |packed| Envelope::unpack(channel, *packed))
         });
@@ -70,7 +75,7 @@ impl Process {
     fn log_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         *self.logged_delivery_counts.entry(envelope.channel).or_default() += 1;
         self.logged_delivery_ids.insert(envelope.id);
-        self.log.append_and_defer(ctx, Record::Delivered(envelope), AfterSync::Deliver(envelope));
+        self.append_and_defer(ctx, Record::Delivered(envelope), AfterSync::Deliver(envelope));
     }
 
     /// Applies a durable delivery to the in-memory state. Returns the message's sequence number in its channel.
@@ -97,19 +102,19 @@ impl Process {
         self.waiting_clients.insert(operation);
         if let Some(envelope) = self.envelope_by_operation.get(&operation) {
             if self.logged_delivery_ids.contains(&envelope.id) {
-                self.log.broadcast_log.defer_until_durable(AfterSync::Reply(operation));
+                self.log.defer_until_durable(AfterSync::Reply(operation));
             }
             return;
         }
         let id = MessageId { origin: ctx.node(), number: self.envelope_by_operation.len() as u32 + 1 };
         let envelope = Envelope { id, channel, value };
         self.envelope_by_operation.insert(operation, envelope);
-        self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Propose(envelope));
+        self.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Propose(envelope));
     }
 
     /// Forwards one of this process's messages to the Raft leader. `to_message` is `Message::Propose` or `Message::ProposeRetry`.
     fn propose(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, to_message: fn(Envelope) -> Message) {
-        match self.raft.leader() {
+        match self.raft.server().leader() {
             Some(leader) if leader == ctx.node() => self.submit_to_raft(ctx, envelope),
             Some(leader) => ctx.send(leader, to_message(envelope)),
             // No leader is known: the retry timer proposes the message again.
@@ -119,7 +124,7 @@ impl Process {
 
     /// Submits the message to Raft if this process is the leader. Idempotent: Raft deduplicates repeated proposals.
     fn submit_to_raft(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
-        if self.raft.leading_term().is_none() || self.logged_delivery_ids.contains(&envelope.id) {
+        if self.raft.server().leading_term().is_none() || self.logged_delivery_ids.contains(&envelope.id) {
             return;
         }
         if ctx.options().mistake == Some(Mistake::DeliversBeforeCommit) {
@@ -129,7 +134,8 @@ impl Process {
         // Raft deduplicates by operation id, so derive a unique operation id from the message id.
         let raft_operation = OpId(number * ctx.nodes() + origin.0);
         let write = machine::Request::Write(envelope.channel, envelope.pack());
-        self.run_raft_and_deliver(ctx, |raft, ctx| raft.request(ctx, raft_operation, write));
+        self.raft.propose(ctx, raft_operation, write);
+        self.deliver_committed(ctx);
     }
 
     /// Replies to the client of a delivered message, at most once.
@@ -141,7 +147,7 @@ impl Process {
 
     /// Runs the actions whose records are durable, and sets the retry timer if messages are undelivered.
     fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
-        while let Some(action) = self.log.broadcast_log.pop_ready_action() {
+        while let Some(action) = self.log.pop_ready_action() {
             match action {
                 AfterSync::Propose(envelope) => {
                     ctx.fact(Fact::Broadcast { id: envelope.id, channel: envelope.channel });
@@ -157,7 +163,7 @@ impl Process {
                 AfterSync::Reply(operation) => self.reply_if_waiting(ctx, operation),
             }
         }
-        self.log.broadcast_log.force_if_needed(ctx);
+        self.log.force_if_needed(ctx);
         if !self.own_undelivered.is_empty() && !self.is_retry_timer_set {
             self.is_retry_timer_set = true;
             ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
@@ -194,16 +200,14 @@ impl Actor for Process {
     type Monitor = DeliveryMonitor;
 
     fn summary(&self) -> StateSummary {
-        self.raft.summary()
+        self.raft.server().summary()
     }
 
     fn new(node: NodeId, node_count: u32, options: &Options) -> Process {
-        let raft = Raft::new(node, node_count, &options.raft.0);
         Process {
             has_lost_disk: false,
-            log: SharedLog::recovered(0, 0),
-            last_machine_digest: raft.machine().digest(),
-            raft,
+            log: Log::default(),
+            raft: EmbeddedRaft::new(node, node_count, &options.raft.0),
             envelope_by_operation: BTreeMap::new(),
             own_undelivered: BTreeMap::new(),
             waiting_clients: BTreeSet::new(),
@@ -220,19 +224,12 @@ impl Actor for Process {
         if self.has_lost_disk {
             return ctx.exclude_from_convergence();
         }
-        let mut raft_records = Vec::new();
-        for record in records {
-            match record {
-                Record::Raft(inner) => raft_records.push(inner.clone()),
-                broadcast_record => self.replay_record(ctx, broadcast_record),
-            }
-        }
-        self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
-        ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
-        self.log.record_raft_appends(self.raft.records() - raft_records.len() as u64);
+        records.iter().for_each(|record| self.replay_record(ctx, record));
+        self.log = Log::recovered(records.iter().filter(|record| !matches!(record, Record::Raft(_))).count());
+        self.raft.recover(ctx, records, |record| if let Record::Raft(inner) = record { Some(inner) } else { None });
         ctx.report_digest(self.combined_digest());
-        // Deliver the entries that Raft has applied but that have no `Delivered` record yet. No Raft handler needs to run.
-        self.run_raft_and_deliver(ctx, |_, _| {});
+        // Deliver the entries that Raft has applied but that have no `Delivered` record yet.
+        self.deliver_committed(ctx);
         self.run_durable_actions(ctx);
     }
 
@@ -241,7 +238,10 @@ impl Actor for Process {
             return;
         }
         match message {
-            Message::Raft(inner) => self.run_raft_and_deliver(ctx, |raft, ctx| raft.message(ctx, from, inner)),
+            Message::Raft(inner) => {
+                self.raft.message(ctx, from, inner);
+                self.deliver_committed(ctx);
+            }
             Message::Propose(envelope) | Message::ProposeRetry(envelope) => self.submit_to_raft(ctx, envelope),
         }
         self.run_durable_actions(ctx);
@@ -249,7 +249,10 @@ impl Actor for Process {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Raft(inner) => self.run_raft_and_deliver(ctx, |raft, ctx| raft.timer(ctx, inner)),
+            Timer::Raft(inner) => {
+                self.raft.timer(ctx, inner);
+                self.deliver_committed(ctx);
+            }
             Timer::Retry => {
                 self.is_retry_timer_set = false;
                 for envelope in self.own_undelivered.clone().into_values() {
@@ -276,9 +279,9 @@ impl Actor for Process {
         if self.has_lost_disk {
             return;
         }
-        self.log.handle_synced(upto);
-        let raft_durable_count = self.log.raft_durable_count;
-        self.run_raft_and_deliver(ctx, |raft, ctx| raft.synced(ctx, raft_durable_count));
+        self.log.handle_synced(self.raft.durable_host_count(upto));
+        self.raft.synced(ctx, upto);
+        self.deliver_committed(ctx);
         self.run_durable_actions(ctx);
     }
 

@@ -1,10 +1,10 @@
 //! Options of consensus-based broadcast: the retry interval for proposals, and the timeouts of the embedded Raft server.
 
 use crate::checks::ORDERED;
-use quorate::options::{Field, OptionError, Value, Values};
+use quorate::options::{Field, OptionError, Value};
 use quorate::prelude::*;
 use quorate::registry::Job;
-use quorate_consensus::raft::options as raft;
+use quorate_consensus::raft::{embedded, options as raft};
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
@@ -30,15 +30,10 @@ pub enum Mistake {
 }
 
 impl quorate::options::Options for RaftOptions {
-    const FIELDS: &'static [Field] = &[raft::ELECTION_MIN, raft::ELECTION_MAX, raft::HEARTBEAT];
+    const FIELDS: &'static [Field] = embedded::TIMEOUTS;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
-        let mut values = Values::defaults(raft::FIELDS);
-        for field in Self::FIELDS {
-            values.set(field.name, Value::Duration(job.options.duration(field.name)));
-        }
         // Each channel is a list in Raft's state machine.
-        values.set("object", Value::Choice("list-append"));
-        raft::options(&Job { options: &values, variant: "right", ..job.clone() }).map(RaftOptions) // "right": no planted mistake
+        embedded::options_from(job, &[("object", Value::Choice("list-append"))]).map(RaftOptions)
     }
 }
