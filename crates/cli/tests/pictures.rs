@@ -4,8 +4,6 @@ use crate::common::{self, TestFolder, assert_contains, check, run};
 use regex_lite::Regex;
 use serde_json::Value;
 
-/// These take most of a minute or more. `gossip/bench` and `crdt/ten-thousand` are their smaller siblings.
-
 /// The number of messages that a diagram draws.
 fn arrow_count(svg: &str) -> usize {
     svg.lines().filter(|line| line.starts_with("<g><title>") && line.contains(" sends ")).count()

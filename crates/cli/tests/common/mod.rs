@@ -3,7 +3,7 @@
 #![cfg_attr(not(all(target_os = "linux", feature = "parquet")), allow(dead_code, reason = "some tests are left out"))]
 
 pub(crate) use quorate_testkit::effort;
-pub(crate) use quorate_testkit::golden::{assert_golden, is_blessing};
+pub(crate) use quorate_testkit::golden::assert_golden;
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -63,8 +63,4 @@ impl<Action> Log<Action> {
     pub(super) fn handle_synced(&mut self, upto: u64) {
         self.journal.synced(upto);
     }
-
-    pub(super) fn durable_count(&self) -> u64 {
-        self.journal.durable_count()
-    }
 }

@@ -1,6 +1,6 @@
 //! Operation ids (*dots*) and sets of dots (version vectors and causal contexts), as in Almeida, Shoker and Baquero 2018, §7.1.
 
-use quorate::sorted_map::SortedMap;
+use quorate::version_vector;
 use quorate_derive::Wire;
 use quorate_engine::{NodeId, Sink, UpdateId, Wire};
 use std::collections::BTreeSet;
@@ -57,14 +57,13 @@ impl Dot {
 /// A gap-free set of operations: for each origin, the set contains the sequence numbers from 1 up to that origin's count.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct VersionVector {
-    /// The number of operations of each origin in the set. Invariant: no count is 0.
-    counts: SortedMap<Origin, u32>,
+    counts: version_vector::VersionVector<Origin>,
 }
 
 impl VersionVector {
     /// The number of operations of `origin` in the set.
     pub fn count(&self, origin: Origin) -> u32 {
-        self.counts.get_or_default(origin)
+        self.counts.count(origin)
     }
 
     pub fn contains(&self, dot: Dot) -> bool {
@@ -73,24 +72,22 @@ impl VersionVector {
 
     /// Adds `dot` and all earlier operations of the same origin.
     pub fn extend_to(&mut self, dot: Dot) {
-        if !self.contains(dot) {
-            self.counts.insert(dot.origin, dot.number);
-        }
+        self.counts.raise(dot.origin, dot.number);
     }
 
     /// Set union: takes the maximum of each origin's count.
     pub fn merge(&mut self, other: &VersionVector) {
-        other.iter().for_each(|(origin, count)| self.extend_to(origin.dot(count)));
+        self.counts.merge(&other.counts);
     }
 
     /// Whether this set is a superset of `other`.
     pub fn covers(&self, other: &VersionVector) -> bool {
-        other.counts.iter().all(|(origin, count)| self.count(origin) >= *count)
+        self.counts.covers(&other.counts)
     }
 
     /// Each origin with its count, in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = (Origin, u32)> {
-        self.counts.iter().map(|(origin, count)| (origin, *count))
+        self.counts.iter()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -98,7 +95,7 @@ impl VersionVector {
     }
 
     pub fn operation_count(&self) -> u64 {
-        self.counts.iter().map(|(_, count)| u64::from(*count)).sum()
+        self.counts.iter().map(|(_, count)| u64::from(count)).sum()
     }
 }
 
