@@ -1,0 +1,129 @@
+"""Calls the command `quorate`, and returns its results as dicts, pandas frames and figures.
+
+A scenario is the name of a built-in one, a path, or a dict with the keys of a scenario file. Each keyword argument is a flag of
+the subcommand: `set={"network.loss": 0.1}` is `--set network.loss=0.1`. A failed expectation is a result; wrong input raises
+`Error`.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import os
+import tempfile
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ._command import Error, Source, call, executable
+
+if TYPE_CHECKING:
+    import pandas
+
+__all__ = ["Error", "Figure", "Source", "executable", "plot", "run", "search", "sweep", "table", "trace"]
+
+#: Values by the dotted key of the scenario that they replace.
+Overrides = Mapping[str, Any]
+#: For each dotted key, its values, or a text as `--vary` takes it, such as "0..0.4 step 0.1".
+Grid = Mapping[str, str | Iterable[Any]]
+
+
+@dataclass(frozen=True)
+class Figure:
+    """A picture, which a notebook shows."""
+
+    svg: str = field(repr=False)
+    #: The plotted values as CSV. Empty for a diagram.
+    csv: str = field(default="", repr=False)
+
+    def _repr_svg_(self) -> str:
+        return self.svg
+
+    @property
+    def data(self) -> pandas.DataFrame:
+        """The plotted values."""
+        return _read_csv(self.csv)
+
+    def save(self, path: str | os.PathLike[str]) -> None:
+        """Writes the picture to an SVG file."""
+        if Path(path).suffix.lower() != ".svg":
+            raise ValueError(f"a figure is SVG, so its name must end in .svg, not {os.fspath(path)!r}")
+        Path(path).write_text(self.svg, encoding="utf-8")
+
+
+def run(
+    scenario: Source, *, seed: int | None = None, seeds: int | None = None, set: Overrides | None = None, **flags: Any
+) -> dict[str, Any]:
+    """Runs one seed or many. Returns the JSON report, whose `verdict` is "held", "failed" or "undecided"."""
+    return _document("run", scenario, {"seed": seed, "seeds": seeds, "set": set, **flags})
+
+
+def sweep(
+    scenario: Source,
+    *,
+    seeds: int,
+    vary: Grid | None = None,
+    set: Overrides | None = None,
+    out: str | os.PathLike[str] | None = None,
+    **flags: Any,
+) -> pandas.DataFrame:
+    """Runs every combination of the varied values. Returns one row for each run, with the varied keys and every metric.
+
+    With `out`, the results stay in that folder: `plot` draws them from there, and the same call again runs only what is missing.
+    """
+    import pandas
+
+    with tempfile.TemporaryDirectory() as scratch:
+        folder = Path(scratch if out is None else out)
+        call("sweep", scenario, {"vary": vary, "seeds": seeds, "set": set, "out": folder, **flags})
+        return pandas.concat(map(pandas.read_parquet, sorted(folder.glob("part-*.parquet"))), ignore_index=True)
+
+
+def search(
+    scenario: Source,
+    *,
+    largest: str | Mapping[str, str] | None = None,
+    smallest: str | Mapping[str, str] | None = None,
+    vary: Grid | None = None,
+    minimise: str | None = None,
+    maximise: str | None = None,
+    runs: int | None = None,
+    set: Overrides | None = None,
+    **flags: Any,
+) -> dict[str, Any]:
+    """Finds where the expectations stop holding, or tunes keys while they hold. Returns the JSON report."""
+    question = {"largest": largest, "smallest": smallest, "vary": vary, "minimise": minimise, "maximise": maximise}
+    return _document("search", scenario, {**question, "runs": runs, "set": set, **flags})
+
+
+def table(
+    table: Source, *, quick: bool = False, seeds: int | None = None, set: Overrides | None = None, **flags: Any
+) -> pandas.DataFrame:
+    """Measures a table. Returns one row for each cell."""
+    return _read_csv(call("table", table, dict(quick=quick, seeds=seeds, set=set, format="csv", **flags)))
+
+
+def plot(source: Source, *, vary: Grid | None = None, set: Overrides | None = None, **flags: Any) -> Figure:
+    """Draws a scenario, a table, or the folder of a sweep or a run. `Figure.save` and `Figure.data` replace `--out` and `--data`."""
+    with tempfile.TemporaryDirectory() as scratch:
+        picture, data = Path(scratch, "figure.svg"), Path(scratch, "figure.csv")
+        call("plot", source, dict(vary=vary, set=set, out=picture, data=data, **flags))
+        return Figure(picture.read_text(encoding="utf-8"), data.read_text(encoding="utf-8"))
+
+
+def trace(scenario: Source, *, seed: int | None = None, set: Overrides | None = None, **flags: Any) -> Figure:
+    """Draws one run as a space-time diagram."""
+    return Figure(call("trace", scenario, dict(seed=seed, set=set, to="svg", **flags)))
+
+
+def _document(subcommand: str, source: Source, flags: Mapping[str, Any]) -> dict[str, Any]:
+    document: dict[str, Any] = json.loads(call(subcommand, source, dict(format="json", **flags)))
+    return document
+
+
+def _read_csv(text: str) -> pandas.DataFrame:
+    import pandas
+
+    # Only an empty cell is missing: "none" and "n/a" may be names. A digest is text even if it has only digits.
+    return pandas.read_csv(io.StringIO(text), keep_default_na=False, na_values=[""], dtype={"digest": str})
