@@ -1,5 +1,5 @@
 //! The parameters and the measurement that the programs in `bin/` share. The workloads are those of
-//! `crates/sdk/src/bench/workloads.rs`:
+//! `crates/builtin/src/bench/workloads.rs`:
 //!
 //! - W1: pairs of nodes bounce two messages back and forth.
 //! - W3: every node sends a heartbeat to the next five nodes, and restarts a random timeout on each heartbeat that it receives.

@@ -3,7 +3,7 @@
 extern crate quorate_harness as quorate;
 
 #[allow(dead_code, reason = "the file also defines W2")]
-#[path = "../../../../crates/sdk/src/bench/workloads.rs"]
+#[path = "../../../../crates/builtin/src/bench/workloads.rs"]
 mod workloads;
 
 use peers::{NODES, SEED, Workload};
