@@ -35,14 +35,15 @@ fn input_past_a_limit_is_refused() {
 
 #[test]
 fn the_documentation_states_the_limit_on_nodes_of_every_protocol() {
-    let page = std::fs::read_to_string(root().join("docs/limits.md")).unwrap().replace(',', "");
+    let page = std::fs::read_to_string(root().join("docs/catalogue.md")).unwrap().replace(',', "");
     for protocol in items(&json(&words("list protocols --format json"))) {
         let name = protocol["name"].as_str().unwrap();
         let scenario = format!("schema = 1\nname = \"x\"\nduration = \"1s\"\nnodes = 50000000\nprotocol = \"{name}\"\n");
         let output = TestFolder::with("x.toml", scenario).run(&["validate", "x.toml"]);
         check(&output, 2, &[&format!("nodes of {name} need")]);
         let limit = output.stderr.split("write at most ").nth(1).unwrap().lines().next().unwrap();
-        assert_contains(&page, &[&format!("| {limit} |")]);
+        let row = page.lines().find(|line| line.starts_with(&format!("| `{name}` |"))).unwrap_or_default();
+        assert_contains(row, &[&format!("| {limit} |")]);
     }
 }
 

@@ -16,6 +16,7 @@ mod installed;
 mod limits;
 mod load;
 mod long_runs;
+mod manual;
 mod models;
 mod outputs;
 mod pictures;

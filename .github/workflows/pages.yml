@@ -1,5 +1,6 @@
-# Publishes the playground on GitHub Pages. In the repository's settings, the source of Pages must be "GitHub Actions".
-name: playground
+# Publishes the playground, the manual and the crates' documentation on GitHub Pages. In the repository's settings, the source of
+# Pages must be "GitHub Actions".
+name: pages
 on:
   push:
     branches: [main]
@@ -12,16 +13,17 @@ concurrency:
 jobs:
   build:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - run: rustup target add wasm32-unknown-unknown
-      - run: scripts/web target/playground
+      - run: cargo install --locked mdbook --version 0.5.2
+      - run: scripts/site
       - uses: actions/upload-pages-artifact@v4
         with:
-          path: target/playground
+          path: target/site
 
   publish:
     needs: build
