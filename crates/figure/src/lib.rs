@@ -12,6 +12,8 @@ mod palette;
 mod panel;
 mod styles;
 mod text;
+#[doc(hidden)]
+pub mod wrap;
 
 pub use number::{Unit, format_value};
 pub use palette::NEUTRAL;

@@ -1,6 +1,7 @@
 //! Measures text without fonts, by the character widths of Helvetica. Arial, Liberation Sans and Nimbus Sans have the same
 //! widths.
 
+use crate::wrap::measured_lines;
 use quorate_check::visible::is_hidden;
 
 /// The fonts for which the widths are exact, followed by a generic fallback.
@@ -32,24 +33,24 @@ fn character_width(character: char) -> i64 {
 
 /// The width of a text, in the same unit as `size`, plus a 4 % safety margin.
 pub(crate) fn width(text: &str, size: i32) -> i32 {
-    let thousandths: i64 = text.chars().map(character_width).sum();
-    (thousandths * i64::from(size) * 104 / 100_000) as i32
+    (scaled_width(text, size) / WIDTH_SCALE) as i32
+}
+
+const WIDTH_SCALE: i64 = 100_000;
+
+/// [`width`] times [`WIDTH_SCALE`], before rounding.
+fn scaled_width(text: &str, size: i32) -> i64 {
+    text.chars().map(character_width).sum::<i64>() * i64::from(size) * 104
 }
 
 /// Breaks a text at spaces into at most `lines_max` lines of at most `width_max`. Ends in an ellipsis if the text is cut.
 pub(crate) fn wrap(text: &str, size: i32, width_max: i32, lines_max: usize) -> Vec<String> {
-    let mut lines: Vec<String> = vec![String::new()];
     // Use a no-break space, so that a number and its per cent sign stay on one line.
     let text = text.replace(" %", "\u{a0}%");
-    for word in text.split(' ').filter(|word| !word.is_empty()) {
-        let last = lines.last_mut().expect("there is always a current line");
-        let extended = if last.is_empty() { word.to_string() } else { format!("{last} {word}") };
-        if last.is_empty() || width(&extended, size) <= width_max {
-            *last = extended;
-        } else {
-            lines.push(word.to_string());
-        }
-    }
+    let words = text.split(' ').filter(|word| !word.is_empty());
+    // The largest width that `width` rounds down to `width_max`.
+    let line_width = (i64::from(width_max) + 1) * WIDTH_SCALE - 1;
+    let mut lines = measured_lines(words, &[line_width as f64], |word| scaled_width(word, size) as f64);
     if lines.len() > lines_max {
         lines.truncate(lines_max);
         let last = lines.last_mut().expect("`lines_max` must be at least 1");

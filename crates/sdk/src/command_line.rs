@@ -1,6 +1,7 @@
 //! Builds the shell commands that reports suggest to the user.
 
 use crate::library;
+use quorate_figure::wrap;
 use quorate_lab::report::escape;
 use std::path::Path;
 
@@ -48,20 +49,8 @@ pub(crate) fn command_words(subcommand: &str, file: &Path, sets: &[String], seed
 
 /// Wraps a command at 80 columns with backslash continuations. `label_width` is the column at which the command starts.
 pub(crate) fn wrap_command(words: &[String], label_width: usize) -> String {
-    let mut text = String::new();
-    let mut column = label_width;
-    for word in words {
-        let width = word.chars().count();
-        // Reserve two columns for the trailing space and backslash.
-        if column > label_width && column + 1 + width + 2 > 80 {
-            text += &format!(" \\\n{}", " ".repeat(label_width + 2));
-            column = label_width + 2;
-        } else if column > label_width {
-            text.push(' ');
-            column += 1;
-        }
-        text += word;
-        column += width;
-    }
-    text
+    let indent = label_width + 2;
+    // Reserve two columns for the trailing space and backslash.
+    let widths = [label_width, indent].map(|start| 78_usize.saturating_sub(start));
+    wrap::lines(words, &widths).join(&format!(" \\\n{:indent$}", ""))
 }

@@ -1,5 +1,6 @@
 //! Wraps lists and descriptions to 80 columns. Invisible characters are shown as escape codes.
 
+use quorate_figure::wrap;
 use quorate_lab::report::escape::{escape_hidden, one_line};
 
 /// Maximum line length. Only a single long word may exceed it.
@@ -7,22 +8,11 @@ const WIDTH: usize = 80;
 
 /// Appends `prefix` followed by `content`, wrapped with a hanging indent as wide as the prefix.
 pub(crate) fn append_wrapped(output: &mut String, prefix: &str, content: &str) {
-    let mut line = one_line(prefix).into_owned();
-    let indent = line.chars().count();
-    let mut is_line_start = true;
-    for word in split_words(content) {
-        if !is_line_start && line.chars().count() + 1 + word.chars().count() > WIDTH {
-            append_line(output, &line);
-            line = " ".repeat(indent);
-            is_line_start = true;
-        }
-        if !is_line_start {
-            line.push(' ');
-        }
-        line.push_str(&word);
-        is_line_start = false;
+    let prefix = one_line(prefix);
+    let indent = prefix.chars().count();
+    for (index, line) in wrap::lines(split_words(content), &[WIDTH.saturating_sub(indent)]).iter().enumerate() {
+        append_line(output, &format!("{:indent$}{line}", if index == 0 { &*prefix } else { "" }));
     }
-    append_line(output, &line);
 }
 
 /// Splits text into words. Short bracketed values, such as `{ uniform = ["1ms", "10ms"] }`, are kept whole.

@@ -3,6 +3,7 @@
 
 use crate::plan::Plan;
 use crate::report::escape;
+use quorate_figure::wrap;
 use serde_json::{Map, Value};
 
 /// Preferred maximum line length: 80 columns minus the indentation of `quorate describe`. Longer lists are wrapped, and longer
@@ -96,25 +97,14 @@ fn format_pair(key: &str, value: &Value) -> String {
 /// Formats a list over several lines, and recursively wraps nested lists that are too long.
 fn format_list(items: &[Value], indent: usize) -> String {
     let indentation = " ".repeat(indent + 4);
-    let mut text = String::from("[");
-    // Pretend that the line is full, so that the first item starts a new line.
-    let mut column = LINE_WIDTH;
-    for item in items {
-        let mut item_text = format!("{},", format_inline(item));
-        let is_long = indentation.len() + item_text.chars().count() > LINE_WIDTH;
-        if let (true, Value::Array(items)) = (is_long, item) {
-            item_text = format!("{},", format_list(items, indent + 4));
-        }
-        let width = item_text.chars().count();
-        if is_long || column + 1 + width > LINE_WIDTH {
-            text += &format!("\n{indentation}{item_text}");
-            column = if is_long { LINE_WIDTH } else { indentation.len() + width };
-        } else {
-            text += &format!(" {item_text}");
-            column += 1 + width;
-        }
-    }
-    text + &format!("\n{}]", " ".repeat(indent))
+    let width = LINE_WIDTH.saturating_sub(indentation.len());
+    let format_item = |item: &Value| match (item, format_inline(item)) {
+        (Value::Array(items), inline) if inline.chars().count() >= width => format!("{},", format_list(items, indent + 4)),
+        (_, inline) => format!("{inline},"),
+    };
+    let lines = wrap::lines(items.iter().map(format_item), &[width]);
+    let body: String = lines.iter().filter(|line| !line.is_empty()).map(|line| format!("\n{indentation}{line}")).collect();
+    format!("[{body}\n{:indent$}]", "")
 }
 
 /// Formats a value on a single line.

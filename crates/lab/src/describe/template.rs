@@ -7,6 +7,7 @@ use crate::expect::VerdictStatus;
 use crate::plan::Plan;
 use crate::run::{Verify, run_seed};
 use crate::text::{Errors, Files, Source, parse_with};
+use quorate_figure::wrap;
 use quorate_harness::options::{Field, FieldKind};
 use quorate_harness::registry::{Protocol, Registry};
 use std::fmt::Write as _;
@@ -133,23 +134,16 @@ fn write_expectation(text: &mut String, protocol: &Protocol, check: &str, line_p
 
 /// Writes `description` as a TOML comment, wrapped at 80 columns.
 fn write_comment(text: &mut String, indent: &str, description: &str) {
-    let mut line = format!("# {indent}");
-    let prefix_length = line.len();
-    let words: Vec<&str> = description.split_whitespace().collect();
-    for (index, word) in words.iter().enumerate() {
-        // A line that began with `key =` would look like a commented-out option, so a key stays with the word before it.
-        let key_width = match words[index + 1..] {
-            [key, "=", ..] => 1 + key.chars().count(),
-            _ => 0,
-        };
-        if line.len() > prefix_length && line.chars().count() + 1 + word.chars().count() + key_width > 80 {
-            *text += &format!("{}\n", line.trim_end());
-            line.truncate(prefix_length);
+    let mut words: Vec<String> = Vec::new();
+    let mut remaining = description.split_whitespace().peekable();
+    while let Some(word) = remaining.next() {
+        match words.last_mut() {
+            // A line that began with `key =` would look like a commented-out option, so a key stays with the word before it.
+            Some(previous) if remaining.peek() == Some(&"=") => *previous += &format!(" {word}"),
+            _ => words.push(word.to_string()),
         }
-        if line.len() > prefix_length {
-            line.push(' ');
-        }
-        line += word;
     }
-    *text += &format!("{}\n", line.trim_end());
+    for line in wrap::lines(words, &[80 - "# ".len() - indent.len()]) {
+        let _ = writeln!(text, "{}", format!("# {indent}{line}").trim_end());
+    }
 }

@@ -270,17 +270,5 @@ impl Diagram<'_> {
 
 /// Breaks a text into lines of at most `length_max` characters.
 fn wrap(text: &str, length_max: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let last_line = lines.last_mut().expect("there is always a current line");
-        if !last_line.is_empty() && last_line.chars().count() + 1 + word.chars().count() > length_max {
-            lines.push(word.to_string());
-        } else {
-            if !last_line.is_empty() {
-                last_line.push(' ');
-            }
-            last_line.push_str(word);
-        }
-    }
-    lines
+    quorate_figure::wrap::lines(text.split(' '), &[length_max])
 }

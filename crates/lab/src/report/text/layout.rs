@@ -3,6 +3,7 @@
 
 use crate::expect::VerdictStatus;
 use crate::report::escape::{escape_hidden, one_line};
+use quorate_figure::wrap;
 use std::borrow::Cow;
 
 /// Maximum line length. Only a single long word may exceed it.
@@ -44,24 +45,9 @@ pub(crate) fn heading(style: Style, text: &str) -> String {
 /// Writes `prefix` followed by the wrapped text, with continuation lines indented by `prefix_width`. That width excludes any ANSI
 /// sequences in the prefix.
 pub(super) fn wrap_after(prefix: &str, prefix_width: usize, content: &str) -> String {
-    let mut text = prefix.to_string();
-    let mut column = prefix_width;
-    for (index, word) in content.split_whitespace().map(escape_hidden).enumerate() {
-        let length = word.chars().count();
-        if index > 0 && column + 1 + length > WIDTH {
-            text.push('\n');
-            text.extend(std::iter::repeat_n(' ', prefix_width));
-            column = prefix_width;
-        } else if index > 0 {
-            text.push(' ');
-            column += 1;
-        }
-        text += &word;
-        column += length;
-    }
-    text.truncate(text.trim_end_matches(' ').len());
-    text.push('\n');
-    text
+    let lines = wrap::lines(content.split_whitespace().map(escape_hidden), &[WIDTH.saturating_sub(prefix_width)]);
+    let text = prefix.to_string() + &lines.join(&format!("\n{:prefix_width$}", ""));
+    format!("{}\n", text.trim_end_matches(' '))
 }
 
 /// Like [`wrap_after`], for a prefix without ANSI sequences.
