@@ -1,9 +1,9 @@
-//! Generates example snippets from the scenario schema, in which each key describes its accepted values in a `takes` text. Every
-//! candidate is run through the parser, so only valid examples are shown.
+//! Generates example snippets from the types of the keys. Every candidate is run through the parser, so only valid examples are
+//! shown.
 
 use super::keys::child_keys;
 use super::layout;
-use super::takes::{ValueForm, ValueType, first_form, parse_forms};
+use crate::text::schema::types::{Type, ValueType};
 use crate::text::schema::{FAULT, Key, ValueShape};
 use crate::text::{Files, Source, parse_with};
 use quorate_harness::registry::Registry;
@@ -76,16 +76,17 @@ fn is_valid(registry: &Registry, text: &str) -> bool {
     parse_with(registry, &Source { name: "example".to_string(), bytes: scenario.as_bytes() }, &[], &Files::default()).is_ok()
 }
 
-/// Derives an example value from the key's `takes` text. Returns `None` if no value can be derived.
+/// Derives an example value from the key's type. Returns `None` if no value can be derived.
 fn example_value(key: &Key) -> Option<String> {
-    let form = first_form(key.takes);
-    if form.starts_with(['{', '[']) && (form.contains('=') || matches!(key.shape, ValueShape::Value)) {
-        return Some(fill_placeholders(form));
+    let first = key.value_type().alternatives()[0];
+    // The text of a table is an example if it sets a key, and otherwise a header or a name.
+    if matches!(first.values, ValueType::Table) && first.text.contains('=') {
+        return Some(fill_placeholders(first.text));
     }
     match key.shape {
         ValueShape::Table(_) | ValueShape::TableOrTables(_) => example_table(child_keys(key)),
         ValueShape::Tables(_) => Some(format!("[{}]", example_table(child_keys(key))?)),
-        ValueShape::Value | ValueShape::ValueOrTable(_) => example_of_form(parse_forms(key.takes)?.first()?),
+        ValueShape::Value | ValueShape::ValueOrTable(_) => example_of_type(first),
         ValueShape::Rows(_) | ValueShape::File | ValueShape::Protocol | ValueShape::Names => None,
     }
 }
@@ -107,31 +108,25 @@ fn fill_placeholders(example: &str) -> String {
     text
 }
 
-/// Returns a TOML value of the given form, or `None` if the form is a table.
-fn example_of_form(form: &ValueForm) -> Option<String> {
-    Some(match form {
-        ValueForm::Text(text) => format!("\"{text}\""),
-        ValueForm::Number(number) => number.clone(),
-        ValueForm::Tuple(forms) | ValueForm::List(forms) => {
-            format!("[{}]", forms.iter().map(example_of_form).collect::<Option<Vec<_>>>()?.join(", "))
-        }
-        ValueForm::Table => return None,
-        ValueForm::Typed(value_type) => match value_type {
-            ValueType::Duration | ValueType::SignedDuration => "\"20ms\"",
-            ValueType::Size => "\"64KB\"",
-            ValueType::Rate => "\"10MB/s\"",
-            ValueType::Frequency => "\"500/s\"",
-            ValueType::Integer | ValueType::Number => "2",
-            ValueType::Probability => "0.1",
-            ValueType::Flag => "true",
-            ValueType::Text | ValueType::Name => "\"text\"",
-            ValueType::Set | ValueType::Nodes => "\"0..3\"",
-            ValueType::Target => "\"leader\"",
-            ValueType::NumberOrDuration => "0",
-            ValueType::Variant => "\"right\"",
-        }
-        .to_string(),
-    })
+/// Returns a TOML value of the given type, or `None` if the type alone does not determine one.
+fn example_of_type(value_type: Type) -> Option<String> {
+    let example = match value_type.values {
+        ValueType::Word(_) | ValueType::Exactly(_) | ValueType::Pair(_) | ValueType::List(_) => value_type.text,
+        ValueType::OneOf(_) | ValueType::Table | ValueType::Any => return None,
+        ValueType::Duration | ValueType::SignedDuration => "\"20ms\"",
+        ValueType::Size => "\"64KB\"",
+        ValueType::Rate => "\"10MB/s\"",
+        ValueType::Frequency => "\"500/s\"",
+        ValueType::Integer | ValueType::Number => "2",
+        ValueType::Probability => "0.1",
+        ValueType::Flag => "true",
+        ValueType::Text | ValueType::Name => "\"text\"",
+        ValueType::Set | ValueType::Nodes => "\"0..3\"",
+        ValueType::Target => "\"leader\"",
+        ValueType::NumberOrDuration => "0",
+        ValueType::Variant => "\"right\"",
+    };
+    Some(fill_placeholders(example))
 }
 
 #[cfg(test)]
@@ -147,19 +142,19 @@ mod tests {
         let registry = builtin();
         for (name, _) in FAULTS {
             let example =
-                fault_example(&registry, name).unwrap_or_else(|| panic!("no example for {name}: adjust the key's `takes` text"));
+                fault_example(&registry, name).unwrap_or_else(|| panic!("no example for {name}: adjust the key's type"));
             assert!(example.contains(&format!("\n{name} = ")), "{example}");
         }
         for key in LATENCY {
-            assert!(latency_example(&registry, key).is_some(), "no example for {}: adjust the key's `takes` text", key.name);
+            assert!(latency_example(&registry, key).is_some(), "no example for {}: adjust the key's type", key.name);
         }
         for topic in TopicKind::Topology.topics(&registry) {
             let Topic::Topology(name, _, key) = topic else { continue };
-            assert!(topology_example(&registry, &name, key).is_some(), "no example for {name}: adjust the key's `takes` text");
+            assert!(topology_example(&registry, &name, key).is_some(), "no example for {name}: adjust the key's type");
         }
         for topic in TopicKind::Nemesis.topics(&registry) {
             let Topic::Nemesis(name, _, key) = topic else { continue };
-            assert!(nemesis_example(&registry, key).is_some(), "no example for {name}: adjust the key's `takes` text");
+            assert!(nemesis_example(&registry, key).is_some(), "no example for {name}: adjust the key's type");
         }
     }
 

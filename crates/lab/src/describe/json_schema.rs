@@ -3,8 +3,9 @@
 
 use super::keys::{child_keys, meaning_and_default, table_identity};
 use super::option::{option_default, option_takes};
-use super::takes::{ValueForm, ValueType, parse_forms};
+use super::shared_schemas::share_repeated;
 use crate::text::CHOICE_KEY;
+use crate::text::schema::types::ValueType;
 use crate::text::schema::{COMPARISON, FAULT, Key, MUSEUM, SCENARIO, TABLE, ValueShape, WHEN};
 use quorate_engine::fault::FAULTS;
 use quorate_harness::options::{self, Field, FieldKind};
@@ -13,7 +14,7 @@ use serde_json::{Map, Value, json};
 
 /// Returns the JSON Schema of scenario files.
 pub fn json_schema(registry: &Registry) -> Value {
-    generate_schema(registry, SCENARIO, "A quorate scenario", "quorate schema")
+    share_repeated(generate_schema(registry, SCENARIO, "A quorate scenario", "quorate schema"))
 }
 
 /// Returns the JSON Schema shared by table, museum and comparison files.
@@ -30,7 +31,7 @@ pub fn table_schema(registry: &Registry) -> Value {
     let is_always_required = |name: &Value| name != "columns" && name != "rows";
     schema["required"].as_array_mut().expect("a table has required keys").retain(is_always_required);
     schema["anyOf"] = json!([{ "required": ["columns", "rows"] }, { "required": ["bugs"] }, { "required": ["quantities"] }]);
-    schema
+    share_repeated(schema)
 }
 
 fn generate_schema(registry: &Registry, keys: &'static [Key], title: &str, command: &str) -> Value {
@@ -240,18 +241,17 @@ fn user_defined_keys_schema(key: &Key) -> Value {
 
 /// Returns the schema of the non-table values that the key accepts, or `None` if it accepts only tables.
 fn plain_value_schema(registry: &Registry, key: &Key) -> Option<Value> {
-    let forms = parse_forms(key.takes)?;
     let mut literals: Vec<Value> = Vec::new();
     let mut alternatives: Vec<Value> = Vec::new();
-    for form in forms {
-        match form {
-            ValueForm::Text(text) => literals.push(text.into()),
-            ValueForm::Typed(ValueType::Variant) => literals.extend(variant_names(registry)),
-            ValueForm::Table => {}
-            form => alternatives.push(form_schema(&form)),
+    for alternative in key.value_type().alternatives() {
+        match alternative.values {
+            ValueType::Word(word) => literals.push(word.into()),
+            ValueType::Variant => literals.extend(variant_names(registry)),
+            ValueType::Table => {}
+            values => alternatives.push(type_schema(values)),
         }
     }
-    // If `takes` shows one child table as a bare name, as in "ring", accept the name of every child without required keys.
+    // If the type has one child table as a bare name, as in "ring", accept the name of every child without required keys.
     if literals.iter().any(|text| child_keys(key).iter().any(|key| text == key.name)) {
         let has_no_required_keys =
             |key: &&Key| matches!(key.shape, ValueShape::Table(keys) if keys.iter().all(|key| !key.required));
@@ -275,30 +275,6 @@ fn variant_names(registry: &Registry) -> Vec<Value> {
     names.into_iter().map(Value::from).collect()
 }
 
-fn form_schema(form: &ValueForm) -> Value {
-    match form {
-        ValueForm::Text(text) => json!({ "const": text }),
-        ValueForm::Number(number) => json!({ "const": number.parse::<serde_json::Number>().ok() }),
-        ValueForm::Table => json!({ "type": "object" }),
-        // Avoid `prefixItems`, which the validator in TOML editors ignores.
-        ValueForm::Tuple(forms) => {
-            let mut schema = list_schema(forms);
-            merge_into(&mut schema, json!({ "minItems": forms.len(), "maxItems": forms.len() }));
-            schema
-        }
-        ValueForm::List(forms) => list_schema(forms),
-        ValueForm::Typed(value_type) => type_schema(*value_type),
-    }
-}
-
-/// Returns the schema of an array whose items may have any of `forms`.
-fn list_schema(forms: &[ValueForm]) -> Value {
-    let mut items: Vec<Value> = forms.iter().map(form_schema).collect();
-    items.dedup();
-    let item = if items.len() == 1 { items.remove(0) } else { json!({ "anyOf": items }) };
-    json!({ "type": "array", "items": item })
-}
-
 fn type_schema(value_type: ValueType) -> Value {
     let definition = |name: &str| json!({ "$ref": format!("#/$defs/{name}") });
     match value_type {
@@ -317,6 +293,13 @@ fn type_schema(value_type: ValueType) -> Value {
         ValueType::Flag => json!({ "type": "boolean" }),
         ValueType::Text | ValueType::Variant => json!({ "type": "string" }),
         ValueType::Name => json!({ "type": "string", "pattern": "^[a-z0-9-]+$" }),
+        ValueType::Word(word) => json!({ "const": word }),
+        ValueType::Exactly(number) => json!({ "const": number }),
+        ValueType::Pair(item) => json!({ "type": "array", "items": type_schema(*item), "minItems": 2, "maxItems": 2 }),
+        ValueType::List(item) => json!({ "type": "array", "items": type_schema(*item) }),
+        ValueType::OneOf(types) => json!({ "anyOf": types.iter().map(|one| type_schema(one.values)).collect::<Vec<_>>() }),
+        ValueType::Table => json!({ "type": "object" }),
+        ValueType::Any => json!({}),
     }
 }
 
@@ -388,7 +371,7 @@ mod tests {
                 let (path, takes) = (entry.path, entry.key.takes);
                 assert!(
                     plain_value_schema(&registry, entry.key).is_some(),
-                    "{path} takes {takes:?}: add it to TYPES in describe/takes.rs"
+                    "{path} takes plain values, but its type {takes:?} is a table"
                 );
             }
         }

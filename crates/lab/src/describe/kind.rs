@@ -1,11 +1,10 @@
 //! Enumerates the help topics of each kind. An option, check, metric or variant that protocols share becomes a single topic.
 
 use super::keys::keys;
-use super::takes::{self, ValueForm};
 use super::topic::{CheckMeaning, Topic};
 use crate::metrics::{COMMON, leader_metrics};
 use crate::run::ANSWERED;
-use crate::text::schema::{FAULT, Key, LATENCY, NEMESIS, NETWORK, TOPOLOGY};
+use crate::text::schema::{FAULT, Key, LATENCY, NEMESIS, TOPOLOGY};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::model::MODELS;
 use quorate_engine::fault::FAULTS;
@@ -79,7 +78,7 @@ impl TopicKind {
                 let topic = |(name, summary)| Some(Topic::Nemesis(name, summary, find_key(NEMESIS, name)?));
                 PATTERNS.iter().copied().filter_map(topic).collect()
             }
-            TopicKind::Topology => topology_topics(),
+            TopicKind::Topology => TOPOLOGY.iter().map(|key| Topic::Topology(key.name.to_string(), key.doc, Some(key))).collect(),
             TopicKind::Latency => LATENCY.iter().map(Topic::Latency).collect(),
             TopicKind::Check => check_topics(registry),
             TopicKind::Metric => metric_topics(registry),
@@ -97,16 +96,6 @@ impl TopicKind {
 
 fn find_key(keys: &'static [Key], name: &str) -> Option<&'static Key> {
     keys.iter().find(|key| key.name == name)
-}
-
-/// Returns the topologies without options (plain names in `network.topology`), then the topologies with options.
-fn topology_topics() -> Vec<Topic> {
-    let Some(key) = find_key(NETWORK, "topology") else { return Vec::new() };
-    let names = takes::parse_forms(key.takes).unwrap_or_default().into_iter().filter_map(|form| match form {
-        ValueForm::Text(name) if find_key(TOPOLOGY, &name).is_none() => Some(Topic::Topology(name, key.doc, None)),
-        _ => None,
-    });
-    names.chain(TOPOLOGY.iter().map(|key| Topic::Topology(key.name.to_string(), key.doc, Some(key)))).collect()
 }
 
 /// Returns one topic per check name. Protocols may use a name with different meanings, so the topic lists them all.

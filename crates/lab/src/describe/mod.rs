@@ -4,24 +4,25 @@
 
 mod example;
 mod find;
+mod glossary;
 mod json;
 mod json_schema;
 mod keys;
 mod kind;
 mod layout;
 mod option;
-mod takes;
+mod shared_schemas;
 mod template;
 mod topic;
 
 pub use example::{fault_example, latency_example, nemesis_example, topology_example};
 pub use find::{find, nearest};
+pub use glossary::explain_types;
 pub use json_schema::{json_schema, table_schema};
 pub use keys::{KeyEntry, child_keys, keys, meaning_and_default};
 pub use kind::TopicKind;
 pub(crate) use layout::format_scenario;
 pub use layout::plan_to_toml;
 pub use option::{option_default, option_takes};
-pub use takes::explain_types;
 pub use template::{Template, template};
 pub use topic::{CheckMeaning, Topic};

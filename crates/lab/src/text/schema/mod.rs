@@ -22,6 +22,8 @@ mod table;
 #[rustfmt::skip]
 mod topology;
 #[rustfmt::skip]
+pub(crate) mod types;
+#[rustfmt::skip]
 mod workload;
 pub(crate) mod words;
 
@@ -45,7 +47,7 @@ pub struct Key {
     pub required: bool,
     /// The structure of the key's value.
     pub shape: ValueShape,
-    /// Describes the accepted values, in words or by example. `describe/takes.rs` parses this text.
+    /// Describes the accepted values, in words or by example.
     pub takes: &'static str,
     /// The help text. Ends with ` Default: …` if the key has a default.
     pub doc: &'static str,
@@ -75,8 +77,8 @@ pub enum ValueShape {
 }
 
 /// Declares an optional key with a plain value. The builder methods of [`Key`] make the key required or change its shape.
-pub(super) const fn key(name: &'static str, takes: &'static str, doc: &'static str) -> Key {
-    Key { name, required: false, shape: ValueShape::Value, takes, doc }
+pub(super) const fn key(name: &'static str, takes: types::Type, doc: &'static str) -> Key {
+    Key { name, required: false, shape: ValueShape::Value, takes: takes.text, doc }
 }
 
 impl Key {

@@ -3,64 +3,63 @@
 use super::faults::{BEHAVIOUR_KEY, BITS_KEY, DELAY_KEY, FACTOR_KEY, TAIL_KEY};
 use super::network::{BURSTS_KEY, CORRUPTION_KEY, DUPLICATION_KEY, LOSS_KEY, REORDERING_KEY};
 use super::scenario::SPREAD;
-use super::{Key, key, latency_key};
+use super::{Key, key, latency_key, types};
 
 /// The keys of `[nemesis]`: its time window, its limits, and one key per pattern of random faults.
 pub const NEMESIS: &[Key] = &[
-    key("from", "duration", "Time of the first possible fault. Default: \"0s\"."),
-    key("quiet", "duration", "Fault-free period at the end of the run, in which the system can recover.").required(),
-    key("swarm", "true or false",
+    key("from", types::DURATION, "Time of the first possible fault. Default: \"0s\"."),
+    key("quiet", types::DURATION, "Fault-free period at the end of the run, in which the system can recover.").required(),
+    key("swarm", types::FLAG,
         "Whether each seed uses a random half of the patterns, each with its rate scaled by a factor from 1/4 to 4. Default: false."),
-    key("spare", "whole number, \"minority\" or \"none\"",
+    key("spare", types::SPARE_COUNT,
         "Maximum number of nodes that are down, paused, removed, byzantine or cut off at the same time. Default: \"none\", no limit."),
-    pattern("partition", "{ every = \"10s\", lasts = \"2s\" }", "Partitions, each of a random kind from a list.", PARTITION),
-    pattern("flapping-link", "{ every = \"10s\", lasts = \"2s\", down = \"50ms\", up = \"50ms\" }",
+    pattern("partition", types::table("{ every = \"10s\", lasts = \"2s\" }"), "Partitions, each of a random kind from a list.", PARTITION),
+    pattern("flapping-link", types::table("{ every = \"10s\", lasts = \"2s\", down = \"50ms\", up = \"50ms\" }"),
         "The link between two random nodes breaks and recovers repeatedly.", FLAPPING),
-    pattern("degrade", "{ every = \"10s\", lasts = \"2s\", loss = 0.3 }", "The links of some nodes suffer delay, loss or other errors.", DEGRADE),
-    pattern("crash", "{ every = \"10s\", lasts = \"2s\" }", "Nodes crash and restart.", CRASH),
-    pattern("crash-storm", "{ every = \"30s\", lasts = \"5s\", gap = \"200ms\", down = \"1s\" }",
+    pattern("degrade", types::table("{ every = \"10s\", lasts = \"2s\", loss = 0.3 }"), "The links of some nodes suffer delay, loss or other errors.", DEGRADE),
+    pattern("crash", types::table("{ every = \"10s\", lasts = \"2s\" }"), "Nodes crash and restart.", CRASH),
+    pattern("crash-storm", types::table("{ every = \"30s\", lasts = \"5s\", gap = \"200ms\", down = \"1s\" }"),
         "Nodes crash in quick succession.", CRASH_STORM),
-    pattern("rolling-restart", "{ every = \"30s\", lasts = \"500ms\", gap = \"1s\" }",
+    pattern("rolling-restart", types::table("{ every = \"30s\", lasts = \"500ms\", gap = \"1s\" }"),
         "Each node crashes and restarts once, in the order of the node numbers.", ROLLING_RESTART),
-    pattern("outage", "{ every = \"30s\", lasts = \"5s\", of = \"region\" }",
+    pattern("outage", types::table("{ every = \"30s\", lasts = \"5s\", of = \"region\" }"),
         "All nodes of a region, or of the cluster, crash at once.", OUTAGE),
-    pattern("churn", "{ up = \"30s\", away = \"5s\" }", "Each node leaves and returns independently of the others.", CHURN),
-    pattern("pause", "{ every = \"10s\", lasts = \"2s\" }", "Nodes pause. Their messages and timers wait.", TEMPORARY),
-    pattern("slow", "{ every = \"10s\", lasts = \"2s\", factor = 10 }", "Hosts take longer to process messages.", SLOW),
-    pattern("slow-disk", "{ every = \"10s\", lasts = \"2s\", factor = 10 }", "Forced writes take longer.", SLOW),
-    pattern("full-disk", "{ every = \"10s\", lasts = \"2s\" }", "Disks accept no more records.", TEMPORARY),
-    pattern("corrupt", "{ every = \"10s\", bits = 2 }",
+    pattern("churn", types::table("{ up = \"30s\", away = \"5s\" }"), "Each node leaves and returns independently of the others.", CHURN),
+    pattern("pause", types::table("{ every = \"10s\", lasts = \"2s\" }"), "Nodes pause. Their messages and timers wait.", TEMPORARY),
+    pattern("slow", types::table("{ every = \"10s\", lasts = \"2s\", factor = 10 }"), "Hosts take longer to process messages.", SLOW),
+    pattern("slow-disk", types::table("{ every = \"10s\", lasts = \"2s\", factor = 10 }"), "Forced writes take longer.", SLOW),
+    pattern("full-disk", types::table("{ every = \"10s\", lasts = \"2s\" }"), "Disks accept no more records.", TEMPORARY),
+    pattern("corrupt", types::table("{ every = \"10s\", bits = 2 }"),
         "Random bits of records on disk flip. Checksums reveal the damage at recovery.", CORRUPT),
-    pattern("wipe", "{ every = \"10s\" }", "Disks are erased. Running nodes notice only when they recover.", WIPE),
-    pattern("clock-jump", "{ every = \"10s\", by = { uniform = [\"-1s\", \"1s\"] } }",
+    pattern("wipe", types::table("{ every = \"10s\" }"), "Disks are erased. Running nodes notice only when they recover.", WIPE),
+    pattern("clock-jump", types::table("{ every = \"10s\", by = { uniform = [\"-1s\", \"1s\"] } }"),
         "Wall clocks jump, each by its own random amount.", CLOCK_JUMP),
-    pattern("drift", "{ every = \"10s\", lasts = \"5s\", ppm = { uniform = [-500, 500] } }",
+    pattern("drift", types::table("{ every = \"10s\", lasts = \"5s\", ppm = { uniform = [-500, 500] } }"),
         "Clocks run too fast or too slow, each by its own random amount.", DRIFT),
-    pattern("byzantine", "{ count = 1, behaviour = \"silent\" }",
+    pattern("byzantine", types::table("{ count = 1, behaviour = \"silent\" }"),
         "A fixed set of nodes deviates from the protocol until the quiet period.", BYZANTINE),
 ];
 
 /// Declares a pattern, whose value is one table or a list of tables.
-const fn pattern(name: &'static str, takes: &'static str, doc: &'static str, keys: &'static [Key]) -> Key {
+const fn pattern(name: &'static str, takes: types::Type, doc: &'static str, keys: &'static [Key]) -> Key {
     key(name, takes, doc).table_or_tables(keys)
 }
 
 const EVERY: Key =
     latency_key("every", "Time from the end of one fault, or from the start of the nemesis, to the next fault.").required();
 const LASTS: Key = latency_key("lasts", "How long a fault lasts.").required();
-const NODES: Key = key("nodes", "SET", "Nodes that can be affected. Default: all.");
-const NODES_OR_TARGET: Key = key("nodes", "SET or TARGET",
+const NODES: Key = key("nodes", types::SET, "Nodes that can be affected. Default: all.");
+const NODES_OR_TARGET: Key = key("nodes", types::SET_OR_TARGET,
     "Nodes that can be affected, or a target that is resolved at each fault, such as \"leader\". Default: all.");
-const COUNT_TAKES: &str = "whole number, \"minority\", \"majority\" or \"all\"";
-const COUNT: Key = key("count", COUNT_TAKES, "How many of the nodes to affect at once, chosen at random. Default: 1.");
+const COUNT: Key = key("count", types::AFFECTED_COUNT, "How many of the nodes to affect at once, chosen at random. Default: 1.");
 
 /// The keys of patterns whose faults end automatically and need no further options.
 const TEMPORARY: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT];
 const CRASH: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT, TAIL_KEY];
 const PARTITION: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
-    key("count", COUNT_TAKES, "How many nodes to cut off, for \"isolate\" and \"one-way\" partitions. Default: 1."),
-    key("ways", "[\"halves\", \"bridge\"]",
+    key("count", types::AFFECTED_COUNT, "How many nodes to cut off, for \"isolate\" and \"one-way\" partitions. Default: 1."),
+    key("ways", types::PARTITION_KINDS,
         "Kinds of partition to choose from: \"halves\", \"isolate\", \"one-way\", \"bridge\" (two halves and a node that reaches both), \"ring-of-majorities\", \"partial\" (two nodes cannot reach each other) or \"region\". If `nodes` is a TARGET, the default is [\"isolate\"], and \"ring-of-majorities\" and \"region\" are not possible. Default: [\"halves\"]."),
 ];
 const FLAPPING: &[Key] = &[
@@ -70,8 +69,8 @@ const FLAPPING: &[Key] = &[
 ];
 const DEGRADE: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
-    key("count", COUNT_TAKES, "How many of the nodes get degraded links, chosen at random each time. Default: \"all\"."),
-    key("one-way", "true or false", "Whether to affect only the messages that these nodes send. Default: false."),
+    key("count", types::AFFECTED_COUNT, "How many of the nodes get degraded links, chosen at random each time. Default: \"all\"."),
+    key("one-way", types::FLAG, "Whether to affect only the messages that these nodes send. Default: false."),
     DELAY_KEY, LOSS_KEY, BURSTS_KEY, DUPLICATION_KEY, REORDERING_KEY, CORRUPTION_KEY,
 ];
 const CRASH_STORM: &[Key] = &[
@@ -84,19 +83,19 @@ const ROLLING_RESTART: &[Key] = &[
     latency_key("every", "Time from the end of one round, or from the start of the nemesis, to the next round.").required(),
     latency_key("lasts", "How long each node is down.").required(),
     latency_key("gap", "Time from one node's restart to the next node's crash.").required(),
-    key("nodes", "SET", "Nodes to restart. Default: all."),
+    key("nodes", types::SET, "Nodes to restart. Default: all."),
     TAIL_KEY,
 ];
 const OUTAGE: &[Key] = &[
     EVERY, LASTS,
-    key("of", "\"region\" or \"everything\"", "Which nodes crash: a random region of [regions], or all nodes.").required(),
+    key("of", types::OUTAGE_EXTENT, "Which nodes crash: a random region of [regions], or all nodes.").required(),
     TAIL_KEY,
 ];
 const CHURN: &[Key] = &[
     latency_key("up", "How long a node is up each time.").required(),
     latency_key("away", "How long a node is away each time.").required(),
     NODES,
-    key("by", "\"leave\", \"crash\" or \"pause\"",
+    key("by", types::DEPARTURE,
         "How nodes go away: \"leave\" (losing their disks), \"crash\" or \"pause\". Default: \"leave\"."),
     TAIL_KEY,
 ];
@@ -107,11 +106,11 @@ const CLOCK_JUMP: &[Key] = &[
     EVERY,
     latency_key("lasts", "Time after which the clocks jump back. Default: never."),
     NODES_OR_TARGET, COUNT,
-    key("by", "duration, negative allowed, or distribution", "Size of a jump.").required().value_or_table(SPREAD),
+    key("by", types::DURATION_SPREAD, "Size of a jump.").required().value_or_table(SPREAD),
 ];
 const DRIFT: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET, COUNT,
-    key("ppm", "number or distribution",
+    key("ppm", types::NUMBER_SPREAD,
         "How much faster the clock runs than true time, in parts per million.").required().value_or_table(SPREAD),
 ];
 const BYZANTINE: &[Key] = &[NODES_OR_TARGET, COUNT, BEHAVIOUR_KEY];
