@@ -67,7 +67,8 @@ fn unlucky_scenario() -> ScenarioTest {
 /// Calls `run`, which must panic, and returns the panic message.
 fn panic_message(run: impl FnOnce()) -> String {
     let panic = catch_unwind(AssertUnwindSafe(run)).expect_err("the closure must panic");
-    panic.downcast_ref::<String>().expect("the panic payload must be a String").clone()
+    let literal = panic.downcast_ref::<&str>().map(|text| text.to_string());
+    literal.or(panic.downcast_ref::<String>().cloned()).expect("the panic payload must be text")
 }
 
 #[test]
@@ -81,6 +82,34 @@ fn a_panic_names_its_seed_and_the_command_that_replays_it() {
     assert!(panic_message(|| unlucky_scenario().set(&format!("seed={seed}")).seeds(1).assert_holds()).contains("bad luck"));
     if seed != "1" {
         unlucky_scenario().seeds(seed.parse::<u32>().unwrap() - 1).assert_holds();
+    }
+}
+
+#[test]
+fn a_test_reads_the_metrics_of_runs() {
+    let lucky = || unlucky_scenario().set("protocol.unlucky.luck=10000").set("workload.clients[0].operations=3");
+    let runs = lucky().seed(7).seeds(4).runs();
+    assert_eq!(runs.iter().map(|run| run.seed()).collect::<Vec<_>>(), [7, 8, 9, 10]);
+    let run = lucky().seed(9).run();
+    assert!(run.metrics().eq(runs[2].metrics()));
+    assert_eq!((run.metric("ops.ok"), run.metric("messages.total")), (3.0, 0.0));
+    assert!(run.has_held() && !lucky().set("expect.busy=\"ops.ok > 3\"").run().has_held());
+}
+
+#[test]
+fn mistakes_in_reading_metrics_are_explained() {
+    let run = unlucky_scenario().set("workload.clients=[]").run();
+    assert_eq!(run.optional_metric("op.latency_p99"), None);
+    let mistakes: [(&dyn Fn(), &str); 5] = [
+        (&|| _ = run.metric("op.latency_p99"), "op.latency_p99 has no value in the run with seed 1"),
+        (&|| _ = run.optional_metric("messages.totl"), "did you mean messages.total?"),
+        (&|| _ = unlucky_scenario().seeds(2).run(), "call runs() for several"),
+        (&|| _ = unlucky_scenario().seeds(0).runs(), "at least one seed"),
+        (&|| _ = unlucky_scenario().set("protocol.unlucky.luck=1").seed(5).run(), "run tests/unlucky.toml --seed 5"),
+    ];
+    for (mistake, expected) in mistakes {
+        let message = panic_message(mistake);
+        assert!(message.contains(expected), "{message}");
     }
 }
 

@@ -5,6 +5,7 @@
 mod github;
 mod junit;
 mod print;
+pub(crate) mod scenario_run;
 pub(crate) mod scenario_test;
 
 use crate::files::{create_folder, refuse_foreign, write_file};

@@ -1,14 +1,19 @@
 //! Runs scenarios as `cargo test` tests of a protocol.
 
+use super::scenario_run::ScenarioRun;
 use super::{CheckedFile, VerdictCounts, check_file, load_plans, print};
 use crate::flags::{CheckFlags, Format};
+use crate::output::CliError;
+use crate::parallel::run_until_error;
+use crate::run::run_error;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::run::run_seed_result;
 use std::path::Path;
 use std::slice;
 
 /// A builder for a test that runs a scenario. Created by [`scenario`].
-#[must_use = "the scenario does not run until you call `assert_holds` or `assert_finds`"]
+#[must_use = "the scenario does not run until you call `assert_holds`, `assert_finds`, `run` or `runs`"]
 pub struct ScenarioTest {
     registry: Registry,
     flags: CheckFlags,
@@ -20,6 +25,12 @@ pub struct ScenarioTest {
 /// #[test]
 /// fn agrees_within_two_seconds() {
 ///     quorate::scenario("spread.toml").with(&spread::PROTOCOL).seeds(500).assert_holds();
+/// }
+///
+/// #[test]
+/// fn a_run_takes_few_messages() {
+///     let run = quorate::scenario("spread.toml").with(&spread::PROTOCOL).seed(7).run();
+///     assert!(run.metric("messages.total") < 1000.0);
 /// }
 /// ```
 ///
@@ -50,8 +61,18 @@ impl ScenarioTest {
         self
     }
 
-    /// Sets the maximum number of seeds. The test stops early once every expectation is decided. Default: `seeds` in `[ci]`.
+    /// Sets the first seed. Default: the scenario's `seed`.
+    pub fn seed(self, seed: u64) -> ScenarioTest {
+        self.set(&format!("seed={seed}"))
+    }
+
+    /// Sets the number of seeds. An assertion stops early once every expectation is decided. Default: `seeds` in `[ci]`.
+    ///
+    /// # Panics
+    /// If `seeds` is 0.
+    #[track_caller]
     pub fn seeds(mut self, seeds: u32) -> ScenarioTest {
+        assert!(seeds > 0, "a test needs at least one seed");
         self.flags.seeds = Some(seeds);
         self
     }
@@ -69,7 +90,7 @@ impl ScenarioTest {
     /// and the command that replays it.
     #[track_caller]
     pub fn assert_holds(self) {
-        let checked = self.run();
+        let checked = self.check();
         assert!(checked.verdict == VerdictStatus::Held, "\n{}", describe(checked));
     }
 
@@ -79,21 +100,54 @@ impl ScenarioTest {
     /// If it does not fail, or if the scenario is invalid.
     #[track_caller]
     pub fn assert_finds(self, check: &str) {
-        let checked = self.run();
+        let checked = self.check();
         let has_failed = checked.cases.iter().map(|checked| &checked.case).any(|case| {
             case.standing == VerdictStatus::Failed && (case.text == check || case.expectation.as_deref() == Some(check))
         });
         assert!(has_failed, "{check} did not fail\n{}", describe(checked));
     }
 
+    /// Runs one seed and returns its metrics, whether or not the expectations hold.
+    ///
+    /// # Panics
+    /// If the scenario is invalid, if the protocol panics, or if [`seeds`](Self::seeds) asked for several runs.
     #[track_caller]
-    fn run(&self) -> CheckedFile {
-        let checked = load_plans(&self.registry, &self.flags)
-            .and_then(|plans| check_file(&self.flags, &plans[0].0, &plans[0].1).map(|(checked, _)| checked));
-        match checked {
-            Ok(checked) => checked,
-            Err(error) => panic!("\n{}", error.text()),
-        }
+    #[must_use = "a run asserts nothing by itself"]
+    pub fn run(self) -> ScenarioRun {
+        assert!(self.flags.seeds.is_none_or(|seeds| seeds == 1), "run() runs one seed; call runs() for several");
+        self.seeds(1).runs().remove(0)
+    }
+
+    /// Runs all seeds in parallel and returns their metrics in the order of the seeds, whether or not the expectations hold.
+    ///
+    /// # Panics
+    /// If the scenario is invalid, or if the protocol panics.
+    #[track_caller]
+    #[must_use = "runs assert nothing by themselves"]
+    pub fn runs(self) -> Vec<ScenarioRun> {
+        let plans = expect_success(load_plans(&self.registry, &self.flags));
+        let [(file, plan)] = &plans[..] else { panic!("the folder has {} scenarios; name one file", plans.len()) };
+        let run = |index: u64| -> Result<ScenarioRun, CliError> {
+            let too_large = || CliError::Input(format!("the seeds after {} exceed the largest possible seed", plan.seed));
+            let seed = plan.seed.checked_add(index).ok_or_else(too_large)?;
+            let result = run_seed_result(plan, seed).map_err(|failure| run_error(file, &self.flags.set, seed, &failure))?;
+            Ok(ScenarioRun { result })
+        };
+        expect_success(run_until_error(0..self.flags.seeds.unwrap_or(plan.ci.seeds).into(), run).into_iter().collect())
+    }
+
+    #[track_caller]
+    fn check(&self) -> CheckedFile {
+        let plans = expect_success(load_plans(&self.registry, &self.flags));
+        expect_success(check_file(&self.flags, &plans[0].0, &plans[0].1)).0
+    }
+}
+
+#[track_caller]
+fn expect_success<T>(result: Result<T, CliError>) -> T {
+    match result {
+        Ok(value) => value,
+        Err(error) => panic!("\n{}", error.text()),
     }
 }
 
