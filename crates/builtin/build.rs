@@ -1,14 +1,21 @@
 //! Embeds the repository's scenarios and tables in the binary, so that they are available after installation. Also records the
-//! source commit, so that every result can name it.
+//! source commit and its repository, so that results and generated crates can name them.
+
+mod working_tree;
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::{env, fs, io};
+use working_tree::WorkingTree;
 
-/// Writes `files.rs`, a list of (name, contents), and sets the variable `QUORATE_COMMIT`.
+/// Writes `files.rs`, a list of (name, contents), and sets the variables `QUORATE_COMMIT` and `QUORATE_REPOSITORY`.
 fn main() -> io::Result<()> {
     let package_folder = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets CARGO_MANIFEST_DIR"));
-    println!("cargo::rustc-env=QUORATE_COMMIT={}", working_tree_commit(&package_folder).unwrap_or_default());
+    let tree = WorkingTree::at(&package_folder.join("../.."));
+    for path in tree.iter().flat_map(WorkingTree::watched_paths) {
+        println!("cargo::rerun-if-changed={}", path.display());
+    }
+    println!("cargo::rustc-env=QUORATE_COMMIT={}", tree.as_ref().and_then(WorkingTree::commit).unwrap_or_default());
+    println!("cargo::rustc-env=QUORATE_REPOSITORY={}", tree.as_ref().and_then(WorkingTree::repository).unwrap_or_default());
     // On some systems, git checks the symbolic link out as a plain file.
     let link = package_folder.join("scenarios");
     let scenarios_folder = if link.is_dir() { link } else { package_folder.join("../../scenarios") }.canonicalize()?;
@@ -23,32 +30,6 @@ fn main() -> io::Result<()> {
     };
     let code = format!("&[\n{}]\n", files.iter().map(entry).collect::<String>());
     fs::write(PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR")).join("files.rs"), code)
-}
-
-/// The commit of the repository that contains this package. It ends in `-modified` if files differ from the commit.
-fn working_tree_commit(package_folder: &Path) -> Option<String> {
-    let git = |arguments: &[&str]| {
-        let output = Command::new("git")
-            .arg("-C")
-            .arg(package_folder)
-            .args(arguments)
-            .output()
-            .ok()
-            .filter(|output| output.status.success())?;
-        String::from_utf8(output.stdout).ok().map(|text| text.trim().to_string())
-    };
-    // If this package was copied into another repository, the commit of that repository says nothing about it.
-    let repository = package_folder.join("../..").canonicalize().ok()?;
-    if Path::new(&git(&["rev-parse", "--show-toplevel"])?).canonicalize().ok()? != repository {
-        return None;
-    }
-    let head_log = package_folder.join(git(&["rev-parse", "--git-path", "logs/HEAD"])?);
-    // Cargo runs the script at every build if one of these files does not exist.
-    for path in [head_log, repository.join("crates"), repository.join("Cargo.lock")].iter().filter(|path| path.exists()) {
-        println!("cargo::rerun-if-changed={}", path.display());
-    }
-    let suffix = if git(&["status", "--porcelain", "--untracked-files=no"])?.is_empty() { "" } else { "-modified" };
-    Some(git(&["rev-parse", "HEAD"])? + suffix)
 }
 
 /// Collects all files below a folder except the schemas, which the command generates itself.

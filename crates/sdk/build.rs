@@ -1,11 +1,11 @@
-//! Finds the template of `quorate new --crate`, and records the commit of a source that cannot change. The commit of a working tree
-//! comes from `quorate-builtin`, so that this crate is not built again after every edit.
+//! Finds the template of `quorate new --crate`, and records the origin of a source that cannot change. That of a working tree comes
+//! from `quorate-builtin`, so that this crate is not built again after every edit.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-/// Sets the variables `QUORATE_EXAMPLE` and `QUORATE_COMMIT`.
+/// Sets the variables `QUORATE_EXAMPLE`, `QUORATE_COMMIT`, `QUORATE_CACHE` and `QUORATE_REPOSITORY`.
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     let package_folder = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets CARGO_MANIFEST_DIR"));
@@ -14,6 +14,26 @@ fn main() {
     println!("cargo::rustc-env=QUORATE_EXAMPLE={}", package_folder.join(example).display());
     let commit = packaged_commit(&package_folder).or_else(|| checked_out_commit(&package_folder));
     println!("cargo::rustc-env=QUORATE_COMMIT={}", commit.unwrap_or_default());
+    // Cargo marks the folders in its caches with the file `.cargo-ok`.
+    let checkout = package_folder.ancestors().nth(2).filter(|folder| folder.join(".cargo-ok").exists());
+    let cache = if package_folder.join(".cargo-ok").exists() { "registry" } else { checkout.map_or("", |_| "git") };
+    println!("cargo::rustc-env=QUORATE_CACHE={cache}");
+    println!("cargo::rustc-env=QUORATE_REPOSITORY={}", checkout.and_then(fetched_url).unwrap_or_default());
+}
+
+/// The URL from which cargo fetched the checkout `git/checkouts/NAME/REVISION`. The checkout itself knows only the clone in
+/// `git/db/NAME`, where each line of `FETCH_HEAD` ends in the URL.
+fn fetched_url(checkout: &Path) -> Option<String> {
+    let clone = checkout.ancestors().nth(3)?.join("db").join(checkout.parent()?.file_name()?);
+    let fetched = fs::read_to_string(clone.join("FETCH_HEAD")).ok()?;
+    let url = fetched.lines().next()?.rsplit([' ', '\t']).next().filter(|url| url.contains("://"))?;
+    match url.strip_prefix("file://") {
+        // The command `git` omits the suffix.
+        Some(path) if !Path::new(path).exists() && Path::new(&format!("{path}.git")).exists() => Some(format!("{url}.git")),
+        Some(_) => Some(url.to_string()),
+        // Git removes the user and the password, but not a query.
+        None => url.split(['?', '#']).next().filter(|_| !url.contains('@')).map(String::from),
+    }
 }
 
 /// The commit that `cargo package` recorded. It ends in `-modified` if files differed from the commit.
@@ -23,7 +43,7 @@ fn packaged_commit(package_folder: &Path) -> Option<String> {
     Some(format!("{hash}{}", if recorded.contains("\"dirty\": true") { "-modified" } else { "" }))
 }
 
-/// The commit of a git dependency. Cargo marks its own checkouts with the file `.cargo-ok`.
+/// The commit of a git dependency.
 fn checked_out_commit(package_folder: &Path) -> Option<String> {
     let repository = Some(package_folder.join("../..")).filter(|folder| folder.join(".cargo-ok").exists())?;
     let output = Command::new("git").current_dir(repository).args(["rev-parse", "HEAD"]).output().ok()?;

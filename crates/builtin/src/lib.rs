@@ -15,5 +15,6 @@ pub static BUNDLE: Bundle = Bundle {
     families: quorate_protocols::FAMILIES,
     files: include!(concat!(env!("OUT_DIR"), "/files.rs")),
     commit: env!("QUORATE_COMMIT"),
+    repository: env!("QUORATE_REPOSITORY"),
     run_benchmarks: Some(bench::run_benchmarks),
 };

@@ -8,6 +8,7 @@ mod comparison;
 mod course;
 mod data_files;
 mod editing_traces;
+mod generated_crate;
 mod golden;
 mod history;
 mod history_jepsen;

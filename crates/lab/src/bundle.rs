@@ -11,11 +11,13 @@ pub struct Bundle {
     /// The commit of the git working tree, with the suffix `-modified` if there were uncommitted changes. Empty if the source is
     /// not a working tree.
     pub commit: &'static str,
+    /// The URL of a remote repository that has the commit, without credentials. Empty if there is none.
+    pub repository: &'static str,
     pub run_benchmarks: Option<RunBenchmarks>,
 }
 
 impl Bundle {
-    pub const EMPTY: Bundle = Bundle { families: &[], files: &[], commit: "", run_benchmarks: None };
+    pub const EMPTY: Bundle = Bundle { families: &[], files: &[], commit: "", repository: "", run_benchmarks: None };
 
     pub fn file(&self, name: &str) -> Option<&'static [u8]> {
         self.files.binary_search_by(|(other, _)| (*other).cmp(name)).ok().map(|index| self.files[index].1)

@@ -1,7 +1,10 @@
 //! `quorate new --crate`: creates a Cargo package with an example protocol, copied from `examples/flooding`.
 
+mod dependency;
+
 use crate::files::write_new_file;
 use crate::output::{CliError, print_to_stderr};
+use dependency::{Dependency, Origin};
 use quorate_harness::registry::Registry;
 use std::fs;
 use std::path::Path;
@@ -34,22 +37,33 @@ pub(crate) fn new_crate(registry: &Registry, name: &str) -> Result<(), CliError>
     fs::create_dir(folder)
         .and_then(|()| fs::create_dir(folder.join("src")))
         .map_err(|error| CliError::io("create", folder, &error))?;
-    write_new_file(&folder.join("Cargo.toml"), &cargo_manifest(name))?;
+    let dependency = origin().dependency();
+    write_new_file(&folder.join("Cargo.toml"), &cargo_manifest(name, &dependency))?;
     for (path, text) in FILES {
         write_new_file(&folder.join(path), &text.replace(EXAMPLE_NAME, name))?;
+    }
+    if !dependency.warning.is_empty() {
+        print_to_stderr(&format!("warning: {name}/Cargo.toml: {}\n", dependency.warning.join("\n  ")));
     }
     print_to_stderr(&format!("wrote {name}/; test it with: cd {name} && cargo test\n"));
     Ok(())
 }
 
-fn cargo_manifest(name: &str) -> String {
-    // Depend on the local source tree if it still exists, and otherwise on the published package.
-    let source = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let dependency = if source.is_dir() {
-        format!("path = {:?}", source.display().to_string())
-    } else {
-        format!("version = {:?}", env!("CARGO_PKG_VERSION"))
-    };
+/// The origin of this program's source, as the build scripts recorded it.
+fn origin() -> Origin<'static> {
+    let folder = env!("CARGO_MANIFEST_DIR");
+    let is_cached = !env!("QUORATE_CACHE").is_empty();
+    Origin {
+        version: env!("CARGO_PKG_VERSION"),
+        is_from_registry: env!("QUORATE_CACHE") == "registry",
+        commit: crate::version::commit(),
+        repository: if is_cached { env!("QUORATE_REPOSITORY") } else { crate::bundle::get().repository },
+        folder: Some(folder).filter(|folder| !is_cached && Path::new(folder).is_dir()),
+    }
+}
+
+fn cargo_manifest(name: &str, Dependency { source, warning }: &Dependency) -> String {
+    let comment: String = warning.iter().map(|line| format!("# {line}\n")).collect();
     format!(
         "\
 [package]
@@ -57,9 +71,10 @@ name = \"{name}\"
 version = \"0.1.0\"
 edition = \"2024\"
 
-# Optional features, which compile slowly: add features = [\"parquet\"] for sweeps, or \"protocols\" for the built-in protocols.
+# Optional features, which compile slowly: add features = [\"parquet\"] for `sweep` and `merge`, or \"protocols\" for the
+# built-in protocols, scenarios and tables.
 [dependencies]
-quorate = {{ package = \"quorate-sdk\", {dependency} }}
+{comment}quorate = {{ package = \"quorate-sdk\", {source} }}
 
 # Tests simulate hundreds of runs, so the simulator is optimised. Other dependencies are not, so that they compile faster.
 [profile.dev]
