@@ -21,6 +21,7 @@ mod comparison;
 mod describe;
 mod diff;
 mod error_text;
+mod features;
 mod files;
 mod flags;
 mod history;
@@ -49,7 +50,6 @@ mod show;
 mod shrink;
 mod spill;
 mod subject;
-#[cfg(feature = "parquet")]
 mod sweep;
 mod table;
 mod tables;
@@ -60,7 +60,9 @@ mod why;
 
 #[doc(hidden)]
 pub use bundle::install_bundle;
+pub use check::scenario_run::ScenarioRun;
 pub use check::scenario_test::{ScenarioTest, scenario};
+use features::require_parquet;
 use flags::{Command, HistoryCommand};
 use output::CliError;
 pub use quorate_harness::registry::{Footprint, Registry};
@@ -98,12 +100,8 @@ fn run_command(registry: &Registry) -> ExitCode {
         Command::Replay(flags) => replay::replay_schedule(registry, flags),
         Command::Why(flags) => why::explain_failure(registry, flags),
         Command::Shrink(flags) => shrink::shrink_run(registry, flags),
-        #[cfg(feature = "parquet")]
-        Command::Sweep(flags) => sweep::run_sweep(registry, flags),
-        #[cfg(feature = "parquet")]
-        Command::Merge(flags) => sweep::merge::print_summary(registry, flags),
-        #[cfg(not(feature = "parquet"))]
-        Command::Sweep(_) | Command::Merge(_) => Err(subject::sweeps_unavailable()),
+        Command::Sweep(flags) => require_parquet().and_then(|()| sweep::run_sweep(registry, flags)),
+        Command::Merge(flags) => require_parquet().and_then(|()| sweep::merge::print_summary(registry, flags)),
         Command::Diff(flags) => diff::compare_results(registry, flags),
         Command::Plot(flags) => plot::write_figure(registry, flags),
         Command::Table(flags) => table::run_table(registry, flags),

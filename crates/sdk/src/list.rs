@@ -38,6 +38,9 @@ pub(crate) fn print_list(registry: &Registry, flags: &ListFlags) -> Result<Statu
 fn list_scenarios(registry: &Registry, format: Format) -> Result<Status, CliError> {
     let load = |path: PathBuf| scenario_file::load(registry, &path, &[]).map(|plan| (library::display_name(&path), plan));
     let plans = library::scenarios().map(load).collect::<Result<Vec<_>, CliError>>()?;
+    if plans.is_empty() {
+        crate::output::print_to_stderr(&format!("no scenarios{}\n", crate::features::missing_library_note()));
+    }
     let text = || {
         let mut text = String::new();
         append_rows(&mut text, 0, &plans.iter().map(|(name, plan)| (name, &plan.summary)).collect::<Vec<_>>());

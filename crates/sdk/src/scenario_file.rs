@@ -228,7 +228,9 @@ fn suggest_name(error: &io::Error, path: &Path, built_in: impl Iterator<Item = P
     });
     let scenarios = built_in.map(|path| library::display_name(&path));
     let scenarios = scenarios.map(|name| (strsim::jaro_winkler(&path.to_string_lossy(), &name), name));
-    did_you_mean(files.chain(scenarios), 0.8)
+    // The examples of the help name built-in scenarios, which have no extension.
+    let note = if path.extension().is_none() { crate::features::missing_library_note() } else { String::new() };
+    did_you_mean(files.chain(scenarios), 0.8) + &note
 }
 
 /// Suggests the name with the highest score, if one exceeds `score_min`.

@@ -1,5 +1,6 @@
 //! Interprets the argument of `quorate plot` and `quorate report`.
 
+use crate::features::require_parquet;
 use crate::library;
 use crate::output::CliError;
 use crate::scenario_file::SourceTexts;
@@ -10,7 +11,6 @@ use std::path::{Path, PathBuf};
 /// The input of `quorate plot` or `quorate report`.
 pub(crate) enum Subject {
     /// The folder of a sweep.
-    #[cfg(feature = "parquet")]
     Sweep(PathBuf),
     /// The `report.json` of `quorate run --out`.
     Result(PathBuf),
@@ -23,10 +23,7 @@ impl Subject {
     pub(crate) fn find(argument: &Path) -> Result<Subject, CliError> {
         if argument.is_dir() {
             if argument.join("sweep.json").exists() {
-                #[cfg(feature = "parquet")]
-                return Ok(Subject::Sweep(argument.to_path_buf()));
-                #[cfg(not(feature = "parquet"))]
-                return Err(sweeps_unavailable());
+                return require_parquet().map(|()| Subject::Sweep(argument.to_path_buf()));
             }
             let report = argument.join("report.json");
             if report.exists() {
@@ -55,10 +52,4 @@ pub(crate) fn reject_flags(argument: &Path, reason: &str, flags: &[(&str, bool)]
         Some((flag, _)) => Err(CliError::Input(format!("{}: {reason}, so {flag} has no effect", argument.display()))),
         None => Ok(()),
     }
-}
-
-/// The error for sweeps if quorate was built without the feature `parquet`.
-#[cfg(not(feature = "parquet"))]
-pub(crate) fn sweeps_unavailable() -> CliError {
-    CliError::Input("sweeps need Parquet support; build with the feature \"parquet\"".to_string())
 }

@@ -2,6 +2,7 @@
 //! directory, and otherwise to a built-in table. A path refers to the file itself.
 
 use crate::command_line::program;
+use crate::features::missing_library_note;
 use crate::flags::Format;
 use crate::layout::{append_rows, append_wrapped};
 use crate::library;
@@ -61,7 +62,7 @@ pub(crate) fn resolve(table: &Path) -> Result<PathBuf, CliError> {
 
 fn unknown_table<'n>(name: &str, known: impl Iterator<Item = &'n String>) -> CliError {
     let suggestion = did_you_mean(known.map(|known| (strsim::jaro_winkler(name, known), known.clone())), 0.7);
-    CliError::Input(format!("unknown table {name:?}{suggestion}\n{} table lists all tables", program()))
+    CliError::Input(format!("unknown table {name:?}{suggestion}\n{} table lists all tables{}", program(), missing_library_note()))
 }
 
 pub(crate) fn load(path: &Path) -> Result<(Table, SourceTexts), CliError> {
@@ -92,6 +93,9 @@ impl TableFile {
 
 pub(crate) fn list(format: Format) -> Result<Status, CliError> {
     let tables = load_all()?;
+    if tables.is_empty() {
+        crate::output::print_to_stderr(&format!("no tables{}\n", missing_library_note()));
+    }
     let text = || {
         let mut text = String::new();
         append_rows(&mut text, 0, &tables.iter().map(|entry| (&entry.table.name, &entry.table.summary)).collect::<Vec<_>>());

@@ -52,9 +52,7 @@ struct Assessment<'a> {
 
 pub(crate) fn advise(registry: &Registry, flags: &AdviseFlags) -> Result<Status, CliError> {
     let path = library::tables().find(|path| path.file_stem().is_some_and(|name| name == BASE_TABLE));
-    let path = path.ok_or_else(|| {
-        CliError::Input("advise needs the built-in protocols; build with the feature \"protocols\"".to_string())
-    })?;
+    let path = path.ok_or_else(|| crate::features::needs_protocols("advise"))?;
     let requirements = {
         let mut input = std::io::stdin().lock();
         let is_interactive = input.is_terminal();

@@ -1,7 +1,6 @@
 //! Reads the inputs of `quorate diff`: a folder or file written by `quorate run --out`, or the folder of a sweep.
 
 use crate::output::CliError;
-#[cfg(feature = "parquet")]
 use crate::sweep::{
     read::{Reader, Results},
     varied_set_args,
@@ -21,7 +20,6 @@ pub(super) enum StoredResult {
         /// The values of each column, in the order of the runs. `None` if a run does not have the metric.
         values: Vec<Vec<Option<f64>>>,
     },
-    #[cfg(feature = "parquet")]
     Sweep(Box<Results>),
 }
 
@@ -45,10 +43,8 @@ impl StoredResult {
             }
         }
         if path.join("sweep.json").exists() {
-            #[cfg(feature = "parquet")]
+            crate::features::require_parquet()?;
             return Results::open(path).map(|results| StoredResult::Sweep(Box::new(results)));
-            #[cfg(not(feature = "parquet"))]
-            return Err(crate::subject::sweeps_unavailable());
         }
         let hint = "create one with quorate run FILE --seeds N --out DIR or quorate sweep";
         Err(CliError::Input(format!("{}: no result found (runs.jsonl, report.json or sweep.json); {hint}", path.display())))
@@ -58,7 +54,6 @@ impl StoredResult {
     pub(super) fn points(&self) -> Vec<String> {
         match self {
             StoredResult::Runs { .. } => vec![String::new()],
-            #[cfg(feature = "parquet")]
             StoredResult::Sweep(results) => (0..results.manifest.points()).map(|point| settings(results, point)).collect(),
         }
     }
@@ -66,17 +61,14 @@ impl StoredResult {
     pub(super) fn columns(&self) -> Vec<String> {
         match self {
             StoredResult::Runs { columns, .. } => columns.clone(),
-            #[cfg(feature = "parquet")]
             StoredResult::Sweep(results) => results.manifest.columns.iter().map(|column| column.name.clone()).collect(),
         }
     }
 
     /// The runs of a point, in the order of the file.
-    #[cfg_attr(not(feature = "parquet"), expect(unused_variables, reason = "only sweeps have several points"))]
     pub(super) fn rows(&self, point: &str) -> Result<Vec<Row>, CliError> {
         match self {
             StoredResult::Runs { rows, .. } => Ok(rows.clone()),
-            #[cfg(feature = "parquet")]
             StoredResult::Sweep(results) => {
                 let mut rows = Vec::new();
                 let (mut reader, end) = reader(results, point, Vec::new());
@@ -102,13 +94,11 @@ impl StoredResult {
     }
 
     /// The values of a metric, in the order of the runs.
-    #[cfg_attr(not(feature = "parquet"), expect(unused_variables, reason = "only sweeps have several points"))]
     pub(super) fn column(&self, point: &str, name: &str) -> Result<Vec<Option<f64>>, CliError> {
         let column_index = self.columns().iter().position(|column| column == name);
         let column_index = column_index.ok_or_else(|| CliError::Input(format!("unknown column {name}")))?;
         match self {
             StoredResult::Runs { values, .. } => Ok(values[column_index].clone()),
-            #[cfg(feature = "parquet")]
             StoredResult::Sweep(results) => {
                 let mut values = Vec::new();
                 let (mut reader, end) = reader(results, point, vec![column_index]);
@@ -122,13 +112,11 @@ impl StoredResult {
 }
 
 /// The settings of a point, such as `nodes=3 network.loss=0.1`.
-#[cfg(feature = "parquet")]
 fn settings(results: &Results, point: u64) -> String {
     varied_set_args(&results.manifest, point).join(" ")
 }
 
 /// Returns a reader positioned at the first row of a point, and the row at which the point ends.
-#[cfg(feature = "parquet")]
 fn reader<'r>(results: &'r Results, point: &str, columns: Vec<usize>) -> (Reader<'r>, u64) {
     let point_index = (0..results.manifest.points()).find(|number| settings(results, *number) == point);
     let rows = results.manifest.rows_of(point_index.unwrap_or(0));

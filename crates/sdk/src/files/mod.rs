@@ -8,7 +8,6 @@ mod write;
 
 pub(crate) use outputs::{diagram_beside, reserve_outputs};
 pub(crate) use reservation::protect_input;
-#[cfg(feature = "parquet")]
 pub(crate) use write::{Overwrite, write_atomically};
 pub(crate) use write::{copy_permissions, write_file, write_new_file};
 

@@ -121,9 +121,7 @@ fn check_file(path: &Path, file: &Path, planned_folder: Option<&Path>) -> io::Re
 
 /// Fails if the file belongs to a result or a sweep, or will belong to the result in `planned_result`.
 fn refuse_part_of_result(label: &str, file: &Path, planned_result: Option<&Path>) -> Result<(), CliError> {
-    let is_part = result_folder::owns(file, planned_result);
-    #[cfg(feature = "parquet")]
-    let is_part = is_part || crate::sweep::folder::owns(file);
+    let is_part = result_folder::owns(file, planned_result) || crate::sweep::folder::owns(file);
     match is_part {
         true => Err(CliError::Input(format!("{label} would overwrite a part of a stored result; write to another file"))),
         false => Ok(()),

@@ -2,7 +2,6 @@
 //! [`quorate_lab::figures`] draws it.
 
 pub(crate) mod runs;
-#[cfg(feature = "parquet")]
 pub(crate) mod sweep;
 pub(crate) mod table;
 
@@ -22,12 +21,8 @@ pub(crate) fn write_figure(registry: &Registry, flags: &PlotFlags) -> Result<Sta
         Subject::Result(report) => runs::draw_result(registry, flags, &report)?,
         Subject::Table(path) => table::draw_table(registry, flags, &path)?,
         Subject::Scenario(path) if !wants_sweep_figure(flags) => runs::draw_scenario(registry, flags, &path)?,
-        #[cfg(feature = "parquet")]
         Subject::Scenario(path) => sweep::draw_scenario(registry, flags, &path)?,
-        #[cfg(feature = "parquet")]
         Subject::Sweep(folder) => sweep::draw_folder(registry, flags, &folder)?,
-        #[cfg(not(feature = "parquet"))]
-        Subject::Scenario(_) => return Err(subject::sweeps_unavailable()),
     };
     let figure = Figure {
         title: flags.title.clone().unwrap_or(figure.title),

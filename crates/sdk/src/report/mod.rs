@@ -2,7 +2,6 @@
 //! faults, a diagram of a failing run, and the commands to reproduce everything.
 
 mod runs;
-#[cfg(feature = "parquet")]
 mod sweep;
 mod table;
 
@@ -26,7 +25,6 @@ pub(crate) fn write_report(registry: &Registry, flags: &ReportFlags) -> Result<S
         Subject::Scenario(path) => runs::scenario_page(registry, flags, &path)?,
         Subject::Result(path) => runs::result_page(registry, flags, &path)?,
         Subject::Table(path) => (table::table_page(registry, flags, &path)?, Status::Held),
-        #[cfg(feature = "parquet")]
         Subject::Sweep(folder) => (sweep::sweep_page(registry, flags, &folder)?, Status::Held),
     };
     write_file(&flags.out, &page)?;

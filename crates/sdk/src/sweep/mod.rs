@@ -2,15 +2,24 @@
 //! combination of settings, and each run is one *row*. A *part* is a file of consecutive rows, and a *shard* is a range of parts.
 //! Intact parts are kept, so the same command resumes an interrupted sweep.
 
+#[cfg(feature = "parquet")]
 mod chunks;
+#[cfg(feature = "parquet")]
 mod columns;
 pub(crate) mod folder;
 pub(crate) mod judge;
 pub(crate) mod merge;
 pub(crate) mod overhead;
+#[cfg(feature = "parquet")]
 mod part;
+#[cfg(not(feature = "parquet"))]
+#[path = "plain_part.rs"]
+mod part;
+mod part_error;
+#[cfg(feature = "parquet")]
 mod part_rows;
 pub(crate) mod read;
+#[cfg(feature = "parquet")]
 mod rle;
 pub(crate) mod scenario_copy;
 mod work;

@@ -31,29 +31,7 @@ const CHECKSUM_PLACEHOLDER: &str = "0000000000000000";
 /// The metadata key of the byte range of the evidence, `START..END`. Parts of earlier releases lack it.
 const EVIDENCE_KEY: &str = "quorate.evidence";
 
-/// Why a file is not the expected part.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum PartError {
-    Missing,
-    /// The file is truncated or damaged, so its runs must be repeated.
-    Damaged,
-    /// The file is intact, but belongs to a different sweep or version. Holds the explanation.
-    Foreign(String),
-    /// The file is a different part of this sweep. Holds the number of that part.
-    Misplaced(u64),
-}
-
-impl PartError {
-    /// Returns the message that follows the file name, as in `part-00003.parquet: the file is missing`.
-    pub(crate) fn describe(&self) -> String {
-        match self {
-            PartError::Missing => "the file is missing".to_string(),
-            PartError::Damaged => "the file is truncated or damaged".to_string(),
-            PartError::Foreign(reason) => reason.clone(),
-            PartError::Misplaced(part) => format!("the file is a copy of part {part} of this sweep"),
-        }
-    }
-}
+pub(super) use super::part_error::PartError;
 
 /// Encodes a part. `rows` are all of its rows.
 pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows, evidence: &Evidence) -> ParquetResult<Vec<u8>> {

@@ -1,13 +1,16 @@
 //! Reads the rows (runs) of a sweep in order, in blocks. At most one part (Parquet file) is in memory at a time.
 
 use super::folder::Folder;
+#[cfg(not(feature = "parquet"))]
+use super::part::PartRows;
 use super::part::{self, Part, PartError};
+#[cfg(feature = "parquet")]
 use super::part_rows::PartRows;
 use super::resume_command;
 use crate::output::CliError;
-use parquet::errors::{ParquetError, Result as ParquetResult};
 use quorate_engine::outcome::Digest;
 use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, format_ranges};
+use std::fmt::Display;
 use std::path::Path;
 
 const BLOCK_ROWS_MAX: u64 = 4_096;
@@ -81,7 +84,7 @@ impl Results {
         })
     }
 
-    fn unreadable_part(&self, part: u64, error: &ParquetError) -> CliError {
+    fn unreadable_part(&self, part: u64, error: &impl Display) -> CliError {
         CliError::Input(format!("{}: cannot read the file: {error}", self.folder.part_path(part).display()))
     }
 }
@@ -145,10 +148,10 @@ impl Reader<'_> {
 
     /// Reads up to the end of the point, of the part or of the block, whichever comes first. Opens the part if necessary, and
     /// skips rows before `self.row`.
-    fn read_block<T>(
+    fn read_block<T, E: Display>(
         &mut self,
         end: u64,
-        mut read: impl FnMut(&mut PartRows, usize) -> ParquetResult<T>,
+        mut read: impl FnMut(&mut PartRows, usize) -> Result<T, E>,
     ) -> Result<Option<T>, CliError> {
         let manifest = &self.results.manifest;
         if self.row >= end {
@@ -161,14 +164,14 @@ impl Reader<'_> {
             .min(manifest.partitioning.rows_of(current_part).end)
             .min(self.row + BLOCK_ROWS_MAX);
         self.open_part()?;
-        let unreadable = |error: ParquetError| self.results.unreadable_part(current_part, &error);
         let open_part = self.part.as_mut().expect("the part was just opened");
         while open_part.next_row < self.row {
             let skipped_rows = (self.row - open_part.next_row).min(BLOCK_ROWS_MAX);
-            open_part.rows.values(skipped_rows as usize).map_err(unreadable)?;
+            open_part.rows.values(skipped_rows as usize).map_err(|error| self.results.unreadable_part(current_part, &error))?;
             open_part.next_row += skipped_rows;
         }
-        let block = read(&mut open_part.rows, (end - self.row) as usize).map_err(unreadable)?;
+        let block = read(&mut open_part.rows, (end - self.row) as usize)
+            .map_err(|error| self.results.unreadable_part(current_part, &error))?;
         open_part.next_row = end;
         self.row = end;
         Ok(Some(block))
@@ -177,9 +180,9 @@ impl Reader<'_> {
     /// Fails if the rows of the current part do not have the digest in its metadata.
     pub(crate) fn check_digest(&self, digest: Digest) -> Result<(), CliError> {
         match &self.part {
-            Some(open) if open.file.digest != digest.to_string() => Err(self
-                .results
-                .unreadable_part(open.part_index, &ParquetError::General("the rows do not match the stored digest".to_string()))),
+            Some(open) if open.file.digest != digest.to_string() => {
+                Err(self.results.unreadable_part(open.part_index, &"the rows do not match the stored digest"))
+            }
             _ => Ok(()),
         }
     }
