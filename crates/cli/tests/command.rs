@@ -137,11 +137,9 @@ fn printing_commands(file: &str) -> Vec<Vec<&str>> {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /dev/full")]
 fn a_full_disk_exits_with_4() {
     let full = Path::new("/dev/full");
-    if !full.exists() {
-        return;
-    }
     let push = scenario("gossip/push.toml");
     for args in printing_commands(&push).into_iter().chain([vec!["run", &push, "--format", "json"]]) {
         let output = capture(quorate(&args).stdout(File::options().write(true).open(full).unwrap()));

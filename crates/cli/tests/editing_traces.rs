@@ -1,5 +1,5 @@
-//! Replays recorded text-editing sessions. The repository contains one small session. The test with sessions of real documents is
-//! skipped unless `QUORATE_EDITING_TRACES` names a folder that contains them.
+//! Replays recorded text-editing sessions. The repository contains one small session. `scripts/test-external` replays sessions
+//! of real documents.
 
 use crate::common::{self, TestFolder, json, run, scenario};
 use serde_json::{Value, json};
@@ -31,16 +31,12 @@ fn a_different_final_text_is_a_violation() {
 }
 
 #[test]
+#[ignore = "needs a folder of editing traces: scripts/test-external editing-traces FOLDER"]
 fn sessions_of_real_documents_end_with_the_recorded_text() {
-    let Some(folder) = std::env::var_os("QUORATE_EDITING_TRACES").map(std::path::PathBuf::from) else {
-        return eprintln!("skipped: QUORATE_EDITING_TRACES names no folder");
-    };
+    let folder = std::env::var_os("QUORATE_EDITING_TRACES").expect("QUORATE_EDITING_TRACES must name a folder");
     for name in ["friendsforever.json.gz", "sveltecomponent.json.gz"] {
-        let trace = folder.join(name);
-        if !trace.exists() {
-            eprintln!("skipped: there is no {name} here");
-            continue;
-        }
+        let trace = std::path::Path::new(&folder).join(name);
+        assert!(trace.exists(), "{} is missing", trace.display());
         ["rga", "fugue"].iter().for_each(|order| assert_ends_as_recorded(&trace, order));
     }
 }

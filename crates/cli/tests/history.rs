@@ -202,10 +202,9 @@ fn runs_with_clients_write_histories() {
 }
 
 #[test]
+#[ignore = "needs a folder of histories: scripts/test-external histories FOLDER"]
 fn histories_from_other_sources_get_the_expected_verdicts() {
-    let Some(folder) = std::env::var_os("QUORATE_HISTORIES") else {
-        return eprintln!("skipped: QUORATE_HISTORIES names no folder");
-    };
+    let folder = std::env::var_os("QUORATE_HISTORIES").expect("QUORATE_HISTORIES must name a folder");
     let mut script = std::process::Command::new(root().join("scripts/check-histories"));
     let output = capture(script.arg(&folder).arg(env!("CARGO_BIN_EXE_quorate")));
     check(&output, 0, &[" passed, 0 failed"]);

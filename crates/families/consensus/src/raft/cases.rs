@@ -1,7 +1,7 @@
 //! Runs test cases from other Raft implementations against this one. Cases are JSON, modelled on etcd's `raft_paper_test.go` and
 //! etcd's interaction tests. A case fails if it contains an unknown field or script step. To run a file of your own:
 //!
-//!     QUORATE_RAFT_CASES=cases.json cargo test -p quorate-consensus raft_cases
+//!     scripts/test-external raft-cases cases.json
 
 mod cluster;
 mod disks;
@@ -26,11 +26,10 @@ fn bundled_cases_pass() {
 
 /// Runs the cases in the file that `QUORATE_RAFT_CASES` names.
 #[test]
+#[ignore = "needs a file of cases: scripts/test-external raft-cases FILE"]
 #[expect(clippy::disallowed_methods, reason = "the user selects the case file through the environment")]
 fn raft_cases() {
-    let Ok(path) = std::env::var("QUORATE_RAFT_CASES") else {
-        return print_always("raft cases: skipped, because QUORATE_RAFT_CASES is not set");
-    };
+    let path = std::env::var("QUORATE_RAFT_CASES").expect("QUORATE_RAFT_CASES must name a file");
     let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"));
     print_always(&run_cases(&path, &text));
 }
