@@ -294,11 +294,10 @@ mod tests {
 
     /// Checks the external histories in the folder `$QUORATE_HISTORIES` against the verdicts in its `EXPECTED.jsonl`.
     #[test]
+    #[ignore = "needs a folder of histories: scripts/test-external histories FOLDER"]
     #[expect(clippy::disallowed_methods, reason = "the caller chooses the histories")]
     fn external_histories_get_the_expected_verdicts() {
-        let Ok(folder) = std::env::var("QUORATE_HISTORIES") else {
-            return eprintln!("skipped: QUORATE_HISTORIES is not set");
-        };
+        let folder = std::env::var("QUORATE_HISTORIES").expect("QUORATE_HISTORIES must name a folder");
         let expected = std::fs::read_to_string(format!("{folder}/EXPECTED.jsonl")).expect("the expected verdicts");
         assert!(!expected.is_empty());
         for line in expected.lines() {
