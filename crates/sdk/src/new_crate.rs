@@ -55,7 +55,7 @@ fn origin() -> Origin<'static> {
     let is_cached = !env!("QUORATE_CACHE").is_empty();
     Origin {
         version: env!("CARGO_PKG_VERSION"),
-        is_from_registry: env!("QUORATE_CACHE") == "registry",
+        is_from_registry: matches!(env!("QUORATE_CACHE"), "registry"),
         commit: crate::version::commit(),
         repository: if is_cached { env!("QUORATE_REPOSITORY") } else { crate::bundle::get().repository },
         folder: Some(folder).filter(|folder| !is_cached && Path::new(folder).is_dir()),
