@@ -4,6 +4,7 @@
 use crate::sorted_map::SortedMap;
 use quorate_engine::{NodeId, Sink, Wire};
 use std::cmp::Ordering;
+use std::fmt;
 
 /// For each writer `K`, the number of its events that a state includes. Vectors are partially ordered: `a < b` if `a` happened
 /// before `b`, and neither is less if they are concurrent. Writers without events take no space.
@@ -19,7 +20,7 @@ use std::cmp::Ordering;
 /// left.merge(&right);
 /// assert!(right < left);
 /// ```
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub struct VersionVector<K = NodeId> {
     /// Invariant: no count is 0.
     counts: SortedMap<K, u32>,
@@ -90,6 +91,13 @@ impl<K: Ord + Copy> PartialOrd for VersionVector<K> {
             (false, true) => Some(Ordering::Less),
             (false, false) => None,
         }
+    }
+}
+
+/// Shows only the counts, since diagrams take the contents of messages from this text.
+impl<K: fmt::Debug> fmt::Debug for VersionVector<K> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.counts.fmt(f)
     }
 }
 

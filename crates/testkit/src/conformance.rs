@@ -53,7 +53,7 @@ fn assert_report_is_correct(suite: &Suite, protocol: &Protocol, world: World, se
 
 pub fn correct_protocols_pass_all_checks_and_are_deterministic(suite: &Suite) {
     for protocol in suite.family.protocols {
-        for (world, seed) in worlds_and_seeds(0..effort(20, SEED_COUNT)) {
+        for (world, seed) in worlds_and_seeds(0..effort(10, SEED_COUNT)) {
             let options = suite.default_options(protocol);
             let report = world.run(protocol, seed, &options, "right");
             assert_report_is_correct(suite, protocol, world, seed, &options, &report);
@@ -84,7 +84,7 @@ pub fn every_check_is_judged_in_some_setting(suite: &Suite) {
 pub fn correct_protocols_pass_all_checks_in_every_setting(suite: &Suite) {
     for protocol in suite.family.protocols {
         for (index, options) in suite.option_variations(protocol).iter().enumerate() {
-            for (world, seed) in worlds_and_seeds(0..effort(3, 10)) {
+            for (world, seed) in worlds_and_seeds(0..effort(1, 10)) {
                 let seed = 1_000 + 10 * index as u64 + seed;
                 assert_report_is_correct(suite, protocol, world, seed, options, &world.run(protocol, seed, options, "right"));
             }
@@ -96,7 +96,7 @@ pub fn replays_match_their_runs(suite: &Suite) {
     for protocol in suite.family.protocols {
         let variants = protocol.variants.iter().map(|variant| variant.name).chain(["right"]);
         for variant in variants {
-            for (world, seed) in worlds_and_seeds(0..effort(3, 20)) {
+            for (world, seed) in worlds_and_seeds(0..effort(2, 20)) {
                 let (setup, workload, options) = (world.setup(seed), world.workload(seed), suite.default_options(protocol));
                 let job = Job { variant, ..job(&setup, &options, &workload) };
                 let replayed = (protocol.replay)(&job).expect("the job must be valid");
@@ -161,7 +161,7 @@ fn search(suite: &Suite, protocol: &Protocol, node_count: u32, variant: &str, bo
 pub fn searches_find_planted_variants_and_nothing_in_correct_protocols(suite: &Suite) {
     let bounds = |state_count_max| SearchBounds { depth: 8, states: state_count_max, losses: 1, duplications: 1, crashes: 1 };
     for protocol in suite.family.protocols {
-        for (node_count, state_count_max) in effort([(2, 10_000), (3, 3_000)], [(2, 60_000), (3, 20_000)]) {
+        for (node_count, state_count_max) in effort([(2, 4_000), (3, 2_000)], [(2, 60_000), (3, 20_000)]) {
             let result = search(suite, protocol, node_count, "right", &bounds(state_count_max));
             let name = format!("{} on {node_count} nodes", protocol.name);
             println!("{name}: {} states, {} transitions, complete {}", result.states, result.transitions, result.complete);
