@@ -197,7 +197,8 @@ fn descriptions_match_the_registry() {
 #[test]
 fn crdt_laws_hold_for_every_data_type() {
     let data_types = protocols().iter().filter(|protocol| protocol.laws.is_some());
-    for protocol in data_types {
+    // The family's own tests cover the laws of all types.
+    for protocol in data_types.take(common::effort(2, usize::MAX)) {
         let output = run(&["describe", protocol.name, "--laws"]);
         check(&output, 0, &[]);
         assert_fits_80_columns(&output.stdout);
@@ -267,7 +268,7 @@ fn new_scenarios_are_valid_and_hold_for_every_protocol() {
         assert_fits_80_columns(&text);
         assert_eq!(text, run(&["new", &name, "--protocol", protocol.name]).stdout);
         assert_eq!(folder.run(&["validate", file]).stdout, format!("ok  {name}  {file}\n"));
-        check(&folder.run(&["run", file, "--seeds", "20"]), 0, &[]);
+        check(&folder.run(&["run", file, "--seeds", common::effort("4", "20")]), 0, &[]);
         for field in protocol.options {
             assert!(text.contains(&format!("\n# {} = ", field.name)), "{}: {}", protocol.name, field.name);
         }

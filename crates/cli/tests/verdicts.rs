@@ -76,7 +76,7 @@ fn a_sweep_of_one_point_agrees_with_run_on_all_built_in_scenarios() {
     let names: Vec<String> =
         fast_scenarios().into_iter().filter(has_expectations).filter(|name| !large.contains(&name.as_str())).collect();
     assert!(names.len() > 100, "{names:?}");
-    for name in names {
+    for name in names.into_iter().step_by(common::effort(4, 1)) {
         folder.run(&["sweep", &name, "--seeds", "2", "--out", "out"]).success();
         assert_same_verdicts(
             &folder.json(&["merge", "out"])["verdicts"][0],
