@@ -24,6 +24,9 @@ use syn::{DeriveInput, parse_macro_input};
 ///
 /// The tag is the index of the variant, unless `#[wire(tag = 3)]` overrides it. `#[wire(skip)]` omits a field, and
 /// `#[wire(untagged)]` on an enum omits the tag. Use either only if the omitted value can be inferred from the remaining bytes.
+///
+/// `#[wire(value)]` marks a field that holds clients' values: a `u64`, or an `Option` or `Vec` of it. Each counts with the
+/// scenario's `workload.value-size`.
 #[proc_macro_derive(Wire, attributes(wire))]
 pub fn derive_wire(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), wire::derive)

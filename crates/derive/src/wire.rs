@@ -66,6 +66,11 @@ fn encode_fields(fields: &Fields) -> Result<(TokenStream, TokenStream)> {
         let member = field.ident.as_ref().map_or_else(|| syn::Index::from(index).to_token_stream(), |name| quote! { #name });
         bindings.extend(quote! { #member: #binding, });
         encode.extend(quote! { ::quorate::derived::Wire::encode(#binding, sink); });
+        if has_flag(field, "wire", "value")? {
+            encode.extend(
+                quote! { ::quorate::derived::Sink::count_values(sink, ::quorate::derived::ValueField::count(#binding)); },
+            );
+        }
     }
     Ok((quote! { { #bindings .. } }, encode))
 }

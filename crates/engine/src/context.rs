@@ -127,6 +127,17 @@ impl<'a, A: Actor> Context<'a, A> {
         self.links.settings.added_options.get(name).copied()
     }
 
+    /// The node that the scenario wants as the first leader, if it names one. The protocol brings that about with its own
+    /// messages, for example by letting that node start the first election.
+    pub fn first_leader(&self) -> Option<NodeId> {
+        self.links.settings.first_leader
+    }
+
+    /// The size of clients' values in this run. An actor that decides by sizes measures with [`crate::wire::ValueSize::wire_len`].
+    pub fn value_size(&self) -> crate::wire::ValueSize {
+        self.links.value_size
+    }
+
     /// The replicas that currently have a direct link to this one. In a full mesh, these are all other replicas.
     pub fn neighbours(&self) -> Peers<'a> {
         Peers { node: self.node, nodes: self.nodes, neighbours: self.links.neighbours(self.node) }

@@ -11,6 +11,8 @@ pub(crate) struct LeaderTracker {
     term: u128,
     /// The start of the current gap; `None` while a leader is available.
     leaderless_since: Option<Time>,
+    /// The first node that announced itself, and when.
+    pub(crate) first: Option<(NodeId, Time)>,
     had_leader: bool,
     longest_gap: Nanos,
     total_gap: Nanos,

@@ -5,10 +5,11 @@
 use crate::actor::{MessageKind, MessagePurpose};
 use crate::hint::cold_path;
 use crate::histogram::Histogram;
+use crate::id::NodeId;
 use crate::queue::Key;
 use crate::random::mix;
 pub use crate::rivals::ContestedAnswer;
-use crate::time::Nanos;
+use crate::time::{Nanos, Time};
 use std::iter::Sum;
 
 #[doc(hidden)]
@@ -212,6 +213,7 @@ pub struct Ledger {
     pub forced_writes: u64,
     /// The length of the longest causal chain of messages.
     pub depth_max: u16,
+    pub(crate) first_leader: Option<(NodeId, Time)>,
     /// The number of hops on which a node relayed another replica's message. The other counts include these hops.
     pub relayed: u64,
     pub(crate) contested_answers: Vec<ContestedAnswer>,
@@ -222,6 +224,11 @@ impl Ledger {
     /// answer after a node became leader, or resumed as one.
     pub fn contested_answers(&self) -> &[ContestedAnswer] {
         &self.contested_answers
+    }
+
+    /// The first node that announced itself as a leader, and when it did.
+    pub fn first_leader(&self) -> Option<(NodeId, Time)> {
+        self.first_leader
     }
 
     /// The counts of each kind of message over all links except loopback.
@@ -323,6 +330,7 @@ impl Observer for Ledger {
             kinds,
             forced_writes: 0,
             depth_max: 0,
+            first_leader: None,
             relayed: 0,
             contested_answers: Vec::new(),
         }

@@ -1,7 +1,9 @@
 //! The settings of a run that [`Setup`] and a protocol's options have no field for. Programs build those types by listing all
 //! their fields, so they cannot grow; [`Settings`] can.
 
+use crate::id::NodeId;
 use crate::setup::{Network, Setup};
+use crate::wire::ValueSize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -23,6 +25,10 @@ pub struct Settings {
     pub ordered_links: bool,
     /// Overrides `ordered_links` for the link classes with these names; see [`Network::classes`].
     pub ordered_classes: BTreeMap<String, bool>,
+    /// The node that should lead first. Actors read it with [`crate::Context::first_leader`].
+    pub first_leader: Option<NodeId>,
+    /// The size with which each value of a client counts in messages and log records.
+    pub value_size: ValueSize,
     /// Values that actors read with [`crate::Context::added_option`].
     pub added_options: BTreeMap<&'static str, u64>,
 }
@@ -37,6 +43,18 @@ impl Settings {
     #[must_use]
     pub fn with_ordered_class(mut self, class: &str, is_ordered: bool) -> Settings {
         self.ordered_classes.insert(class.to_string(), is_ordered);
+        self
+    }
+
+    #[must_use]
+    pub fn with_first_leader(mut self, node: Option<NodeId>) -> Settings {
+        self.first_leader = node;
+        self
+    }
+
+    #[must_use]
+    pub fn with_value_size(mut self, size: ValueSize) -> Settings {
+        self.value_size = size;
         self
     }
 

@@ -33,9 +33,109 @@ pub trait Wire {
 
     /// A 64-bit digest of the encoding, the same on every platform. It detects accidental differences; it is not cryptographic.
     fn wire_digest(&self) -> u64 {
-        let mut digest = EncodingHasher(Hasher64::new());
-        self.encode(&mut digest);
-        digest.0.finish64()
+        digest_and_value_count(self).0
+    }
+
+    /// The number of clients' values in the encoding; see [`Sink::count_values`].
+    fn value_count(&self) -> u64 {
+        let mut count = ValueCounter(0);
+        self.encode(&mut count);
+        count.0
+    }
+}
+
+/// Computes [`Wire::wire_digest`] and [`Wire::value_count`] in one pass.
+#[inline]
+pub(crate) fn digest_and_value_count(content: &(impl Wire + ?Sized)) -> (u64, u64) {
+    let mut sink = EncodingHasher(Hasher64::new(), 0);
+    content.encode(&mut sink);
+    (sink.0.finish64(), sink.1)
+}
+
+/// The size of each value that a client writes. A value is a `u64` in memory and in the encoding, whatever size it counts with.
+///
+/// ```
+/// use quorate_engine::wire::{Sink, ValueSize, Wire};
+///
+/// struct Put { key: u32, value: u64 }
+///
+/// impl Wire for Put {
+///     fn encode(&self, sink: &mut impl Sink) {
+///         (self.key, self.value).encode(sink);
+///         sink.count_values(1);
+///     }
+/// }
+///
+/// assert_eq!(ValueSize::default().wire_len(&Put { key: 1, value: 2 }), 12);
+/// assert_eq!(ValueSize::new(1_000).wire_len(&Put { key: 1, value: 2 }), 1_004);
+/// ```
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct ValueSize(u32);
+
+impl ValueSize {
+    const ENCODED: ValueSize = ValueSize(8);
+
+    /// Values of this many bytes.
+    pub const fn new(bytes: u32) -> ValueSize {
+        ValueSize(bytes)
+    }
+
+    /// The size in bytes.
+    pub const fn bytes(self) -> u32 {
+        self.0
+    }
+
+    /// Whether values count with the eight bytes that they have in the encoding.
+    #[inline]
+    pub const fn is_default(self) -> bool {
+        self.0 == ValueSize::ENCODED.0
+    }
+
+    /// The length of `content` in bytes, if each of its values has this size.
+    #[inline]
+    pub fn wire_len(self, content: &(impl Wire + ?Sized)) -> u64 {
+        let length = content.wire_len();
+        if self.is_default() { length } else { self.resize(length, content.value_count()) }
+    }
+
+    fn resize(self, length: u64, value_count: u64) -> u64 {
+        let other_bytes = length.checked_sub(value_count * u64::from(ValueSize::ENCODED.0));
+        let other_bytes = other_bytes.unwrap_or_else(|| panic!("an encoding of {length} bytes claims {value_count} values"));
+        other_bytes + value_count * u64::from(self.0)
+    }
+}
+
+impl Default for ValueSize {
+    fn default() -> ValueSize {
+        ValueSize::ENCODED
+    }
+}
+
+/// The types of fields that `#[wire(value)]` can mark: a client's value, or an `Option` or `Vec` of such types.
+#[diagnostic::on_unimplemented(message = "`#[wire(value)]` needs a `u64`, or an `Option` or `Vec` of it, not `{Self}`")]
+pub trait ValueField {
+    /// The number of values in the field.
+    fn count(&self) -> u64;
+}
+
+impl ValueField for u64 {
+    #[inline]
+    fn count(&self) -> u64 {
+        1
+    }
+}
+
+impl<T: ValueField> ValueField for Option<T> {
+    #[inline]
+    fn count(&self) -> u64 {
+        self.as_ref().map_or(0, T::count)
+    }
+}
+
+impl<T: ValueField> ValueField for Vec<T> {
+    #[inline]
+    fn count(&self) -> u64 {
+        self.iter().map(T::count).sum()
     }
 }
 
@@ -51,6 +151,10 @@ pub trait Sink {
     fn bytes(&mut self, value: &[u8]);
     /// Adds a nested value by its cached length and digest, without encoding it again.
     fn add_size_and_digest(&mut self, length: u64, digest: u64);
+
+    /// Declares that `count` of the `u64`s written so far are clients' values, which count with the run's [`ValueSize`].
+    #[inline]
+    fn count_values(&mut self, _count: u64) {}
 
     /// Writes eight bytes in two's complement.
     fn i64(&mut self, value: i64) {
@@ -90,10 +194,34 @@ impl Sink for ByteCounter {
     }
 }
 
-/// Hashes an encoding.
-struct EncodingHasher(Hasher64);
+/// Counts the values of an encoding.
+struct ValueCounter(u64);
+
+impl Sink for ValueCounter {
+    #[inline]
+    fn u8(&mut self, _: u8) {}
+    #[inline]
+    fn u32(&mut self, _: u32) {}
+    #[inline]
+    fn u64(&mut self, _: u64) {}
+    #[inline]
+    fn bytes(&mut self, _: &[u8]) {}
+    #[inline]
+    fn add_size_and_digest(&mut self, _: u64, _: u64) {}
+    #[inline]
+    fn count_values(&mut self, count: u64) {
+        self.0 += count;
+    }
+}
+
+/// Hashes an encoding, and counts its values. The count is not part of the hash.
+struct EncodingHasher(Hasher64, u64);
 
 impl Sink for EncodingHasher {
+    #[inline]
+    fn count_values(&mut self, count: u64) {
+        self.1 += count;
+    }
     #[inline]
     fn u8(&mut self, value: u8) {
         self.0.write_u64(u64::from(value));
@@ -137,14 +265,15 @@ impl<T: Debug> Debug for SharedContent<T> {
 struct CachedValue<T> {
     length: u64,
     digest: u64,
+    value_count: u64,
     value: T,
 }
 
 impl<T: Wire> SharedContent<T> {
     /// Computes the length and digest of `value`, and shares it.
     pub fn new(value: T) -> SharedContent<T> {
-        let (length, digest) = (value.wire_len(), value.wire_digest());
-        SharedContent { shared: Rc::new(CachedValue { length, digest, value }) }
+        let (length, (digest, value_count)) = (value.wire_len(), digest_and_value_count(&value));
+        SharedContent { shared: Rc::new(CachedValue { length, digest, value_count, value }) }
     }
 }
 
@@ -197,6 +326,7 @@ impl<T> Wire for SharedContent<T> {
     #[inline]
     fn encode(&self, sink: &mut impl Sink) {
         sink.add_size_and_digest(self.shared.length, self.shared.digest);
+        sink.count_values(self.shared.value_count);
     }
 }
 

@@ -51,6 +51,10 @@ pub trait Declaration: 'static {
     /// Set this to a reason if exhaustive search cannot run the protocol, for example because the actor holds library state that
     /// cannot be cloned.
     const UNEXPLORABLE: Option<&'static str> = None;
+    /// The reason why a scenario cannot place the protocol's first leader. Set this to `None` if the actor honours
+    /// [`quorate_engine::Context::first_leader`]. That is the default in every family except `own`.
+    const FIRST_LEADER_REFUSAL: Option<&'static str> =
+        if const_str_eq(Self::FAMILY, "own") { Some("its declaration does not set FIRST_LEADER_REFUSAL to None") } else { None };
 
     /// Builds the options of a run. Protocols that share an actor can override this to configure the actor differently.
     ///
@@ -63,6 +67,12 @@ pub trait Declaration: 'static {
     /// Whether [`Declaration::CONVERGES`] applies with these options.
     fn converges(_options: &OptionsOf<Self>) -> bool {
         Self::CONVERGES
+    }
+
+    /// Whether a scenario may set the size of values. Return `true` if clients write values, and all messages and records mark
+    /// them with `#[wire(value)]`.
+    fn counts_values(_options: &OptionsOf<Self>) -> bool {
+        false
     }
 
     /// Converts a scenario's operation into a request. `number` is unique within the run.

@@ -6,4 +6,5 @@ pub use crate::options::{
 };
 pub use crate::registry::{Exemption, Job, SharedTest, Variant};
 pub use quorate_engine::timers::count as timer_count;
+pub use quorate_engine::wire::ValueField;
 pub use quorate_engine::{Fact, FactKind, Leadership, Message, MessageKind, MessagePurpose, Sink, Timer, TimerSlot, Wire};

@@ -29,5 +29,6 @@ pub mod registry;
 pub mod retransmission;
 pub mod rounds;
 pub mod run;
+pub mod settings;
 pub mod sorted_map;
 pub mod unique;

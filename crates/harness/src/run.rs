@@ -219,6 +219,7 @@ pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
 /// Builds the options and the workload.
 fn prepare<D: Declaration>(job: &Job<'_>) -> Result<(OptionsOf<D>, Workload<RequestOf<D>>), JobError> {
     let options = D::options(job).map_err(JobError::Options)?;
+    crate::settings::check(job, D::NAME, D::FIRST_LEADER_REFUSAL, D::counts_values(&options)).map_err(JobError::Options)?;
     let captured_options = options.clone();
     let workload = build_workload(job, Box::new(move |number, operation| D::request(&captured_options, number, operation)))?;
     Ok((options, workload))

@@ -10,6 +10,7 @@ use crate::tables;
 use quorate_harness::registry::Registry;
 use quorate_lab::describe::{Topic, TopicKind};
 use quorate_lab::plan::Plan;
+use quorate_lab::text::BuiltInMatrix;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
@@ -18,6 +19,7 @@ pub(crate) fn print_list(registry: &Registry, flags: &ListFlags) -> Result<Statu
     let kind = match flags.topic {
         ListTopic::Tables => return tables::list(flags.format),
         ListTopic::Scenarios => return list_scenarios(registry, flags.format),
+        ListTopic::Matrices => return list_matrices(flags.format),
         ListTopic::Protocols => TopicKind::Protocol,
         ListTopic::Faults => TopicKind::Fault,
         ListTopic::Nemeses => TopicKind::Nemesis,
@@ -48,6 +50,21 @@ fn list_scenarios(registry: &Registry, format: Format) -> Result<Status, CliErro
     };
     let entry = |(name, plan): &(String, Plan)| json!({ "name": name, "protocol": plan.protocol.name, "summary": plan.summary });
     print_as(format, text, || plans.iter().map(entry).collect::<Vec<Value>>().into())
+}
+
+/// Lists the built-in latency matrices, with their regions and their credit.
+fn list_matrices(format: Format) -> Result<Status, CliError> {
+    let text = || {
+        let describe = |matrix: &BuiltInMatrix| {
+            format!("{} Regions: {}. From {}.", sentence(matrix.summary), matrix.regions().join(", "), matrix.credit)
+        };
+        let mut text = String::new();
+        append_rows(&mut text, 0, &BuiltInMatrix::ALL.iter().map(|matrix| (matrix.name, describe(matrix))).collect::<Vec<_>>());
+        text + "\nTo use one, write name = \"NAME\" under [network.matrix]. To choose among its\n\
+                regions, write regions = [\"ireland\", \"canada\"] at the top level.\n"
+    };
+    let entry = |matrix: &BuiltInMatrix| json!({ "name": matrix.name, "summary": matrix.summary, "regions": matrix.regions(), "credit": matrix.credit });
+    print_as(format, text, || BuiltInMatrix::ALL.iter().map(entry).collect::<Vec<Value>>().into())
 }
 
 /// Formats one row per entry, followed by a pointer to `describe`.

@@ -65,7 +65,7 @@ impl<R: Wire> Disk<R> {
         let mut end = 0;
         let slot_end = |(index, record)| {
             let slot = corrupted.and_then(|corrupted| corrupted.get(&index));
-            end += slot.map_or_else(|| frame_bytes(record), |slot| slot.bytes.len() as u64);
+            end += slot.map_or_else(|| frame_bytes(record, self.value_size), |slot| slot.bytes.len() as u64);
             end
         };
         (0..).zip(&self.records[..self.durable_count as usize]).map(slot_end).collect()
@@ -78,7 +78,7 @@ impl<R: Wire> Disk<R> {
         let slot_start = if slot == 0 { 0 } else { ends[slot - 1] };
         let record = &self.records[slot];
         let corrupted = &mut self.faults.get_or_insert_default().corrupted;
-        let encode_intact = || CorruptedSlot { bytes: frame::encode_frame(record), fault };
+        let encode_intact = || CorruptedSlot { bytes: frame::encode_frame(record, self.value_size), fault };
         corrupted.entry(slot as u32).or_insert_with(encode_intact).bytes[(byte - slot_start) as usize] ^= 1 << (bit % 8);
     }
 
@@ -112,7 +112,8 @@ impl<R: Wire> Disk<R> {
     /// Whether a crash left the last record partially written.
     pub(super) fn has_torn_tail(&self) -> bool {
         let last_corrupted = self.faults.as_ref().and_then(|faults| faults.corrupted.last_key_value());
-        last_corrupted.is_some_and(|(&index, slot)| (slot.bytes.len() as u64) < frame_bytes(&self.records[index as usize]))
+        last_corrupted
+            .is_some_and(|(&index, slot)| (slot.bytes.len() as u64) < frame_bytes(&self.records[index as usize], self.value_size))
     }
 
     /// Makes the disk full. Returns `false` if it was already full.

@@ -2,21 +2,23 @@
 //! payload. Only records that a fault affects are actually encoded.
 
 use crate::random::Hasher64;
-use crate::wire::{Sink, Wire};
+use crate::wire::{Sink, ValueSize, Wire};
 use std::hash::Hasher;
 
 /// The size of a frame's header, which holds the length and the checksum.
 pub const FRAME_BYTES: u64 = 12;
 
 /// The size of a record on disk, including the header.
-pub(crate) fn frame_bytes(record: &impl Wire) -> u64 {
-    FRAME_BYTES + record.wire_len()
+pub(crate) fn frame_bytes(record: &impl Wire, value_size: ValueSize) -> u64 {
+    FRAME_BYTES + value_size.wire_len(record)
 }
 
-pub(super) fn encode_frame(record: &impl Wire) -> Vec<u8> {
+pub(super) fn encode_frame(record: &impl Wire, value_size: ValueSize) -> Vec<u8> {
     let mut payload = EncodedBytes(Vec::new());
     record.encode(&mut payload);
-    let EncodedBytes(payload) = payload;
+    let EncodedBytes(mut payload) = payload;
+    // Only the checksum reads the payload, so it does not matter where the values' bytes are added or removed.
+    payload.resize(value_size.wire_len(record) as usize, 0);
     let length = u32::try_from(payload.len()).expect("a record is smaller than 4 GiB");
     let mut bytes = Vec::with_capacity(FRAME_BYTES as usize + payload.len());
     bytes.extend(length.to_le_bytes());
@@ -66,6 +68,14 @@ impl Sink for EncodedBytes {
 mod tests {
     use super::*;
     use crate::wire::SharedContent;
+
+    fn encode_frame(record: &impl Wire) -> Vec<u8> {
+        super::encode_frame(record, ValueSize::default())
+    }
+
+    fn frame_bytes(record: &impl Wire) -> u64 {
+        super::frame_bytes(record, ValueSize::default())
+    }
 
     #[test]
     fn a_frame_consists_of_length_checksum_and_payload() {

@@ -16,7 +16,7 @@ mod queue;
 mod tests;
 
 use crate::time::{Nanos, Time};
-use crate::wire::Wire;
+use crate::wire::{ValueSize, Wire};
 use faults::{CorruptedSlot, DiskFaults};
 pub use frame::FRAME_BYTES;
 pub(crate) use frame::frame_bytes;
@@ -47,6 +47,7 @@ pub(crate) struct Disk<R> {
     fault_draw_count: u32,
     /// The kind of disk: an index into the world's list of kinds, where 0 is the default.
     pub(crate) kind: u32,
+    value_size: ValueSize,
     /// The size of the records, including their frames.
     bytes: u64,
     /// The pending forced writes. Allocated on first use, so disks with instant writes have no queue.
@@ -57,7 +58,7 @@ pub(crate) struct Disk<R> {
 
 impl<R: Wire> Disk<R> {
     /// An empty disk of the default kind.
-    pub(crate) fn new() -> Disk<R> {
+    pub(crate) fn new(value_size: ValueSize) -> Disk<R> {
         Disk {
             records: Vec::new(),
             durable_count: 0,
@@ -65,6 +66,7 @@ impl<R: Wire> Disk<R> {
             syncs_pending: 0,
             fault_draw_count: 0,
             kind: 0,
+            value_size,
             bytes: 0,
             queue: None,
             faults: None,
@@ -97,7 +99,7 @@ impl<R: Wire> Disk<R> {
     }
 
     pub(crate) fn set_initial_records(&mut self, records: Vec<R>) {
-        self.bytes = records.iter().map(frame_bytes).sum();
+        self.bytes = records.iter().map(|record| frame_bytes(record, self.value_size)).sum();
         self.durable_count = records.len() as u32;
         self.records = records;
     }
@@ -150,7 +152,7 @@ impl<R: Wire> Disk<R> {
     }
 
     pub(crate) fn unsynced_bytes(&self) -> u64 {
-        self.records[self.durable_count as usize..].iter().map(frame_bytes).sum()
+        self.records[self.durable_count as usize..].iter().map(|record| frame_bytes(record, self.value_size)).sum()
     }
 
     /// Simulates a crash, in which only the first `kept_bytes` bytes of the unsynced records survive. Returns the number of lost
@@ -159,7 +161,7 @@ impl<R: Wire> Disk<R> {
         let (mut complete_bytes, mut survivors) = (0, self.durable_count as usize);
         let partial_bytes = loop {
             let Some(record) = self.records.get(survivors) else { break 0 };
-            let size = frame_bytes(record);
+            let size = frame_bytes(record, self.value_size);
             if complete_bytes + size > kept_bytes {
                 break kept_bytes - complete_bytes;
             }
@@ -168,7 +170,7 @@ impl<R: Wire> Disk<R> {
         };
         let lost = self.records.len() - survivors;
         if partial_bytes > 0 {
-            let mut bytes = frame::encode_frame(&self.records[survivors]);
+            let mut bytes = frame::encode_frame(&self.records[survivors], self.value_size);
             bytes.truncate(partial_bytes as usize);
             self.faults.get_or_insert_default().corrupted.insert(survivors as u32, CorruptedSlot { bytes, fault });
             survivors += 1;
@@ -180,7 +182,7 @@ impl<R: Wire> Disk<R> {
 
     /// Truncates the log to `count` records and marks them as durable.
     fn truncate_to(&mut self, count: usize) {
-        self.bytes -= self.records[count..].iter().map(frame_bytes).sum::<u64>();
+        self.bytes -= self.records[count..].iter().map(|record| frame_bytes(record, self.value_size)).sum::<u64>();
         self.records.truncate(count);
         self.durable_count = count as u32;
     }

@@ -6,7 +6,7 @@ use super::*;
 use crate::random::{Hasher64, StreamKey};
 
 fn disk_with(records: &[&str]) -> Disk<String> {
-    let mut disk = Disk::new();
+    let mut disk = Disk::new(ValueSize::default());
     append(&mut disk, records);
     disk.start_sync();
     disk.complete_sync(disk.appended_count());
@@ -16,13 +16,13 @@ fn disk_with(records: &[&str]) -> Disk<String> {
 fn append(disk: &mut Disk<String>, records: &[&str]) {
     for record in records {
         let record = record.to_string();
-        let bytes = frame_bytes(&record);
+        let bytes = frame_bytes(&record, ValueSize::default());
         assert!(disk.append(record, bytes, None));
     }
 }
 
 fn size_in_bits(records: &[&str]) -> u64 {
-    records.iter().map(|record| frame_bytes(&record.to_string()) * 8).sum()
+    records.iter().map(|record| frame_bytes(&record.to_string(), ValueSize::default()) * 8).sum()
 }
 
 /// Returns the half-open byte range of each record.
@@ -30,7 +30,7 @@ fn byte_ranges(records: &[&str]) -> Vec<(u64, u64)> {
     let mut end = 0;
     let next_range = |record: &&str| {
         let begin = end;
-        end += frame_bytes(&record.to_string());
+        end += frame_bytes(&record.to_string(), ValueSize::default());
         (begin, end)
     };
     records.iter().map(next_range).collect()
@@ -47,7 +47,7 @@ fn a_crash_loses_exactly_the_records_that_are_not_durable() {
     // Each triple is (appended records, durable records, syncs in flight) after that prefix.
     let expected_counts = [(0, 0, 0), (1, 0, 0), (2, 0, 0), (2, 0, 1), (3, 0, 1), (3, 0, 2), (3, 2, 1), (3, 3, 0), (4, 3, 0)];
     for (crash_after, (appended, durable, interrupted_syncs)) in expected_counts.into_iter().enumerate() {
-        let mut disk = Disk::new();
+        let mut disk = Disk::new(ValueSize::default());
         let mut pending_syncs = Vec::new();
         for step in 0..crash_after {
             match step {
@@ -234,7 +234,7 @@ fn random_histories_match_a_simple_model() {
             key.below(history, counter, bound)
         };
         let (mut disk, mut model, mut next_number, mut pending_syncs) =
-            (Disk::new(), Vec::<ModelRecord>::new(), 0u64, Vec::new());
+            (Disk::new(ValueSize::default()), Vec::<ModelRecord>::new(), 0u64, Vec::new());
         // What the last recovery found.
         let mut last_damage: Option<Damage> = None;
         for step in 0..60 {
@@ -280,13 +280,16 @@ fn random_histories_match_a_simple_model() {
                 }
                 // Crash, with or without a torn tail, and recover.
                 11 => {
-                    let unsynced_bytes: u64 =
-                        model.iter().filter(|record| !record.durable).map(|record| frame_bytes(&record.text)).sum();
+                    let unsynced_bytes: u64 = model
+                        .iter()
+                        .filter(|record| !record.durable)
+                        .map(|record| frame_bytes(&record.text, ValueSize::default()))
+                        .sum();
                     let mut kept_bytes = if draw_below(2) == 0 { 0 } else { draw_below(unsynced_bytes + 1) };
                     assert_eq!(disk.unsynced_bytes(), unsynced_bytes);
                     disk.crash(kept_bytes, None);
                     model.retain_mut(|record| {
-                        let size = frame_bytes(&record.text);
+                        let size = frame_bytes(&record.text, ValueSize::default());
                         if record.durable {
                             return true;
                         }

@@ -105,6 +105,10 @@ impl Sink for DynSink<'_> {
     fn add_size_and_digest(&mut self, length: u64, digest: u64) {
         self.0.add_size_and_digest(length, digest);
     }
+
+    fn count_values(&mut self, count: u64) {
+        self.0.count_values(count);
+    }
 }
 
 /// A record, a request or a response.

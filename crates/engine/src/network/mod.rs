@@ -22,6 +22,7 @@ use crate::random::lane;
 use crate::setup::{self, NetworkChange, Packets, Routing, Settings, Setup};
 use crate::time::{Nanos, Time};
 use crate::topology::{BroadcastTree, Graph, InvalidTopology, Routes, Topology};
+use crate::wire::ValueSize;
 pub(crate) use degradations::DegradationStats;
 use degradations::Degradations;
 use order::LinkOrder;
@@ -54,6 +55,8 @@ pub(crate) struct Links {
     burst_states: BurstStates,
     degradations: Degradations,
     pub(crate) order: LinkOrder,
+    /// A copy of [`Settings::value_size`], which every message needs.
+    pub(crate) value_size: ValueSize,
     /// Kept here because every handler's context refers to the links anyway.
     pub(crate) settings: Arc<Settings>,
 }
@@ -165,7 +168,9 @@ impl Links {
         let queues = Queues::new(setup);
         let kinds = network.prepared.get_or_build(&network.links);
         let order = LinkOrder::new(network);
+        let value_size = network.settings().value_size;
         let fast_path = match &kinds[..] {
+            _ if !value_size.is_default() => None,
             [only] if graph.is_none() && !queues.has_interfaces() && !order.covers(LinkClass::FIRST) => only.fast_path(),
             _ => None,
         };
@@ -183,6 +188,7 @@ impl Links {
             burst_states: BurstStates::default(),
             degradations: Degradations::default(),
             order,
+            value_size,
             settings: network.prepared.settings.clone(),
         })
     }

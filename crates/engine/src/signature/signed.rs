@@ -20,6 +20,7 @@ struct SignedContent<S, T> {
     /// The digest of the whole encoding. Declared first, so that the derived `PartialEq` rejects most unequal values early.
     digest: u64,
     wire_len: u64,
+    value_count: u64,
     content_digest: u64,
     is_genuine: bool,
     signers: S,
@@ -29,11 +30,11 @@ struct SignedContent<S, T> {
 impl<S: Wire, T: Wire> SignedContent<S, T> {
     /// `signature_bytes` is the wire size of the signature and its signers. `is_genuine` is called with the content's digest.
     fn new(signers: S, content: T, signature_bytes: u64, is_genuine: impl FnOnce(u64) -> bool) -> Rc<SignedContent<S, T>> {
-        let content_digest = content.wire_digest();
+        let (content_digest, value_count) = crate::wire::digest_and_value_count(&content);
         let is_genuine = is_genuine(content_digest);
         let digest = (&signers, (content_digest, is_genuine)).wire_digest();
         let wire_len = content.wire_len() + signature_bytes;
-        Rc::new(SignedContent { digest, wire_len, content_digest, is_genuine, signers, content })
+        Rc::new(SignedContent { digest, wire_len, value_count, content_digest, is_genuine, signers, content })
     }
 }
 
@@ -104,6 +105,7 @@ macro_rules! impl_wrapper_traits {
         impl<T> Wire for $wrapper<T> {
             fn encode(&self, sink: &mut impl Sink) {
                 sink.add_size_and_digest(self.0.wire_len, self.0.digest);
+                sink.count_values(self.0.value_count);
             }
         }
 

@@ -57,7 +57,7 @@ impl<R: Wire> DiskStates<R> {
         let mut kinds = vec![DiskKind { sync_latency: None, capacity_bytes: None }];
         let mut by_node = Vec::new();
         for disks in &setup.disks {
-            by_node.resize_with(setup.nodes as usize, Disk::new);
+            by_node.resize_with(setup.nodes as usize, || Disk::new(setup.settings().value_size));
             disks.nodes.iter().for_each(|node| by_node[node.index()].kind = kinds.len() as u32);
             kinds.push(DiskKind {
                 sync_latency: disks.sync.as_ref().map(RandomDuration::sampler),
@@ -87,7 +87,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// The disk of a replica. Creates the disks of all replicas on first use.
     fn disk(&mut self, id: NodeId) -> &mut Disk<A::Record> {
         if self.disks.by_node.is_empty() {
-            self.disks.by_node.resize_with(self.nodes.len(), Disk::new);
+            self.disks.by_node.resize_with(self.nodes.len(), || Disk::new(self.links.value_size));
         }
         &mut self.disks.by_node[id.index()]
     }
@@ -101,7 +101,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn append(&mut self, id: NodeId, depth: u16, record: A::Record) {
-        let bytes = frame_bytes(&record);
+        let bytes = frame_bytes(&record, self.links.value_size);
         let kind = self.disk(id).kind;
         let capacity = self.disks.kinds[kind as usize].capacity_bytes;
         let disk = self.disk(id);

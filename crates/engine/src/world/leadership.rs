@@ -10,6 +10,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn record_leadership(&mut self, node: NodeId, change: Leadership) {
         match change {
             Leadership::Begins { term } => {
+                self.leaders.first.get_or_insert((node, self.now));
                 self.leaders.record_leader(node, term);
                 self.rivals.add(node, self.nodes[node.index()].status == NodeStatus::Paused);
             }

@@ -16,7 +16,6 @@ use crate::schedule::Schedule;
 use crate::script::Fate;
 use crate::time::Nanos;
 use crate::trace::MessageKey;
-use crate::wire::Wire;
 
 /// The queue keys for the arrival of a message and of its duplicate, if there is one.
 pub(super) struct LinkArrival {
@@ -45,7 +44,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn send_loopback(&mut self, id: NodeId, depth: u16, message: A::Message) {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
-        self.observer.on_send(&mut node.observer_state, message.kind(), LinkClass::LOCAL, || message.wire_len(), Some(0));
+        let bytes = || self.links.value_size.wire_len(&message);
+        self.observer.on_send(&mut node.observer_state, message.kind(), LinkClass::LOCAL, bytes, Some(0));
         let key = Key::new(self.now.0, node.rank, sequence);
         self.recorder.record(|trace| trace.add_message(self.now, (id, id), key.into(), Ok(self.now), &message));
         self.schedule.push_message(key, id, depth, LinkClass::LOCAL, message);
@@ -136,7 +136,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let (rank, draw_index) = (sender.rank, sender.sent);
         sender.sent = draw_index.wrapping_add(1);
         let class = self.links.class(from, to);
-        let bytes = self.links.wire_bytes(from, to, message.wire_len());
+        let bytes = self.links.wire_bytes(from, to, self.links.value_size.wire_len(&message));
         let draw = self.stream_keys.network.draw(from.0, draw_index);
         let without_delay = |corruption| Ok((Transit { corruption, ..Transit::after(0) }, 0));
         let drawn = if self.partitions.blocks(from, to) {
@@ -197,7 +197,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     pub(super) fn record_missing_route(&mut self, from: NodeId, to: NodeId, message: &A::Message) {
         let (kind, class) = (message.kind(), self.links.class(from, to));
-        let bytes = self.links.wire_bytes(from, to, message.wire_len());
+        let bytes = self.links.wire_bytes(from, to, self.links.value_size.wire_len(message));
         let sender = &mut self.nodes[from.index()];
         sender.sent = sender.sent.wrapping_add(1);
         self.observer.on_send(&mut sender.observer_state, kind, class, || bytes, None);

@@ -67,7 +67,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
         name: "pbft",
         summary: "a log that tolerates f byzantine replicas among 3f+1: three phases with all-to-all votes, and view changes",
         source: "Castro and Liskov 1999",
-        options: <Options as quorate::options::Options>::FIELDS,
+        options: Options::PBFT_FIELDS,
         variants: &[
             Mistake::QuorumTooSmall.variant_info(),
             Mistake::TrustsFirstReply.variant_info(),
@@ -136,6 +136,7 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = PROTOCOL_TABLE[INDEX].options;
+    const ADDED_OPTIONS: &'static [Field] = if INDEX == Algorithm::Pbft as usize { &[options::PIPELINE] } else { &[] };
     const VARIANTS: &'static [PlantedVariant] = PROTOCOL_TABLE[INDEX].variants;
     const SCENARIOS: &'static [&'static str] = PROTOCOL_TABLE[INDEX].scenarios;
 
@@ -153,6 +154,10 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
 
     fn report(run: &RunView<'_, A>, report: &mut Report) {
         report::report(run, report);
+    }
+
+    fn counts_values(options: &Options) -> bool {
+        options.object.has_values()
     }
 }
 

@@ -3,7 +3,7 @@
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, TERMINATION, VALIDITY};
 use quorate::judge::LINEARIZABLE;
 use quorate::machine::Object;
-use quorate::options::{Field, OptionError, Options as _, Values, Variants};
+use quorate::options::{Field, OptionError, Options as _, Values, Variants, join_fields};
 use quorate::prelude::*;
 use quorate::registry::{Job, Variant as PlantedVariant};
 
@@ -44,6 +44,15 @@ pub struct Options {
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
+
+pub(crate) const PIPELINE: Field = Field::integer(
+    "pipeline",
+    0,
+    10_000,
+    0,
+    "Maximum number of batches that the primary has proposed but not yet executed. Requests that arrive meanwhile share a batch. \
+     0 means that only the water marks limit them, to twice checkpoint-every beyond the stable checkpoint.",
+);
 
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum Algorithm {
@@ -113,6 +122,9 @@ impl Mistake {
 }
 
 impl Options {
+    pub(super) const PBFT_FIELDS: &'static [Field] =
+        &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, &[PIPELINE]]);
+
     /// All options except the last one, `checkpoint-every`, because HotStuff has no checkpoints.
     pub(super) const HOTSTUFF_FIELDS: &'static [Field] = Options::FIELDS.split_at(Options::FIELDS.len() - 1).0;
 

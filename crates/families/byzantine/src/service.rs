@@ -8,6 +8,7 @@ use super::vote::{Batch, SignedRequest, operation_id, verify_request};
 use quorate::machine::{Command, Machine, Object, Request, Response, UPDATE_ORIGIN};
 use quorate::prelude::*;
 use quorate::retransmission::RepeatedRequest;
+use quorate_engine::wire::ValueSize;
 
 /// Larger answers to a status message are state transfers, which may take many status intervals on a slow link.
 const SMALL_ANSWER_BYTES_MAX: u64 = 16 << 10;
@@ -32,6 +33,9 @@ pub enum Timer {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct RequestService<M> {
     pub(super) machine: Machine,
+    /// The leader of the first view. Leaders rotate in node order from there.
+    pub(super) first_leader: NodeId,
+    pub(super) value_size: ValueSize,
     /// Verified requests that are not executed yet.
     pub(super) pending_requests: BTreeMap<OpId, SignedRequest>,
     pub(super) outbox: Outbox<M, Response>,
@@ -51,6 +55,8 @@ impl<M: Clone> RequestService<M> {
     pub(super) fn new(object: Object) -> RequestService<M> {
         RequestService {
             machine: Machine::new(object),
+            first_leader: NodeId(0),
+            value_size: ValueSize::default(),
             pending_requests: BTreeMap::new(),
             outbox: Outbox::default(),
             is_recovering: false,
@@ -66,6 +72,8 @@ impl<M: Clone> RequestService<M> {
         if ctx.disk_is_new() || ctx.disk_damage().is_some() {
             ctx.fact(Fact::DiskDamaged { readable_count: records.len() });
         }
+        self.first_leader = ctx.first_leader().unwrap_or(NodeId(0));
+        self.value_size = ctx.value_size();
         self.outbox = Outbox::recovered(records);
         self.is_recovering = true;
         ctx.report_digest(self.machine.digest());
@@ -166,7 +174,7 @@ impl<M: Clone> RequestService<M> {
     /// Whether to send `transfer` to a peer whose status shows this `progress`. The peer repeats its status until the transfer
     /// arrives, so a large one is repeated with a backoff.
     pub(super) fn should_transfer(&mut self, to: NodeId, progress: u64, transfer: &[impl Wire]) -> bool {
-        if transfer.iter().map(Wire::wire_len).sum::<u64>() <= SMALL_ANSWER_BYTES_MAX {
+        if transfer.iter().map(|part| self.value_size.wire_len(part)).sum::<u64>() <= SMALL_ANSWER_BYTES_MAX {
             return true;
         }
         let (earlier_progress, requests) = self.transfer_requests.entry(to).or_default();

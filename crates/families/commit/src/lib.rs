@@ -71,6 +71,10 @@ impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
         A::common(options).object.request(number, operation)
     }
 
+    fn counts_values(options: &A::Options) -> bool {
+        A::common(options).object != ObjectType::Bank
+    }
+
     fn history(options: &A::Options) -> HistoryAdapter<A> {
         let adapter = HistoryAdapter::of::<Transactions>();
         match A::common(options).object {

@@ -31,8 +31,8 @@ impl fmt::Display for TxId {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Value {
-    Register(Option<u64>),
-    List(Vec<u64>),
+    Register(#[wire(value)] Option<u64>),
+    List(#[wire(value)] Vec<u64>),
     /// An account's balance, never below 0.
     Balance(i64),
 }
@@ -42,7 +42,7 @@ pub enum Action {
     /// Returns the value, including earlier changes by the same transaction.
     Read,
     /// Sets a register, or appends to a list.
-    Write(u64),
+    Write(#[wire(value)] u64),
     /// Adds to a balance. A negative amount is a withdrawal.
     Add(i64),
 }

@@ -4,6 +4,7 @@
 extern crate quorate_harness as quorate;
 
 mod family;
+mod first_election;
 mod log_tail;
 pub mod paxos;
 pub mod raft;

@@ -43,6 +43,8 @@ pub(super) trait CrdtDeclaration: 'static {
     const SOURCE: &'static str = "";
     const SCENARIOS: &'static [&'static str];
     const KIND: CrdtKind;
+    /// Whether clients write values, to which a scenario can give a size.
+    const HAS_VALUES: bool = false;
     /// The kinds of request from which the tests of the CRDT laws (commutativity, idempotence, ...) generate histories.
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove];
     const MISTAKES: &'static [Mistake] = &[Mistake::DeltaGap, Mistake::ActorIdReuse];
@@ -147,6 +149,7 @@ impl CrdtDeclaration for ReadModifyWrite {
 
 impl CrdtDeclaration for LwwRegisters {
     const NAME: &'static str = "lww-register";
+    const HAS_VALUES: bool = true;
     const SUMMARY: &'static str = "last-writer-wins (or first-writer-wins) registers with wall, Lamport or hybrid clocks";
     const SOURCE: &'static str = "Shapiro et al. 2011, specifications 8 and 9";
     const SCENARIOS: &'static [&'static str] = &[
@@ -166,6 +169,7 @@ impl CrdtDeclaration for LwwRegisters {
 
 impl CrdtDeclaration for MvRegisters {
     const NAME: &'static str = "mv-register";
+    const HAS_VALUES: bool = true;
     const SUMMARY: &'static str = "registers that keep concurrent writes as siblings until a client reads and overwrites them";
     const SOURCE: &'static str = "DeCandia et al. 2007; Preguiça et al. 2010; Shapiro et al. 2011, specification 10";
     const SCENARIOS: &'static [&'static str] = &["crdt/siblings-swarm.toml", "museum/vv-per-server.toml"];
@@ -313,6 +317,10 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {
         report::report(T::NAME, run, report);
+    }
+
+    fn counts_values(_: &Options) -> bool {
+        T::HAS_VALUES
     }
 }
 

@@ -14,7 +14,6 @@ use quorate::measurements::mean;
 use quorate::registry::{Check, CheckInfo, Report};
 use quorate::run::{CONVERGES, RunView, is_refuted, needed_others};
 use quorate_check::list::Interleaving;
-use quorate_engine::Wire;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::seconds;
 use quorate_epidemic::gossip::report::{describe_spreading, rounds_metric};
@@ -35,7 +34,8 @@ pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Re
     let (verdict, lost_with_disks_count) = judge::check_nothing_lost(run, report);
     report.checks.push(Check { name: DURABILITY_CHECK.name, verdict });
     report.metrics.extend(rounds_metric(&report.outcome.convergence));
-    let state_sizes: Vec<u64> = run.live().map(|(_, replica)| replica.state.wire_len()).collect();
+    let value_size = run.job.setup.settings().value_size;
+    let state_sizes: Vec<u64> = run.live().map(|(_, replica)| value_size.wire_len(&replica.state)).collect();
     let mean_size = mean(state_sizes.iter().map(|size| *size as f64));
     report.metrics.extend(mean_size.map(|size| (metrics::STATE_BYTES, size)));
     report.metrics.push((metrics::REFUSED_REQUESTS, run.monitor.refused_count as f64));

@@ -298,6 +298,7 @@ impl Declaration for BullyNode {
 
     const NAME: &'static str = "bully";
     const FAMILY: &'static str = "election";
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("the highest node that is up always leads");
     const SUMMARY: &'static str = "the highest node that answers in time leads; each side of a partition elects its own";
     const SOURCE: &'static str = "Garcia-Molina, \"Elections in a Distributed Computing System\", 1982";
     const CHECKS: &'static [CheckInfo] = &[ONE_LEADER_IF_SYNCHRONOUS, LEADER_AGREED];

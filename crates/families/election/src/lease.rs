@@ -257,6 +257,9 @@ impl Actor for LeaseNode {
         if ctx.restarts() > 0 && ctx.options().mistake != Some(Mistake::GrantsAfterRestart) {
             self.outgoing_grant.expires_at = ctx.monotonic_clock() + lease_duration;
         }
+        if ctx.restarts() == 0 && ctx.first_leader() == Some(ctx.node()) {
+            return self.start_election(ctx);
+        }
         schedule_candidacy(ctx, lease_duration);
     }
 

@@ -8,6 +8,7 @@ use quorate::sorted_map::SortedMap;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Entry {
     pub key: u32,
+    #[wire(value)]
     pub value: u64,
     /// The Lamport time (Lamport 1978): the highest Lamport time that the writing node had seen for any key, plus 1.
     pub lamport_time: u64,

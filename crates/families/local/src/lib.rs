@@ -70,6 +70,10 @@ impl Declaration for LocalProtocol {
             })
         });
     }
+
+    fn counts_values(_: &()) -> bool {
+        true
+    }
 }
 
 const NODES_SHOWN_MAX: usize = 100;
@@ -88,6 +92,7 @@ pub struct Replica {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Write {
     key: u32,
+    #[wire(value)]
     value: u64,
 }
 

@@ -8,6 +8,7 @@ use super::report;
 use quorate::options::{Field, OptionError, Options as _, Variants, join_fields};
 use quorate::prelude::*;
 use quorate::registry::{self, Job};
+use quorate::settings::check_first_leader;
 
 /// The mistake's entry in the protocol registry.
 const fn variant_info(mistake: Mistake) -> registry::Variant {
@@ -44,6 +45,7 @@ impl Declaration for LeaseLock {
     common_declaration_items!();
 
     const NAME: &'static str = "lease-lock";
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 is its only server");
     const SUMMARY: &'static str = "one server grants leases with increasing fencing tokens, and logs each grant";
     const SOURCE: &'static str = "Gray and Cheriton 1989; Kleppmann, How to do distributed locking, 2016";
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
@@ -101,6 +103,7 @@ impl Declaration for ReplicatedLock {
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         let ReplicatedLock { server_count, guard, common, failover } = Self::from_job(job)?;
         let server_count = limit_server_count(server_count, job);
+        check_first_leader(job, server_count, "servers")?;
         Ok(Options { guard, server_count, service: Service::Replicated(failover), ..common })
     }
 }
@@ -133,7 +136,9 @@ impl Declaration for RaftLock {
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         let RaftLock { server_count, guard, common, raft } = Self::from_job(job)?;
-        Ok(Options { guard, server_count: limit_server_count(server_count, job), service: Service::Raft(raft), ..common })
+        let server_count = limit_server_count(server_count, job);
+        check_first_leader(job, server_count, "servers")?;
+        Ok(Options { guard, server_count, service: Service::Raft(raft), ..common })
     }
 }
 
@@ -156,6 +161,7 @@ impl Declaration for Redlock {
     common_declaration_items!();
 
     const NAME: &'static str = "redlock";
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("its servers are independent, and none leads");
     const SUMMARY: &'static str = "a holder needs leases from a majority of independent servers; its token is a random value";
     const SOURCE: &'static str = "Redis documentation, Distributed locks with Redis; Sanfilippo, Is Redlock safe?, 2016";
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT];

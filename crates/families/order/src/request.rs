@@ -11,6 +11,7 @@ pub enum Request {
         /// Each channel is ordered independently. Protocols without channels ignore this field.
         channel: u32,
         /// The payload, which is different for every message of a run.
+        #[wire(value)]
         value: u64,
     },
     /// Asks which values the contacted process has delivered on the channel.
@@ -23,7 +24,7 @@ pub enum Response {
     /// the receiver has acknowledged the message, or only that the message was sent.
     Done,
     /// The values delivered in the channel, in order.
-    Values(Vec<u64>),
+    Values(#[wire(value)] Vec<u64>),
 }
 
 /// The client-visible object: broadcast with one order per channel. `GUARANTEES` is empty because [`super::checks`] checks the

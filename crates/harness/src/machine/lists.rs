@@ -19,6 +19,7 @@ pub(super) struct Lists {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 struct List {
+    #[wire(value)]
     values: Vec<u64>,
     /// Hash chain over `values`.
     #[wire(skip)]

@@ -22,6 +22,11 @@ pub enum Object {
 const VALUE_STRIDE: u64 = 10_000_000_000;
 
 impl Object {
+    /// Whether clients write values, to which a scenario can give a size.
+    pub fn has_values(self) -> bool {
+        matches!(self, Object::Kv | Object::ListAppend)
+    }
+
     /// Converts a scenario's operation into a request. Writes use `operation_number + 1` as their value, which makes values
     /// unique.
     pub fn request(self, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {

@@ -23,8 +23,8 @@ pub(super) struct PagedMap<V> {
 struct Page<V> {
     /// Sorted by key.
     entries: VecDeque<(u32, V)>,
-    /// Caches the length and the digest of the encoding.
-    encoding: OnceLock<(u64, u64)>,
+    /// Caches the length, the digest and the value count of the encoding.
+    encoding: OnceLock<(u64, u64, u64)>,
 }
 
 impl<V: Clone> PagedMap<V> {
@@ -101,8 +101,10 @@ impl<V: Wire> Wire for PagedMap<V> {
         // The last page changes too often for a cache.
         let last_page = pages.next_back();
         for page in pages {
-            let (length, digest) = *page.encoding.get_or_init(|| (page.wire_len(), page.wire_digest()));
+            let (length, digest, value_count) =
+                *page.encoding.get_or_init(|| (page.wire_len(), page.wire_digest(), page.value_count()));
             sink.add_size_and_digest(length, digest);
+            sink.count_values(value_count);
         }
         last_page.into_iter().for_each(|page| page.encode(sink));
     }

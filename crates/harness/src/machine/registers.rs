@@ -15,6 +15,7 @@ pub(super) struct Registers {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 struct Register {
+    #[wire(value)]
     value: u64,
     /// The id of the write that set the value.
     update: UpdateId,

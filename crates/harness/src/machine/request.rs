@@ -8,9 +8,15 @@ pub enum Request {
     /// Return the object under a key.
     Read(u32),
     /// Set a register, or append to a list.
-    Write(u32, u64),
+    Write(u32, #[wire(value)] u64),
     /// Set a register if it holds the expected value, or no value if `expected` is `None`.
-    Cas { key: u32, expected: Option<u64>, value: u64 },
+    Cas {
+        key: u32,
+        #[wire(value)]
+        expected: Option<u64>,
+        #[wire(value)]
+        value: u64,
+    },
     /// Perform all accesses atomically.
     Transaction(Vec<Access>),
     /// Add to a counter.
@@ -34,7 +40,7 @@ pub enum Access {
     /// Return the object under a key, including the transaction's own earlier writes.
     Read(u32),
     /// Set a register, or append to a list.
-    Write(u32, u64),
+    Write(u32, #[wire(value)] u64),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -42,17 +48,17 @@ pub enum Response {
     /// The write, addition or release took effect.
     Done,
     /// The value of the register.
-    Value(Option<u64>),
+    Value(#[wire(value)] Option<u64>),
     /// The compare-and-set wrote its value.
     Swapped,
     /// The compare-and-set failed, because the register holds this value.
-    Held(Option<u64>),
+    Held(#[wire(value)] Option<u64>),
     /// The register values that a transaction read, in order.
-    Values(Vec<Option<u64>>),
+    Values(#[wire(value)] Vec<Option<u64>>),
     /// The values of the list, in order.
-    List(Vec<u64>),
+    List(#[wire(value)] Vec<u64>),
     /// The lists that a transaction read, in order.
-    Lists(Vec<Vec<u64>>),
+    Lists(#[wire(value)] Vec<Vec<u64>>),
     /// The value of the counter.
     Count(i64),
     /// The client holds the lock with this fencing token, which is higher than all earlier ones.

@@ -10,7 +10,7 @@ use quorate_engine::workload::ClientOperation;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
     /// Broadcast this payload. Payloads are unique within a run.
-    Broadcast(u64),
+    Broadcast(#[wire(value)] u64),
     /// Return all messages that the node has delivered.
     Read,
 }
@@ -20,7 +20,7 @@ pub enum Response {
     /// The node has accepted the message.
     Accepted,
     /// The delivered messages, in any order.
-    Delivered(Vec<u64>),
+    Delivered(#[wire(value)] Vec<u64>),
 }
 
 /// Unordered broadcast. The final reads of a run must return all accepted messages, so a workload should end with reads.

@@ -10,7 +10,7 @@ use quorate_derive::Wire;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
     /// Set the register with this key to this value.
-    Write(u32, u64),
+    Write(u32, #[wire(value)] u64),
     /// Return the value of the register with this key.
     Read(u32),
 }
@@ -20,7 +20,7 @@ pub enum Response {
     /// The write is durable at the contacted node.
     Done,
     /// The value at the contacted node.
-    Value(Option<u64>),
+    Value(#[wire(value)] Option<u64>),
 }
 
 /// One read/write register per key.

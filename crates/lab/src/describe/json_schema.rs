@@ -235,7 +235,11 @@ fn user_defined_keys_schema(key: &Key) -> Value {
         "expect" | "where" => type_schema(ValueType::Text),
         _ => json!({}),
     };
-    json!({ "type": "object", "additionalProperties": value })
+    let table = json!({ "type": "object", "additionalProperties": value });
+    match key.name {
+        "regions" => json!({ "oneOf": [table, { "type": "array", "items": type_schema(ValueType::Text), "minItems": 1 }] }),
+        _ => table,
+    }
 }
 
 /// Returns the schema of the non-table values that the key accepts, or `None` if it accepts only tables.

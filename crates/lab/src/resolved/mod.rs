@@ -104,6 +104,7 @@ impl Plan {
             .with("variant", self.variant)
             .with("ties", keyword_for(TIE_BREAKS, self.ties))
             .with("nodes", self.nodes)
+            .with_some("first-leader", self.links.settings().first_leader.map(|node| node.0))
             .with_entries("parameters", self.parameters.iter().map(|(name, value)| (name, parameter_json(*value))))
             .with("protocol", JsonTable::default().with(self.protocol.name, options))
             .with_entries("regions", self.regions.iter().map(|region| (&region.name, nodes_json(&region.nodes))))
@@ -216,7 +217,9 @@ fn workload_json(plan: &Plan) -> JsonTable {
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
         plan.asks.iter().filter(|entry| is_kind(&entry.ask)).map(operation_json).collect::<Vec<Value>>()
     };
+    let value_size = Some(plan.links.settings().value_size).filter(|size| !size.is_default());
     JsonTable::default()
+        .with_some("value-size", value_size.map(|size| format!("{}B", size.bytes())))
         .with("updates", entries_of_kind(|operation| matches!(operation, ClientOperation::Update { .. })))
         .with("reads", entries_of_kind(|operation| matches!(operation, ClientOperation::Read { .. })))
         .with_items("removes", entries_of_kind(|operation| matches!(operation, ClientOperation::Remove { .. })))

@@ -49,6 +49,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::trace::{Trace, TraceSelection};
 pub use quorate_harness::registry::ReportDetail;
 use quorate_harness::registry::{Check, ClientOperation, Job, JobError, Report};
+use quorate_harness::settings;
 use std::borrow::Cow;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -391,7 +392,9 @@ fn run_protocol(plan: &Plan, run: impl FnOnce() -> Result<Report, JobError>) -> 
 /// Finds the scenario key that caused an error.
 fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
     match error {
-        JobError::Options(error) if error.field == "variant" => RunFailure::new("variant", error.message),
+        JobError::Options(error) if ["variant", settings::FIRST_LEADER, settings::VALUE_SIZE].contains(&error.field) => {
+            RunFailure::new(error.field, error.message)
+        }
         JobError::Options(error) => RunFailure::new(format!("protocol.{}.{}", plan.protocol.name, error.field), error.message),
         JobError::Workload(index, message) => {
             let operation = &plan.workload[index];

@@ -59,6 +59,9 @@ pub(super) fn remove_range(plan: &mut Plan, removed: &Range<u32>) {
             plan.options.set(name, Value::Integer(u64::from(plan.nodes)));
         }
     }
+    let first_leader = plan.links.settings().first_leader.filter(|node| !removed.contains(&node.0));
+    let settings = plan.links.settings().clone().with_first_leader(first_leader.map(|node| renumber(node, removed)));
+    plan.links = plan.links.clone().with_settings(settings);
     plan.hosts.retain_mut(|group| renumber_set(&mut group.nodes));
     plan.disks.retain_mut(|group| renumber_set(&mut group.nodes));
     plan.clocks.retain_mut(|group| renumber_set(&mut group.nodes));

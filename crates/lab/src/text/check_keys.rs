@@ -78,6 +78,7 @@ fn check_shape(value: &SpannedValue<'_>, shape: &ValueShape, problems: &mut Prob
         }
         // The section parsers validate these values and give more specific messages.
         (ValueShape::Rows(_) | ValueShape::ValueOrTable(_), _) | (ValueShape::Names, Content::Table(_)) => {}
+        (ValueShape::Names, Content::List(_)) if value.path == "regions" => {}
         (ValueShape::Protocol, Content::Table(_)) => check_protocol(value, problems),
         (ValueShape::Protocol, Content::Text(_)) => {
             problems.record(value.one_of(value.context.registry.names()));

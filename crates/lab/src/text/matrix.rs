@@ -1,5 +1,6 @@
-//! Parses `[network.matrix]`, the latencies between regions, given inline or in a file.
+//! Parses `[network.matrix]`, the latencies between regions, given inline, in a file, or by the name of a built-in matrix.
 
+mod built_in;
 mod file;
 
 use super::error::ParseResult;
@@ -11,7 +12,8 @@ use super::spanned_value::SpannedValue;
 use crate::plan::Matrix;
 use crate::suggest::{did_you_mean, nearest};
 use crate::units::quoted;
-use file::{ValueFormat, parse_measurements};
+pub use built_in::BuiltInMatrix;
+use file::{Measurements, ValueFormat, parse_measurements};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
 
@@ -21,9 +23,10 @@ const NO_VALUE: &str = "-";
 /// Parses the matrix. A missing value is copied from the opposite direction.
 pub(crate) fn parse_matrix(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<Matrix> {
     let tail_ratio = value.optional("tail", parse_tail_ratio)?;
-    let (matrix, source) = match value.get("file") {
-        Some(file) => (parse_file(value, &file.included()?, tail_ratio, cluster)?, file),
-        None => (parse_inline(value, tail_ratio)?, value.require("regions")?),
+    let (matrix, source) = match (value.get("name"), value.get("file")) {
+        (Some(name), _) => (parse_built_in(value, &name, tail_ratio)?, name),
+        (None, Some(file)) => (parse_file(value, &file.included()?, tail_ratio, cluster)?, file),
+        (None, None) => (parse_inline(value, tail_ratio)?, value.require("regions")?),
     };
     check_coverage(&source, &matrix, cluster)?;
     Ok(matrix)
@@ -81,9 +84,23 @@ fn parse_file(
     let figures =
         value.optional("figures", |figures| ValueFormat::parse(figures.text()?).map_err(|message| figures.problem(message)))?;
     let measurements = file.parse(|text, warnings| parse_measurements(text, figures, cluster.regions, warnings))?;
+    Ok(to_matrix(measurements, tail_ratio))
+}
+
+fn parse_built_in(value: &SpannedValue<'_>, name: &SpannedValue<'_>, tail_ratio: Option<f64>) -> ParseResult<Matrix> {
+    if let Some(regions) = value.get("regions") {
+        return Err(regions.problem("to choose among the regions of a built-in matrix, move this key to the top level"));
+    }
+    if let Some(redundant_value) = ["file", "figures", "one-way", "rtt"].iter().find_map(|key| value.get(key)) {
+        return Err(redundant_value.problem("the built-in matrix has its own values; remove either this key or \"name\""));
+    }
+    Ok(to_matrix(BuiltInMatrix::parse(name)?.measurements(), tail_ratio))
+}
+
+fn to_matrix(measurements: Measurements, tail_ratio: Option<f64>) -> Matrix {
     let to_latencies = |row: &Vec<Option<u64>>| row.iter().map(|cell| cell.map(|ns| measured_latency(ns, tail_ratio))).collect();
     let one_way = measurements.one_way.iter().map(to_latencies).collect();
-    Ok(Matrix { regions: measurements.regions, one_way: fill_from_reverse_direction(one_way) })
+    Matrix { regions: measurements.regions, one_way: fill_from_reverse_direction(one_way) }
 }
 
 /// Fills each missing value with the latency of the reverse direction.

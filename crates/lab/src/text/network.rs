@@ -118,7 +118,8 @@ fn check_all_links_have_latency(
     matrix: &Matrix,
     cluster: &Cluster<'_>,
 ) -> ParseResult<()> {
-    if section.get("latency").is_some() {
+    // A built-in matrix lacks at most the latency within a region, which the scenario could not add to it.
+    if section.get("latency").is_some() || value.get("name").is_some() {
         return Ok(());
     }
     let regions = cluster.regions.iter().filter(|region| !region.nodes.is_empty());

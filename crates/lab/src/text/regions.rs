@@ -14,16 +14,45 @@ pub(super) const REGIONS_MAX: usize = 500;
 /// Parses the regions in file order. Returns `None` if there are too many, in which case the caller stops parsing.
 pub(crate) fn parse_regions(section: Option<SpannedValue<'_>>, node_count: u32, problems: &mut Problems) -> Option<Vec<Region>> {
     let Some(section) = section else { return Some(Vec::new()) };
-    let count = section.entries().count();
+    let names = section.list();
+    let count = names.as_ref().map_or_else(|| section.entries().count(), Vec::len);
     if count > REGIONS_MAX {
         problems.add(section.problem(format!("too many regions and zones: {count}; write at most {REGIONS_MAX}")));
         return None;
+    }
+    if let Some(names) = names {
+        return problems.record(parse_turns(&section, &names, node_count));
     }
     let mut regions: Vec<Region> = Vec::new();
     for (name, value) in section.entries() {
         regions.extend(problems.record(parse_region(name, &value, &regions, node_count)));
     }
     Some(regions)
+}
+
+/// Parses the list form, `regions = ["eu", "us"]`.
+fn parse_turns(list: &SpannedValue<'_>, items: &[SpannedValue<'_>], node_count: u32) -> ParseResult<Vec<Region>> {
+    if items.is_empty() {
+        return Err(list.problem("the list of regions is empty; write at least one, such as [\"eu\", \"us\"]"));
+    }
+    let mut names: Vec<String> = Vec::new();
+    for item in items {
+        names.push(parse_region_name(item.text()?, item, names.iter().map(String::as_str))?);
+    }
+    Ok(regions_in_turn(&names, node_count))
+}
+
+/// Puts node `i` into the region `names[i % names.len()]`. A name that occurs twice gets two turns.
+pub(super) fn regions_in_turn(names: &[impl AsRef<str>], node_count: u32) -> Vec<Region> {
+    let mut regions: Vec<Region> = Vec::new();
+    for (turn, name) in (0..).zip(names.iter().map(AsRef::as_ref)) {
+        let nodes = NodeSet::from_ranges((turn..node_count).step_by(names.len()).map(|node| (node, node + 1)));
+        match regions.iter_mut().find(|region| region.name == name) {
+            Some(region) => region.nodes = region.nodes.union(&nodes),
+            None => regions.push(Region { name: name.to_string(), nodes }),
+        }
+    }
+    regions
 }
 
 /// Creates one region per node, for a headerless matrix file whose rows are nodes. Errors point at `figures`, the
@@ -75,24 +104,33 @@ pub(super) fn is_region_name(name: &str) -> bool {
     name.split('/').count() <= 2 && name.split('/').all(is_plain_name)
 }
 
-/// Parses a region or zone, which must not overlap any of the `earlier` regions.
-fn parse_region(raw_name: &str, value: &SpannedValue<'_>, earlier: &[Region], node_count: u32) -> ParseResult<Region> {
+/// Normalises and validates a name. A scenario names either a region or its zones.
+fn parse_region_name<'e>(
+    raw_name: &str,
+    value: &SpannedValue<'_>,
+    mut earlier: impl Iterator<Item = &'e str>,
+) -> ParseResult<String> {
     let name = &*normalize_region_name(raw_name);
     if !is_region_name(name) {
         return Err(
             value.problem(format!("invalid name {}; use only a-z, 0-9 and -, such as eu, or eu/a for a zone", quoted(raw_name)))
         );
     }
-    let mixes_region_and_zone = |other: &&Region| {
-        Region::region_part(&other.name) == Region::region_part(name) && other.name.contains('/') != name.contains('/')
-    };
-    if let Some(other) = earlier.iter().find(mixes_region_and_zone) {
+    let mixes_region_and_zone =
+        |other: &&str| Region::region_part(other) == Region::region_part(name) && other.contains('/') != name.contains('/');
+    if let Some(other) = earlier.find(mixes_region_and_zone) {
         return Err(value.problem(format!(
             "{} and {} conflict; write either the region or its zones",
-            quoted(&other.name),
+            quoted(other),
             quoted(name)
         )));
     }
+    Ok(name.to_string())
+}
+
+/// Parses a region or zone, which must not overlap any of the `earlier` regions.
+fn parse_region(raw_name: &str, value: &SpannedValue<'_>, earlier: &[Region], node_count: u32) -> ParseResult<Region> {
+    let name = &*parse_region_name(raw_name, value, earlier.iter().map(|region| region.name.as_str()))?;
     if earlier.iter().any(|other| other.name == name) {
         return Err(value.problem(format!("duplicate region {}; remove one", quoted(name))));
     }

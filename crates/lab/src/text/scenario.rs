@@ -5,12 +5,13 @@ use super::disks::parse_disk_group;
 use super::error::{ParseResult, Problems};
 use super::expectations::{parse_ci, parse_expectations};
 use super::hosts::{parse_host_group, parse_node_groups};
+use super::matrix::BuiltInMatrix;
 use super::nodes::Cluster;
 use super::schedule::parse_schedule;
 use super::schema::words::{STOP_CONDITIONS, TIE_BREAKS};
 use super::spanned_value::SpannedValue;
 use super::workload::{Workload, parse_workload, schedule_operations};
-use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, timeline};
+use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, settings, timeline};
 use crate::expect::{Expectation, MetricRef, Scope};
 use crate::plan::{Plan, ProtocolRef, SCHEMA, engine_network};
 use quorate_engine::setup::{StopCondition, TieBreak};
@@ -38,15 +39,17 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let variant = protocol.as_ref().and_then(|choice| problems.record(protocol::parse_variant(root, choice.protocol)));
     // The remaining sections depend on the duration and the node count. If either is invalid, stop to avoid follow-up errors.
     let (duration, nodes) = (duration?, nodes?);
-    // If there is no `[regions]` section, each row of a headerless matrix file stands for one node.
-    let find_matrix_figures = || root.get("network")?.get("matrix")?.get("figures");
-    let regions = match (root.get("regions"), find_matrix_figures()) {
-        (None, Some(figures)) => problems.record(regions::region_per_node(&figures, nodes))?,
-        (section, _) => regions::parse_regions(section, nodes, problems)?,
+    // Without `regions`, a built-in matrix brings its own, and each row of a headerless matrix file stands for one node.
+    let matrix_key = |key| root.get("network")?.get("matrix")?.get(key);
+    let regions = match (root.get("regions"), matrix_key("name"), matrix_key("figures")) {
+        (None, Some(name), _) => regions::regions_in_turn(&problems.record(BuiltInMatrix::parse(&name))?.regions(), nodes),
+        (None, None, Some(figures)) => problems.record(regions::region_per_node(&figures, nodes))?,
+        (section, ..) => regions::parse_regions(section, nodes, problems)?,
     };
     let cluster = Cluster { count: nodes, regions: &regions, protocol: protocol.as_ref().map(|choice| choice.protocol) };
     let network = network::parse_network(root.get("network"), &cluster, duration, problems);
     let settings = network::parse_settings(root.get("network"), problems);
+    let settings = settings::add_protocol_settings(settings, root, &cluster, problems);
     let hosts = parse_node_groups(root.get("hosts"), &cluster, problems, parse_host_group);
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);

@@ -99,6 +99,8 @@ pub(crate) enum ListTopic {
     Topologies,
     /// Latency distributions.
     Latencies,
+    /// Measured latencies between regions.
+    Matrices,
     /// Correctness checks of runs.
     Checks,
     /// Measured quantities.

@@ -12,7 +12,8 @@ use quorate::prelude::NodeId;
 impl Replica {
     /// Leaders rotate in node order. Views count from 1.
     pub(super) fn leader_of(&self, view: u32) -> NodeId {
-        NodeId(view.saturating_sub(1) / self.views_per_leader % self.node_count)
+        let turn = view.saturating_sub(1) / self.views_per_leader % self.node_count;
+        NodeId((turn + self.service.first_leader.0) % self.node_count)
     }
 
     /// The first view of the next leader.

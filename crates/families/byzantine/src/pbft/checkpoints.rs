@@ -5,7 +5,7 @@ use super::message::{CheckpointProof, Record, Snapshot, StableCheckpoint};
 use super::replica::{Ctx, Replica};
 use crate::monitor::Fact;
 use crate::vote::{Digest, Phase, Vote, verify_votes};
-use quorate_engine::{SharedContent, Wire};
+use quorate_engine::SharedContent;
 
 fn checkpoint_vote(sequence: u32, digest: Digest) -> Vote {
     Vote { phase: Phase::Checkpoint, view: 0, sequence, digest }
@@ -33,7 +33,7 @@ impl Replica {
             let proof = CheckpointProof { sequence, digest, votes };
             // Log the state only if it is smaller than the records that it replaces, so that a growing state does not make the
             // writes quadratic. Otherwise a restart replays those records from an earlier checkpoint.
-            let is_worth_logging = snapshot.wire_len() <= self.bytes_since_logged_checkpoint;
+            let is_worth_logging = ctx.value_size().wire_len(&snapshot) <= self.bytes_since_logged_checkpoint;
             let checkpoint = SharedContent::new(StableCheckpoint { proof, snapshot });
             if is_worth_logging {
                 self.log_and_apply(ctx, Record::Stable(checkpoint));

@@ -72,8 +72,10 @@ fn forge_decision(original: &Committed, forger: &Forger<'_>) -> Committed {
 /// Asks for a later view, claims that null requests were prepared in the previous view, or omits the prepared certificates.
 fn forge_view_change(original: &ViewChange, forger: &Forger<'_>) -> ViewChange {
     let previous_view = original.view - 1;
-    let primary = NodeId(previous_view % forger.nodes());
     let invent_null_certificate = |prepared: &Prepared| {
+        // Primaries rotate, so the signer of any pre-prepare tells the primary of every view.
+        let (known, nodes) = (&prepared.pre_prepare.vote, forger.nodes());
+        let primary = NodeId((known.signer().0 + previous_view % nodes + nodes - known.view % nodes) % nodes);
         let batch = empty_batch();
         let proposal = Vote { view: previous_view, digest: Digest::of(&batch), ..*prepared.pre_prepare.vote };
         let prepares =

@@ -3,7 +3,7 @@
 use super::message::{Committed, Message, PrePrepare, Prepared, Record};
 use super::replica::{Ctx, Replica};
 use crate::monitor::Fact;
-use crate::options::Mistake;
+use crate::options::{Mistake, PIPELINE};
 use crate::vote::{Batch, Digest, Phase, Vote, verify_vote};
 use quorate::prelude::{NodeId, Signed};
 
@@ -29,10 +29,14 @@ impl Replica {
         while self.is_primary() && !self.service.pending_requests.is_empty() {
             let last_assigned = self.unexecuted_pre_prepares().next_back().map_or(self.last_executed, |last| last.vote.sequence);
             let sequence = last_assigned.max(self.new_view_max_sequence) + 1;
+            let sequence_max = self.stable_sequence() + WINDOW_CHECKPOINT_INTERVALS / 2 * ctx.options().checkpoint_interval;
+            let pipeline_max = PIPELINE.added_value(ctx) as u32;
+            if sequence > sequence_max || (pipeline_max > 0 && sequence - self.last_executed > pipeline_max) {
+                return;
+            }
             let in_flight = self.unexecuted_pre_prepares().map(|pre_prepare| &pre_prepare.batch);
             let batch = self.service.next_batch(ctx.options().batch_size_max, in_flight);
-            let sequence_max = self.stable_sequence() + WINDOW_CHECKPOINT_INTERVALS / 2 * ctx.options().checkpoint_interval;
-            if batch.is_empty() || sequence > sequence_max {
+            if batch.is_empty() {
                 return;
             }
             let pre_prepare = sign_pre_prepare(ctx, self.view, sequence, batch);

@@ -8,7 +8,7 @@ use crate::service::{BftReplica, RequestService, Timer};
 use crate::shared_actor_methods;
 use crate::vote::{Digest, VoteTable};
 use quorate::machine::{Machine, Request, Response};
-use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed, Wire};
+use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed};
 use quorate_engine::{SharedContent, StateSummary};
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
@@ -62,7 +62,7 @@ pub(super) struct Slot {
 
 impl Replica {
     pub(super) fn primary_of(&self, view: u32) -> NodeId {
-        NodeId(view % self.node_count)
+        NodeId((view % self.node_count + self.service.first_leader.0) % self.node_count)
     }
 
     pub(super) fn is_primary(&self) -> bool {
@@ -85,7 +85,7 @@ impl Replica {
     }
 
     fn apply_record(&mut self, record: Record) {
-        self.bytes_since_logged_checkpoint += record.wire_len();
+        self.bytes_since_logged_checkpoint += self.service.value_size.wire_len(&record);
         match record {
             Record::Accepted(pre_prepare) => self.store_pre_prepare(pre_prepare),
             Record::Prepared(prepared) => {

@@ -23,6 +23,9 @@ impl Raft {
     /// convert to candidate" (figure 2). With pre-vote, the server first asks whether it could win.
     pub(super) fn handle_election_timeout(&mut self, ctx: Ctx<'_, '_>) {
         self.restart_election_timer(ctx);
+        if self.first_election.outlasts_timeout() {
+            return self.repeat_vote_request(ctx);
+        }
         // Forget the leader even on learners and removed servers, so that they stop redirecting clients there.
         self.leader = None;
         if !self.may_start_election(ctx) || self.is_own_vote_pending() {
@@ -63,6 +66,13 @@ impl Raft {
             let last = self.log.last_position();
             self.send_to_voters(ctx, Message::RequestVote { term, last, is_pre_vote: false, is_transfer });
             self.advance_if_quorum_voted(ctx);
+        }
+    }
+
+    fn repeat_vote_request(&self, ctx: Ctx<'_, '_>) {
+        if matches!(self.role, Role::Candidate(_)) && !self.is_own_vote_pending() {
+            let (term, last) = (self.term, self.log.last_position());
+            self.send_to_voters(ctx, Message::RequestVote { term, last, is_pre_vote: false, is_transfer: false });
         }
     }
 
@@ -159,6 +169,7 @@ impl Raft {
         // `Leader::durable_index` starts at 0, because the log may not be on disk yet. `LogDurable` below raises the index.
         self.role = Role::Leader(Box::new(Leader { term: self.term, unapplied_operations, ..Leader::default() }));
         self.leader = Some(self.me.node);
+        self.first_election.end();
         self.update_followers(ctx);
         self.has_recent_leader_contact = true;
         ctx.cancel_timer(Timer::Election);

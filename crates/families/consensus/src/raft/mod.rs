@@ -162,6 +162,7 @@ impl Declaration for RaftDeclaration {
         "raft/operator-swarm.toml",
         "raft/partial-partition.toml",
         "raft/regions.toml",
+        "costs/latency-throughput.toml",
         "raft/removed-leader.toml",
         "raft/restart-swarm.toml",
         "raft/lagging-swarm.toml",
@@ -210,5 +211,9 @@ impl Declaration for RaftDeclaration {
 
     fn report(run: &RunView<'_, Raft>, report: &mut Report) {
         report::report(run, report);
+    }
+
+    fn counts_values(options: &Options) -> bool {
+        options.object.has_values()
     }
 }

@@ -199,6 +199,7 @@ impl Options {
             let message = format!("{voters} voters and {learners} learners need more than {nodes} nodes; reduce learners");
             return option_error("learners", message);
         }
+        quorate::settings::check_first_leader(job, voters as u32, "voters")?;
         let node_range = |low: u64, high: u64| (low..high).map(|node| NodeId(node as u32));
         self.initial_members = Configuration::new(node_range(0, voters), node_range(voters, voters + learners));
         job.options.range(&ELECTION_MIN, &ELECTION_MAX)?;

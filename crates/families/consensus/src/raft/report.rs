@@ -13,7 +13,7 @@ use quorate::machine::Request;
 use quorate::registry::Report;
 use quorate::run::RunView;
 use quorate_engine::outcome::OperationOutcome;
-use quorate_engine::{NodeId, Time, Wire};
+use quorate_engine::{NodeId, Time};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
@@ -37,7 +37,8 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let elections: Vec<Election> = run.facts.iter().filter_map(to_election).collect();
     let committed_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
     let longest_log_length = run.live().map(|(_, server)| server.log.last_index() - server.log.base().index).max();
-    let largest_snapshot_bytes = run.live().filter_map(|(_, server)| server.snapshot.as_ref()).map(Wire::wire_len).max();
+    let snapshots = run.live().filter_map(|(_, server)| server.snapshot.as_ref());
+    let largest_snapshot_bytes = snapshots.map(|snapshot| run.job.setup.settings().value_size.wire_len(snapshot)).max();
     report.metrics.extend([
         (ELECTIONS, elections.len() as f64),
         (TERMS, run.facts.iter().filter_map(|(_, _, fact)| campaign_term(fact)).max().unwrap_or(0) as f64),

@@ -2,11 +2,13 @@
 //! in [`super::election`], [`super::replication`], [`super::snapshots`] and [`super::reads`].
 
 use super::config::{Configuration, Server};
+use super::election::ElectionCause;
 use super::leader::Leader;
 use super::log::{Index, Log, Payload, Position, Term};
 use super::message::{Message, Record, Snapshot, Timer};
 use super::monitor::Fact;
 use super::options::{Mistake, Options, ReadMode};
+use crate::first_election::FirstElection;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::{Command, Machine, Request, Response};
 use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary};
@@ -49,6 +51,7 @@ pub struct Raft {
     /// Whether `configuration` includes this server, as a voter or a learner.
     pub(super) is_member: bool,
     pub(super) role: Role,
+    pub(super) first_election: FirstElection,
     /// The presumed leader, known from that leader's messages or from a hint in a refused vote.
     pub(super) leader: Option<NodeId>,
     /// Whether this server has heard from the leader within the minimum election timeout.
@@ -126,6 +129,7 @@ impl Actor for Raft {
             // `recover` sets the real value once the configuration is known.
             is_member: true,
             role: Role::Follower,
+            first_election: FirstElection::default(),
             leader: None,
             has_recent_leader_contact: false,
             incoming_snapshot: None,
@@ -174,9 +178,13 @@ impl Actor for Raft {
             self.machine.report_applied_updates(ctx);
             ctx.report_digest(self.machine.digest());
         }
+        self.first_election = FirstElection::at_start(ctx, records);
+        if self.first_election.is_candidate(ctx) {
+            return self.start_election(ctx, ElectionCause::Timeout);
+        }
         // A leader's lease may depend on a response that this server sent before the crash. Refuse votes until any such lease has
         // expired.
-        if ctx.options().read_mode == ReadMode::Lease {
+        if ctx.options().read_mode == ReadMode::Lease && !self.first_election.is_running() {
             self.has_recent_leader_contact = true;
             ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
         }
@@ -363,6 +371,7 @@ impl Raft {
         // Nothing changes for a follower that already knows this leader and has no client to redirect.
         let is_following = matches!(self.role, Role::Follower) && self.leader == Some(leader);
         if !is_following || self.unconfirmed_transfer.is_some() || !self.waiting_requests.is_empty() {
+            self.first_election.end();
             self.answer_transfer_request(ctx, leader);
             self.become_follower(ctx, Some(leader));
         }

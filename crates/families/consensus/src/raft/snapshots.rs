@@ -8,7 +8,7 @@ use super::message::{AppendReason, Chunk, ChunkResponse, Message, Record, Snapsh
 use super::monitor::Fact;
 use super::server::{AfterSync, Ctx, Raft, Role};
 use crate::log_tail::SNAPSHOT_TAIL;
-use quorate_engine::{NodeId, SharedContent, Wire};
+use quorate_engine::{NodeId, SharedContent};
 
 impl Raft {
     /// The index of the last entry that the snapshot includes; 0 without a snapshot.
@@ -40,11 +40,11 @@ impl Raft {
         let mut upto = before_tail;
         if let Role::Leader(leader) = &mut self.role {
             // One entry stands for the size of all.
-            let entry_bytes = self.log.get(snapshot.last.index).map_or(0, Wire::wire_len);
+            let entry_bytes = self.log.get(snapshot.last.index).map_or(0, |entry| ctx.value_size().wire_len(entry));
             for follower in leader.followers.iter_mut().filter(|follower| follower.is_catching_up) {
                 let needed_after = follower.needs_entries_after();
                 let needed_bytes = snapshot.last.index.saturating_sub(needed_after) * entry_bytes;
-                if needed_bytes <= snapshot.wire_len() {
+                if needed_bytes <= ctx.value_size().wire_len(snapshot) {
                     upto = upto.min(needed_after);
                 }
                 follower.is_catching_up = follower.is_receiving_snapshot() || needed_after < before_tail;
@@ -74,7 +74,7 @@ impl Raft {
             SendState::Snapshot { snapshot, acked_bytes, .. } if *acked_bytes > 0 => (snapshot.clone(), *acked_bytes),
             _ => (latest.clone(), 0),
         };
-        let total_bytes = snapshot.wire_len();
+        let total_bytes = ctx.value_size().wire_len(&snapshot);
         let length = ctx.options().chunk_bytes.min(total_bytes - offset);
         let is_last = offset + length == total_bytes;
         follower.send_state = SendState::Snapshot { snapshot: snapshot.clone(), acked_bytes: offset, is_in_flight: true };
@@ -100,7 +100,7 @@ impl Raft {
             return; // happens only if the term has two leaders, which the monitor reports
         }
         self.handle_leader_contact(ctx, from);
-        let total_bytes = snapshot.wire_len();
+        let total_bytes = ctx.value_size().wire_len(&snapshot);
         let previously_received = match self.incoming_snapshot {
             // This server already has every entry of the snapshot, so report the transfer as complete.
             _ if last <= self.commit_index => total_bytes,
@@ -157,7 +157,7 @@ impl Raft {
             if bytes > std::mem::replace(acked_bytes, bytes) {
                 (*is_in_flight, follower.is_catching_up) = (false, true);
             }
-            if bytes == snapshot.wire_len() {
+            if bytes == ctx.value_size().wire_len(snapshot) {
                 follower.start_pipeline();
                 follower.record_match(last);
             }

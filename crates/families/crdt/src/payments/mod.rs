@@ -39,6 +39,7 @@ impl Declaration for Payments {
 
     const NAME: &'static str = "payments";
     const FAMILY: &'static str = "crdt";
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 always keeps the ledger");
     const SUMMARY: &'static str =
         "idempotent payments: delivered at least once, but charged only once thanks to deduplication by id";
     const SOURCE: &'static str = "Helland 2012";

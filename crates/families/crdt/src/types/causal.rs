@@ -6,9 +6,8 @@ use super::digested_map::DigestedMap;
 use super::dot::{CausalContext, Dot};
 use super::lattice_map::piece_id;
 use super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
-use quorate_derive::Wire;
-use quorate_engine::Wire;
 use quorate_engine::random::mix;
+use quorate_engine::{Sink, Wire};
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::hash::Hash;
@@ -30,7 +29,7 @@ pub trait CausalSemantics: Copy + Eq + Hash + Debug + 'static {
 }
 
 /// An operation on one key: removes the dots that the issuing replica had observed, and optionally adds a new dot.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Change<P> {
     pub key: u32,
     pub removed: Vec<Dot>,
@@ -38,17 +37,31 @@ pub struct Change<P> {
     pub added: Option<P>,
 }
 
+/// Payloads count as values. Among the causal types, only multi-value registers let a scenario give values a size.
+impl<P: Wire> Wire for Change<P> {
+    fn encode(&self, sink: &mut impl Sink) {
+        (self.key, &self.removed, &self.added).encode(sink);
+        sink.count_values(self.added.is_some().into());
+    }
+}
+
 type ChangeOf<S> = Change<<S as CausalSemantics>::Payload>;
 
 /// The state of a causal CRDT: the live dots with their payloads, and the causal context.
-#[derive(Clone, PartialEq, Eq, Hash, Wire)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub struct CausalStore<S: CausalSemantics> {
     payloads: DigestedMap<(u32, Dot), S::Payload>,
     /// Reverse index of `payloads`: the key of each live dot.
-    #[wire(skip)]
     key_of_dot: BTreeMap<Dot, u32>,
     /// All dots ever seen, live or removed. Invariant: if an operation's dot is here, so are the dots that the operation removed.
     context: CausalContext,
+}
+
+impl<S: CausalSemantics> Wire for CausalStore<S> {
+    fn encode(&self, sink: &mut impl Sink) {
+        (&self.payloads, &self.context).encode(sink);
+        sink.count_values(self.key_of_dot.len() as u64);
+    }
 }
 
 impl<S: CausalSemantics> Default for CausalStore<S> {

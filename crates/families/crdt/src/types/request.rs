@@ -17,6 +17,7 @@ pub enum Request {
         /// Negative only for types that can decrease.
         amount: i64,
         /// The value to write to a register. No other request has the same value.
+        #[wire(value)]
         value: u64,
     },
     /// Subtracts `amount` (at least 1) from a counter or an entry, removes the element `key` from a set, or deletes a character.
@@ -32,7 +33,12 @@ pub enum Request {
     Read { key: u32 },
     /// Writes `value`, which is unique to this request, to a multi-value register. The write supersedes the values in `replaced`,
     /// which the client has read; concurrent values remain as siblings.
-    Write { key: u32, value: u64, replaced: Vec<u64> },
+    Write {
+        key: u32,
+        #[wire(value)]
+        value: u64,
+        replaced: Vec<u64>,
+    },
     /// Asks a replica of a bounded counter to give half of its decrement rights to the replica with the fewest known rights.
     TransferRights,
 }
@@ -42,9 +48,9 @@ pub enum Request {
 pub enum Value {
     Number(i64),
     /// The value of a register; `None` before the first write.
-    Register(Option<u64>),
+    Register(#[wire(value)] Option<u64>),
     /// The siblings (concurrent values) of a multi-value register, in ascending order.
-    Siblings(Vec<u64>),
+    Siblings(#[wire(value)] Vec<u64>),
     /// Whether a set contains the element that was read.
     IsPresent(bool),
     /// The elements of a set, in ascending order.

@@ -266,6 +266,9 @@ impl Actor for ConsensusNode {
             self.has_lost_disk = true;
             self.outbox.append(ctx, Record::DiskLost);
         }
+        if ctx.restarts() == 0 && ctx.first_leader() == Some(ctx.node()) {
+            return self.start_election(ctx);
+        }
         schedule_candidacy(ctx, ctx.options().timing.leader_timeout);
     }
 

@@ -219,6 +219,7 @@ impl Declaration for RingNode {
 
     const NAME: &'static str = "ring-election";
     const FAMILY: &'static str = "election";
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("the node with the highest id always leads");
     const SUMMARY: &'static str =
         "ids travel around a ring, and the node that receives its own id leads; each side of a partition elects its own";
     const SOURCE: &'static str = "Chang and Roberts, \"An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations of Processes\", 1979";

@@ -8,6 +8,7 @@ pub(super) struct Entry {
     /// The contacted node's id, and the sequence number that it assigned to the broadcast.
     pub(super) id: UpdateId,
     pub(super) operation: OpId,
+    #[wire(value)]
     pub(super) payload: u64,
 }
 

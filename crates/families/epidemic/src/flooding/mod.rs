@@ -31,4 +31,8 @@ impl Declaration for Flooding {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const SCENARIOS: &'static [&'static str] = &["gossip/flooding.toml", "gossip/flooding-swarm.toml"];
+
+    fn counts_values(_: &options::Options) -> bool {
+        true
+    }
 }

@@ -66,6 +66,10 @@ impl Declaration for Gossip {
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(_: &Options) -> bool {
+        true
+    }
 }
 
 #[derive(Clone, Debug, Options)]

@@ -15,6 +15,7 @@ pub struct Store {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Entry {
+    #[wire(value)]
     pub value: u64,
     /// A Lamport counter or a time in ns, depending on [`Options::clock`].
     pub timestamp: i64,
@@ -36,6 +37,7 @@ impl Entry {
 pub struct Write {
     pub operation: OpId,
     key: u32,
+    #[wire(value)]
     value: u64,
     timestamp: i64,
     /// Id of the write that the key held when this write was prepared; `None` if the key was absent.

@@ -77,4 +77,8 @@ impl Declaration for RumorMongering {
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(_: &options::Options) -> bool {
+        true
+    }
 }

@@ -28,7 +28,9 @@ fn send_to_backups(ctx: &mut Ctx<'_>, message: Message) {
 
 impl ReplicatedServer {
     pub(crate) fn start(&mut self, ctx: &mut Ctx<'_>) {
-        if ctx.node() == NodeId(0) && ctx.restarts() == 0 { self.become_primary(ctx) } else { self.become_backup(ctx) }
+        let first_primary = ctx.first_leader().unwrap_or(NodeId(0));
+        self.version.epoch = first_primary.0.into();
+        if ctx.node() == first_primary && ctx.restarts() == 0 { self.become_primary(ctx) } else { self.become_backup(ctx) }
     }
 
     pub(crate) fn handle_message(&mut self, ctx: &mut Ctx<'_>, message: Message) {

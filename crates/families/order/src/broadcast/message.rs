@@ -10,6 +10,7 @@ pub struct Envelope {
     pub id: MessageId,
     pub operation: OpId,
     pub channel: u32,
+    #[wire(value)]
     pub value: u64,
     /// Lamport timestamp, higher than any that the origin had seen. Always 0 without total order.
     pub timestamp: u64,

@@ -156,4 +156,8 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(_: &Options) -> bool {
+        true
+    }
 }

@@ -10,6 +10,7 @@ pub struct Envelope {
     pub id: MessageId,
     /// The 1-based sequence number, counted separately for each pair of sender and receiver. Always 0 with fire and forget.
     pub number: u32,
+    #[wire(value)]
     pub value: u64,
 }
 

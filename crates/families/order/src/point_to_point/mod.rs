@@ -52,4 +52,8 @@ impl Declaration for Node {
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(_: &Options) -> bool {
+        true
+    }
 }

@@ -14,6 +14,7 @@ pub struct Envelope {
     pub operation: OpId,
     /// The channel that the client named. All channels share one order.
     pub channel: u32,
+    #[wire(value)]
     pub value: u64,
 }
 

@@ -90,6 +90,10 @@ impl Declaration for TokenRing {
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(_: &Options) -> bool {
+        true
+    }
 }
 
 struct MovingSequencer;
@@ -114,5 +118,9 @@ impl Declaration for MovingSequencer {
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);
+    }
+
+    fn counts_values(_: &Options) -> bool {
+        true
     }
 }

@@ -55,6 +55,7 @@ impl Process {
             self.reset_token_timeout(ctx);
         }
         let ring = (0..ctx.nodes()).map(|node| Member { node: NodeId(node), restarts: 0 }).collect();
+        let first_holder = ctx.first_leader().unwrap_or(NodeId(0));
         let mut token = Token::new(Epoch::default(), 1, 0, ring, ctx.nodes());
         match token_record {
             Some(Record::TokenReceived { hop, next_number }) => {
@@ -70,10 +71,10 @@ impl Process {
                 self.last_received_position = Some(TokenPosition { hop: hop - 1, ..token.position });
                 self.send_token(ctx, token);
             }
-            // Node 0 holds the initial token. Without regeneration, every pass is logged first, so a restarted node 0 with no
-            // token record still holds the token.
-            _ if ctx.node() == NodeId(0) && (ctx.restarts() == 0 || !regenerates_token) => {
-                self.receive_token(ctx, NodeId(0), token)
+            // Without regeneration, every pass is logged first, so a restarted first holder with no token record still holds
+            // the token.
+            _ if ctx.node() == first_holder && (ctx.restarts() == 0 || !regenerates_token) => {
+                self.receive_token(ctx, first_holder, token)
             }
             _ => {}
         }

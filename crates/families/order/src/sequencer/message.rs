@@ -11,6 +11,7 @@ use std::rc::Rc;
 pub struct Envelope {
     pub id: MessageId,
     pub channel: u32,
+    #[wire(value)]
     pub value: u64,
 }
 

@@ -81,6 +81,10 @@ impl Declaration for FixedSequencer {
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(_: &Options) -> bool {
+        true
+    }
 }
 
 struct SequencerPerChannel;
@@ -91,6 +95,7 @@ impl Declaration for SequencerPerChannel {
 
     const NAME: &'static str = "sequencer-per-channel";
     const FAMILY: &'static str = FixedSequencer::FAMILY;
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("consistent hashing chooses a sequencer for each channel");
     const SUMMARY: &'static str =
         "total order per channel: consistent hashing assigns channels to sequencers, and reassigns them after a failure";
     const SOURCE: &'static str = "Mirrokni, Thorup and Zadimoghaddam 2018";
@@ -112,5 +117,9 @@ impl Declaration for SequencerPerChannel {
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);
+    }
+
+    fn counts_values(_: &Options) -> bool {
+        true
     }
 }

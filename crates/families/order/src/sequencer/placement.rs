@@ -98,6 +98,15 @@ impl Placement {
         Placement { replicas, receivers, options }
     }
 
+    /// Rotates each channel's replicas so that `node` comes first, if it is one of them.
+    pub(super) fn with_first_sequencer(mut self, node: Option<NodeId>) -> Placement {
+        for replicas in &mut self.replicas {
+            let index = replicas.iter().position(|replica| Some(*replica) == node).unwrap_or(0);
+            replicas.rotate_left(index);
+        }
+        self
+    }
+
     pub fn channel_count(&self) -> u32 {
         self.replicas.len() as u32
     }

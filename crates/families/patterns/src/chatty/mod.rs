@@ -38,6 +38,7 @@ impl Declaration for ChattyWorker {
 
     const NAME: &'static str = "chatty-worker";
     const FAMILY: &'static str = "patterns";
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 is always the worker");
     const SUMMARY: &'static str =
         "sends a job's items to a worker: one at a time with eight messages each, pipelined, or in one batch";
     const CONVERGES: bool = true;

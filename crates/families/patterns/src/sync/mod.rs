@@ -74,4 +74,8 @@ impl Declaration for StateSync {
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(_: &Options) -> bool {
+        true
+    }
 }

@@ -115,4 +115,8 @@ impl Declaration for PrimaryBackupNode {
     fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(options: &Options) -> bool {
+        options.object.has_values()
+    }
 }

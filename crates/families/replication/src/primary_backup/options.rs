@@ -29,7 +29,7 @@ pub struct Options {
     /// The data type that each key stores.
     #[option(default = Object::Kv)]
     pub object: Object,
-    /// The node that chooses the primary. If `None`, node 0 is always the primary.
+    /// The node that chooses the primary. If `None`, the primary never changes.
     #[option(computed)]
     pub view_server: Option<NodeId>,
     #[option(mistake)]
@@ -46,7 +46,7 @@ pub enum Mode {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Failover {
-    /// No failover: node 0 is always the primary, and no requests are served while it is down.
+    /// No failover: node 0, or the scenario's first-leader, is always the primary, and no requests are served while it is down.
     None,
     /// The highest-numbered node acts as a view server: it stores no data, and picks a new primary when the old one fails.
     ViewServer,
@@ -84,6 +84,7 @@ impl Options {
                 );
                 return Err(OptionError { field: "failover", message });
             }
+            quorate::settings::check_first_leader(job, node_count - 1, "replicas")?;
             self.view_server = Some(NodeId(node_count - 1));
         }
         if self.failure_timeout < self.heartbeat_interval {

@@ -1,5 +1,5 @@
 //! Recovers a primary-backup replica from its disk after a restart. Without a view server (the coordinator that picks the
-//! primary), node 0 is always the primary. If its log may be incomplete, node 0 first fetches the logs of all other replicas.
+//! primary), the primary never changes. If its log may be incomplete, the primary first fetches the logs of all other replicas.
 
 use super::actor::Ctx;
 use super::log::{Entry, Log};
@@ -11,11 +11,13 @@ use quorate::journal::Journal;
 use quorate_engine::{NodeId, SharedContent};
 use std::collections::BTreeMap;
 
-/// The primary if there is no view server.
-const FIXED_PRIMARY: NodeId = NodeId(0);
+/// The primary of the first view. Without a view server, it is the primary of all views.
+pub(super) fn first_primary(ctx: Ctx<'_, '_>) -> NodeId {
+    ctx.first_leader().unwrap_or(NodeId(0))
+}
 
 impl Replica {
-    /// Replays the log. With a view server, the replica then waits for a view; without one, node 0 starts the next view itself.
+    /// Replays the log. With a view server, the replica then waits for a view; without one, the primary starts the next view itself.
     pub(super) fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         let options = ctx.options();
         self.journal = Journal::recovered(records.len());
@@ -52,7 +54,7 @@ impl Replica {
         ctx.set_timer(Timer::Heartbeat, options.heartbeat_interval);
         if options.view_server.is_some() {
             self.send_report(ctx);
-        } else if self.id == FIXED_PRIMARY {
+        } else if self.id == first_primary(ctx) {
             let has_backups = ctx.nodes() > 1;
             let must_collect_logs = match self.log_status {
                 // The log is complete.

@@ -8,6 +8,7 @@
 use super::actor::Ctx;
 use super::message::{Message, Record, ReplicaReport, Timer, View};
 use super::monitor::Fact;
+use super::recovery::first_primary;
 use quorate::journal::Journal;
 use quorate_engine::{NodeId, OpId};
 
@@ -160,7 +161,8 @@ impl ViewServer {
     }
 
     pub(super) fn request(&self, ctx: Ctx<'_, '_>, operation: OpId) {
-        ctx.redirect(operation, self.view.primary);
+        let primary = if self.view.number == 0 { first_primary(ctx) } else { self.view.primary };
+        ctx.redirect(operation, primary);
     }
 
     /// Starts the next view if a view change is needed and some replica is eligible to be primary.
@@ -170,9 +172,12 @@ impl ViewServer {
             return;
         }
         let live_replicas: Vec<NodeId> = self.all_replicas().filter(|node| self.is_up(*node, missed_max)).collect();
-        let Some((primary, last_active_view)) = self.choose_next_primary(&live_replicas, missed_max) else {
+        let Some((mut primary, last_active_view)) = self.choose_next_primary(&live_replicas, missed_max) else {
             return;
         };
+        if self.view.number == 0 && live_replicas.contains(&first_primary(ctx)) {
+            primary = first_primary(ctx);
+        }
         let backups = live_replicas.into_iter().filter(|node| *node != primary).collect();
         let min_position = self.replicas[primary.index()].report.map_or(self.view.min_position, |report| report.position);
         let next = View { number: self.view.number + 1, primary, backups, last_active_view, min_position };

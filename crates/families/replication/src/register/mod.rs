@@ -38,6 +38,7 @@ impl Declaration for RegisterNode {
 
     const NAME: &'static str = "register";
     const FAMILY: &'static str = "replication";
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 is its only server");
     const SUMMARY: &'static str =
         "durable registers on one node, with a write-ahead log that is forced to disk before each reply";
     const SOURCE: &'static str = "Gray 1978, §5.8 (write-ahead log); DeWitt et al. 1984 (group commit)";
@@ -56,5 +57,9 @@ impl Declaration for RegisterNode {
 
     fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
         report::report(run, report);
+    }
+
+    fn counts_values(_: &actor::Options) -> bool {
+        true
     }
 }

@@ -12,6 +12,7 @@ use crate::run::{CheckSummary, MultiRunReport, RunReport, Unanswered, status_of_
 use crate::statistics::Summary;
 use numbers::{count_with_noun, format_count, format_nanos};
 use quorate_engine::fault::Fault;
+use quorate_engine::id::NodeId;
 use quorate_engine::outcome::FaultRecord;
 use quorate_engine::time::format_duration;
 
@@ -73,7 +74,7 @@ impl RunReport<'_> {
         let findings = self.findings();
         let reason = describe_findings(&findings, self.verdict)
             .unwrap_or_else(|| describe_held(self.plan, 1, &describe_held_counts(&self.expectations, &self.check_results())));
-        let mut facts = vec![("Protocol", describe_protocol(self.plan))];
+        let mut facts = vec![("Protocol", describe_protocol(self.plan) + &self.describe_first_leader())];
         // If `converges` failed, its evidence already describes the replicas' states in more detail.
         let is_convergence_violated = findings.iter().any(|finding| finding.check == Some("converges"));
         let convergence = self.describe_convergence().filter(|_| !is_convergence_violated);
@@ -108,6 +109,18 @@ impl RunReport<'_> {
             result.standing == self.verdict && !expectation.claim.check().is_some_and(|name| names.contains(&name))
         });
         check_findings.chain(expectation_results.map(|(expectation, result)| expectation_finding(expectation, result))).collect()
+    }
+
+    /// Says where the first leader was, and whether the scenario wanted it elsewhere.
+    fn describe_first_leader(&self) -> String {
+        let first = self.outcome.ledger.first_leader().map(|(node, _)| node);
+        let missed = self.plan.links.settings().first_leader.filter(|placed| Some(*placed) != first);
+        match (first.map(|node| locate(self.plan, node)), missed.map(|node| locate(self.plan, node))) {
+            (Some(first), None) => format!("; first leader {first}"),
+            (Some(first), Some(placed)) => format!("; first leader {first}, although first-leader names {placed}"),
+            (None, Some(placed)) => format!("; no leader, although first-leader names {placed}"),
+            (None, None) => String::new(),
+        }
     }
 
     /// Describes when the replicas converged. Returns `None` if the run had no replicated state or no updates.
@@ -182,7 +195,9 @@ impl MultiRunReport<'_> {
         let reason = describe_findings(&findings, self.verdict).unwrap_or_else(|| {
             describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results()))
         });
-        let mut facts = vec![("Protocol", describe_protocol(self.plan))];
+        let placed = self.plan.links.settings().first_leader;
+        let placed = placed.map_or_else(String::new, |node| format!("; first leader placed on {}", locate(self.plan, node)));
+        let mut facts = vec![("Protocol", describe_protocol(self.plan) + &placed)];
         let bounds = self.checks.iter().filter_map(|check| check.failures_below);
         let never_failed_count = bounds.clone().count();
         if let Some(highest_bound) = bounds.reduce(f64::max) {
@@ -351,6 +366,12 @@ fn describe_protocol(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
     let nodes = count_with_noun(plan.nodes.into(), "node");
     format!("{}{variant}, {nodes}, {} simulated", plan.protocol.name, format_duration(plan.duration))
+}
+
+/// Names a node and the region in which it starts.
+fn locate(plan: &Plan, node: NodeId) -> String {
+    let region = plan.regions.iter().find(|region| region.nodes.contains(node));
+    region.map_or_else(|| node.to_string(), |region| format!("{node} in {}", region.name))
 }
 
 fn paragraph_with_label(label: &str, content: &str) -> String {

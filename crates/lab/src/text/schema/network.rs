@@ -54,6 +54,8 @@ const MATRIX: &[Key] = &[
     .with_shape(ValueShape::Rows(LATENCY)),
     key("rtt", "rows of durations",
         "Round-trip times instead of `one-way`. Each direction takes half.").with_shape(ValueShape::Rows(&[])),
+    key("name", "text",
+        "A built-in matrix; see quorate list matrices. Without `regions` at the top level, the nodes are spread over all its regions in turn."),
     key("file", "path",
         "CSV file with the matrix: a header such as rtt ms, eu, us, and a row for each region.").with_shape(ValueShape::File),
     key("figures", "\"rtt ms\"",

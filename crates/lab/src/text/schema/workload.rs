@@ -18,6 +18,8 @@ pub(super) const WORKLOAD: &[Key] = &[
         "Recorded editing session to replay: a JSON file (optionally gzipped) or inline JSON. Replica k makes the edits of agent k.")
     .with_shape(ValueShape::File),
     key("clients", "[[workload.clients]]", "Clients that generate random operations.").tables(CLIENTS),
+    key("value-size", "bytes",
+        "Size of each value that clients write, in every request, response, message, log record and snapshot. Default: \"8B\"."),
 ];
 
 const UPDATES: &[Key] =

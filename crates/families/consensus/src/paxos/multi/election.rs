@@ -12,6 +12,19 @@ use crate::paxos::monitor::ProtocolStep;
 use quorate_engine::NodeId;
 
 impl MultiPaxos {
+    pub(super) fn handle_election_timeout(&mut self, ctx: Ctx<'_, '_>) {
+        if !self.first_election.outlasts_timeout() {
+            return self.start_election(ctx);
+        }
+        self.restart_election_timer(ctx);
+        if let Role::Candidate(candidate) = &self.role
+            && !candidate.has_majority
+            && self.journal.is_durable()
+        {
+            ctx.broadcast(Message::Prepare(candidate.ballot, self.commit_index + 1));
+        }
+    }
+
     /// Starts a ballot higher than any seen. The local acceptor promises last, so that the server can still follow another leader
     /// until the other acceptors have promised.
     pub(super) fn start_election(&mut self, ctx: Ctx<'_, '_>) {
@@ -96,6 +109,7 @@ impl MultiPaxos {
         let last_slot = prior_proposals.last_key_value().map_or(self.commit_index, |(slot, _)| (*slot).max(self.commit_index));
         self.role = Role::Leader(Box::new(Leader::new(ballot, ctx.others().iter(), self.commit_index, last_slot)));
         self.leader = Some(self.me);
+        self.first_election.end();
         self.has_recent_leader_contact = true;
         ctx.cancel_timer(Timer::Election);
         ctx.cancel_timer(Timer::LeaderSilence);

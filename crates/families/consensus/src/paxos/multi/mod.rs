@@ -103,4 +103,8 @@ impl Declaration for MultiPaxos {
     fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(options: &Options) -> bool {
+        options.object.has_values()
+    }
 }

@@ -5,6 +5,7 @@ use super::leader::Leader;
 use super::message::{Batch, Message, Proposals, Record, SharedSnapshot, Slot, Timer, Value};
 use super::monitor::{Fact, Invariants, WHOLE_LOG};
 use super::options::{Options, ReadMode};
+use crate::first_election::FirstElection;
 use crate::paxos::acceptor::{Acceptor, NO_TIMESTAMP};
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::{Digest, ProtocolStep};
@@ -42,6 +43,7 @@ pub struct MultiPaxos {
     /// Actions deferred until the log records that they depend on are durable.
     after_sync: SyncQueue<AfterSync>,
     pub(super) role: Role,
+    pub(super) first_election: FirstElection,
     /// The presumed leader, known either directly or from another server's `LeaderHint`.
     pub(super) leader: Option<NodeId>,
     /// Whether this server has heard from a leader within the minimum election timeout. If so, and `check_quorum` is set, the
@@ -121,6 +123,7 @@ impl Actor for MultiPaxos {
             journal: Journal::recovered(0),
             after_sync: SyncQueue::default(),
             role: Role::Follower,
+            first_election: FirstElection::default(),
             leader: None,
             has_recent_leader_contact: false,
             requests_awaiting_leader: VecDeque::new(),
@@ -157,8 +160,12 @@ impl Actor for MultiPaxos {
         }
         self.apply_while(ctx, |slot, _| slot <= commit_index);
         ctx.report_digest(self.machine.digest());
+        self.first_election = FirstElection::at_start(ctx, records);
+        if self.first_election.is_candidate(ctx) {
+            return self.start_election(ctx);
+        }
         // Before the crash, this server may have granted a lease. Refuse other candidates until any such lease has expired.
-        if ctx.options().read_mode == ReadMode::Lease {
+        if ctx.options().read_mode == ReadMode::Lease && !self.first_election.is_running() {
             self.has_recent_leader_contact = true;
             ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
         }
@@ -187,7 +194,7 @@ impl Actor for MultiPaxos {
 
     fn timer(&mut self, ctx: Ctx<'_, '_>, timer: Timer) {
         match timer {
-            Timer::Election => self.start_election(ctx),
+            Timer::Election => self.handle_election_timeout(ctx),
             Timer::LeaderSilence => self.has_recent_leader_contact = false,
             Timer::Heartbeat => self.send_heartbeats(ctx),
             Timer::QuorumCheck => self.handle_quorum_check(ctx),
@@ -331,6 +338,9 @@ impl MultiPaxos {
 
     /// Steps down to follower. If the new `leader` is known, redirects the waiting clients there.
     pub(super) fn become_follower(&mut self, ctx: Ctx<'_, '_>, leader: Option<NodeId>) {
+        if leader.is_some() {
+            self.first_election.end();
+        }
         if let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Follower) {
             ctx.fact(Fact::Deposed(leader.ballot));
             ctx.cancel_timer(Timer::Heartbeat);

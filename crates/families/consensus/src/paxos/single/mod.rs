@@ -84,4 +84,8 @@ impl Declaration for Paxos {
     fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
         report::report(run, report);
     }
+
+    fn counts_values(_: &Options) -> bool {
+        true
+    }
 }

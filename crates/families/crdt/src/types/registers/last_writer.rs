@@ -4,6 +4,7 @@
 
 use super::super::{CrdtConfig, Dot, LatticeMap, MapSemantics, Mistake, PrepareResult, Request, Value, Winner};
 use quorate_derive::Wire;
+use quorate_engine::{Sink, Wire};
 
 /// One last-writer-wins register per key.
 pub type LwwRegisters = LatticeMap<LwwSemantics>;
@@ -13,11 +14,18 @@ pub type LwwRegisters = LatticeMap<LwwSemantics>;
 pub struct LwwSemantics;
 
 /// Writes are ordered by timestamp, with the dot (operation id) as tie-breaker. The derived `Ord` relies on the field order.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Write<V = u64> {
     pub timestamp: i64,
     pub dot: Dot,
     pub value: V,
+}
+
+impl<V: Wire> Wire for Write<V> {
+    fn encode(&self, sink: &mut impl Sink) {
+        (self.timestamp, self.dot, &self.value).encode(sink);
+        sink.count_values(1);
+    }
 }
 
 /// Writes `value` to the register `key`.
@@ -25,6 +33,7 @@ pub struct Write<V = u64> {
 pub struct Operation {
     pub key: u32,
     pub timestamp: i64,
+    #[wire(value)]
     pub value: u64,
 }
 
