@@ -26,6 +26,7 @@ mod reference;
 mod report;
 mod schema;
 mod settings;
+mod setups;
 mod shrink;
 mod shrink_cause;
 mod sweep;

@@ -45,7 +45,6 @@ impl Declaration for LeaseLock {
     common_declaration_items!();
 
     const NAME: &'static str = "lease-lock";
-    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 is its only server");
     const SUMMARY: &'static str = "one server grants leases with increasing fencing tokens, and logs each grant";
     const SOURCE: &'static str = "Gray and Cheriton 1989; Kleppmann, How to do distributed locking, 2016";
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
@@ -161,7 +160,6 @@ impl Declaration for Redlock {
     common_declaration_items!();
 
     const NAME: &'static str = "redlock";
-    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("its servers are independent, and none leads");
     const SUMMARY: &'static str = "a holder needs leases from a majority of independent servers; its token is a random value";
     const SOURCE: &'static str = "Redis documentation, Distributed locks with Redis; Sanfilippo, Is Redlock safe?, 2016";
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT];

@@ -86,6 +86,11 @@ fn check_shape(value: &SpannedValue<'_>, shape: &ValueShape, problems: &mut Prob
         (ValueShape::Tables(_), _) => {
             problems.add(value.problem(format!("expected a list of tables, [[{}]], found {}", value.path, value.describe())));
         }
+        (ValueShape::Table(_), Content::Text(text)) if value.path == "network.matrix" => {
+            let message =
+                format!("expected a table; write network.matrix.name = {}, or network.matrix.file for a file", quoted(text));
+            problems.add(value.problem(message));
+        }
         (ValueShape::File, _) => {
             let message = format!("expected the path of a file, such as \"latency.csv\", found {}", value.describe());
             problems.add(value.problem(message));

@@ -18,8 +18,9 @@ use serde_json::{Map, Value};
 pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Result<String, Errors> {
     let (root, resolved) = (parse_tree(source, overrides)?, plan.to_json());
     let mut scenario = copy_table(&root, &resolved, SCENARIO);
-    // The rows of a matrix file can define the regions.
-    if let Some(regions) = resolved.get("regions") {
+    let written_matrix = root.get("network").and_then(|network| network.get("matrix"));
+    // The rows of a matrix file can define the regions. A built-in matrix does so in the copy too, for any number of nodes.
+    if let Some(regions) = resolved.get("regions").filter(|_| written_matrix.is_none_or(|matrix| matrix.get("name").is_none())) {
         scenario.entry("regions").or_insert_with(|| regions.clone());
     }
     // The edges of a graph file can add entries to those that are written.
@@ -34,7 +35,6 @@ pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -
         links.extend(all_links.iter().skip(links.len()).cloned());
         scenario["network"]["links"] = links.into();
     }
-    let written_matrix = root.get("network").and_then(|network| network.get("matrix"));
     if let Some(tail) = written_matrix.filter(|matrix| matrix.get("file").is_some()).and_then(|matrix| matrix.get("tail")) {
         restore_tail(&mut scenario["network"]["matrix"], copy(tail, &Value::Null, &[]));
     }

@@ -111,6 +111,8 @@ pub(crate) const PLANNED: &[(&str, &str)] = &[("", "monitors")];
 
 /// Keys that users often try but that do not exist, as `(table kind, key, advice)`.
 const ALTERNATIVES: &[(&str, &str, &str)] = &[
+    ("", "leader", "write first-leader = NODE or a region"),
+    ("", "value-size", "this is a key of [workload]"),
     ("fault", "outage", "write crash = \"region:eu\" for a region, or crash = \"all\""),
     ("fault", "churn", "random churn is a key of [nemesis]; see quorate describe nemesis.churn"),
     ("fault", "isolate", "write partition = { isolate = SET }"),
