@@ -134,7 +134,7 @@ fn every_protocol_counts_the_size_of_values_or_refuses() {
         [("raft", [4.0, 5.0]), ("multi-paxos", [4.0, 5.0]), ("hotstuff", [4.0, 5.0]), ("flooding-broadcast", [16.0, 5.0])];
     let mut counting = Vec::new();
     for protocol in protocols(&folder) {
-        let arguments = format!("lan.toml --set protocol={protocol}");
+        let arguments = format!("lan.toml --set protocol={protocol} --set duration=6s");
         let output = run(&folder, &format!("{arguments} --set workload.value-size=1KB"));
         if output.status == 2 {
             check(&output, 2, &["workload.value-size: ", "remove this key"]);
@@ -202,7 +202,8 @@ fn wrong_set_ups_are_explained() {
         ("first-leader=all", "write one node, or a region"),
         ("first-leader=canada --set nodes=3", "has no nodes"),
         ("first-leader=4 --set protocol.raft.members=3", "choose one of the voters"),
-        ("first-leader=4 --set protocol=raft-lock", "choose one of the servers"),
+        ("first-leader=4 --set protocol=raft-lock", "choose one of the voters"),
+        ("first-leader=4 --set protocol=replicated-lock", "choose one of the servers"),
         ("first-leader=4 --set protocol={primary-backup={failover='view-server'}}", "choose one of the replicas"),
         ("regions=[]", "write at least one"),
         ("regions=['canada','mars']", "missing region \"mars\""),

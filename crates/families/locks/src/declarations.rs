@@ -135,9 +135,7 @@ impl Declaration for RaftLock {
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         let RaftLock { server_count, guard, common, raft } = Self::from_job(job)?;
-        let server_count = limit_server_count(server_count, job);
-        check_first_leader(job, server_count, "servers")?;
-        Ok(Options { guard, server_count, service: Service::Raft(raft), ..common })
+        Ok(Options { guard, server_count: limit_server_count(server_count, job), service: Service::Raft(raft), ..common })
     }
 }
 
