@@ -30,6 +30,7 @@ pub mod registry;
 pub mod retransmission;
 pub mod rounds;
 pub mod run;
+pub mod settings;
 pub mod sorted_map;
 pub mod unique;
 pub mod version_vector;

@@ -8,6 +8,7 @@ use super::report;
 use quorate::options::{Field, OptionError, Options as _, Variants, join_fields};
 use quorate::prelude::*;
 use quorate::registry::{self, Job};
+use quorate::settings::check_first_leader;
 
 /// The mistake's entry in the protocol registry.
 const fn variant_info(mistake: Mistake) -> registry::Variant {
@@ -101,6 +102,7 @@ impl Declaration for ReplicatedLock {
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         let ReplicatedLock { server_count, guard, common, failover } = Self::from_job(job)?;
         let server_count = limit_server_count(server_count, job);
+        check_first_leader(job, server_count, "servers")?;
         Ok(Options { guard, server_count, service: Service::Replicated(failover), ..common })
     }
 }

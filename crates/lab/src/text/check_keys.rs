@@ -78,12 +78,18 @@ fn check_shape(value: &SpannedValue<'_>, shape: &ValueShape, problems: &mut Prob
         }
         // The section parsers validate these values and give more specific messages.
         (ValueShape::Rows(_) | ValueShape::ValueOrTable(_), _) | (ValueShape::Names, Content::Table(_)) => {}
+        (ValueShape::Names, Content::List(_)) if value.path == "regions" => {}
         (ValueShape::Protocol, Content::Table(_)) => check_protocol(value, problems),
         (ValueShape::Protocol, Content::Text(_)) => {
             problems.record(value.one_of(value.context.registry.names()));
         }
         (ValueShape::Tables(_), _) => {
             problems.add(value.problem(format!("expected a list of tables, [[{}]], found {}", value.path, value.describe())));
+        }
+        (ValueShape::Table(_), Content::Text(text)) if value.path == "network.matrix" => {
+            let message =
+                format!("expected a table; write network.matrix.name = {}, or network.matrix.file for a file", quoted(text));
+            problems.add(value.problem(message));
         }
         (ValueShape::File, _) => {
             let message = format!("expected the path of a file, such as \"latency.csv\", found {}", value.describe());

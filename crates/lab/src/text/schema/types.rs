@@ -169,6 +169,8 @@ types! {
     NODE_OR_CLIENT = one_of![NODE, TEXT];
     QUANTITY_NAME_OR_NAMES = one_of![TEXT, QUANTITY_NAMES];
 
+    NODE_OR_REGION = one_of![NODE, REGION];
+    REGIONS = one_of![table("[regions]"), REGION_NAMES];
     PROTOCOL_CHOICE = one_of![table("[protocol.NAME]"), PROTOCOL];
     NUMBER_SPREAD = one_of![NUMBER, table("distribution")];
     DURATION_SPREAD = plain("duration, negative allowed, or distribution", OneOf(&[SIGNED_DURATION, table("distribution")]));
