@@ -12,6 +12,7 @@ pub struct Envelope {
     pub id: MessageId,
     pub channel: u32,
     /// The payload: the client's operation id plus 1.
+    #[wire(value)]
     pub value: u64,
 }
 

@@ -46,6 +46,10 @@ impl Declaration for Process {
     const SCENARIOS: &'static [&'static str] =
         &["order/broadcast-consensus.toml", "order/broadcast-consensus-cost.toml", "order/consensus-swarm.toml"];
 
+    fn counts_values(_: &options::Options) -> bool {
+        true
+    }
+
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         checks::add_to_report(run, report);
         let timelines = MessageTimelines::collect(run);
