@@ -5,10 +5,13 @@
 use crate::actor::{MessageKind, MessagePurpose};
 use crate::hint::cold_path;
 use crate::histogram::Histogram;
+use crate::id::OpId;
+use crate::meter::MeteredLoad;
 use crate::queue::Key;
 use crate::random::mix;
 pub use crate::rivals::ContestedAnswer;
-use crate::time::Nanos;
+use crate::time::{Nanos, Time};
+use std::collections::BTreeMap;
 use std::iter::Sum;
 
 #[doc(hidden)]
@@ -214,6 +217,9 @@ pub struct Ledger {
     pub depth_max: u16,
     /// The number of hops on which a node relayed another replica's message. The other counts include these hops.
     pub relayed: u64,
+    pub(crate) host_load: MeteredLoad,
+    pub(crate) link_load: MeteredLoad,
+    pub(crate) late_responses: BTreeMap<OpId, Time>,
     pub(crate) contested_answers: Vec<ContestedAnswer>,
 }
 
@@ -222,6 +228,21 @@ impl Ledger {
     /// answer after a node became leader, or resumed as one.
     pub fn contested_answers(&self) -> &[ContestedAnswer] {
         &self.contested_answers
+    }
+
+    /// The load on hosts with a service time, within [`crate::setup::Settings::metered_periods`].
+    pub fn host_load(&self) -> &MeteredLoad {
+        &self.host_load
+    }
+
+    /// Like [`Ledger::host_load`], for links and network interfaces with a limited bandwidth.
+    pub fn link_load(&self) -> &MeteredLoad {
+        &self.link_load
+    }
+
+    /// For each operation that got a response after its client had given up, the time of the first such response.
+    pub fn late_responses(&self) -> &BTreeMap<OpId, Time> {
+        &self.late_responses
     }
 
     /// The counts of each kind of message over all links except loopback.
@@ -324,6 +345,9 @@ impl Observer for Ledger {
             forced_writes: 0,
             depth_max: 0,
             relayed: 0,
+            host_load: MeteredLoad::default(),
+            link_load: MeteredLoad::default(),
+            late_responses: BTreeMap::new(),
             contested_answers: Vec::new(),
         }
     }

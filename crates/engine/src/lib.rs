@@ -25,6 +25,7 @@ pub mod id;
 pub mod latency;
 mod leaders;
 pub mod ledger;
+pub mod meter;
 pub mod monitor;
 pub mod nemesis;
 mod network;

@@ -1,6 +1,7 @@
 //! The settings of a run that [`Setup`] and a protocol's options have no field for. Programs build those types by listing all
 //! their fields, so they cannot grow; [`Settings`] can.
 
+use crate::meter::{MeteredPeriod, WindowMargins};
 use crate::setup::{Network, Setup};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,6 +24,10 @@ pub struct Settings {
     pub ordered_links: bool,
     /// Overrides `ordered_links` for the link classes with these names; see [`Network::classes`].
     pub ordered_classes: BTreeMap<String, bool>,
+    /// The measurement window as a scenario writes it. The engine uses only `metered_periods`.
+    pub window: Option<WindowMargins>,
+    /// The periods that [`crate::ledger::Ledger::host_load`] and [`crate::ledger::Ledger::link_load`] cover.
+    pub metered_periods: Vec<MeteredPeriod>,
     /// Values that actors read with [`crate::Context::added_option`].
     pub added_options: BTreeMap<&'static str, u64>,
 }
@@ -37,6 +42,18 @@ impl Settings {
     #[must_use]
     pub fn with_ordered_class(mut self, class: &str, is_ordered: bool) -> Settings {
         self.ordered_classes.insert(class.to_string(), is_ordered);
+        self
+    }
+
+    #[must_use]
+    pub fn with_window(mut self, window: Option<WindowMargins>) -> Settings {
+        self.window = window;
+        self
+    }
+
+    #[must_use]
+    pub fn with_metered_periods(mut self, periods: Vec<MeteredPeriod>) -> Settings {
+        self.metered_periods = periods;
         self
     }
 

@@ -65,10 +65,13 @@ pub const COMMON: &[MetricInfo] = &[
     metric("links.wait_mean", "s",
         "Mean total time that a message was queued at rate-limited network interfaces and links"),
     metric("links.wait_max", "s", "Longest time that a message was queued at one rate-limited network interface or link"),
+    metric("links.utilisation", "ratio",
+        "Share of the measurement window during which the busiest rate-limited link or network interface was sending"),
     metric("hosts.wait_mean", "s", "Mean time that a message or request waited in the inbox of a host with a processing time"),
     metric("hosts.wait_max", "s", "Longest time that a message or request waited in the inbox of a host with a processing time"),
     metric("hosts.overrun", "", "Number of times that a host crashed because its inbox was full"),
     metric("hosts.busy_max", "ratio", "Share of the run during which the busiest host was processing"),
+    metric("hosts.utilisation", "ratio", "Share of the measurement window during which the busiest host was processing"),
     metric("disk.forced_writes", "", "Forced writes (fsync) to disk"),
     metric("disk.wait_mean", "s", "Mean time that a forced write queued behind earlier writes, on disks with a write time"),
     metric("disk.wait_max", "s", "Longest time that a forced write queued behind earlier writes, on a disk with a write time"),
@@ -91,7 +94,19 @@ pub const COMMON: &[MetricInfo] = &[
     metric("ops.redirects", "", "Redirects that clients followed, over all operations"),
     metric("ops.throughput", "", "Successful operations per second of the run"),
     metric("ops.goodput", "",
-        "Successful operations per second while clients are active, including the time that a backlog takes afterwards"),
+        "Successful operations per second of the measurement window: the time in which clients are active, without warm-up and cool-down"),
+    metric("ops.offered", "", "Requested operations per second of the measurement window, not counting retries"),
+    metric("ops.unanswered", "ratio", "Share of the operations requested in the measurement window whose client never learned the result"),
+    metric("ops.overloaded", "ratio",
+        "1 if work arrives faster than it is served when the measurement window ends, so that a backlog grows or is shed; otherwise 0"),
+    metric("window.answered", "", "Operations requested in the measurement window that succeeded or were refused"),
+    metric("window.unknown", "", "Operations requested in the measurement window whose client never learned the result"),
+    metric("window.latency", "s", "Mean time from request to response, over the answered operations of the measurement window"),
+    metric("window.latency_p50", "s", "Median time from request to response, over the answered operations of the measurement window"),
+    metric("window.latency_p90", "s",
+        "90th percentile of the time from request to response, over the answered operations of the measurement window"),
+    metric("window.latency_p99", "s",
+        "99th percentile of the time from request to response, over the answered operations of the measurement window"),
     metric("availability", "ratio", "Share of the requested operations that succeeded"),
     metric("availability.longest_gap", "s", "Longest time during which clients waited and no operation succeeded"),
     metric("availability.recovery", "s",
@@ -151,13 +166,14 @@ pub fn direction(name: &str) -> Direction {
         "ops.ok",
         "ops.throughput",
         "ops.goodput",
+        "window.answered",
         "availability",
         "availability.majority",
         "availability.minority",
         "reads.availability",
         "writes.availability",
     ];
-    let neutral = ["messages.delivered", "events.total"];
+    let neutral = ["messages.delivered", "events.total", "ops.offered"];
     if higher_is_better.contains(&name) {
         return Direction::HigherIsBetter;
     }
@@ -204,11 +220,12 @@ pub fn support(name: &str, unit: Unit) -> Support {
 /// Whether every run has a value for this metric.
 pub fn is_in_every_run(name: &str) -> bool {
     let prefixes = ["messages.", "messages(", "bytes.", "bytes(", "links.", "hosts.", "disk.", "ops.", "events.", "updates."];
-    let sometimes_missing = ["messages.to_convergence", "ops.throughput", "ops.goodput"];
+    let sometimes_missing = ["messages.to_convergence", "ops.throughput", "ops.goodput", "ops.offered", "ops.unanswered"];
     is_common(name)
         && prefixes.iter().any(|prefix| name.starts_with(prefix))
         && !sometimes_missing.contains(&name)
         && !name.contains("per_op")
+        && !name.ends_with(".utilisation")
 }
 
 /// Lists a protocol's metrics: the common metrics, the leader metrics if it reports leaders, then its own.

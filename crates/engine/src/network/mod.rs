@@ -18,6 +18,7 @@ use crate::histogram::WaitTimes;
 use crate::id::NodeId;
 use crate::latency::{RandomDuration, Sampler};
 use crate::ledger::{DropCause, LinkClass};
+use crate::meter::Meter;
 use crate::random::lane;
 use crate::setup::{self, NetworkChange, Packets, Routing, Settings, Setup};
 use crate::time::{Nanos, Time};
@@ -292,8 +293,8 @@ impl Links {
     }
 
     /// Empties the queues of a node's network interface and of its links.
-    pub(crate) fn clear_queues(&mut self, node: NodeId) {
-        self.queues.clear(node);
+    pub(crate) fn clear_queues(&mut self, node: NodeId, now: Time) {
+        self.queues.clear(node, now);
     }
 
     /// Determines only whether a message is corrupted. Used by replay, which needs neither delays nor losses.
@@ -365,6 +366,10 @@ impl Links {
 
     pub(crate) fn queueing_times(&self) -> &WaitTimes {
         &self.queues.waits
+    }
+
+    pub(crate) fn meter(&mut self) -> &mut Meter {
+        &mut self.queues.meter
     }
 }
 

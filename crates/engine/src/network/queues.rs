@@ -3,18 +3,49 @@
 use crate::collections::HashMap;
 use crate::histogram::WaitTimes;
 use crate::id::NodeId;
+use crate::meter::{Meter, QueueId};
 use crate::setup::{Bandwidth, Setup};
 use crate::time::{Nanos, SECOND, Time};
 
 #[derive(Clone, Debug)]
 pub(super) struct Queues {
-    /// The time at which each link's queue will be empty, by sender and then by (receiver, link index). If a replica moves to
-    /// another site, the queues of its former links remain. Never iterated, so hash order cannot affect a run.
-    links: HashMap<NodeId, HashMap<(NodeId, u32), u64>>,
-    /// Each replica's outgoing bandwidth, and the time at which its queue will be empty. Empty if no host has a limit.
-    interfaces: Vec<Option<(Bandwidth, u64)>>,
+    /// The queue of each link, by sender and then by (receiver, link index). If a replica moves to
+    /// another site, the queues of its former links remain. Hash order cannot affect a run.
+    links: HashMap<NodeId, HashMap<(NodeId, u32), Queue>>,
+    /// Each replica's outgoing bandwidth, and the queue of its interface. Empty if no host has a limit.
+    interfaces: Vec<Option<(Bandwidth, Queue)>>,
     /// Total time that each message spent in queues.
     pub(super) waits: WaitTimes,
+    pub(super) meter: Meter,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Queue {
+    /// The time at which the queue will be empty.
+    busy_until: u64,
+    id: QueueId,
+}
+
+impl Queue {
+    fn new(from: NodeId, to: Option<NodeId>) -> Queue {
+        Queue { busy_until: 0, id: QueueId::new(from, to) }
+    }
+
+    /// Like [`reserve`], and reports to the meter.
+    fn push(&mut self, ready_at: u64, rate: &Bandwidth, bytes: u64, total_wait: &mut Nanos, meter: &mut Meter) -> Option<u64> {
+        let start = self.busy_until.max(ready_at);
+        let Some(end) = reserve(&mut self.busy_until, ready_at, rate, bytes, total_wait) else {
+            meter.record_drop(&mut self.id, Time(ready_at));
+            return None;
+        };
+        meter.record_job(&mut self.id, Time(ready_at), start - ready_at);
+        meter.record_busy(&mut self.id, Time(start), Time(end));
+        Some(end)
+    }
+
+    fn clear(&mut self, now: Time, meter: &mut Meter) {
+        meter.cancel_busy(&mut self.id, now, Time(std::mem::take(&mut self.busy_until)));
+    }
 }
 
 impl Queues {
@@ -23,9 +54,10 @@ impl Queues {
         for hosts in &setup.hosts {
             let Some(egress) = hosts.egress else { continue };
             interfaces.resize(setup.nodes as usize, None);
-            hosts.nodes.iter().for_each(|node| interfaces[node.index()] = Some((egress, 0)));
+            hosts.nodes.iter().for_each(|node| interfaces[node.index()] = Some((egress, Queue::new(node, None))));
         }
-        Queues { links: HashMap::default(), interfaces, waits: WaitTimes::default() }
+        let meter = Meter::new(&setup.settings().metered_periods);
+        Queues { links: HashMap::default(), interfaces, waits: WaitTimes::default(), meter }
     }
 
     pub(super) fn has_interfaces(&self) -> bool {
@@ -49,22 +81,21 @@ impl Queues {
         bytes: u64,
     ) -> Option<Nanos> {
         let (mut ready_at, mut total_wait) = (now.0, 0);
-        if let Some(Some((rate, busy_until))) = self.interfaces.get_mut(from.index()) {
-            ready_at = reserve(busy_until, ready_at, rate, bytes, &mut total_wait)?;
+        if let Some(Some((rate, queue))) = self.interfaces.get_mut(from.index()) {
+            ready_at = queue.push(ready_at, rate, bytes, &mut total_wait, &mut self.meter)?;
         }
         if let (link_index, Some(rate)) = link {
-            let busy_until = self.links.entry(from).or_default().entry((to, link_index as u32)).or_insert(0);
-            ready_at = reserve(busy_until, ready_at, rate, bytes, &mut total_wait)?;
+            let queue = self.links.entry(from).or_default().entry((to, link_index as u32)).or_insert(Queue::new(from, Some(to)));
+            ready_at = queue.push(ready_at, rate, bytes, &mut total_wait, &mut self.meter)?;
         }
         self.waits.record(total_wait);
         Some(ready_at - now.0)
     }
 
-    pub(super) fn clear(&mut self, sender: NodeId) {
-        self.links.remove(&sender);
-        if let Some(Some((_, busy_until))) = self.interfaces.get_mut(sender.index()) {
-            *busy_until = 0;
-        }
+    pub(super) fn clear(&mut self, sender: NodeId, now: Time) {
+        let links = self.links.get_mut(&sender).into_iter().flat_map(|links| links.values_mut());
+        let interface = self.interfaces.get_mut(sender.index()).into_iter().flatten().map(|(_, queue)| queue);
+        links.chain(interface).for_each(|queue| queue.clear(now, &mut self.meter));
     }
 }
 

@@ -99,7 +99,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Handles a response, a refusal or a redirect. `depth` is the number of messages in the chain that led to the reply.
     pub(super) fn handle_reply(&mut self, reply: ClientReply<A>, depth: u16) {
         let ClientReply { operation, from, round, body } = reply;
-        let Some(open_operation) = self.operations.open.get_mut(&operation) else { return };
+        let Some(open_operation) = self.operations.open.get_mut(&operation) else {
+            let has_given_up = self.operations.outcomes[operation.index()].status == OperationStatus::Unknown;
+            if has_given_up && matches!(body, ReplyBody::Response(_)) {
+                self.operations.late_responses.entry(operation).or_insert(self.now);
+            }
+            return;
+        };
         match body {
             // Ignore replies to earlier rounds.
             _ if open_operation.round != round => {}

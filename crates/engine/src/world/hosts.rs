@@ -9,6 +9,7 @@ use crate::histogram::WaitTimes;
 use crate::id::{NodeId, OpId};
 use crate::latency::Sampler;
 use crate::ledger::{DropCause, LinkClass, Observer};
+use crate::meter::{Meter, MeteredLoad, QueueId};
 use crate::outcome::RunError;
 use crate::queue::Key;
 use crate::random::StreamKey;
@@ -52,6 +53,7 @@ pub(crate) struct HostStates<M> {
     by_node: Vec<Host<M>>,
     /// How long messages and requests waited before their service began.
     pub(crate) waits: WaitTimes,
+    pub(super) meter: Meter,
 }
 
 #[derive(Clone, Debug)]
@@ -77,10 +79,11 @@ struct Host<M> {
     busy_ns: Nanos,
     /// Whether the host crashed on a full inbox and is due to restart automatically.
     restart_pending: bool,
+    queue_id: QueueId,
 }
 
 impl<M> Host<M> {
-    fn new() -> Host<M> {
+    fn new(id: NodeId) -> Host<M> {
         Host {
             kind: None,
             inbox: VecDeque::new(),
@@ -89,11 +92,18 @@ impl<M> Host<M> {
             completion_generation: 0,
             busy_ns: 0,
             restart_pending: false,
+            queue_id: QueueId::new(id, None),
         }
     }
 
-    fn pause_server(&mut self, now: Time) {
+    fn pause_server(&mut self, now: Time, meter: &mut Meter) {
+        self.meter_service(now, meter);
         self.busy_ns = self.busy_ns.saturating_add(self.server.pause(now));
+    }
+
+    /// Reports the service time since the last interruption.
+    fn meter_service(&mut self, now: Time, meter: &mut Meter) {
+        meter.record_busy(&mut self.queue_id, Time(now.0 - self.server.busy_time(now)), now);
     }
 }
 
@@ -102,11 +112,16 @@ impl<M> HostStates<M> {
         let (mut kinds, mut by_node) = (Vec::new(), Vec::new());
         for hosts in &setup.hosts {
             let Some(service) = &hosts.service else { continue };
-            by_node.resize_with(setup.nodes as usize, Host::new);
+            by_node.extend((by_node.len() as u32..setup.nodes).map(|id| Host::new(NodeId(id))));
             hosts.nodes.iter().for_each(|node| by_node[node.index()].kind = Some(kinds.len() as u32));
             kinds.push(HostKind { service: service.sampler(), inbox_capacity: hosts.inbox, overflow: hosts.overflow });
         }
-        HostStates { key, kinds, by_node, waits: WaitTimes::default() }
+        HostStates { key, kinds, by_node, waits: WaitTimes::default(), meter: Meter::new(&setup.settings().metered_periods) }
+    }
+
+    pub(crate) fn finish_metering(&mut self, now: Time) -> MeteredLoad {
+        self.by_node.iter_mut().for_each(|host| host.meter_service(now, &mut self.meter));
+        self.meter.finish()
     }
 
     /// The host with the longest total service time up to `now`, and that time.
@@ -131,6 +146,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let HostKind { inbox_capacity, overflow, .. } = &self.hosts.kinds[kind as usize];
         if inbox_capacity.is_some_and(|capacity| host.inbox.len() >= capacity as usize) {
             let overflow = *overflow;
+            self.hosts.meter.record_drop(&mut host.queue_id, self.now);
             self.drop_work(id, work, DropCause::Inbox);
             return self.handle_overflow(id, overflow);
         }
@@ -145,6 +161,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let host = &mut self.hosts.by_node[id.index()];
         let (Some(head), Some(kind)) = (host.inbox.front(), host.kind) else { return };
         self.hosts.waits.record(self.now.since(head.arrived_at));
+        self.hosts.meter.record_job(&mut host.queue_id, self.now, self.now.since(head.arrived_at));
         let drawn = self.hosts.kinds[kind as usize].service.sample(self.hosts.key.draw(id.0, host.services_started));
         host.services_started = host.services_started.wrapping_add(1);
         let duration = self.resolve_draw(NodeDraw::Service, id, drawn, 0..=Nanos::MAX);
@@ -175,7 +192,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if host.completion_generation != generation || !host.server.is_working() {
             return;
         }
-        host.pause_server(self.now);
+        host.pause_server(self.now, &mut self.hosts.meter);
         let job = host.inbox.pop_front().expect("the message being handled is still in the inbox");
         self.start_service(id);
         self.perform_work(id, job.depth, job.work);
@@ -233,7 +250,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn slow_host(&mut self, id: NodeId, permille: u32) -> bool {
         let Some(host) = self.hosts.by_node.get_mut(id.index()).filter(|host| host.kind.is_some()) else { return false };
         let was_working = host.server.is_working();
-        host.pause_server(self.now);
+        host.pause_server(self.now, &mut self.hosts.meter);
         let changed = host.server.set_slowdown(permille);
         if was_working {
             self.resume_service(id);
@@ -242,7 +259,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn pause_host(&mut self, id: NodeId) {
-        self.hosts.by_node.get_mut(id.index()).into_iter().for_each(|host| host.pause_server(self.now));
+        self.hosts.by_node.get_mut(id.index()).into_iter().for_each(|host| host.pause_server(self.now, &mut self.hosts.meter));
     }
 
     pub(super) fn resume_host(&mut self, id: NodeId) {
@@ -254,7 +271,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Empties the inbox of a crashed host. The senders are not notified.
     pub(super) fn crash_host(&mut self, id: NodeId) {
         let Some(host) = self.hosts.by_node.get_mut(id.index()) else { return };
-        host.pause_server(self.now);
+        host.pause_server(self.now, &mut self.hosts.meter);
         for job in std::mem::take(&mut host.inbox) {
             self.drop_work(id, job.work, DropCause::Down);
         }

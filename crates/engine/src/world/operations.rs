@@ -12,7 +12,7 @@ use crate::ledger::Observer;
 use crate::outcome::{OperationOutcome, OperationStatus};
 use crate::schedule::{Event, Schedule};
 use crate::setup::PlannedOperation;
-use crate::time::Nanos;
+use crate::time::{Nanos, Time};
 use crate::workload::Access;
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
@@ -27,6 +27,8 @@ pub(crate) struct Operations<A: Actor> {
     pub(crate) exchanges: Vec<(A::Request, Option<A::Response>)>,
     /// The digest of the first response that a replica sent, whether or not it reached the client; 0 if there is none.
     pub(crate) first_reply_digests: Vec<u64>,
+    /// See [`crate::ledger::Ledger::late_responses`].
+    pub(crate) late_responses: BTreeMap<OpId, Time>,
     /// The timeout of each planned operation.
     timeouts: Vec<Option<Nanos>>,
     pub(crate) open: BTreeMap<OpId, OpenOperation<A>>,
@@ -103,6 +105,7 @@ impl<A: Actor> Operations<A> {
             accesses: Vec::new(),
             exchanges: Vec::with_capacity(planned_operations.len()),
             first_reply_digests: Vec::new(),
+            late_responses: BTreeMap::new(),
             timeouts: planned_operations.iter().map(|planned| planned.timeout).collect(),
             open: BTreeMap::new(),
             follow_up_requests: HashMap::default(),
@@ -244,6 +247,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Operations {
             outcomes,
             accesses: _,
+            late_responses: _,
             exchanges,
             first_reply_digests: _,
             timeouts,

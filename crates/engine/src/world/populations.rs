@@ -21,6 +21,8 @@ pub(crate) struct PopulationState {
     pub(super) first_client: u32,
     /// The number of arrivals scheduled so far. Unused in a closed loop.
     arrival_count: u32,
+    /// The number of operations that the clients may still start; `None` without a limit.
+    operations_left: Option<u64>,
     /// The token bucket of the retry budget, in fixed point: one retry costs 2^64.
     retry_tokens: u128,
 }
@@ -76,7 +78,14 @@ pub(super) fn build_populations<R>(
                 .map(|client| Client::new(ranks.rank(setup.nodes + first_client + client), index, population.home(client))),
         );
         let generator = RequestGenerator::new(population, streams, setup.nodes);
-        states.push(PopulationState { generator, first_client, arrival_count: 0, retry_tokens: RETRY_TOKENS_MAX });
+        let operations_left = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
+        states.push(PopulationState {
+            generator,
+            first_client,
+            arrival_count: 0,
+            operations_left,
+            retry_tokens: RETRY_TOKENS_MAX,
+        });
     }
     (states, clients)
 }
@@ -145,6 +154,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.clients[client as usize].operations_started += 1;
         let state = &mut self.populations[population as usize];
         state.add_retry_tokens();
+        state.operations_left = state.operations_left.map(|left| left.saturating_sub(1));
+        if state.operations_left == Some(0) {
+            self.hosts.meter.end_population(population as usize, self.now);
+            self.links.meter().end_population(population as usize, self.now);
+        }
         let index_in_population = client - state.first_client;
         let lock = self.requested_locks.get(&client).copied();
         let last_seen = |key| self.last_values.get(&(client, key)).copied();

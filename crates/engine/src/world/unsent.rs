@@ -77,7 +77,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Empties the queues of a crashed node, and attributes the lost messages to `fault_index`, if given.
     pub(super) fn drop_unsent(&mut self, id: NodeId, fault_index: Option<usize>) {
-        self.links.clear_queues(id);
+        self.links.clear_queues(id, self.now);
         let now = self.now;
         let unsent = self.unsent.by_sender.remove(&id).unwrap_or_default();
         for message in unsent.iter().rev().filter(|message| message.departure.at > now) {

@@ -93,11 +93,13 @@ impl Claim {
             Claim::Check(name) => judge_check(name, run).1,
             Claim::Compare(comparison) => match &comparison.subject {
                 Subject::Rate(condition) => condition.describe_run(run),
-                Subject::EachRun(metric) | Subject::Statistic(_, metric) => match run.metric(&metric.name) {
-                    Some(value) => format_value(value, metric.unit),
-                    None => format!("this run has no {}, which counts as a failure", metric.name),
-                },
-                Subject::Operations(quantile) => match run.latencies().quantile(*quantile) {
+                Subject::EachRun(metric) | Subject::Statistic(_, metric) if !self.pools_latencies() => {
+                    match run.metric(&metric.name) {
+                        Some(value) => format_value(value, metric.unit),
+                        None => format!("this run has no {}, which counts as a failure", metric.name),
+                    }
+                }
+                _ => match comparison.pooled_latency_of(run) {
                     Some(value) => format_value(value, Unit::Seconds),
                     None => NO_ANSWERED_OPERATION.to_string(),
                 },
@@ -111,11 +113,19 @@ impl Comparison {
     /// holds and 0 otherwise.
     pub(super) fn value_of(&self, run: &impl RunResults) -> f64 {
         let value = match &self.subject {
-            Subject::EachRun(metric) | Subject::Statistic(_, metric) => run.metric(&metric.name),
+            Subject::EachRun(metric) | Subject::Statistic(_, metric) if self.subject.pooled().is_none() => {
+                run.metric(&metric.name)
+            }
             Subject::Rate(condition) => Some(f64::from(condition.judge_run(run) == VerdictStatus::Held)),
-            Subject::Operations(quantile) => run.latencies().quantile(*quantile),
+            _ => self.pooled_latency_of(run),
         };
         value.unwrap_or(self.worst_value())
+    }
+
+    /// The run's own value of a quantile over operations.
+    fn pooled_latency_of(&self, run: &impl RunResults) -> Option<f64> {
+        let (quantile, scope) = self.subject.pooled()?;
+        scope.select(run.latencies()).quantile(quantile)
     }
 
     /// Returns positive or negative infinity, whichever violates any bound of this comparison.

@@ -29,7 +29,7 @@ pub use verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 
 use crate::arithmetic::Parameters;
 use crate::metrics::Unit;
-use crate::statistics::Quantile;
+use crate::statistics::{LatencyScope, Quantile};
 use quorate_engine::time::Nanos;
 use quorate_harness::options::Values;
 use quorate_harness::registry::Protocol;
@@ -142,6 +142,7 @@ impl Claim {
     pub fn metric(&self) -> Option<&MetricRef> {
         match self {
             Claim::Check(_) => None,
+            Claim::Compare(_) if self.pools_latencies() => None,
             Claim::Compare(comparison) => match &comparison.subject {
                 Subject::EachRun(metric) | Subject::Statistic(_, metric) => Some(metric),
                 Subject::Rate(condition) => condition.metric(),
@@ -152,7 +153,7 @@ impl Claim {
 
     /// Whether the claim is about the latencies of the operations of all runs.
     pub(crate) fn pools_latencies(&self) -> bool {
-        matches!(self, Claim::Compare(Comparison { subject: Subject::Operations(_), .. }))
+        matches!(self, Claim::Compare(Comparison { subject, .. }) if subject.pooled().is_some())
     }
 
     /// Returns the name of the check that must hold or whose rate is bounded, if any.
@@ -166,6 +167,28 @@ impl Claim {
 }
 
 impl Subject {
+    /// A latency quantile over the operations of all runs.
+    pub(crate) fn pooled_latency(quantile: Quantile, scope: LatencyScope) -> Subject {
+        match scope {
+            LatencyScope::Run => Subject::Operations(quantile),
+            // This enum is released and cannot gain a variant.
+            LatencyScope::Window => {
+                Subject::Statistic(Statistic::Quantile(quantile), MetricRef::metric(POOLED_WINDOW_LATENCY, Unit::Seconds))
+            }
+        }
+    }
+
+    /// The inverse of [`Subject::pooled_latency`].
+    pub(crate) fn pooled(&self) -> Option<(Quantile, LatencyScope)> {
+        match self {
+            Subject::Operations(quantile) => Some((*quantile, LatencyScope::Run)),
+            Subject::Statistic(Statistic::Quantile(quantile), metric) if *metric.name == *POOLED_WINDOW_LATENCY => {
+                Some((*quantile, LatencyScope::Window))
+            }
+            _ => None,
+        }
+    }
+
     pub fn unit(&self) -> Unit {
         match self {
             Subject::EachRun(metric) | Subject::Statistic(_, metric) => metric.unit,
@@ -183,8 +206,10 @@ impl Subject {
     }
 }
 
-/// The only metric whose quantiles can be pooled over operations.
+/// The quantiles of this metric and of [`WINDOW_LATENCY`] can be pooled over operations.
 pub(crate) const LATENCY: &str = "op.latency";
+const WINDOW_LATENCY: &str = "window.latency";
+const POOLED_WINDOW_LATENCY: &str = "window.latency, over = operations";
 
 impl Comparator {
     const ALL: [Comparator; 5] =

@@ -4,7 +4,8 @@
 //! claim      = CHECK | comparison
 //! comparison = subject ( "<" | "<=" | ">" | ">=" | "==" ) bound [ "with" NUMBER "%" "confidence" ]
 //! subject    = metric | statistic "(" metric ")" | "rate" "(" condition ")"
-//!            | quantile "(" "op.latency" "," "over" "=" "operations" ")"     over all operations of all runs
+//!            | quantile "(" latency "," "over" "=" "operations" ")"          over the operations of all runs
+//! latency    = "op.latency" | "window.latency"
 //! condition  = CHECK | metric ( "<" | … ) bound                       a condition on a single run
 //! metric     = METRIC | ( "messages" | "bytes" ) "(" filter { "," filter } ")" | "availability" "(" [ "side" "=" ] side ")"
 //!            | ( "availability" | "availability.longest_gap" | "availability.recovery" ) "(" ( "reads" | "writes" ) ")"
@@ -14,11 +15,12 @@
 //! ```
 
 use super::{
-    Claim, Comparator, Comparison, ExpressionError, LATENCY, MessageFilter, MetricRef, Scope, Statistic, Subject, bound, range,
+    Claim, Comparator, Comparison, ExpressionError, LATENCY, MessageFilter, MetricRef, Scope, Statistic, Subject, WINDOW_LATENCY,
+    bound, range,
 };
 use crate::arithmetic::{self, Cursor, LENGTH_MAX, NameResolver, Token, TokenKind};
 use crate::metrics::{self, Unit};
-use crate::statistics::Quantile;
+use crate::statistics::{LatencyScope, Quantile};
 use crate::text::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::actor::MessagePurpose;
@@ -83,7 +85,9 @@ fn parse_comparison(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Result<Co
         let first_token = cursor.take();
         let metric = parse_metric(first_token, cursor, scope)?;
         let subject = match cursor.take_if(",") {
-            Some(_) => Subject::Operations(parse_over_operations(statistic, &metric, cursor)?),
+            Some(_) => {
+                Subject::pooled_latency(parse_over_operations(statistic, &metric, cursor)?, LatencyScope::of_metric(&metric.name))
+            }
             None => Subject::Statistic(statistic, metric),
         };
         cursor.expect(")")?;
@@ -132,9 +136,10 @@ pub(crate) fn parse_over_operations(
         return Err(error.with_help("the default is a statistic over runs; over = operations pools the operations of all runs"));
     }
     match statistic {
-        _ if *metric.name != *LATENCY => {
+        _ if ![LATENCY, WINDOW_LATENCY].contains(&&*metric.name) => {
+            let latency = if LatencyScope::of_metric(&metric.name) == LatencyScope::Window { WINDOW_LATENCY } else { LATENCY };
             Err(over_token
-                .error(format!("{} is not measured per operation; write p99({LATENCY}, over = operations)", metric.name)))
+                .error(format!("{} is not measured per operation; write p99({latency}, over = operations)", metric.name)))
         }
         Statistic::Quantile(quantile) => Ok(quantile),
         Statistic::Max => Err(over_token.error("for the slowest operation, write max(op.latency_max)")),

@@ -2,8 +2,8 @@
 //! runs, and gets the values again only if a statistic needs them.
 
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
-use super::{Claim, Expectation, MetricRef, Subject};
-use crate::statistics::Latencies;
+use super::{Claim, Expectation, MetricRef, Statistic, Subject};
+use crate::statistics::{Latencies, LatencyScope};
 use std::borrow::Cow;
 
 pub(crate) struct ExpectationTally<'p> {
@@ -73,6 +73,9 @@ impl<'p> ExpectationTally<'p> {
             // A run either counts against a rate or does not, so the first failed run in `per_run.worst` is already the worst.
             Subject::Rate(_) => return comparison.judge_rate(runs, rule, per_run),
             Subject::Operations(quantile) => comparison.judge_operations(*quantile, latencies, runs),
+            Subject::Statistic(Statistic::Quantile(quantile), _) if comparison.subject.pooled().is_some() => {
+                comparison.judge_operations(*quantile, latencies.map(|run| LatencyScope::Window.select(run)), runs)
+            }
             Subject::Statistic(statistic, metric) => comparison.judge_statistic(*statistic, metric, values_of(metric), rule),
         };
         // A statistic cannot fail only because of runs that were too short to have a value.

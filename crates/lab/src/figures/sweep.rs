@@ -333,6 +333,9 @@ pub fn default_measure(plan: &Plan) -> Option<String> {
 /// Like [`default_measure`], for a sweep whose scenario is not at hand.
 pub fn expected_measure(expectations: &[Expectation]) -> Option<String> {
     expectations.iter().find_map(|expectation| match &expectation.claim {
+        Claim::Compare(Comparison { subject: Subject::Statistic(..), .. }) if expectation.claim.pools_latencies() => {
+            Some("window.latency".to_string())
+        }
         Claim::Compare(Comparison { subject: Subject::Statistic(statistic, metric), .. }) => {
             Some(format!("{statistic}({})", metric.name))
         }

@@ -7,11 +7,13 @@ mod engine_network;
 mod faults;
 mod network;
 mod unlinked;
+mod window;
 
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
 pub use faults::{FaultAction, FaultEntry, Flapping};
 pub use network::{ChangeEntry, ChangeKind, LinkEntry, LinkOptions, LinkSelection, Matrix, NetworkPlan, NodeSelection, Region};
 pub(crate) use unlinked::starts_with_node_and_edge_counts;
+pub(crate) use window::Window;
 
 use crate::arithmetic::Quantity;
 use crate::expect::{Expectation, MetricRef, MetricSource};
@@ -175,6 +177,7 @@ impl Plan {
 
     /// Builds the engine setup for the run with this seed.
     pub fn setup(&self, seed: u64) -> Setup {
+        let populations = self.populations_of(seed);
         Setup {
             seed,
             nodes: self.nodes,
@@ -182,8 +185,8 @@ impl Plan {
             duration: self.duration,
             until: self.until,
             ties: self.ties,
-            network: self.links.clone(),
-            populations: self.populations_of(seed),
+            network: self.metered_network(&populations),
+            populations,
             hosts: self.hosts.clone(),
             disks: self.disks.clone(),
             clocks: self.clocks.clone(),

@@ -15,6 +15,7 @@ use crate::units::{float_to_rational, format_signed_duration};
 use latency::random_duration_json;
 use quorate_engine::clock::Spread;
 use quorate_engine::id::NodeSet;
+use quorate_engine::meter::WindowMargins;
 use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, HostGroup, OverflowPolicy, Wander};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::{AdminCommand, TextEdit};
@@ -114,6 +115,7 @@ impl Plan {
             .with("faults", self.faults.iter().map(|entry| faults::fault_json(entry, self.nodes)).collect::<Vec<_>>())
             .with_some("nemesis", self.nemesis.as_ref().map(|nemesis| nemesis::nemesis_json(nemesis, self.duration)))
             .with("workload", workload_json(self))
+            .with_some("window", self.window_margins().map(window_json))
             .with_some("schedule", schedule::schedule_json(&self.schedule, self.nodes))
             .with("expect", expect)
             .with("ci", json!({ "seeds": self.ci.seeds, "skip": self.ci.skip }))
@@ -142,6 +144,10 @@ fn option_json(value: &options::Value) -> Value {
         options::Value::Choice(word) => (*word).into(),
         options::Value::Flag(flag) => (*flag).into(),
     }
+}
+
+fn window_json(margins: WindowMargins) -> Value {
+    json!({ "warm-up": format_duration(margins.warm_up), "cool-down": format_duration(margins.cool_down) })
 }
 
 fn hosts_json(hosts: &HostGroup) -> JsonTable {

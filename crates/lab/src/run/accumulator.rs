@@ -8,7 +8,7 @@ use super::{MultiRunReport, OperationLatencies, SeedResult, add_latency_remarks}
 use crate::expect::{ExpectationTally, StoppingRule};
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
-use crate::statistics::Latencies;
+use crate::statistics::{Latencies, LatencyScope};
 use quorate_engine::outcome::Digest;
 use std::io;
 
@@ -115,10 +115,14 @@ impl<'p> RunAccumulator<'p> {
             checks,
             metrics: metrics::for_protocol(plan.protocol.0).map(|metric| metric.name).zip(&mut summaries).collect(),
             slices: summaries.collect(),
-            operations: OperationLatencies::of(latencies),
+            operations: OperationLatencies::of(latencies.clone()),
             first_failed_seed,
         };
-        add_latency_remarks(plan, report.unanswered(), &mut report.expectations);
+        if plan.window_margins().is_some() {
+            let window = OperationLatencies::of(latencies.map(|run| LatencyScope::Window.select(run)));
+            report.slices.extend(window.iter().flat_map(OperationLatencies::to_summaries));
+        }
+        add_latency_remarks(plan, LatencyScope::ALL.map(|scope| report.unanswered_in(scope)), &mut report.expectations);
         report
     }
 }

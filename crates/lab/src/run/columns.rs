@@ -65,12 +65,19 @@ impl Record for Latencies {
             bytes.extend(max.to_le_bytes());
             bytes.extend(count.to_le_bytes());
         }
+        bytes.extend(u64::from(self.narrower_window().is_some()).to_le_bytes());
+        self.narrower_window().into_iter().for_each(|window| window.encode(bytes));
     }
 
     fn decode(words: &[Word]) -> (Latencies, &[Word]) {
         let (buckets, rest) = words[1..].split_at(2 * u64::from_le_bytes(words[0]) as usize);
         let counts = buckets.as_chunks().0.iter().map(|[max, count]| (u64::from_le_bytes(*max), u64::from_le_bytes(*count)));
-        (Latencies::from_counts(counts), rest)
+        let all = Latencies::from_counts(counts);
+        if rest[0] == Word::default() {
+            return (all, &rest[1..]);
+        }
+        let (window, rest) = Latencies::decode(&rest[1..]);
+        (all.with_window(window), rest)
     }
 }
 

@@ -1,15 +1,12 @@
-//! Measures `ops.goodput`: successful operations per second while clients are active.
+//! Measures `ops.goodput`: successful operations per second of the measurement window.
 //!
-//! Counting the responses that arrive while clients send would miss one latency's worth of them. Counting all responses would
-//! credit the hosts with a backlog that they served afterwards. So every success counts, and a period lasts as long as its clients
-//! sent or as long as the service took, whichever is longer.
+//! After a warm-up, and under overload, goodput counts the successes that arrive within the window. Without a warm-up the window
+//! opens on an idle system, so that count would lack one latency's worth of successes. Then each success counts with its request,
+//! and a period lasts as long as its clients sent or as long as the service took, whichever is longer.
 
-use super::answered::population_index;
-use crate::plan::Plan;
-use quorate_engine::outcome::{OperationStatus, Outcome};
-use quorate_engine::setup::Setup;
+use super::window::WindowedRun;
+use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{Nanos, Time, seconds};
-use quorate_engine::workload::LoadModel;
 
 /// The latency without a backlog is taken from the first hundredth of a period's successes, but from at most this many.
 const FIRST_SUCCESSES_MAX: usize = 20;
@@ -17,50 +14,27 @@ const FIRST_SUCCESSES_MAX: usize = 20;
 /// The request time and the response time of a successful operation.
 type Success = (Time, Time);
 
-/// Returns `None` if clients were never active.
-pub(super) fn goodput(plan: &Plan, setup: &Setup, outcome: &Outcome) -> Option<f64> {
-    let successful = outcome.operations.iter().filter(|operation| operation.status == OperationStatus::Ok);
-    let mut successes: Vec<Success> = successful.filter_map(|operation| operation.invoked().zip(operation.completed())).collect();
+/// Returns `None` if the window is empty.
+pub(super) fn goodput(run: &WindowedRun<'_>, is_overloaded: bool) -> Option<f64> {
+    let successful = run.outcome.operations.iter().filter(|operation| operation.status == OperationStatus::Ok);
+    let successes = successful.filter_map(|operation| operation.invoked().zip(operation.completed()));
+    let arrival_rate = run.rate_of(successes.clone().map(|(_, answered)| answered))?;
+    if is_overloaded || run.window.opens > Time::ZERO {
+        return Some(arrival_rate);
+    }
+    let mut successes: Vec<Success> = successes.filter(|(requested, _)| run.contains(*requested)).collect();
     successes.sort_unstable();
     let mut remaining = &successes[..];
     let mut active_s = 0.0;
-    for (from, to) in active_periods(plan, setup, outcome) {
+    for &(from, to) in &run.periods {
         let (within, later) = remaining.split_at(remaining.partition_point(|(requested, _)| *requested <= to));
-        active_s += length_s(from, to, within, Time(setup.duration));
+        active_s += length_s(from, to, within, Time(run.setup.duration));
         remaining = later;
     }
-    (active_s > 0.0).then(|| successes.len() as f64 / active_s)
-}
-
-/// The disjoint periods in which a population or an entry of planned operations was sending, in ascending order. They contain
-/// every request.
-fn active_periods(plan: &Plan, setup: &Setup, outcome: &Outcome) -> Vec<(Time, Time)> {
-    let mut last_requests = vec![None; setup.populations.len()];
-    for operation in &outcome.operations {
-        if let Some(index) = population_index(setup, operation.client) {
-            last_requests[index] = last_requests[index].max(operation.invoked());
-        }
-    }
-    let populations = setup.populations.iter().zip(last_requests).filter_map(|(population, last_request)| {
-        match (&population.load_model, population.operations) {
-            (LoadModel::Listed { operations }, _) => Some((operations.first()?.at, last_request?)),
-            (_, Some(_)) => Some((population.from, last_request?)),
-            (_, None) => last_request.map(|_| (population.from, population.until.min(Time(setup.duration)))),
-        }
-    });
-    let entries =
-        plan.asks.iter().map(|entry| (entry.at, Time(entry.at.0 + u64::from(entry.count - 1) * entry.every.unwrap_or(0))));
-    let session = plan.trace.as_ref().and_then(|_| Some((plan.workload.first()?.at, plan.workload.last()?.at)));
-    let mut periods: Vec<(Time, Time)> = populations.chain(entries).chain(session).collect();
-    periods.sort_unstable();
-    periods.dedup_by(|later, earlier| {
-        let overlaps = later.0 <= earlier.1;
-        if overlaps {
-            earlier.1 = earlier.1.max(later.1);
-        }
-        overlaps
-    });
-    periods
+    // By the utilisation law, the bottleneck can serve no more than this, however many operations it finishes after the window.
+    let bottleneck = run.bottleneck().filter(|(_, utilisation)| *utilisation >= 0.5);
+    let capacity = bottleneck.map_or(f64::INFINITY, |(_, utilisation)| arrival_rate / utilisation);
+    Some(if active_s > 0.0 { capacity.min(successes.len() as f64 / active_s) } else { arrival_rate })
 }
 
 /// The time to which the successes of one period are attributed, in seconds. `successes` are in order of request.

@@ -1,8 +1,8 @@
 //! Computes the common metrics of a run from its outcome. A test ensures that every metric in [`crate::metrics`] is computed.
 
-use super::goodput::goodput;
 use super::service::ServiceTimeline;
 use super::sides::Sides;
+use super::window::WindowedRun;
 use crate::expect::{MetricRef, MetricSource};
 use crate::metrics;
 use crate::plan::Plan;
@@ -31,7 +31,7 @@ pub(super) fn metrics(
 }
 
 /// Intermediate results that several metrics share.
-struct SharedInputs {
+struct SharedInputs<'r> {
     messages: MessageCounts,
     /// Availability on the majority and minority sides of partitions.
     sides: Sides,
@@ -39,11 +39,15 @@ struct SharedInputs {
     all_operations: ServiceTimeline,
     reads: ServiceTimeline,
     writes: ServiceTimeline,
-    goodput: Option<f64>,
+    window: WindowedRun<'r>,
+    /// The latencies of the window, in seconds.
+    window_latencies: Vec<f64>,
+    is_overloaded: bool,
 }
 
-impl SharedInputs {
-    fn new(plan: &Plan, setup: &Setup, outcome: &Outcome) -> SharedInputs {
+impl<'r> SharedInputs<'r> {
+    fn new(plan: &Plan, setup: &'r Setup, outcome: &'r Outcome) -> SharedInputs<'r> {
+        let window = WindowedRun::new(plan, setup, outcome);
         let service_of = |access| ServiceTimeline::new(operations(plan, outcome, access), outcome.ended);
         SharedInputs {
             messages: outcome.ledger.between_replicas(),
@@ -52,14 +56,26 @@ impl SharedInputs {
             all_operations: ServiceTimeline::new(outcome.operations.iter(), outcome.ended),
             reads: service_of(Access::Read),
             writes: service_of(Access::Write),
-            goodput: goodput(plan, setup, outcome),
+            window_latencies: window.latencies().map(seconds).collect(),
+            is_overloaded: window.overload().is_some(),
+            window,
         }
     }
 }
 
 /// Computes a common or leader metric. Returns `None` for any other name, and `Some(None)` if this run has no value.
-fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option<Option<f64>> {
-    let SharedInputs { messages, sides, fault_times, all_operations: all, reads, writes, goodput } = inputs;
+fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs<'_>) -> Option<Option<f64>> {
+    let SharedInputs {
+        messages,
+        sides,
+        fault_times,
+        all_operations: all,
+        reads,
+        writes,
+        window,
+        window_latencies,
+        is_overloaded,
+    } = inputs;
     let convergence = &outcome.convergence;
     // Without replicated state, convergence is undefined.
     let replicated = convergence.replicated.then_some(convergence);
@@ -85,6 +101,8 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option
         "bytes.per_op" => per_operation(messages.bytes, outcome),
         "links.wait_mean" => Some(outcome.link_waits.mean_s().unwrap_or(0.0)),
         "links.wait_max" => Some(seconds(outcome.link_waits.longest)),
+        "links.utilisation" => window.utilisation(outcome.ledger.link_load()),
+        "hosts.utilisation" => window.utilisation(outcome.ledger.host_load()),
         "hosts.wait_mean" => Some(outcome.host_waits.mean_s().unwrap_or(0.0)),
         "hosts.wait_max" => Some(seconds(outcome.host_waits.longest)),
         "hosts.overrun" => count(u64::from(outcome.overflows)),
@@ -114,7 +132,20 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option
         "ops.throughput" => {
             (outcome.ended.0 > 0).then(|| count_with_status(outcome, OperationStatus::Ok) as f64 / outcome.ended.seconds())
         }
-        "ops.goodput" => *goodput,
+        "ops.goodput" => window.goodput(*is_overloaded),
+        "ops.offered" => window.offered_rate(),
+        "ops.unanswered" => {
+            let unanswered = window.unanswered_count();
+            let requested = unanswered + window_latencies.len();
+            (requested > 0).then(|| unanswered as f64 / requested as f64)
+        }
+        "ops.overloaded" => count(u64::from(*is_overloaded)),
+        "window.answered" => count(window_latencies.len() as u64),
+        "window.unknown" => count(window.unanswered_count() as u64),
+        "window.latency" => (!window_latencies.is_empty()).then(|| crate::statistics::mean(window_latencies)),
+        "window.latency_p50" => quantile_of(window_latencies.clone(), Quantile::P50),
+        "window.latency_p90" => quantile_of(window_latencies.clone(), Quantile::P90),
+        "window.latency_p99" => quantile_of(window_latencies.clone(), Quantile::P99),
         "availability" => all.availability(),
         "reads.availability" => reads.availability(),
         "writes.availability" => writes.availability(),
@@ -201,7 +232,10 @@ fn per_operation(amount: u64, outcome: &Outcome) -> Option<f64> {
 
 /// A quantile of the latencies in seconds, by nearest rank like all quantiles. `None` if no operation was answered.
 fn latency_quantile(outcome: &Outcome, quantile: Quantile) -> Option<f64> {
-    let mut latencies: Vec<f64> = answered_operations(outcome).map(latency_s).collect();
+    quantile_of(answered_operations(outcome).map(latency_s).collect(), quantile)
+}
+
+fn quantile_of(mut latencies: Vec<f64>, quantile: Quantile) -> Option<f64> {
     let rank = quantile.rank(latencies.len() as u64);
     let index = usize::try_from(rank).ok()?.checked_sub(1)?;
     Some(*latencies.select_nth_unstable_by(index, f64::total_cmp).1)

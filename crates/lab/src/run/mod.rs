@@ -17,6 +17,7 @@ pub(crate) mod fault_periods;
 mod goodput;
 mod measure;
 mod multi_run;
+mod overload;
 mod sequential;
 mod service;
 #[allow(missing_docs, reason = "internal to reports; not public API")]
@@ -24,6 +25,7 @@ pub mod sides;
 mod stored_runs;
 mod too_short;
 mod unanswered;
+mod window;
 
 pub use accumulator::RunAccumulator;
 pub(crate) use answered::ANSWERED;
@@ -33,14 +35,17 @@ pub use columns::SpillFile;
 pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs};
+pub(crate) use overload::OverloadSign;
+pub use overload::Overloaded;
 pub use sequential::{SequentialRuns, StoppingTest};
 pub(crate) use stored_runs::StoredRuns;
 pub(crate) use too_short::{is_too_short, premature_metric_reason};
 pub use unanswered::Unanswered;
+pub(crate) use window::{WindowedRun, busiest_queue};
 
 use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::plan::Plan;
-use crate::statistics::Latencies;
+use crate::statistics::{Latencies, LatencyScope};
 use quorate_check::Verdict;
 use quorate_check::history::History;
 use quorate_engine::outcome::{Digest, Outcome};
@@ -180,15 +185,16 @@ pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(
 /// Adds the verdicts on the expectations, and the overall verdict.
 fn add_verdicts<'p>(plan: &'p Plan, mut run: RunReport<'p>) -> RunReport<'p> {
     run.expectations = plan.expectations.iter().map(|expectation| expectation.judge_one(&run)).collect();
-    add_latency_remarks(plan, run.unanswered(), &mut run.expectations);
+    add_latency_remarks(plan, LatencyScope::ALL.map(|scope| run.unanswered_in(scope)), &mut run.expectations);
     run.verdict = run.combined_verdict(run.expectations.iter().map(|result| result.standing));
     run
 }
 
 /// Adds a large share of unanswered operations to the verdict of each expectation on a latency.
-fn add_latency_remarks(plan: &Plan, unanswered: Option<Unanswered>, verdicts: &mut [ExpectationVerdict]) {
-    let Some(unanswered) = unanswered else { return };
-    plan.expectations.iter().zip(verdicts).for_each(|(expectation, verdict)| unanswered.add_remark(&expectation.claim, verdict));
+fn add_latency_remarks(plan: &Plan, unanswered: [Option<Unanswered>; 2], verdicts: &mut [ExpectationVerdict]) {
+    for (expectation, verdict) in plan.expectations.iter().zip(verdicts) {
+        unanswered.iter().flatten().for_each(|unanswered| unanswered.add_remark(&expectation.claim, verdict));
+    }
 }
 
 /// Runs one seed and computes its metrics, but does not judge expectations. `run` is the protocol's entry point.
@@ -205,6 +211,7 @@ fn measure_run(
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
     let mut report = run_with_checks(plan, &job, run)?;
     too_short::withdraw_premature_violations(plan, &job, &mut report);
+    meter_final_window(plan, &job, &mut report.outcome)?;
     let history = report.history.map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
     let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics);
     let message_count = |metric: &MetricRef| (metric.name.clone(), measure::message_count(&report.outcome, metric));
@@ -221,6 +228,22 @@ fn measure_run(
         evidence: report.evidence,
         history,
     })
+}
+
+/// If a population's limit of operations decided when the cool-down began, the engine has metered the queues for too long. The
+/// window is known now, so this repeats the run with it.
+fn meter_final_window(plan: &Plan, job: &Job<'_>, outcome: &mut Outcome) -> Result<(), RunFailure> {
+    let settings = job.setup.settings();
+    if settings.metered_periods.is_empty() || plan.window_margins().is_none_or(|margins| margins.cool_down == 0) {
+        return Ok(());
+    }
+    let run = WindowedRun::new(plan, job.setup, outcome);
+    if run.periods != outcome.ledger.host_load().periods {
+        let setup = job.setup.clone().with_settings(settings.clone().with_metered_periods(run.window.periods));
+        let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
+        outcome.ledger = run_protocol(plan, || (plan.protocol.run)(&job))?.outcome.ledger;
+    }
+    Ok(())
 }
 
 /// Runs a job, and judges the protocol's own checks and those that the scenario expects.
@@ -285,7 +308,11 @@ impl RunReport<'_> {
 
     /// The operations that the latencies omit, if their share is large.
     pub fn unanswered(&self) -> Option<Unanswered> {
-        Unanswered::of_runs(std::slice::from_ref(self))
+        self.unanswered_in(LatencyScope::Run)
+    }
+
+    pub(crate) fn unanswered_in(&self, scope: LatencyScope) -> Option<Unanswered> {
+        Unanswered::in_scope(scope, |name| self.metric(name).unwrap_or(0.0))
     }
 
     /// The checks and expectations that failed, as (name, evidence).
@@ -312,7 +339,7 @@ impl RunReport<'_> {
             checks: self.checks.iter().map(|check| (check.name, check.verdict.clone())).collect(),
             metrics: self.metrics.clone(),
             slices: self.slices.clone(),
-            latencies: latencies(&self.outcome),
+            latencies: self.latencies().into_owned(),
         }
     }
 }
@@ -327,7 +354,12 @@ impl RunResults for RunReport<'_> {
     }
 
     fn latencies(&self) -> Cow<'_, Latencies> {
-        Cow::Owned(latencies(&self.outcome))
+        let all = latencies(&self.outcome);
+        if self.plan.window_margins().is_none() {
+            return Cow::Owned(all);
+        }
+        let setup = self.plan.setup(self.seed);
+        Cow::Owned(all.with_window(Latencies::of(WindowedRun::new(self.plan, &setup, &self.outcome).latencies())))
     }
 }
 

@@ -1,10 +1,10 @@
 //! Combines the results of many seeds into one report.
 
-use super::{CheckSummary, RunAccumulator, SeedResult, Unanswered, combine_statuses};
+use super::{CheckSummary, Overloaded, RunAccumulator, SeedResult, Unanswered, combine_statuses};
 use crate::expect::{Claim, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
 use crate::metrics::{self, Unit, is_censored};
 use crate::plan::Plan;
-use crate::statistics::{Interval, Latencies, MergedLatencies, Quantile, Summary};
+use crate::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary, Support};
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
 use std::borrow::Cow;
@@ -29,7 +29,8 @@ pub struct MultiRunReport<'p> {
     pub checks: Vec<CheckSummary>,
     /// The summary of each metric, in the order of [`metrics::for_protocol`]; `None` if no run has a value for it.
     pub metrics: Vec<(&'static str, Option<Summary>)>,
-    /// The summary of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`].
+    /// The summary of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`]. If
+    /// the scenario has a `[window]`, further entries hold the data of [`MultiRunReport::window_latencies`].
     pub slices: Vec<Option<Summary>>,
     /// Latencies of the operations of all runs; `None` if none was answered.
     pub operations: Option<OperationLatencies>,
@@ -40,10 +41,24 @@ pub struct MultiRunReport<'p> {
 impl MultiRunReport<'_> {
     /// The operations of all runs that the latencies omit, if their share is large.
     pub fn unanswered(&self) -> Option<Unanswered> {
-        let summary = |name: &str| self.metrics.iter().find(|(metric, _)| *metric == name)?.1.as_ref();
-        Unanswered::from_totals(
-            Unanswered::METRICS.map(|name| summary(name).map_or(0.0, |summary| summary.mean * summary.count as f64)),
-        )
+        self.unanswered_in(LatencyScope::Run)
+    }
+
+    pub(crate) fn unanswered_in(&self, scope: LatencyScope) -> Option<Unanswered> {
+        Unanswered::in_scope(scope, |name| self.summary_of(name).map_or(0.0, |summary| summary.mean * summary.count as f64))
+    }
+
+    /// The overloaded runs, if there are any.
+    pub fn overloaded(&self) -> Option<Overloaded> {
+        self.summary_of(Overloaded::METRIC).and_then(|summary| Overloaded::from_mean(summary.mean, summary.count))
+    }
+
+    /// Like [`MultiRunReport::operations`], for the operations that were requested in the measurement window.
+    pub fn window_latencies(&self) -> Option<OperationLatencies> {
+        if self.plan.window_margins().is_none() {
+            return self.operations.clone();
+        }
+        OperationLatencies::from_summaries(self.slices.get(self.plan.slices.len()..)?)
     }
 }
 
@@ -125,12 +140,30 @@ pub(super) fn summarise_values(values: impl Iterator<Item = Option<f64>> + Clone
     Summary::in_passes(values.flatten(), present, censored, metrics::support(name, unit))
 }
 
+const POOLED_QUANTILES: [Quantile; 3] = [Quantile::P50, Quantile::P90, Quantile::P99];
+
 impl OperationLatencies {
+    /// One summary for each quantile, with the quantile as its mean. [`MultiRunReport`] is released and cannot gain a field, so
+    /// it carries the latencies of the window in this form.
+    pub(super) fn to_summaries(&self) -> Vec<Option<Summary>> {
+        let summary = |&(_, value, ci95): &(Quantile, f64, Interval)| {
+            Some(Summary { count: self.answered, max: self.longest, ci95, ..Summary::of(&[value], Support::NonNegative)? })
+        };
+        self.quantiles.iter().map(summary).collect()
+    }
+
+    fn from_summaries(summaries: &[Option<Summary>]) -> Option<OperationLatencies> {
+        let first = summaries.first()?.as_ref()?;
+        let quantiles = POOLED_QUANTILES.into_iter().zip(summaries.iter().flatten());
+        let quantiles = quantiles.map(|(quantile, summary)| (quantile, summary.mean, summary.ci95)).collect();
+        Some(OperationLatencies { answered: first.count, quantiles, longest: first.max })
+    }
+
     pub(super) fn of<'r>(runs: impl Iterator<Item = Cow<'r, Latencies>> + Clone) -> Option<OperationLatencies> {
         let merged = MergedLatencies::of(runs.clone());
         let estimate =
             |quantile: Quantile| Some((quantile, merged.all.quantile(quantile)?, merged.interval(runs.clone(), quantile, 0.95)));
-        let quantiles = [Quantile::P50, Quantile::P90, Quantile::P99].into_iter().map(estimate).collect::<Option<Vec<_>>>()?;
+        let quantiles = POOLED_QUANTILES.into_iter().map(estimate).collect::<Option<Vec<_>>>()?;
         Some(OperationLatencies { answered: merged.all.count(), quantiles, longest: merged.all.longest()? })
     }
 }

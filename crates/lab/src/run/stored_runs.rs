@@ -4,10 +4,10 @@
 use super::check_tally::CheckTallies;
 use super::columns::{Column, ColumnStore, MetricColumn, SpillFile};
 use super::multi_run::{has_only_rate_expectations, overall_verdict};
-use super::{CheckSummary, SeedResult};
+use super::{CheckSummary, OperationLatencies, SeedResult};
 use crate::expect::{Claim, Comparison, Expectation, ExpectationTally, ExpectationVerdict, MetricRef, RunResults};
 use crate::expect::{StoppingRule, Subject, VerdictStatus};
-use crate::statistics::Latencies;
+use crate::statistics::{Latencies, LatencyScope};
 use std::io;
 
 pub(crate) struct StoredRuns<'e> {
@@ -17,7 +17,7 @@ pub(crate) struct StoredRuns<'e> {
     store: ColumnStore,
     /// The values of the metrics over which an expectation takes a statistic.
     metrics: Vec<(&'e str, MetricColumn)>,
-    /// `None` unless an expectation pools the latencies.
+    /// `None` unless the latencies are pooled.
     latencies: Option<Column<Latencies>>,
 }
 
@@ -27,6 +27,7 @@ pub(crate) struct Judgement {
     pub(crate) expectations: Vec<ExpectationVerdict>,
     /// The checks that must hold in every run.
     pub(crate) checks: Vec<CheckSummary>,
+    pub(crate) window_latencies: Option<OperationLatencies>,
 }
 
 impl<'e> StoredRuns<'e> {
@@ -49,6 +50,11 @@ impl<'e> StoredRuns<'e> {
         }
     }
 
+    /// Pools the latencies of the runs that follow, even if no expectation does.
+    pub(crate) fn pool_latencies(&mut self) {
+        self.latencies.get_or_insert_with(Column::new);
+    }
+
     /// Adds the run of the next seed.
     pub(crate) fn add_run(&mut self, run: &SeedResult) -> io::Result<()> {
         self.tallies.iter_mut().for_each(|tally| tally.add_run(run));
@@ -68,9 +74,10 @@ impl<'e> StoredRuns<'e> {
         let latencies = self.latencies.iter().flat_map(|column| column.iter(store));
         let judge = |tally: &ExpectationTally<'_>| tally.verdict(values_of, latencies.clone(), StoppingRule::FixedSample);
         let verdicts: Vec<ExpectationVerdict> = store.read(|| self.tallies.iter().map(judge).collect())?;
+        let window_latencies = store.read(|| OperationLatencies::of(latencies.map(|run| LatencyScope::Window.select(run))))?;
         let mut checks = self.checks.summaries();
         let (verdict, first_failed_seed) = overall_verdict(expectations, |index| first_seed + index as u64, &verdicts, &checks);
         checks.retain(|check| !has_only_rate_expectations(expectations, check.name));
-        Ok(Judgement { verdict, first_failed_seed, expectations: verdicts, checks })
+        Ok(Judgement { verdict, first_failed_seed, expectations: verdicts, checks, window_latencies })
     }
 }

@@ -3,6 +3,7 @@
 
 use crate::expect::{Claim, Comparison, ExpectationVerdict, RunResults, Subject};
 use crate::report::text::numbers::{count_with_noun, format_count, format_number};
+use crate::statistics::LatencyScope;
 use crate::sweep::{Manifest, PointSummary};
 use std::fmt;
 
@@ -16,11 +17,26 @@ const PHRASE_END: &str = "), which got no answer";
 pub struct Unanswered {
     count: u64,
     requested: u64,
+    scope: LatencyScope,
 }
 
 impl Unanswered {
     /// The metrics from which the share is computed.
     pub const METRICS: [&'static str; 3] = ["ops.unknown", "ops.ok", "ops.refused"];
+
+    /// The metrics that count the operations of a scope: first the unanswered ones, then the answered ones.
+    pub(crate) fn metrics_of(scope: LatencyScope) -> &'static [&'static str] {
+        match scope {
+            LatencyScope::Run => &Unanswered::METRICS,
+            LatencyScope::Window => &["window.unknown", "window.answered"],
+        }
+    }
+
+    /// `total_of` sums a metric over the runs. Returns `None` if the share is small.
+    pub(crate) fn in_scope(scope: LatencyScope, total_of: impl Fn(&str) -> f64) -> Option<Unanswered> {
+        let mut totals = Unanswered::metrics_of(scope).iter().map(|name| libm::round(total_of(name)) as u64);
+        Unanswered::from_counts(totals.next()?, totals.sum()).map(|unanswered| Unanswered { scope, ..unanswered })
+    }
 
     /// Takes the totals of [`Unanswered::METRICS`] over one or more runs. Returns `None` if the share is small.
     pub fn from_totals(totals: [f64; 3]) -> Option<Unanswered> {
@@ -29,7 +45,8 @@ impl Unanswered {
     }
 
     pub(crate) fn from_counts(count: u64, answered: u64) -> Option<Unanswered> {
-        Some(Unanswered { count, requested: count + answered }).filter(|unanswered| unanswered.share() >= LARGE_SHARE)
+        Some(Unanswered { count, requested: count + answered, scope: LatencyScope::Run })
+            .filter(|unanswered| unanswered.share() >= LARGE_SHARE)
     }
 
     /// The indices of [`Unanswered::METRICS`] among the columns of a sweep.
@@ -41,8 +58,13 @@ impl Unanswered {
 
     /// Pools the operations of one point of a sweep. Returns `None` if the share is small.
     pub(crate) fn of_point(manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
-        let total = |column: usize| point.metrics[column].as_ref().map_or(0.0, |summary| summary.mean * summary.values as f64);
-        Unanswered::from_totals(Unanswered::columns(manifest)?.map(total))
+        Unanswered::of_point_in(LatencyScope::Run, manifest, point)
+    }
+
+    /// Like [`Unanswered::of_point`], for either scope.
+    pub(crate) fn of_point_in(scope: LatencyScope, manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
+        let summary = |name: &str| point.metrics[manifest.columns.iter().position(|column| column.name == name)?].as_ref();
+        Unanswered::in_scope(scope, |name| summary(name).map_or(0.0, |summary| summary.mean * summary.values as f64))
     }
 
     /// Pools the operations of the runs. Returns `None` if the share is small.
@@ -72,18 +94,21 @@ impl Unanswered {
 
     /// Adds the share to the verdict on an expectation, if the expectation bounds a latency.
     pub(crate) fn add_remark(self, claim: &Claim, verdict: &mut ExpectationVerdict) {
-        if is_about_latency(claim) {
+        if latency_scope(claim) == Some(self.scope) {
             verdict.observed += &format!("; {self}");
             verdict.remarks.push(self.to_string());
         }
     }
 }
 
-fn is_about_latency(claim: &Claim) -> bool {
+/// Returns `None` unless the claim is about a latency.
+fn latency_scope(claim: &Claim) -> Option<LatencyScope> {
     match claim {
-        Claim::Compare(Comparison { subject: Subject::Operations(_), .. }) => true,
-        Claim::Compare(Comparison { subject: Subject::Rate(condition), .. }) => is_about_latency(condition),
-        _ => claim.metric().is_some_and(|metric| Unanswered::affects(&metric.name)),
+        Claim::Compare(Comparison { subject: Subject::Rate(condition), .. }) => latency_scope(condition),
+        Claim::Compare(Comparison { subject, .. }) => {
+            Unanswered::affects(subject.name()).then(|| LatencyScope::of_metric(subject.name()))
+        }
+        Claim::Check(_) => None,
     }
 }
 
@@ -91,6 +116,7 @@ fn is_about_latency(claim: &Claim) -> bool {
 impl fmt::Display for Unanswered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (count, requested) = (format_count(self.count), count_with_noun(self.requested, "operation"));
-        write!(f, "excludes {count} of {requested} ({}{PHRASE_END}", self.percentage())
+        let scope = if self.scope == LatencyScope::Window { " of the window" } else { "" };
+        write!(f, "excludes {count} of {requested}{scope} ({}{PHRASE_END}", self.percentage())
     }
 }

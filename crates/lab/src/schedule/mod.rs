@@ -4,9 +4,10 @@
 mod faults;
 
 use crate::plan::{Plan, PopulationEntry, Schedule};
-use crate::run::{RunFailure, record_seed};
+use crate::run::{RunFailure, WindowedRun, record_seed};
 use crate::text::sends::mix_of_operations;
 use crate::text::{Errors, Files, Source, parse_with};
+use quorate_engine::meter::WindowMargins;
 use quorate_engine::random::Probability;
 use quorate_engine::time::Time;
 use quorate_engine::workload::{KeyDistribution, ListedOperation, LoadModel, Population, ReplicaChoice};
@@ -41,12 +42,28 @@ pub fn write_out(plan: &Plan, seed: u64, scope: ScheduleScope) -> Result<Plan, R
     for (index, entry) in explicit_plan.populations.iter_mut().enumerate() {
         entry.odds = if drawn_populations.contains(&index) { Probability::always() } else { Probability::never() };
     }
+    if plan.window_margins().is_some() {
+        // Listed operations start later and end earlier than their population. Shorter margins keep the window where it was.
+        let (original_setup, explicit_setup) = (plan.setup(seed), explicit_plan.setup(seed));
+        let original = WindowedRun::new(plan, &original_setup, &outcome).periods;
+        let unlimited = with_margins(explicit_plan, None);
+        let active = WindowedRun::new(&unlimited, &explicit_setup, &outcome).periods;
+        let warm_up = original.first().zip(active.first()).map(|(original, active)| original.0.since(active.0));
+        let cool_down = original.last().zip(active.last()).map(|(original, active)| active.1.since(original.1));
+        let margins = warm_up.zip(cool_down).map(|(warm_up, cool_down)| WindowMargins::new(warm_up, cool_down));
+        explicit_plan = with_margins(unlimited, margins);
+    }
     explicit_plan.faults.extend(faults::to_entries(plan, seed));
     if scope == ScheduleScope::Run {
         explicit_plan.schedule = Schedule { digest: Some(outcome.digest), script: Arc::new(record.script) };
     }
     Ok(rebuild(&explicit_plan)
         .unwrap_or_else(|errors| panic!("the schedule of {} with seed {seed} is invalid: {errors:?}", plan.name)))
+}
+
+fn with_margins(plan: Plan, margins: Option<WindowMargins>) -> Plan {
+    let settings = plan.links.settings().clone().with_window(margins);
+    Plan { links: plan.links.with_settings(settings), ..plan }
 }
 
 /// Returns a copy of the population that sends exactly `operations` instead of random ones.
@@ -71,11 +88,15 @@ pub(crate) fn parse_json_scenario(plan: &Plan, scenario: &Value) -> Result<Plan,
     parse_with(&registry, &Source { name: plan.name.clone(), bytes: text.as_bytes() }, &[], &Files::default())
 }
 
-/// Serialises and reparses an edited plan, which validates it and recomputes its derived fields.
+/// Serialises and reparses an edited plan, which validates it and recomputes its derived fields. A `[window]` for which the edits
+/// left no room is removed.
 ///
 /// # Errors
 /// Fails if the edits made the plan invalid.
 pub(crate) fn rebuild(plan: &Plan) -> Result<Plan, Errors> {
+    if !plan.has_room_for_window() {
+        return rebuild(&with_margins(plan.clone(), None));
+    }
     let mut rebuilt = parse_json_scenario(plan, &plan.to_json())?;
     // Reuse the sampling tables of unchanged distributions, because building them takes longer than a short run.
     if rebuilt.links == plan.links {

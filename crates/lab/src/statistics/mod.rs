@@ -20,8 +20,8 @@ pub use interval::{
 pub(crate) use interval::{interval_between, quantile_ranks, sequential_quantile_ranks};
 pub(crate) use moments::is_binary;
 pub use moments::{Moments, Support, hoeffding_interval};
-pub(crate) use operations::MergedLatencies;
 pub use operations::{Latencies, PooledLatencies};
+pub(crate) use operations::{LatencyScope, MergedLatencies};
 pub(crate) use order_statistics::OrderStatistics;
 pub use share::{ConfidenceSequence, share_interval};
 

@@ -17,6 +17,32 @@ const BUFFERED_RUNS_MAX: u64 = 1 << 16;
 pub struct Latencies {
     /// The nonempty buckets, in ascending order.
     buckets: Vec<Bucket>,
+    /// The part that lies in the measurement window; `None` if that is all.
+    window: Option<Box<Latencies>>,
+}
+
+/// The operations that a latency covers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum LatencyScope {
+    Run,
+    /// Those that were requested in the measurement window.
+    Window,
+}
+
+impl LatencyScope {
+    pub(crate) const ALL: [LatencyScope; 2] = [LatencyScope::Run, LatencyScope::Window];
+
+    pub(crate) fn of_metric(name: &str) -> LatencyScope {
+        if name.starts_with("window.") { LatencyScope::Window } else { LatencyScope::Run }
+    }
+
+    pub(crate) fn select(self, run: Cow<'_, Latencies>) -> Cow<'_, Latencies> {
+        match (self, run) {
+            (LatencyScope::Window, Cow::Borrowed(Latencies { window: Some(window), .. })) => Cow::Borrowed(&**window),
+            (LatencyScope::Window, Cow::Owned(Latencies { window: Some(window), .. })) => Cow::Owned(*window),
+            (_, run) => run,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -49,7 +75,17 @@ impl Latencies {
             cumulative_count += count;
             Bucket { max, cumulative_count }
         });
-        Latencies { buckets: buckets.collect() }
+        Latencies { buckets: buckets.collect(), window: None }
+    }
+
+    /// Adds the latencies of the measurement window.
+    pub(crate) fn with_window(self, window: Latencies) -> Latencies {
+        Latencies { window: (window.buckets != self.buckets).then(|| Box::new(window)), ..self }
+    }
+
+    /// The latencies of the measurement window, if they are not all.
+    pub(crate) fn narrower_window(&self) -> Option<&Latencies> {
+        self.window.as_deref()
     }
 
     /// The inverse of [`Latencies::from_counts`].
@@ -62,6 +98,7 @@ impl Latencies {
 
     pub(crate) fn heap_bytes(&self) -> usize {
         self.buckets.capacity() * size_of::<Bucket>()
+            + self.window.as_ref().map_or(0, |window| size_of::<Latencies>() + window.heap_bytes())
     }
 
     pub fn count(&self) -> u64 {

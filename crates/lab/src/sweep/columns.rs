@@ -21,7 +21,7 @@ pub(crate) fn parse_unit(name: &str) -> Option<Unit> {
 }
 
 /// Returns the union of the plans' columns and, for each plan, the column index of each of its [`column_values`].
-pub(super) fn merge_columns(plans: &[Plan]) -> (Vec<Column>, Vec<Vec<usize>>) {
+pub(super) fn merge_columns(plans: &[Plan]) -> (Vec<Column>, Vec<Vec<Option<usize>>>) {
     let mut columns: Vec<Column> = Vec::new();
     let mut index_of = |column: Column| {
         columns.iter().position(|known| known.name == column.name).unwrap_or_else(|| {
@@ -29,7 +29,7 @@ pub(super) fn merge_columns(plans: &[Plan]) -> (Vec<Column>, Vec<Vec<usize>>) {
             columns.len() - 1
         })
     };
-    let indices = plans.iter().map(|plan| columns_of_plan(plan).map(&mut index_of).collect()).collect();
+    let indices = plans.iter().map(|plan| columns_of_plan(plan).map(&mut index_of).map(Some).collect()).collect();
     (columns, indices)
 }
 

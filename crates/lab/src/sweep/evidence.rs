@@ -1,11 +1,14 @@
 //! The evidence of a sweep: what judging its points needs beyond the metrics in its rows. For each point, these are the
-//! expectations, the verdicts of the checks in each run and, if an expectation pools them, the latencies of each run.
+//! expectations, the verdicts of the checks in each run and, if an expectation pools them or the scenario has a
+//! `[window]`, the latencies of each run.
 
 use crate::expect::{Expectation, Intern};
+use crate::plan::Plan;
 use crate::run::SeedResult;
-use crate::statistics::Latencies;
+use crate::statistics::{Latencies, LatencyScope};
 use quorate_check::Verdict;
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::iter::repeat_n;
@@ -32,16 +35,17 @@ pub(super) struct PointEvidence {
     outcome_indices: BTreeMap<Vec<(&'static str, u8, String)>, usize>,
     /// For each run, an index into `outcomes`.
     pub(super) runs: Vec<usize>,
-    /// Empty unless an expectation pools the latencies.
+    /// Empty unless the latencies are pooled. If no expectation does that, they cover only the measurement window.
     pub(super) latencies: Vec<Latencies>,
 }
 
 impl Evidence {
     /// Adds the run of the next row.
-    pub(super) fn add_run(&mut self, point: u64, row: u64, expectations: &[Expectation], run: SeedResult) {
+    pub(super) fn add_run(&mut self, point: u64, row: u64, plan: &Plan, run: SeedResult) {
+        let expectations = &plan.expectations;
         if self.points.last().is_none_or(|last| last.point != point) {
             let (outcomes, outcome_indices, runs, latencies) = Default::default();
-            let expectations = expectations.to_vec();
+            let expectations = expectations.clone();
             self.points.push(PointEvidence { point, first_row: row, expectations, outcomes, outcome_indices, runs, latencies });
         }
         let current = self.points.last_mut().expect("the point was just added");
@@ -49,6 +53,8 @@ impl Evidence {
         current.runs.push(outcome);
         if expectations.iter().any(|expectation| expectation.claim.pools_latencies()) {
             current.latencies.push(run.latencies);
+        } else if plan.window_margins().is_some() {
+            current.latencies.push(LatencyScope::Window.select(Cow::Owned(run.latencies)).into_owned());
         }
     }
 
@@ -110,7 +116,7 @@ impl PointEvidence {
             "expectations": self.expectations.iter().map(Expectation::to_stored).collect::<Value>(),
             "outcomes": self.outcomes.iter().map(outcome).collect::<Value>(),
             "runs": format_pairs(repetitions),
-            "latencies": self.latencies.iter().map(|latencies| format_pairs(latencies.counts())).collect::<Value>(),
+            "latencies": self.latencies.iter().map(latencies_json).collect::<Value>(),
         })
     }
 
@@ -128,7 +134,7 @@ impl PointEvidence {
             outcomes,
             outcome_indices: BTreeMap::new(),
             runs,
-            latencies: parse_list(&stored["latencies"], |counts| Some(Latencies::from_counts(parse_pairs(counts)?.into_iter())))?,
+            latencies: parse_list(&stored["latencies"], parse_latencies)?,
         })
     }
 }
@@ -163,6 +169,17 @@ fn parse_check(stored: &Value, intern: Intern) -> Option<(&'static str, Verdict)
         _ => return None,
     };
     Some((intern(stored[0].as_str()?), verdict))
+}
+
+/// One histogram, or a list of that of the run and that of its measurement window.
+fn latencies_json(latencies: &Latencies) -> Value {
+    let all = format_pairs(latencies.counts());
+    latencies.narrower_window().map_or_else(|| json!(all), |window| json!([all, format_pairs(window.counts())]))
+}
+
+fn parse_latencies(stored: &Value) -> Option<Latencies> {
+    let histogram = |counts: &Value| Some(Latencies::from_counts(parse_pairs(counts)?.into_iter()));
+    if stored.is_string() { histogram(stored) } else { Some(histogram(&stored[0])?.with_window(histogram(&stored[1])?)) }
 }
 
 fn parse_list<T>(list: &Value, parse: impl FnMut(&Value) -> Option<T>) -> Option<Vec<T>> {

@@ -3,8 +3,8 @@
 use super::evidence::Checks;
 use super::{Cells, Evidence, Manifest, PointSummary, Rows};
 use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, Subject, VerdictStatus};
-use crate::run::{CheckSummary, SeedResult, SpillFile, StoredRuns, Unanswered};
-use crate::statistics::Latencies;
+use crate::run::{CheckSummary, OperationLatencies, Overloaded, SeedResult, SpillFile, StoredRuns, Unanswered};
+use crate::statistics::{Latencies, LatencyScope};
 use quorate_check::Verdict;
 use quorate_engine::outcome::Digest;
 use std::io;
@@ -22,6 +22,13 @@ pub struct PointVerdict {
     pub findings: Vec<Finding>,
     /// Whether the rows lacked their evidence, as those of earlier releases do.
     pub lacks_evidence: bool,
+    /// The latencies of the measurement window, pooled over the runs. The evidence has them only if the scenario has a `[window]`
+    /// or an expectation that pools latencies.
+    pub window_latencies: Option<OperationLatencies>,
+    /// The operations that `window_latencies` omits, if their share is large. Set by [`PointVerdict::with_unanswered`].
+    pub window_unanswered: Option<Unanswered>,
+    /// Present if at least half of the runs are overloaded. Set by [`PointVerdict::with_unanswered`].
+    pub overloaded: Option<Overloaded>,
 }
 
 /// The verdict on one expectation or check at one point.
@@ -93,6 +100,9 @@ impl<'e> PointJudge<'e> {
         let position = |needed: &usize| columns.iter().position(|column| column == needed).expect("a needed column is missing");
         let cells: Vec<&Cells> = self.columns.iter().map(|needed| &rows.values[position(needed)]).collect();
         let evidence = evidence.and_then(|evidence| evidence.of_point(self.point));
+        if evidence.is_some_and(|evidence| !evidence.latencies.is_empty()) {
+            self.runs.pool_latencies();
+        }
         let mut current_outcome = None;
         for (index, verdict) in rows.verdicts.iter().enumerate() {
             self.run.slices.iter_mut().zip(&cells).for_each(|((_, value), cells)| *value = cells.value(index));
@@ -155,7 +165,16 @@ impl<'e> PointJudge<'e> {
             false => judgement.verdict,
         };
         let first_failed_seed = judgement.first_failed_seed.filter(|_| verdict == VerdictStatus::Failed);
-        Ok(PointVerdict { point: self.point, verdict, first_failed_seed, findings, lacks_evidence: self.lacks_evidence })
+        Ok(PointVerdict {
+            point: self.point,
+            verdict,
+            first_failed_seed,
+            findings,
+            lacks_evidence: self.lacks_evidence,
+            window_latencies: judgement.window_latencies.filter(|_| !self.lacks_evidence),
+            window_unanswered: None,
+            overloaded: None,
+        })
     }
 
     fn finding_of_check(&self, check: &CheckSummary) -> Finding {
@@ -175,10 +194,13 @@ impl<'e> PointJudge<'e> {
 }
 
 impl PointVerdict {
-    /// Adds a large share of unanswered operations to the verdicts on latencies, as the report of many seeds does.
+    /// Adds a large share of unanswered operations to the verdicts on latencies, as the report of many seeds does, and marks
+    /// an overloaded point.
     #[must_use]
     pub fn with_unanswered(mut self, manifest: &Manifest, summary: &PointSummary) -> PointVerdict {
-        if let Some(unanswered) = Unanswered::of_point(manifest, summary) {
+        self.overloaded = Overloaded::of_point(manifest, summary);
+        self.window_unanswered = Unanswered::of_point_in(LatencyScope::Window, manifest, summary);
+        for unanswered in [Unanswered::of_point(manifest, summary), self.window_unanswered].into_iter().flatten() {
             self.findings.iter_mut().for_each(|finding| unanswered.add_remark(&finding.expectation.claim, &mut finding.verdict));
         }
         self

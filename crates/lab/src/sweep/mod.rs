@@ -45,8 +45,8 @@ pub struct Sweep {
     pub manifest: Manifest,
     /// The plan of each point, in grid order.
     plans: Vec<Plan>,
-    /// For each point, the indices of the columns that its runs fill.
-    column_indices: Vec<Vec<usize>>,
+    /// For each point, the column that each value of its runs fills; `None` if the sweep omits that metric.
+    column_indices: Vec<Vec<Option<usize>>>,
 }
 
 impl Sweep {
@@ -102,6 +102,22 @@ impl Sweep {
         Ok(Sweep { manifest, plans, column_indices })
     }
 
+    /// If `existing` describes this sweep as a release with fewer metrics began it, omits the newer metrics, so that the folder can
+    /// be completed. Returns whether it did.
+    pub fn continue_earlier_release(&mut self, existing: &Manifest) -> bool {
+        let columns = &self.manifest.columns;
+        let has_fewer = existing.columns.len() < columns.len() && existing.columns.iter().all(|column| columns.contains(column));
+        let (plan, partitioning) = (existing.plan, existing.partitioning);
+        let earlier = Manifest { columns: existing.columns.clone(), plan, partitioning, ..self.manifest.clone() };
+        if !has_fewer || plan_hash(&earlier, &self.plans) != plan {
+            return false;
+        }
+        let earlier_index = |index: usize| earlier.columns.iter().position(|column| *column == columns[index]);
+        self.column_indices.iter_mut().flatten().for_each(|index| *index = index.and_then(earlier_index));
+        self.manifest = earlier;
+        true
+    }
+
     /// The plan of each point, in grid order.
     pub fn plans(&self) -> &[Plan] {
         &self.plans
@@ -140,10 +156,13 @@ impl Sweep {
             let result = self.run(row).map_err(|failure| (row, failure))?;
             let (point, _) = self.manifest.point_and_seed(row);
             let (cells, indices) = (&mut table[index * width..][..width], &self.column_indices[point as usize][..]);
-            columns::column_values(&result).enumerate().for_each(|(position, value)| cells[indices[position]] = Cell::new(value));
+            let values = indices.iter().zip(columns::column_values(&result));
+            values
+                .filter_map(|(index, value)| Some(((*index)?, value)))
+                .for_each(|(index, value)| cells[index] = Cell::new(value));
             rows.digests.push(result.digest);
             rows.verdicts.push(result.verdict);
-            evidence.add_run(point, row, &self.plans[point as usize].expectations, result);
+            evidence.add_run(point, row, &self.plans[point as usize], result);
         }
         rows.values = cells::transpose(&table, width);
         Ok((rows, evidence))
@@ -225,7 +244,7 @@ mod tests {
         let added = sweep.manifest.columns.len();
         let moved = sweep.manifest.columns.iter().position(|column| column.name == "messages.total").unwrap();
         sweep.manifest.columns.push(sweep.manifest.columns[moved].clone());
-        sweep.column_indices[1][moved] = added;
+        sweep.column_indices[1][moved] = Some(added);
         let rows = sweep.run_rows(0..4).unwrap();
         let is_present = |column: usize| rows.values[column].clone().into_iter().map(|value| value.is_some()).collect::<Vec<_>>();
         assert_eq!([is_present(moved), is_present(added)], [[true, true, false, false], [false, false, true, true]]);

@@ -5,16 +5,19 @@ use super::summary::{MetricSummary, PointSummary};
 use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
 use crate::report::json::unit_name;
 use crate::report::text::numbers::{format_count, format_value};
+use crate::report::text::window::{describe_pooled, omission};
 use crate::report::{escape, html};
-use crate::run::Unanswered;
-use crate::statistics::Interval;
+use crate::run::{Overloaded, Unanswered};
+use crate::statistics::{Interval, LatencyScope};
 
 /// Formats one CSV line per point and metric. Missing values and unbounded interval ends become empty cells.
 pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
     let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
     let statistics = "runs,failed,undecided,first_failed_seed,metric,unit,missing,mean,mean_low,mean_high,\
         stddev,min,p50,p50_low,p50_high,p90,p90_low,p90_high,p99,p99_low,p99_high,max";
-    let mut text = keys.map(|key| escape::csv(key) + ",").collect::<String>() + statistics + "\n";
+    let mut text = keys.map(|key| escape::csv(key) + ",").collect::<String>() + statistics;
+    let has_marks = Overloaded::column(manifest).is_some();
+    text += if has_marks { ",overloaded\n" } else { "\n" };
     for point in points {
         let settings = manifest.settings(point.point).into_iter().map(|(_, value)| escape::csv(value));
         let first_failed_seed = point.first_failed_seed.map_or(String::new(), |seed| seed.to_string());
@@ -26,6 +29,7 @@ pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
             for cell in summary.as_ref().map_or(vec![None; 15], summary_cells) {
                 text += &format!(",{}", cell.map_or(String::new(), |value| value.to_string()));
             }
+            text.extend(has_marks.then(|| format!(",{}", Overloaded::of_point(manifest, point).is_some())));
             text.push('\n');
         }
     }
@@ -79,6 +83,7 @@ impl<'m> Table<'m> {
             vec![format_count(point.runs), format_count(point.failed), format_count(point.undecided), first_failed_seed]
         };
         Table::new(manifest, "Runs", &["runs", "failed", "undecided", "first failed seed"], points, verdicts)
+            .with_overload(manifest, points)
     }
 
     /// Has a row for each finding at each point, and one for a point without findings.
@@ -96,6 +101,30 @@ impl<'m> Table<'m> {
             }
         }
         table
+    }
+
+    /// Returns `None` if no point has pooled latencies.
+    fn of_pooled_latencies(manifest: &'m Manifest, points: &[PointSummary], verdicts: &[PointVerdict]) -> Option<Table<'m>> {
+        verdicts.iter().find(|point| point.window_latencies.is_some())?;
+        let row = |point: &PointSummary| {
+            let PointVerdict { window_latencies, window_unanswered, .. } = &verdicts[point.point as usize];
+            let describe = |latencies| describe_pooled(latencies) + &omission(true, *window_unanswered);
+            vec![window_latencies.as_ref().map_or_else(|| "-".to_string(), describe)]
+        };
+        Some(Table::new(manifest, "Pooled latencies", &["window.latency"], points, row).with_overload(manifest, points))
+    }
+
+    /// Adds a column, unless it would be empty.
+    fn with_column(mut self, header: &str, points: &[PointSummary], cell: impl Fn(&PointSummary) -> Option<String>) -> Table<'m> {
+        if points.iter().any(|point| cell(point).is_some()) {
+            self.header.push(header.to_string());
+            self.rows.iter_mut().zip(points).for_each(|(row, point)| row.push(cell(point).unwrap_or_default()));
+        }
+        self
+    }
+
+    fn with_overload(self, manifest: &Manifest, points: &[PointSummary]) -> Table<'m> {
+        self.with_column("overloaded", points, |point| Overloaded::of_point(manifest, point).map(Overloaded::counts))
     }
 
     /// Tabulates one metric by point. Returns `None` if the metric is missing or 0 at every point.
@@ -123,14 +152,11 @@ impl<'m> Table<'m> {
             row.push(format_cell(summary.max));
             row
         };
-        let mut table =
+        let table =
             Table::new(manifest, &column.name, &["runs", "mean", "stddev", "min", "p50", "p90", "p99", "max"], points, row);
-        let unanswered = |point| Unanswered::of_point(manifest, point).map(Unanswered::percentage);
-        if Unanswered::affects(&column.name) && points.iter().any(|point| unanswered(point).is_some()) {
-            table.header.push("unanswered, not included".to_string());
-            table.rows.iter_mut().zip(points).for_each(|(row, point)| row.push(unanswered(point).unwrap_or_default()));
-        }
-        Some(table)
+        let scope = Unanswered::affects(&column.name).then(|| LatencyScope::of_metric(&column.name));
+        let unanswered = |point: &PointSummary| Unanswered::of_point_in(scope?, manifest, point).map(Unanswered::percentage);
+        Some(table.with_column("unanswered, not included", points, unanswered).with_overload(manifest, points))
     }
 
     fn to_markdown(&self) -> String {
@@ -171,6 +197,7 @@ pub fn to_markdown_with_verdicts(
     if rows_agree(points, verdicts) {
         text += &Table::of_verdicts(manifest, points).to_markdown();
     }
+    text.extend(Table::of_pooled_latencies(manifest, points, verdicts).map(|table| table.to_markdown()));
     format_markdown(manifest, points, digest, &text)
 }
 

@@ -3,11 +3,12 @@
 use super::{Finding, Manifest, PointVerdict};
 use crate::expect::VerdictStatus;
 use crate::report::escape::{self, one_line};
-use crate::report::json::{interval_json, number_json};
+use crate::report::json::{interval_json, number_json, pooled_latencies_json};
 use crate::report::text::numbers::count_with_noun;
+use crate::report::text::window::{describe_pooled, omission};
 use serde_json::{Value, json};
 
-/// The text lists at most this many points. If there are more, it omits those that held.
+/// The text lists at most this many points. If there are more, it omits those that held without overload.
 const LISTED_POINTS_MAX: usize = 100;
 
 /// Counts the points by verdict: `3 held, 1 failed, 0 undecided`.
@@ -32,13 +33,19 @@ pub fn missing_evidence_note(verdicts: &[PointVerdict]) -> Option<&'static str> 
 
 /// Lists each point with the verdicts on its expectations.
 pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> String {
-    let is_listed = |point: &&PointVerdict| verdicts.len() <= LISTED_POINTS_MAX || point.verdict != VerdictStatus::Held;
+    let is_listed = |point: &&PointVerdict| {
+        verdicts.len() <= LISTED_POINTS_MAX || point.verdict != VerdictStatus::Held || point.overloaded.is_some()
+    };
     let listed: Vec<&PointVerdict> = verdicts.iter().filter(is_listed).take(LISTED_POINTS_MAX).collect();
     let mut text = String::new();
     for point in &listed {
         let settings: Vec<String> = manifest.settings(point.point).iter().map(|(key, value)| format!("{key}={value}")).collect();
         let name = if settings.is_empty() { manifest.scenario.clone() } else { settings.join(" ") };
-        text += &format!("{}: {}\n", one_line(&name), point.verdict.name());
+        let overloaded = point.overloaded.map_or_else(String::new, |overloaded| format!(", {overloaded}"));
+        text += &format!("{}: {}{overloaded}\n", one_line(&name), point.verdict.name());
+        if let Some(latencies) = &point.window_latencies {
+            text += &format!("  window.latency {}{}\n", describe_pooled(latencies), omission(true, point.window_unanswered));
+        }
         for Finding { expectation, verdict, .. } in &point.findings {
             text +=
                 &format!("  {:9}  {}: {}\n", verdict.standing.name(), one_line(&expectation.name), one_line(&verdict.observed));
@@ -97,6 +104,8 @@ impl PointVerdict {
             "first_failed_seed": self.first_failed_seed,
             "expectations": findings(true),
             "checks": findings(false),
+            "overloaded": self.overloaded.is_some(),
+            "window": self.window_latencies.as_ref().map(pooled_latencies_json),
         })
     }
 }

@@ -8,7 +8,7 @@ use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
 use crate::arithmetic::{Parameters, Quantity};
 use crate::expect::{Scope, Statistic, dimension_of, in_unit};
 use crate::plan::Plan;
-use crate::run::{ANSWERED, RunFailure, SeedResult, Unanswered, run_seed_result};
+use crate::run::{ANSWERED, Overloaded, RunFailure, SeedResult, Unanswered, run_seed_result};
 use crate::text::{Errors, Problem};
 use quorate_harness::options::Values;
 use quorate_harness::run::DIGESTS_MATCH_STATES;
@@ -106,7 +106,8 @@ impl TableScenarios {
                 match plan_cell(&table, row, column, runs, plan) {
                     Ok(cell) => {
                         metrics.extend(cell.measure.metric_names());
-                        metrics.extend(Unanswered::METRICS.into_iter().filter(|_| cell.measure.is_latency()));
+                        metrics.extend(cell.measure.latency_scope().into_iter().flat_map(Unanswered::metrics_of));
+                        metrics.insert(Overloaded::METRIC);
                         cell.measure.metric().into_iter().for_each(|metric| plan.add_message_count(metric));
                         planned.push(PlannedCell::Measured(Box::new(cell)));
                     }

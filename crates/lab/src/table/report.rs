@@ -6,10 +6,10 @@ use super::museum;
 use super::plan::{CellScope, Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
 use super::scenarios::SkipReason;
 use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKind};
-use crate::expect::{VerdictStatus, in_unit};
+use crate::expect::{RunResults, VerdictStatus, in_unit};
 use crate::metrics::Unit;
 use crate::report::text::numbers::format_count;
-use crate::run::{CheckSummary, SeedResult, Unanswered, digest_of_runs, summarise_checks};
+use crate::run::{CheckSummary, Overloaded, SeedResult, Unanswered, digest_of_runs, summarise_checks};
 use crate::statistics::Interval;
 use quorate_engine::outcome::Digest;
 
@@ -102,6 +102,13 @@ pub struct Provenance {
     pub first_seed: u64,
     /// Combines the digests of the runs, in seed order.
     pub digest: Digest,
+}
+
+impl Cell {
+    /// Whether at least half of the cell's runs are overloaded.
+    pub fn is_overloaded(&self) -> bool {
+        self.notes.iter().any(|note| Overloaded::is_note(note))
+    }
 }
 
 impl CellVerdict {
@@ -205,9 +212,10 @@ fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedVa
     let base_cell = provenance_cell(scenario, runs);
     let mut notes = base_cell.notes;
     notes.extend(describe_missing_values(&estimate, runs.len()));
-    notes.extend(
-        Unanswered::of_runs(runs).filter(|_| cell.measure.is_latency()).map(|unanswered| format!("the latency {unanswered}")),
-    );
+    notes.extend(Overloaded::of_runs(runs).filter(|overloaded| overloaded.is_typical()).map(|overloaded| overloaded.to_string()));
+    let total_of = |name: &str| runs.iter().filter_map(|run| run.metric(name)).sum::<f64>();
+    let unanswered = cell.measure.latency_scope().and_then(|scope| Unanswered::in_scope(scope, total_of));
+    notes.extend(unanswered.map(|unanswered| format!("the latency {unanswered}")));
     let verdict = compare(cell, &estimate);
     if verdict == Some(CellVerdict::Undecided) {
         let (ran, wanted) = (format_count(cell.runs.seeds.into()), format_count(cell.runs.seeds_in_file.into()));

@@ -51,6 +51,7 @@ mod timeline;
 mod topology;
 mod tree;
 mod unused;
+mod window;
 mod workload;
 mod written;
 

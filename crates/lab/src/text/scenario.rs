@@ -9,6 +9,7 @@ use super::nodes::Cluster;
 use super::schedule::parse_schedule;
 use super::schema::words::{STOP_CONDITIONS, TIE_BREAKS};
 use super::spanned_value::SpannedValue;
+use super::window::{check_window, parse_window};
 use super::workload::{Workload, parse_workload, schedule_operations};
 use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, timeline};
 use crate::expect::{Expectation, MetricRef, Scope};
@@ -47,6 +48,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let cluster = Cluster { count: nodes, regions: &regions, protocol: protocol.as_ref().map(|choice| choice.protocol) };
     let network = network::parse_network(root.get("network"), &cluster, duration, problems);
     let settings = network::parse_settings(root.get("network"), problems);
+    let settings = settings.with_window(root.get("window").map(|window| parse_window(&window, problems)));
     let hosts = parse_node_groups(root.get("hosts"), &cluster, problems, parse_host_group);
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
@@ -106,6 +108,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
         slices: Vec::new(),
         ci,
     };
+    problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
     let metrics: Vec<MetricRef> = plan.expectations.iter().filter_map(Expectation::reading).cloned().collect();
     metrics.iter().for_each(|metric| plan.add_message_count(metric));
     Some(plan)

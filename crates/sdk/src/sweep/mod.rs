@@ -36,8 +36,15 @@ use work::WorkError;
 
 /// Runs the missing parts of the sweep or of a shard, or with `--missing` lists the incomplete shards.
 pub(crate) fn run_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Status, CliError> {
-    let sweep = plan_sweep(registry, flags)?;
+    let mut sweep = plan_sweep(registry, flags)?;
     let folder = Folder::new(&flags.out);
+    // A manifest that cannot be read is reported below.
+    if folder.manifest().ok().flatten().is_some_and(|existing| sweep.continue_earlier_release(&existing)) {
+        print_to_stderr(
+            "note: an earlier release began this sweep, so its rows lack the newer metrics. If the changelog lists changed results \
+             for this scenario, use another folder.\n",
+        );
+    }
     let pool = thread_pool(flags.threads)?;
     if let Some(shard_count) = flags.missing {
         let missing = incomplete_shards(&sweep.manifest, &folder, shard_count, &pool)?;

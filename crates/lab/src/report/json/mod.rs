@@ -6,7 +6,7 @@ mod single_run;
 use crate::expect::{Expectation, ExpectationVerdict};
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
-use crate::run::{CheckSummary, MultiRunReport, OperationLatencies, SeedResult};
+use crate::run::{CheckSummary, MultiRunReport, OperationLatencies, Overloaded, SeedResult};
 use crate::statistics::{Interval, Summary};
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
@@ -56,11 +56,13 @@ impl MultiRunReport<'_> {
             "checks": self.checks.iter().map(check_summary_json).collect::<Vec<_>>(),
             "metrics": metrics,
             "operations": self.operations.as_ref().map(pooled_latencies_json),
+            "window": self.window_latencies().as_ref().map(pooled_latencies_json),
+            "overloaded": self.overloaded().is_some_and(Overloaded::is_typical),
         })
     }
 }
 
-fn pooled_latencies_json(operations: &OperationLatencies) -> Value {
+pub(crate) fn pooled_latencies_json(operations: &OperationLatencies) -> Value {
     let mut latency = Map::new();
     for (quantile, value, ci95) in &operations.quantiles {
         latency.insert(quantile.to_string(), number_json(*value));

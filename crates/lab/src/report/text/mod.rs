@@ -11,6 +11,7 @@ mod multi_run;
 pub(crate) mod numbers;
 mod single_run;
 mod summary;
+pub(crate) mod window;
 
 pub use key_metrics::KeyMetric;
 pub use layout::Style;

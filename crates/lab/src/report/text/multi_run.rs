@@ -4,14 +4,14 @@ use super::layout::{Style, paragraph};
 use super::numbers::{self, count_with_noun, format_count};
 use super::{
     CheckResult, describe_causes, describe_held, describe_held_counts, headline, replay_line, scenario_lines, unjudged_line,
-    verdict_line, verdict_section,
+    verdict_line, verdict_section, window,
 };
 use crate::expect::VerdictStatus;
 use crate::metrics::{self, Unit};
 use crate::report::escape::one_line;
 use crate::report::section::{Part, Section};
-use crate::run::{CheckSummary, MultiRunReport, OperationLatencies};
-use crate::statistics::{Interval, Quantile, Summary};
+use crate::run::{CheckSummary, MultiRunReport};
+use crate::statistics::{Interval, Summary};
 
 impl MultiRunReport<'_> {
     /// Renders the full report. `replay_command` returns the command line that replays a given seed.
@@ -98,7 +98,7 @@ impl MultiRunReport<'_> {
         // Separate metrics for reads and writes would only repeat the overall metrics unless both kinds of operation occurred.
         let has_reads_and_writes = is_measured("reads.availability") && is_measured("writes.availability");
         for (metric, (name, summary)) in metrics::for_protocol(self.plan.protocol.0).zip(&self.metrics) {
-            if !has_reads_and_writes && metrics::covers_reads_or_writes_only(name) {
+            if !has_reads_and_writes && metrics::covers_reads_or_writes_only(name) || window::is_redundant(self.plan, name) {
                 continue;
             }
             match summary {
@@ -125,8 +125,10 @@ impl MultiRunReport<'_> {
         let footnotes: Vec<&str> = shown_markers.map(|(_, footnote)| footnote).collect();
         // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
         let mut section = Section { heading: "Metrics", parts: vec![Part::Table(rows), Part::Rows(message_count_rows)] };
-        section.parts.extend(self.operations.as_ref().map(latency_paragraph));
+        let pooled = self.operations.as_ref().map(window::describe_pooled);
+        section.parts.extend(pooled.map(|text| Part::Paragraph("  latency  ".to_string(), text)));
         self.unanswered().into_iter().for_each(|unanswered| section.add_text(format!("each latency {unanswered}")));
+        self.window_facts().into_iter().for_each(|(label, text)| section.add_text(format!("{}: {text}", label.to_lowercase())));
         if !footnotes.is_empty() {
             section.add_text(footnotes.join("; "));
         }
@@ -142,22 +144,6 @@ const INTERVAL_MARKERS: [(&str, &str); 2] = [
     ("-", "-: no interval, because all runs are equal or a value is infinite"),
     ("?", "?: the interval is unreliable: too few runs for such skewed values"),
 ];
-
-/// Formats the latency quantiles, pooled over all runs, with their confidence intervals.
-fn latency_paragraph(operations: &OperationLatencies) -> Part {
-    let format_latency = |value: f64| numbers::format_value(value, Unit::Seconds);
-    let quantile = |(quantile, value, interval): &(Quantile, f64, Interval)| {
-        let interval = match numbers::format_interval(*interval, format_latency) {
-            text if text.is_empty() || interval.low == interval.high => String::new(),
-            text => format!(" ({text})"),
-        };
-        format!("{quantile} {}{interval}", format_latency(*value))
-    };
-    let quantiles: Vec<String> = operations.quantiles.iter().map(quantile).collect();
-    let (answered, max) = (count_with_noun(operations.answered, "answered operation"), format_latency(operations.longest));
-    let text = format!("over {answered} from all runs: {}, max {max}", quantiles.join(", "));
-    Part::Paragraph("  latency  ".to_string(), text)
-}
 
 fn metric_row(name: &str, summary: &Summary, unit: Unit) -> Vec<String> {
     let Interval { low, high } = summary.ci95;

@@ -18,8 +18,11 @@ pub fn format_value(value: f64, unit: Unit) -> String {
 /// Whether a metric measures a feature that the run did not use, such as queues, relays or disk faults. Text reports omit such
 /// metrics.
 pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
-    let is_optional = ["links.", "hosts.", "disk.", "messages.relayed"].iter().any(|prefix| metric.starts_with(prefix));
+    let is_optional = ["links.", "hosts.", "disk.", "messages.relayed", "ops.unanswered", "ops.overloaded"]
+        .iter()
+        .any(|prefix| metric.starts_with(prefix));
     match value {
+        None if is_optional || ["ops.goodput", "ops.offered"].contains(&metric) => true,
         // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.
         None => metric.starts_with("availability.") && !is_censored(metric),
         Some(value) => value == 0.0 && is_optional && metric != "disk.forced_writes",

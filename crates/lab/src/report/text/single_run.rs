@@ -4,7 +4,7 @@ use super::layout::{Style, heading, paragraph};
 use super::numbers::{self, count_with_noun, format_count, format_nanos};
 use super::{
     CheckResult, availability, cost, curve, describe_causes, describe_held, describe_held_counts, faults, headline, replay_line,
-    scenario_lines, unjudged_line, verdict_line, verdict_section,
+    scenario_lines, unjudged_line, verdict_line, verdict_section, window,
 };
 use crate::expect::{RunResults, VerdictStatus};
 use crate::metrics::{self, Unit};
@@ -152,6 +152,7 @@ impl RunReport<'_> {
             let omitted = self.unanswered().map_or_else(String::new, |unanswered| format!("; {unanswered}"));
             section.add_text(format!("latency: mean {mean}, p50 {p50}, p99 {p99}, max {max}; at most {delays}{omitted}"));
         }
+        self.window_facts().into_iter().for_each(|(label, text)| section.add_text(format!("{}: {text}", label.to_lowercase())));
         let sides = Sides::of(self.plan.nodes, &self.outcome);
         let had_disruption =
             !sides.periods.is_empty() || operations.iter().any(|operation| operation.status != OperationStatus::Ok);
@@ -200,7 +201,9 @@ impl RunReport<'_> {
         // Separate metrics for reads and writes would only repeat the overall metrics unless both kinds of operation occurred.
         let has_reads_and_writes = ["reads.availability", "writes.availability"].iter().all(|kind| self.metric(kind).is_some());
         let is_shown = |name: &str, value: Option<f64>| {
-            !numbers::is_unused_feature(name, value) && (has_reads_and_writes || !metrics::covers_reads_or_writes_only(name))
+            !numbers::is_unused_feature(name, value)
+                && !window::is_redundant(self.plan, name)
+                && (has_reads_and_writes || !metrics::covers_reads_or_writes_only(name))
         };
         let metrics = metrics::for_protocol(self.plan.protocol.0).map(Unit::of_metric).zip(&self.metrics);
         let metrics = metrics.filter(|(_, (name, value))| is_shown(name, *value));

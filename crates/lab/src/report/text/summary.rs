@@ -41,7 +41,8 @@ pub struct Overview {
     pub reason: String,
     /// The evidence of the failures, as indented lines. Empty if there is none.
     pub evidence: String,
-    /// One `(label, sentence)` pair each for the protocol, convergence, operations, omissions from the latency, and faults.
+    /// One `(label, sentence)` pair each for the protocol, convergence, operations, omissions from the latency, an
+    /// overload, the measurement window, and faults.
     pub facts: Vec<(&'static str, String)>,
     /// The most informative metrics. For several runs, the values are medians.
     pub metrics: Vec<KeyMetric>,
@@ -84,6 +85,7 @@ impl RunReport<'_> {
             facts.push(("Operations", super::availability::operation_counts(&counts)));
         }
         facts.extend(self.unanswered().filter(|_| counts.ok + counts.refused > 0).map(latency_fact));
+        facts.extend(self.window_facts());
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         let metrics = key_metrics(self.plan, shown_elsewhere, |name| self.metric(name));
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
@@ -191,12 +193,13 @@ impl MultiRunReport<'_> {
             facts.push(("Checks", format!("{never_failed_count} never failed: {bound}")));
         }
         facts.extend(self.operations.as_ref().and(self.unanswered()).map(latency_fact));
+        facts.extend(self.window_facts());
         let metrics = key_metrics(self.plan, &[], |name| self.summary_of(name).map(|summary| summary.p50));
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
     }
 
     /// Looks up the statistics of a metric or of a filtered message count by name.
-    fn summary_of(&self, name: &str) -> Option<&Summary> {
+    pub(crate) fn summary_of(&self, name: &str) -> Option<&Summary> {
         let metrics = self.metrics.iter().map(|(metric, summary)| (*metric, summary));
         let message_counts = self.plan.slices.iter().map(|count| &*count.name).zip(&self.slices);
         metrics.chain(message_counts).find(|(metric, _)| *metric == name)?.1.as_ref()

@@ -10,8 +10,8 @@ use crate::expect::{Expectation, MetricRef, MetricSource, RunResults, Scope, Sta
 use crate::metrics::{self, Unit};
 use crate::run::Unanswered;
 use crate::statistics::{
-    Interval, Latencies, Moments, PooledLatencies, Quantile, Support, mean, quantile_interval, sorted, standard_deviation,
-    standard_error,
+    Interval, Latencies, LatencyScope, Moments, PooledLatencies, Quantile, Support, mean, quantile_interval, sorted,
+    standard_deviation, standard_error,
 };
 use names::MetricNames;
 use std::borrow::Cow;
@@ -34,7 +34,7 @@ enum RunValue {
     /// 1 if the expectation holds, otherwise 0.
     Condition(Box<Expectation>),
     /// A latency quantile over the pooled operations of all runs.
-    PooledLatency(Quantile),
+    PooledLatency(Quantile, LatencyScope),
 }
 
 /// The result of a measure over the runs of a cell.
@@ -70,9 +70,12 @@ impl Measure {
         }
     }
 
-    /// Whether the measure times only the operations that were answered.
-    pub(super) fn is_latency(&self) -> bool {
-        matches!(self.per_run, RunValue::PooledLatency(_)) || self.metric_names().into_iter().any(Unanswered::affects)
+    /// Returns `None` unless the measure times only the operations that were answered.
+    pub(super) fn latency_scope(&self) -> Option<LatencyScope> {
+        match self.per_run {
+            RunValue::PooledLatency(_, scope) => Some(scope),
+            _ => self.metric_names().into_iter().find(|name| Unanswered::affects(name)).map(LatencyScope::of_metric),
+        }
     }
 
     /// Returns the underlying metric, or `None` if the measure is an expression or a pooled quantile.
@@ -80,7 +83,7 @@ impl Measure {
         match &self.per_run {
             RunValue::Metric(metric) => Some(metric),
             RunValue::Condition(expectation) => expectation.reading(),
-            RunValue::Expression(..) | RunValue::PooledLatency(_) => None,
+            RunValue::Expression(..) | RunValue::PooledLatency(..) => None,
         }
     }
 
@@ -90,7 +93,7 @@ impl Measure {
             RunValue::Metric(metric) => metrics::support(&metric.name, metric.unit),
             RunValue::Condition(_) => Support::Share,
             RunValue::Expression(..) => Support::Real,
-            RunValue::PooledLatency(_) => Support::NonNegative,
+            RunValue::PooledLatency(..) => Support::NonNegative,
         }
     }
 
@@ -102,8 +105,8 @@ impl Measure {
             return estimate;
         }
         let if_bounded = |interval: Interval| Some(interval).filter(|interval| *interval != Interval::UNBOUNDED);
-        if let RunValue::PooledLatency(quantile) = self.per_run {
-            let latencies: Vec<Cow<'_, Latencies>> = runs.iter().map(RunResults::latencies).collect();
+        if let RunValue::PooledLatency(quantile, covered) = self.per_run {
+            let latencies: Vec<Cow<'_, Latencies>> = runs.iter().map(|run| covered.select(run.latencies())).collect();
             let pooled = PooledLatencies::of(latencies.iter().map(|run| &**run));
             let [interval, wide_interval] = [LEVEL, WIDE_LEVEL].map(|level| if_bounded(pooled.interval(quantile, level)));
             return Estimate { value: pooled.all().quantile(quantile), interval, wide_interval, ..estimate };
@@ -137,7 +140,7 @@ impl Measure {
     fn value(&self, run: &impl RunResults, scope: &Scope<'_>) -> Option<f64> {
         match &self.per_run {
             RunValue::Metric(metric) => run.metric(&metric.name),
-            RunValue::PooledLatency(quantile) => run.latencies().quantile(*quantile),
+            RunValue::PooledLatency(quantile, covered) => covered.select(run.latencies()).quantile(*quantile),
             RunValue::Condition(expectation) => match expectation.judge_one(run).standing {
                 VerdictStatus::Held => Some(1.0),
                 VerdictStatus::Failed => Some(0.0),

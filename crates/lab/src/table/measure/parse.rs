@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! measure   = statistic "(" value ")" | "rate" "(" claim ")" | value         a value alone stands for its mean over the seeds
-//!           | quantile "(" "op.latency" "," "over" "=" "operations" ")"     as in expectations
+//!           | quantile "(" latency "," "over" "=" "operations" ")"          as in expectations
 //! value     = metric | expression over metrics, nodes, options and parameters, evaluated for each run
 //! claim     = an expectation: the name of a check, or a comparison           the share of runs in which it holds
 //! statistic = as in expectations: mean, min, max, p99, p99.9 …
@@ -13,6 +13,7 @@ use super::{Measure, RunValue};
 use crate::arithmetic::{self, Cursor, Dimension, ExpressionError, FUNCTIONS, LENGTH_MAX, NameResolver, Token, TokenKind};
 use crate::expect::{Expectation, FILTERABLE, Scope, Statistic, parse_metric, parse_over_operations, parse_statistic};
 use crate::metrics::{self, Unit};
+use crate::statistics::LatencyScope;
 use std::ops::Range;
 
 /// Parses a measure.
@@ -81,7 +82,11 @@ fn parse_value(text: &str, statistic: Statistic, scope: &Scope<'_>) -> Result<Me
             if rest.kind != TokenKind::End {
                 return Err(rest.error(format!("expected \")\", found {}", rest.describe())));
             }
-            return Ok(Measure { statistic, unit: metric.unit, per_run: RunValue::PooledLatency(quantile) });
+            return Ok(Measure {
+                statistic,
+                unit: metric.unit,
+                per_run: RunValue::PooledLatency(quantile, LatencyScope::of_metric(&metric.name)),
+            });
         }
         [first, second, ..] if second.kind == TokenKind::End || FILTERABLE.contains(&first.text) && second.text == "(" => {
             let metric = parse_metric(cursor.take(), &mut cursor, scope)?;

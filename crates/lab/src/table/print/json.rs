@@ -52,6 +52,7 @@ fn cell_json(cell: &Cell) -> Value {
         "interval": cell.interval.map(interval_json),
         "verdict": cell.verdict.map(CellVerdict::name),
         "note": (!cell.notes.is_empty()).then(|| cell.notes.join("; ")),
+        "overloaded": cell.is_overloaded(),
         "unit": cell.unit.map(unit_name),
         "tolerance": cell.tolerance,
         "failed_checks": cell.failed_checks.iter().map(failed_check).collect::<Vec<Value>>(),

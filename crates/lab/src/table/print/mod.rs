@@ -29,7 +29,7 @@ impl CellText {
         CellText {
             claimed: cell.claimed.as_ref().map(|(_, shown)| shown.clone()).unwrap_or_default(),
             closed_form: format(cell.closed_form),
-            measured: format(cell.measured),
+            measured: format(cell.measured) + if cell.is_overloaded() { " (overloaded)" } else { "" },
             interval: cell.interval.map(|interval| unit.format_interval(interval)).unwrap_or_default(),
         }
     }

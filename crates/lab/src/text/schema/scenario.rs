@@ -34,6 +34,8 @@ pub const SCENARIO: &[Key] = &[
     key("faults", "[[faults]]", "Faults that start at a fixed time or on a trigger event.").tables(FAULT),
     key("nemesis", "[nemesis]", "Random faults, drawn from the seed.").table(NEMESIS),
     key("workload", "[workload]", "Operations that clients send.").table(WORKLOAD),
+    key("window", "[window]",
+        "The measurement window of ops.goodput, ops.offered, ops.unanswered, ops.overloaded, the utilisations and window.*. Default: the time in which clients are active.").table(WINDOW),
     key("schedule", "[schedule]", "Scripted outcomes that replace random draws. `quorate run --record` writes a run's schedule.").table(SCHEDULE),
     key("expect", "[expect]",
         "Conditions that every run must satisfy, each as NAME = \"check or bound\".").with_shape(ValueShape::Names),
@@ -75,6 +77,11 @@ pub(super) const SPREAD: &[Key] = &[
 ];
 const NORMAL: &[Key] =
     &[key("mean", "value", "The mean.").required(), key("stddev", "value", "The standard deviation.").required()];
+
+const WINDOW: &[Key] = &[
+    key("warm-up", "duration", "Time after the start of the first clients that is not measured. Default: 0."),
+    key("cool-down", "duration", "Time before the end of the last clients that is not measured. Default: 0."),
+];
 
 const CI: &[Key] = &[
     key("seeds", "whole number", "Maximum number of seeds to run. Default: 20."),

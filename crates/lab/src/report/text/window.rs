@@ -1,0 +1,125 @@
+//! Describes the measurement window and an overload, as `(label, sentence)` pairs for the short and the full report.
+
+use super::numbers::{count_with_noun, format_interval, format_nanos, format_number, format_seconds};
+use crate::expect::RunResults;
+use crate::plan::Plan;
+use crate::run::{MultiRunReport, OperationLatencies, OverloadSign, RunReport, Unanswered, WindowedRun, busiest_queue};
+use crate::statistics::{Interval, LatencyScope, Quantile};
+use quorate_engine::meter::{MeteredLoad, QueueLoad};
+
+const CONSEQUENCE: &str = "latencies are not those of a steady state";
+const EMPTY_WINDOW: &str = "empty: the clients stopped too soon for the warm-up and the cool-down";
+
+impl RunReport<'_> {
+    pub(super) fn window_facts(&self) -> Vec<(&'static str, String)> {
+        if !is_worth_showing(self.plan, |name| self.metric(name)) {
+            return Vec::new();
+        }
+        let setup = self.plan.setup(self.seed);
+        let run = WindowedRun::new(self.plan, &setup, &self.outcome);
+        let (Some((from, _)), Some((_, until))) = (run.periods.first(), run.periods.last()) else {
+            return vec![("Window", EMPTY_WINDOW.to_string())];
+        };
+        let name_busiest = |load: &MeteredLoad| match busiest_queue(load) {
+            Some(QueueLoad { node, to: Some(to), .. }) => format!(" ({node} to {to})"),
+            Some(QueueLoad { node, .. }) => format!(" ({node})"),
+            None => String::new(),
+        };
+        let busiest = [self.outcome.ledger.host_load(), self.outcome.ledger.link_load()].map(name_busiest);
+        let gaps = if run.periods.len() > 1 { ", while clients are active" } else { "" };
+        let load = describe_load(|name| self.metric(name), busiest);
+        let mut text = format!("{} to {}{gaps}: {load}", format_nanos(from.0), format_nanos(until.0));
+        if let (Some(p50), Some(p99)) = (self.metric("window.latency_p50"), self.metric("window.latency_p99")) {
+            text += &format!("; latency p50 {}, p99 {}", format_seconds(p50), format_seconds(p99));
+        }
+        text += &omission(self.metric("window.latency").is_some(), self.unanswered_in(LatencyScope::Window));
+        let overload = run.overload().map(|sign| ("Overloaded", format!("{}; {CONSEQUENCE}", describe_sign(sign))));
+        overload.into_iter().chain([("Window", text)]).collect()
+    }
+}
+
+impl MultiRunReport<'_> {
+    pub(super) fn window_facts(&self) -> Vec<(&'static str, String)> {
+        let mean = |name: &str| self.summary_of(name).map(|summary| summary.mean);
+        if !is_worth_showing(self.plan, mean) {
+            return Vec::new();
+        }
+        if mean("ops.offered").is_none() {
+            return vec![("Window", EMPTY_WINDOW.to_string())];
+        }
+        let mut text = format!("on average {}", describe_load(mean, Default::default()));
+        let latencies = self.window_latencies();
+        text.extend(latencies.as_ref().map(|latencies| format!("; latency {}", describe_pooled(latencies))));
+        text += &omission(latencies.is_some(), self.unanswered_in(LatencyScope::Window));
+        let overload =
+            self.overloaded().map(|overloaded| ("Overloaded", format!("in {}, whose {CONSEQUENCE}", overloaded.counts())));
+        overload.into_iter().chain([("Window", text)]).collect()
+    }
+}
+
+/// Whether the run is an experiment on load: it has a `[window]`, its clients keep a host or link busy, or it is overloaded.
+fn is_worth_showing(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> bool {
+    let is_positive = |name| value_of(name).is_some_and(|value| value > 0.0);
+    let has_load = !plan.populations.is_empty() && (is_positive("hosts.utilisation") || is_positive("links.utilisation"));
+    plan.window_margins().is_some() || has_load || is_positive("ops.overloaded")
+}
+
+/// Whether a metric only repeats another one, because the scenario has no `[window]`.
+pub(super) fn is_redundant(plan: &Plan, metric: &str) -> bool {
+    metric.starts_with("window.") && plan.window_margins().is_none()
+}
+
+/// `names` has a suffix that names the busiest host, and one for the busiest link.
+fn describe_load(value_of: impl Fn(&str) -> Option<f64>, names: [String; 2]) -> String {
+    let [offered, goodput] = ["ops.offered", "ops.goodput"].map(|name| format_number(value_of(name).unwrap_or(0.0)));
+    let mut text = format!("offered {offered}/s, goodput {goodput}/s");
+    for ((metric, kind), name) in [("hosts.utilisation", "host"), ("links.utilisation", "link")].into_iter().zip(names) {
+        let utilisation = value_of(metric).filter(|utilisation| *utilisation > 0.0);
+        text.extend(utilisation.map(|utilisation| format!(", busiest {kind}{name} at {}", percentage(utilisation))));
+    }
+    text
+}
+
+/// The end of a sentence about latencies, if they omit many operations.
+pub(crate) fn omission(has_latency: bool, unanswered: Option<Unanswered>) -> String {
+    match unanswered {
+        None => String::new(),
+        Some(unanswered) if has_latency => format!("; the latency {unanswered}"),
+        Some(_) => "; no operation was answered".to_string(),
+    }
+}
+
+fn describe_sign(sign: OverloadSign) -> String {
+    let growth =
+        |subject: &str, from, to| format!("{subject} keeps growing, from {} to {}", format_nanos(from), format_nanos(to));
+    match sign {
+        OverloadSign::HostWaits(from, to) => growth("the wait in a host's inbox", from, to),
+        OverloadSign::LinkWaits(from, to) => growth("the wait for a link", from, to),
+        OverloadSign::ResponseTimes(from, to) => growth("the time until a response", from, to),
+        OverloadSign::FullQueue(demand) => format!("a full queue gets {} of the work that it can serve", percentage(demand)),
+        OverloadSign::Refusals(share) => format!("a saturated service refuses {} of the last requests", percentage(share)),
+        OverloadSign::Crashes(share) => {
+            format!("hosts crash on full inboxes, and {} of the last requests fail", percentage(share))
+        }
+    }
+}
+
+fn percentage(share: f64) -> String {
+    // A tenth of a percent is precise enough, unless it would round the share to 0.
+    let percent = if share >= 0.001 { libm::round(share * 1_000.0) / 10.0 } else { share * 100.0 };
+    format!("{} %", format_number(percent))
+}
+
+/// Formats latency quantiles that are pooled over runs, with their confidence intervals.
+pub(crate) fn describe_pooled(operations: &OperationLatencies) -> String {
+    let quantile = |(quantile, value, interval): &(Quantile, f64, Interval)| {
+        let interval = match format_interval(*interval, format_seconds) {
+            text if text.is_empty() || interval.low == interval.high => String::new(),
+            text => format!(" ({text})"),
+        };
+        format!("{quantile} {}{interval}", format_seconds(*value))
+    };
+    let quantiles: Vec<String> = operations.quantiles.iter().map(quantile).collect();
+    let (answered, max) = (count_with_noun(operations.answered, "answered operation"), format_seconds(operations.longest));
+    format!("over {answered} from all runs: {}, max {max}", quantiles.join(", "))
+}

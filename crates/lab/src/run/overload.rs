@@ -1,0 +1,224 @@
+//! Decides whether a run is overloaded: whether work arrives faster than it is served when the measurement window ends.
+//!
+//! Failed operations alone prove nothing, because a fault or a lossy link fails them too. Overload shows as delays that keep
+//! growing or, where a limit stops that growth, as work that is turned away.
+
+use super::window::WindowedRun;
+use crate::expect::RunResults;
+use crate::report::text::numbers::{count_with_noun, format_count};
+use crate::sweep::{Manifest, PointSummary};
+use quorate_engine::meter::QueueLoad;
+use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::time::{Nanos, Time};
+use quorate_engine::workload::LoadModel;
+use std::fmt;
+
+/// Fewer requests show no trend.
+const REQUESTS_MIN: usize = 20;
+/// A trend is sought over this many slices of equal length, each of which has [`BUCKETS`] buckets.
+const SLICES: usize = 4;
+const BUCKETS: usize = 5;
+/// From this utilisation on, a host or link has no capacity to spare.
+const SATURATION: f64 = 0.98;
+
+/// The observation that shows a run to be overloaded.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum OverloadSign {
+    /// The wait at hosts grew from the first value to the second.
+    HostWaits(Nanos, Nanos),
+    LinkWaits(Nanos, Nanos),
+    /// The time until a response grew, counting responses that came after the client's timeout.
+    ResponseTimes(Nanos, Nanos),
+    /// A full queue was offered this multiple of the work that it can serve.
+    FullQueue(f64),
+    /// This share of the last requests was refused while a host or link was saturated.
+    Refusals(f64),
+    /// This share of the last requests failed, and hosts crashed on full inboxes.
+    Crashes(f64),
+}
+
+/// Examines the longest period of the window.
+pub(super) fn find_overload(run: &WindowedRun<'_>) -> Option<OverloadSign> {
+    let &(from, until) = run.periods.iter().max_by_key(|(from, until)| until.since(*from))?;
+    let period = Stretch { run, from, until };
+    if period.requests().count() < REQUESTS_MIN {
+        return None;
+    }
+    let (operations, ledger) = (&run.outcome.operations, &run.outcome.ledger);
+    let responses = operations.iter().filter_map(|operation| operation.invoked().zip(operation.completed()));
+    let late_responses = ledger.late_responses().iter().filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
+    let response_times = responses.chain(late_responses).map(|(requested, answered)| (answered, answered.since(requested)));
+    let (hosts, links) = (ledger.host_load(), ledger.link_load());
+    // The shorter stretches find an overload that begins late.
+    let growth_sign = [1, 2, 4].into_iter().find_map(|divisor| {
+        let stretch = period.last_part(divisor);
+        let growth_min = stretch.chance_share()? * stretch.length() as f64;
+        let of_hosts = stretch.growth(hosts.longest_waits.iter().copied(), growth_min, OverloadSign::HostWaits);
+        let of_links = || stretch.growth(links.longest_waits.iter().copied(), growth_min, OverloadSign::LinkWaits);
+        of_hosts.or_else(of_links).or_else(|| stretch.growth(response_times.clone(), growth_min, OverloadSign::ResponseTimes))
+    });
+    let full_queue_sign = || hosts.queues.iter().chain(&links.queues).find_map(|queue| period.full_queue(queue));
+    growth_sign.or_else(full_queue_sign).or_else(|| period.refusals()).or_else(|| period.crashes())
+}
+
+/// The excess of load that chance explains among this many arrivals, as a share of them. The backlog of a queue that is loaded
+/// exactly to capacity is a random walk, which strays by about the square root of its steps.
+fn chance_share(arrivals: f64) -> f64 {
+    2.0 / libm::sqrt(arrivals)
+}
+
+/// A part of the window.
+#[derive(Clone, Copy)]
+struct Stretch<'w> {
+    run: &'w WindowedRun<'w>,
+    from: Time,
+    until: Time,
+}
+
+impl<'w> Stretch<'w> {
+    fn length(self) -> Nanos {
+        self.until.since(self.from)
+    }
+
+    fn last_part(self, divisor: u64) -> Stretch<'w> {
+        Stretch { from: Time(self.until.0 - self.length() / divisor), ..self }
+    }
+
+    fn requests(self) -> impl Iterator<Item = &'w OperationOutcome> {
+        let is_within = move |at: Time| self.from <= at && at <= self.until;
+        self.run.outcome.operations.iter().filter(move |operation| operation.invoked().is_some_and(is_within))
+    }
+
+    /// See [`chance_share`]. `None` if there are too few requests.
+    fn chance_share(self) -> Option<f64> {
+        let requests = Some(self.requests().count()).filter(|count| *count >= REQUESTS_MIN)? as f64;
+        // If many hosts share the requests, each of their queues is a shorter random walk.
+        let jobs = self.run.bottleneck().filter(|(_, utilisation)| *utilisation >= 0.5).zip(self.run.length());
+        let jobs = jobs.map(|((queue, _), window)| queue.served as f64 * self.length() as f64 / window as f64);
+        Some(chance_share(jobs.map_or(requests, |jobs| jobs.min(requests))))
+    }
+
+    /// Finds delays that rise from each slice to the next, by `growth_min` in all, and have not fallen back at the end. A sample
+    /// is an instant and a delay. A bucket counts with its longest delay, so that fast reads do not hide slow writes, and a slice
+    /// with its median bucket, so that the burst after an outage does not count.
+    fn growth(
+        self,
+        samples: impl Iterator<Item = (Time, Nanos)>,
+        growth_min: f64,
+        sign: fn(Nanos, Nanos) -> OverloadSign,
+    ) -> Option<OverloadSign> {
+        let mut buckets = [None; SLICES * BUCKETS];
+        let bucket_length = self.length().div_ceil(buckets.len() as u64);
+        for (at, delay) in samples.filter(|(at, _)| self.from <= *at && *at < self.until) {
+            let longest = &mut buckets[(at.since(self.from) / bucket_length) as usize];
+            *longest = Some(delay).max(*longest);
+        }
+        let median = |slice: &[Option<Nanos>]| {
+            let mut delays: Vec<Nanos> = slice.iter().copied().flatten().collect();
+            delays.sort_unstable();
+            delays.get(delays.len().checked_sub(1)? / 2).copied()
+        };
+        let levels: Vec<Nanos> = buckets.chunks(BUCKETS).map(median).collect::<Option<_>>()?;
+        let (first, last) = (levels[0], buckets.into_iter().flatten().next_back()?);
+        let rise = |from: Nanos, to: Nanos| to.saturating_sub(from) as f64;
+        let step_min = growth_min / (SLICES - 1) as f64 / 2.0;
+        let is_steady = levels.windows(2).all(|pair| rise(pair[0], pair[1]) >= step_min);
+        (is_steady && rise(first, levels[SLICES - 1]) >= growth_min && last >= levels[SLICES - 2]).then(|| sign(first, last))
+    }
+
+    /// Finds a queue that drops work until the end, and could not have served it with any length. A short queue also drops work
+    /// below its capacity.
+    fn full_queue(self, queue: &QueueLoad) -> Option<OverloadSign> {
+        let (first_drop, last_drop) = (queue.first_drop?, queue.last_drop?);
+        if first_drop.at > self.last_part(4).from || last_drop < self.last_part(20).from {
+            return None;
+        }
+        let periods = self.run.periods.iter();
+        let length: Nanos = periods.map(|(from, until)| until.since(first_drop.at.max(*from))).sum();
+        let served = Some(queue.served - first_drop.served).filter(|served| *served > 0)? as f64;
+        let arrivals = served + queue.dropped as f64;
+        let demand = queue.busy.saturating_sub(first_drop.busy) as f64 / length as f64 * arrivals / served;
+        // The estimate errs with the arrivals and with the service times.
+        (demand > 1.0 + 1.5 * chance_share(served)).then_some(OverloadSign::FullQueue(demand))
+    }
+
+    /// Finds a protocol that keeps its queue short by refusing requests. A closed loop saturates a host without being too much.
+    fn refusals(self) -> Option<OverloadSign> {
+        let is_open_loop =
+            self.run.setup.populations.iter().any(|clients| !matches!(clients.load_model, LoadModel::Closed { .. }));
+        self.run.bottleneck().filter(|(_, utilisation)| is_open_loop && *utilisation >= SATURATION)?;
+        let is_refused =
+            |operation: &OperationOutcome| operation.status == OperationStatus::Refused || operation.ended_by_refusal();
+        let lasts = self.last_part(20).requests().any(is_refused);
+        self.last_part(4).significant_share(is_refused).filter(|_| lasts).map(OverloadSign::Refusals)
+    }
+
+    fn crashes(self) -> Option<OverloadSign> {
+        let has_failed = |operation: &OperationOutcome| operation.status != OperationStatus::Ok;
+        (self.run.outcome.overflows > 0).then(|| self.last_part(4).significant_share(has_failed))?.map(OverloadSign::Crashes)
+    }
+
+    /// The share of the requests that satisfy the condition, if it exceeds [`chance_share`].
+    fn significant_share(self, condition: impl Fn(&OperationOutcome) -> bool) -> Option<f64> {
+        let requests = self.requests().count() as f64;
+        Some(self.requests().filter(|operation| condition(operation)).count() as f64 / requests)
+            .filter(|share| *share > chance_share(requests))
+    }
+}
+
+/// The overloaded runs among several; at least one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Overloaded {
+    count: u64,
+    runs: u64,
+}
+
+const PHRASE_START: &str = "overloaded in ";
+
+impl Overloaded {
+    /// The metric that is 1 in an overloaded run.
+    pub const METRIC: &'static str = "ops.overloaded";
+
+    /// Takes the mean of [`Overloaded::METRIC`] over some runs.
+    pub(crate) fn from_mean(mean: f64, runs: u64) -> Option<Overloaded> {
+        Some(Overloaded { count: libm::round(mean * runs as f64) as u64, runs }).filter(|overloaded| overloaded.count > 0)
+    }
+
+    pub(crate) fn of_runs(runs: &[impl RunResults]) -> Option<Overloaded> {
+        let count = runs.iter().filter(|run| run.metric(Overloaded::METRIC) == Some(1.0)).count() as u64;
+        (count > 0).then_some(Overloaded { count, runs: runs.len() as u64 })
+    }
+
+    /// The index of [`Overloaded::METRIC`] among the columns of a sweep. The sweeps of earlier releases lack it.
+    pub(crate) fn column(manifest: &Manifest) -> Option<usize> {
+        manifest.columns.iter().position(|column| column.name == Overloaded::METRIC)
+    }
+
+    /// Returns `None` unless the point of the sweep is overloaded as a whole.
+    pub(crate) fn of_point(manifest: &Manifest, point: &PointSummary) -> Option<Overloaded> {
+        let summary = point.metrics[Overloaded::column(manifest)?].as_ref()?;
+        Overloaded::from_mean(summary.mean, summary.values).filter(|overloaded| overloaded.is_typical())
+    }
+
+    /// Whether at least half of the runs are overloaded, which marks a point of a sweep or a cell of a table.
+    pub fn is_typical(self) -> bool {
+        2 * self.count >= self.runs
+    }
+
+    /// Whether [`fmt::Display`] wrote this text. The cells of a table keep only such notes.
+    pub(crate) fn is_note(note: &str) -> bool {
+        note.starts_with(PHRASE_START)
+    }
+
+    /// `7 of 10 runs`.
+    pub(crate) fn counts(self) -> String {
+        format!("{} of {}", format_count(self.count), count_with_noun(self.runs, "run"))
+    }
+}
+
+/// `overloaded in 7 of 10 runs`.
+impl fmt::Display for Overloaded {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{PHRASE_START}{}", self.counts())
+    }
+}
