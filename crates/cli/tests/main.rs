@@ -34,4 +34,5 @@ mod table_list;
 mod trace;
 mod user_text;
 mod verdicts;
+mod window;
 mod wrong_files;

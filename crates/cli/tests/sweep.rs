@@ -305,11 +305,11 @@ fn points_may_run_different_protocols() {
     assert_eq!(output.status, 0, "{}", output.stderr);
     let csv = folder.read("out/summary.csv");
     let row_of = |point: &str| csv.lines().find(|line| line.starts_with(point) && line.contains(",crdt.state_bytes,")).unwrap();
-    assert!(row_of("gossip,").ends_with(",crdt.state_bytes,bytes,20,,,,,,,,,,,,,,,"), "{csv}");
+    assert!(row_of("gossip,").ends_with(",crdt.state_bytes,bytes,20,,,,,,,,,,,,,,,,false"), "{csv}");
     // All twenty runs give the same value, so the confidence intervals are one-sided.
     let counter_row = row_of("g-counter,");
     assert!(counter_row.contains(",crdt.state_bytes,bytes,0,28,23.28"), "{counter_row}");
-    assert!(counter_row.ends_with(",,0,28,28,28,28,28,28,,28,28,,28"), "{counter_row}");
+    assert!(counter_row.ends_with(",,0,28,28,28,28,28,28,,28,28,,28,false"), "{counter_row}");
 }
 
 #[test]
