@@ -218,6 +218,7 @@ pub struct Ledger {
     /// The number of hops on which a node relayed another replica's message. The other counts include these hops.
     pub relayed: u64,
     pub(crate) host_load: MeteredLoad,
+    pub(crate) signature_load: MeteredLoad,
     pub(crate) link_load: MeteredLoad,
     pub(crate) late_responses: BTreeMap<OpId, Time>,
     pub(crate) contested_answers: Vec<ContestedAnswer>,
@@ -233,6 +234,11 @@ impl Ledger {
     /// The load on hosts with a service time, within [`crate::setup::Settings::metered_periods`].
     pub fn host_load(&self) -> &MeteredLoad {
         &self.host_load
+    }
+
+    /// Like [`Ledger::host_load`], for the time that hosts spend on signing and verifying, which has a queue of its own.
+    pub fn signature_load(&self) -> &MeteredLoad {
+        &self.signature_load
     }
 
     /// Like [`Ledger::host_load`], for links and network interfaces with a limited bandwidth.
@@ -346,6 +352,7 @@ impl Observer for Ledger {
             depth_max: 0,
             relayed: 0,
             host_load: MeteredLoad::default(),
+            signature_load: MeteredLoad::default(),
             link_load: MeteredLoad::default(),
             late_responses: BTreeMap::new(),
             contested_answers: Vec::new(),

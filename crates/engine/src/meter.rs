@@ -51,7 +51,7 @@ impl MeteredPeriod {
     }
 }
 
-/// The load on all hosts, or on all links and network interfaces, within the metered periods.
+/// The load on all queues of one kind, such as the inboxes of hosts, within the metered periods.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
 pub struct MeteredLoad {

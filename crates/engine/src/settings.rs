@@ -26,7 +26,7 @@ pub struct Settings {
     pub ordered_classes: BTreeMap<String, bool>,
     /// The measurement window as a scenario writes it. The engine uses only `metered_periods`.
     pub window: Option<WindowMargins>,
-    /// The periods that [`crate::ledger::Ledger::host_load`] and [`crate::ledger::Ledger::link_load`] cover.
+    /// The periods in which the load on queues is metered; see [`crate::ledger::Ledger::host_load`].
     pub metered_periods: Vec<MeteredPeriod>,
     /// Values that actors read with [`crate::Context::added_option`].
     pub added_options: BTreeMap<&'static str, u64>,

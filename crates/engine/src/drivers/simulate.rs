@@ -314,6 +314,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         self.world.links.degradation_stats().into_iter().for_each(|stats| self.world.record_degradation(stats));
         self.world.observer.contested_answers = std::mem::take(&mut self.world.rivals.contested_answers);
         self.world.observer.host_load = self.world.hosts.finish_metering(self.world.now);
+        self.world.observer.signature_load = self.world.signatures.meter.finish();
         self.world.observer.link_load = self.world.links.meter().finish();
         self.world.observer.late_responses = std::mem::take(&mut self.world.operations.late_responses);
         let digest = self.digest();

@@ -3,6 +3,7 @@
 
 use super::{SignatureCosts, SignatureTotals, Signed};
 use crate::id::{NodeId, OpId};
+use crate::meter::{Meter, QueueId};
 use crate::time::{Nanos, Time};
 use crate::wire::Wire;
 use std::any::Any;
@@ -19,7 +20,8 @@ pub(crate) struct Signatures {
     /// The client request that is being handled. Set only while [`crate::Actor::request`] runs.
     pub(super) request: Option<ReceivedRequest>,
     /// The time at which each node finishes its queued signing and verification.
-    busy_until: BTreeMap<NodeId, Time>,
+    busy_until: BTreeMap<NodeId, (Time, QueueId)>,
+    pub(crate) meter: Meter,
     /// The nodes that are or were byzantine. The adversary never loses a key.
     pub(super) compromised_nodes: BTreeSet<NodeId>,
     /// The genuine signatures that compromised nodes have verified, grouped by signed value, most recent first.
@@ -55,12 +57,13 @@ impl ObservedValue {
 }
 
 impl Signatures {
-    pub(crate) fn new(costs: SignatureCosts) -> Signatures {
+    pub(crate) fn new(costs: SignatureCosts, meter: Meter) -> Signatures {
         Signatures {
             costs,
             totals: SignatureTotals::default(),
             request: None,
             busy_until: BTreeMap::new(),
+            meter,
             compromised_nodes: BTreeSet::new(),
             observed_values: VecDeque::new(),
         }
@@ -73,12 +76,14 @@ impl Signatures {
     /// The time until the node finishes its queued signing and verification; `None` if the node is idle.
     #[inline]
     pub(crate) fn backlog(&self, node: NodeId, now: Time) -> Option<Nanos> {
-        self.busy_until.get(&node).filter(|until| **until > now).map(|until| until.since(now))
+        self.busy_until.get(&node).filter(|(until, _)| *until > now).map(|(until, _)| until.since(now))
     }
 
     /// Discards the queued signing and verification of a node that crashes.
-    pub(crate) fn crash(&mut self, node: NodeId) {
-        self.busy_until.remove(&node);
+    pub(crate) fn crash(&mut self, node: NodeId, now: Time) {
+        if let Some((until, queue)) = self.busy_until.get_mut(&node) {
+            self.meter.cancel_busy(queue, now, std::mem::replace(until, now));
+        }
     }
 
     pub(crate) fn compromise_key(&mut self, node: NodeId) {
@@ -108,8 +113,11 @@ impl Signatures {
 
     fn add_work(&mut self, node: NodeId, now: Time, duration: Nanos) {
         if duration > 0 {
-            let until = self.busy_until.entry(node).or_insert(now);
-            *until = now.max(*until) + duration;
+            let (until, queue) = self.busy_until.entry(node).or_insert((now, QueueId::new(node, None)));
+            let start = now.max(*until);
+            *until = start + duration;
+            self.meter.record_job(queue, now, start.since(now));
+            self.meter.record_busy(queue, start, *until);
         }
     }
 

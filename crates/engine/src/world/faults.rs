@@ -279,7 +279,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         node.timers = A::unarmed_timers(&self.options);
         // Replace the actor, so that no volatile state survives the crash.
         node.actor = A::new(id, self.setup.nodes, &self.options);
-        self.signatures.crash(id);
+        self.signatures.crash(id, self.now);
         self.crash_disk(id, tail, fault_index);
         self.drop_deferred(id);
         self.crash_host(id);

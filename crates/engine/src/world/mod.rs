@@ -33,6 +33,7 @@ use crate::fault::absent_at_start;
 use crate::id::{NodeId, NodeSet};
 use crate::leaders::LeaderTracker;
 use crate::ledger::{CLIENT_KINDS, LinkClass, Observer};
+use crate::meter::Meter;
 use crate::monitor::{Monitor, Violation};
 use crate::network::Links;
 use crate::outcome::{DigestMismatch, FaultRecord, RunError};
@@ -237,7 +238,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Err(invalid) => (Links::placeholder(setup), Some(RunError::Topology(invalid))),
         };
         let active_script = ActiveScript::new(setup);
-        let signatures = Signatures::new(A::signature_costs(options));
+        let signatures = Signatures::new(A::signature_costs(options), Meter::new(&setup.settings().metered_periods));
         let (populations, clients) = populations::build_populations(setup, &workload.planned, &streams, &ranks);
         World {
             now: Time::ZERO,

@@ -157,6 +157,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         state.operations_left = state.operations_left.map(|left| left.saturating_sub(1));
         if state.operations_left == Some(0) {
             self.hosts.meter.end_population(population as usize, self.now);
+            self.signatures.meter.end_population(population as usize, self.now);
             self.links.meter().end_population(population as usize, self.now);
         }
         let index_in_population = client - state.first_client;

@@ -46,11 +46,15 @@ impl Plan {
         self.window_margins().is_none_or(|margins| margins.warm_up.saturating_add(margins.cool_down) < self.active_time())
     }
 
-    /// The network for the engine. If anything can queue, the engine meters the queues within the window.
+    /// Whether the scenario limits the speed of a host or a link.
+    pub(crate) fn has_queues(&self) -> bool {
+        self.hosts.iter().any(|hosts| hosts.service.is_some() || hosts.egress.is_some())
+            || self.links.links.iter().any(|link| link.bandwidth.is_some())
+    }
+
+    /// The network for the engine, which meters the queues within the window. Signatures queue in any scenario.
     pub(super) fn metered_network(&self, populations: &[Population]) -> Network {
-        let has_queues = self.hosts.iter().any(|hosts| hosts.service.is_some() || hosts.egress.is_some())
-            || self.links.links.iter().any(|link| link.bandwidth.is_some());
-        if !has_queues {
+        if populations.is_empty() && self.workload.len() < 2 {
             return self.links.clone();
         }
         let periods = self.window(populations, |_| None).periods;

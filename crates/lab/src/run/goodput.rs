@@ -7,6 +7,7 @@
 use super::window::WindowedRun;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{Nanos, Time, seconds};
+use quorate_engine::workload::LoadModel;
 
 /// The latency without a backlog is taken from the first hundredth of a period's successes, but from at most this many.
 const FIRST_SUCCESSES_MAX: usize = 20;
@@ -31,8 +32,9 @@ pub(super) fn goodput(run: &WindowedRun<'_>, is_overloaded: bool) -> Option<f64>
         active_s += length_s(from, to, within, Time(run.setup.duration));
         remaining = later;
     }
-    // By the utilisation law, the bottleneck can serve no more than this, however many operations it finishes after the window.
-    let bottleneck = run.bottleneck().filter(|(_, utilisation)| *utilisation >= 0.5);
+    // A closed loop can keep a backlog that never grows. By the utilisation law, the bottleneck can serve no more than this.
+    let has_closed_loop = run.setup.populations.iter().any(|clients| matches!(clients.load_model, LoadModel::Closed { .. }));
+    let bottleneck = run.bottleneck().filter(|(_, utilisation)| has_closed_loop && *utilisation >= 0.5);
     let capacity = bottleneck.map_or(f64::INFINITY, |(_, utilisation)| arrival_rate / utilisation);
     Some(if active_s > 0.0 { capacity.min(successes.len() as f64 / active_s) } else { arrival_rate })
 }

@@ -102,7 +102,7 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs<'_>) -> Op
         "links.wait_mean" => Some(outcome.link_waits.mean_s().unwrap_or(0.0)),
         "links.wait_max" => Some(seconds(outcome.link_waits.longest)),
         "links.utilisation" => window.utilisation(outcome.ledger.link_load()),
-        "hosts.utilisation" => window.utilisation(outcome.ledger.host_load()),
+        "hosts.utilisation" => window.utilisation(window.host_load()),
         "hosts.wait_mean" => Some(outcome.host_waits.mean_s().unwrap_or(0.0)),
         "hosts.wait_max" => Some(seconds(outcome.host_waits.longest)),
         "hosts.overrun" => count(u64::from(outcome.overflows)),

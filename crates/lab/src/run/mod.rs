@@ -238,7 +238,8 @@ fn meter_final_window(plan: &Plan, job: &Job<'_>, outcome: &mut Outcome) -> Resu
         return Ok(());
     }
     let run = WindowedRun::new(plan, job.setup, outcome);
-    if run.periods != outcome.ledger.host_load().periods {
+    let [links, signatures, hosts] = run.loads();
+    if run.periods != hosts.periods && [links, signatures, hosts].iter().any(|load| !load.queues.is_empty()) {
         let setup = job.setup.clone().with_settings(settings.clone().with_metered_periods(run.window.periods));
         let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
         outcome.ledger = run_protocol(plan, || (plan.protocol.run)(&job))?.outcome.ledger;

@@ -7,7 +7,7 @@ use super::window::WindowedRun;
 use crate::expect::RunResults;
 use crate::report::text::numbers::{count_with_noun, format_count};
 use crate::sweep::{Manifest, PointSummary};
-use quorate_engine::meter::QueueLoad;
+use quorate_engine::meter::{MeteredLoad, QueueLoad};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::{Nanos, Time};
 use quorate_engine::workload::LoadModel;
@@ -26,6 +26,7 @@ const SATURATION: f64 = 0.98;
 pub(crate) enum OverloadSign {
     /// The wait at hosts grew from the first value to the second.
     HostWaits(Nanos, Nanos),
+    SignatureWaits(Nanos, Nanos),
     LinkWaits(Nanos, Nanos),
     /// The time until a response grew, counting responses that came after the client's timeout.
     ResponseTimes(Nanos, Nanos),
@@ -48,14 +49,18 @@ pub(super) fn find_overload(run: &WindowedRun<'_>) -> Option<OverloadSign> {
     let responses = operations.iter().filter_map(|operation| operation.invoked().zip(operation.completed()));
     let late_responses = ledger.late_responses().iter().filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
     let response_times = responses.chain(late_responses).map(|(requested, answered)| (answered, answered.since(requested)));
-    let (hosts, links) = (ledger.host_load(), ledger.link_load());
+    let [links, signatures, hosts] = run.loads();
     // The shorter stretches find an overload that begins late.
     let growth_sign = [1, 2, 4].into_iter().find_map(|divisor| {
         let stretch = period.last_part(divisor);
         let growth_min = stretch.chance_share()? * stretch.length() as f64;
-        let of_hosts = stretch.growth(hosts.longest_waits.iter().copied(), growth_min, OverloadSign::HostWaits);
-        let of_links = || stretch.growth(links.longest_waits.iter().copied(), growth_min, OverloadSign::LinkWaits);
-        of_hosts.or_else(of_links).or_else(|| stretch.growth(response_times.clone(), growth_min, OverloadSign::ResponseTimes))
+        let growth_of = |load: &MeteredLoad, sign: fn(Nanos, Nanos) -> OverloadSign| {
+            stretch.growth(load.longest_waits.iter().copied(), growth_min, sign)
+        };
+        growth_of(hosts, OverloadSign::HostWaits)
+            .or_else(|| growth_of(signatures, OverloadSign::SignatureWaits))
+            .or_else(|| growth_of(links, OverloadSign::LinkWaits))
+            .or_else(|| stretch.growth(response_times.clone(), growth_min, OverloadSign::ResponseTimes))
     });
     let full_queue_sign = || hosts.queues.iter().chain(&links.queues).find_map(|queue| period.full_queue(queue));
     growth_sign.or_else(full_queue_sign).or_else(|| period.refusals()).or_else(|| period.crashes())

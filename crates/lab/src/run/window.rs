@@ -72,10 +72,20 @@ impl<'r> WindowedRun<'r> {
         Some((busy as f64 / self.length()? as f64).min(1.0))
     }
 
+    pub(super) fn loads(&self) -> [&'r MeteredLoad; 3] {
+        let ledger = &self.outcome.ledger;
+        [ledger.link_load(), ledger.signature_load(), ledger.host_load()]
+    }
+
+    /// The load on the hosts' inboxes, or that of their signatures if it is higher.
+    pub(crate) fn host_load(&self) -> &'r MeteredLoad {
+        let [_, signatures, inboxes] = self.loads();
+        std::cmp::max_by_key(signatures, inboxes, |load| busiest_queue(load).map(|queue| queue.busy))
+    }
+
     /// The busiest of all hosts and links, with its utilisation.
     pub(super) fn bottleneck(&self) -> Option<(&'r QueueLoad, f64)> {
-        let loads = [self.outcome.ledger.link_load(), self.outcome.ledger.host_load()];
-        let queues = loads.into_iter().filter_map(|load| busiest_queue(load).zip(self.utilisation(load)));
+        let queues = self.loads().into_iter().filter_map(|load| busiest_queue(load).zip(self.utilisation(load)));
         queues.max_by_key(|(queue, _)| queue.busy)
     }
 

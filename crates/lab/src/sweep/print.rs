@@ -108,7 +108,7 @@ impl<'m> Table<'m> {
         verdicts.iter().find(|point| point.window_latencies.is_some())?;
         let row = |point: &PointSummary| {
             let PointVerdict { window_latencies, window_unanswered, .. } = &verdicts[point.point as usize];
-            let describe = |latencies| describe_pooled(latencies) + &omission(true, *window_unanswered);
+            let describe = |latencies| describe_pooled(latencies) + &omission(*window_unanswered);
             vec![window_latencies.as_ref().map_or_else(|| "-".to_string(), describe)]
         };
         Some(Table::new(manifest, "Pooled latencies", &["window.latency"], points, row).with_overload(manifest, points))

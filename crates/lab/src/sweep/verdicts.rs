@@ -44,7 +44,7 @@ pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> Strin
         let overloaded = point.overloaded.map_or_else(String::new, |overloaded| format!(", {overloaded}"));
         text += &format!("{}: {}{overloaded}\n", one_line(&name), point.verdict.name());
         if let Some(latencies) = &point.window_latencies {
-            text += &format!("  window.latency {}{}\n", describe_pooled(latencies), omission(true, point.window_unanswered));
+            text += &format!("  window.latency {}{}\n", describe_pooled(latencies), omission(point.window_unanswered));
         }
         for Finding { expectation, verdict, .. } in &point.findings {
             text +=

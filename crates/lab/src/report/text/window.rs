@@ -25,14 +25,14 @@ impl RunReport<'_> {
             Some(QueueLoad { node, .. }) => format!(" ({node})"),
             None => String::new(),
         };
-        let busiest = [self.outcome.ledger.host_load(), self.outcome.ledger.link_load()].map(name_busiest);
+        let busiest = [run.host_load(), self.outcome.ledger.link_load()].map(name_busiest);
         let gaps = if run.periods.len() > 1 { ", while clients are active" } else { "" };
         let load = describe_load(|name| self.metric(name), busiest);
         let mut text = format!("{} to {}{gaps}: {load}", format_nanos(from.0), format_nanos(until.0));
         if let (Some(p50), Some(p99)) = (self.metric("window.latency_p50"), self.metric("window.latency_p99")) {
             text += &format!("; latency p50 {}, p99 {}", format_seconds(p50), format_seconds(p99));
         }
-        text += &omission(self.metric("window.latency").is_some(), self.unanswered_in(LatencyScope::Window));
+        text += &describe_unanswered(self.metric("ops.unanswered"), self.unanswered_in(LatencyScope::Window));
         let overload = run.overload().map(|sign| ("Overloaded", format!("{}; {CONSEQUENCE}", describe_sign(sign))));
         overload.into_iter().chain([("Window", text)]).collect()
     }
@@ -48,9 +48,8 @@ impl MultiRunReport<'_> {
             return vec![("Window", EMPTY_WINDOW.to_string())];
         }
         let mut text = format!("on average {}", describe_load(mean, Default::default()));
-        let latencies = self.window_latencies();
-        text.extend(latencies.as_ref().map(|latencies| format!("; latency {}", describe_pooled(latencies))));
-        text += &omission(latencies.is_some(), self.unanswered_in(LatencyScope::Window));
+        text.extend(self.window_latencies().map(|latencies| format!("; latency {}", describe_pooled(&latencies))));
+        text += &describe_unanswered(mean("ops.unanswered"), self.unanswered_in(LatencyScope::Window));
         let overload =
             self.overloaded().map(|overloaded| ("Overloaded", format!("in {}, whose {CONSEQUENCE}", overloaded.counts())));
         overload.into_iter().chain([("Window", text)]).collect()
@@ -60,7 +59,9 @@ impl MultiRunReport<'_> {
 /// Whether the run is an experiment on load: it has a `[window]`, its clients keep a host or link busy, or it is overloaded.
 fn is_worth_showing(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> bool {
     let is_positive = |name| value_of(name).is_some_and(|value| value > 0.0);
-    let has_load = !plan.populations.is_empty() && (is_positive("hosts.utilisation") || is_positive("links.utilisation"));
+    let has_load = !plan.populations.is_empty()
+        && plan.has_queues()
+        && (is_positive("hosts.utilisation") || is_positive("links.utilisation"));
     plan.window_margins().is_some() || has_load || is_positive("ops.overloaded")
 }
 
@@ -80,13 +81,18 @@ fn describe_load(value_of: impl Fn(&str) -> Option<f64>, names: [String; 2]) -> 
     text
 }
 
-/// The end of a sentence about latencies, if they omit many operations.
-pub(crate) fn omission(has_latency: bool, unanswered: Option<Unanswered>) -> String {
-    match unanswered {
-        None => String::new(),
-        Some(unanswered) if has_latency => format!("; the latency {unanswered}"),
-        Some(_) => "; no operation was answered".to_string(),
+/// Even a small share of unanswered operations can hold the whole tail of the latencies.
+fn describe_unanswered(share: Option<f64>, large_share: Option<Unanswered>) -> String {
+    match share.filter(|share| *share > 0.0) {
+        Some(1.0) => "; no operation was answered".to_string(),
+        Some(share) if large_share.is_none() => format!("; the latency excludes the {} that got no answer", percentage(share)),
+        _ => omission(large_share),
     }
+}
+
+/// The end of a sentence about latencies, if they omit many operations.
+pub(crate) fn omission(unanswered: Option<Unanswered>) -> String {
+    unanswered.map_or_else(String::new, |unanswered| format!("; the latency {unanswered}"))
 }
 
 fn describe_sign(sign: OverloadSign) -> String {
@@ -94,6 +100,7 @@ fn describe_sign(sign: OverloadSign) -> String {
         |subject: &str, from, to| format!("{subject} keeps growing, from {} to {}", format_nanos(from), format_nanos(to));
     match sign {
         OverloadSign::HostWaits(from, to) => growth("the wait in a host's inbox", from, to),
+        OverloadSign::SignatureWaits(from, to) => growth("the wait for signing and verifying", from, to),
         OverloadSign::LinkWaits(from, to) => growth("the wait for a link", from, to),
         OverloadSign::ResponseTimes(from, to) => growth("the time until a response", from, to),
         OverloadSign::FullQueue(demand) => format!("a full queue gets {} of the work that it can serve", percentage(demand)),
