@@ -103,9 +103,11 @@ fn the_window_follows_the_clients() {
 #[test]
 fn a_link_is_as_busy_as_its_bytes_require() {
     let clients = r#"workload.clients=[{ until = "4s", every = "10ms", mix = { updates = 1 }, homes = 0 }]"#;
-    let run = |bandwidth: &str| metrics(CLUSTER, &["protocol=best-effort-broadcast", "nodes=2", "hosts=[]", clients, bandwidth]);
+    let data = "expect.counted=bytes(kind = data) > 0";
+    let run =
+        |bandwidth: &str| metrics(CLUSTER, &["protocol=best-effort-broadcast", "nodes=2", "hosts=[]", clients, data, bandwidth]);
     let fast = run("network.bandwidth=100KB/s");
-    assert_near(&fast, &[("links.utilisation", number(&fast, "bytes.total") / 400_000.0), ("ops.overloaded", 0.0)]);
+    assert_near(&fast, &[("links.utilisation", number(&fast, "bytes(kind = data)") / 400_000.0), ("ops.overloaded", 0.0)]);
     // The clients get their answers at once, and only the link's queue shows the backlog.
     assert_near(&run("network.bandwidth=100B/s"), &[("ops.unanswered", 0.0), ("ops.overloaded", 1.0)]);
 }
