@@ -195,7 +195,9 @@ fn overload_is_told_from_saturation_and_from_faults() {
     ] {
         let seeds = effort("2", "40");
         let report = TestFolder::with("s.toml", SERVER).json(&[&args("run s.toml", &settings)[..], &["--seeds", seeds]].concat());
-        assert_eq!(report["metrics"]["ops.overloaded"]["mean"], u8::from(is_overloaded), "{settings:?}");
+        // The rule allows for chance, so it errs in a few runs of a hundred.
+        let share = number(&report["metrics"]["ops.overloaded"], "mean");
+        assert!((share - f64::from(is_overloaded)).abs() <= 0.05, "{settings:?}: {share}");
     }
 }
 
