@@ -103,7 +103,7 @@ fn the_window_follows_the_clients() {
 #[test]
 fn a_link_is_as_busy_as_its_bytes_require() {
     let clients = r#"workload.clients=[{ until = "4s", every = "10ms", mix = { updates = 1 }, homes = 0 }]"#;
-    let data = "expect.counted=bytes(kind = data) > 0";
+    let data = "expect.counted=bytes(kind = data) > 0B";
     let run =
         |bandwidth: &str| metrics(CLUSTER, &["protocol=best-effort-broadcast", "nodes=2", "hosts=[]", clients, data, bandwidth]);
     let fast = run("network.bandwidth=100KB/s");
