@@ -5,11 +5,13 @@
 use crate::actor::{MessageKind, MessagePurpose};
 use crate::hint::cold_path;
 use crate::histogram::Histogram;
-use crate::id::NodeId;
+use crate::id::{NodeId, OpId};
+use crate::meter::MeteredLoad;
 use crate::queue::Key;
 use crate::random::mix;
 pub use crate::rivals::ContestedAnswer;
 use crate::time::{Nanos, Time};
+use std::collections::BTreeMap;
 use std::iter::Sum;
 
 #[doc(hidden)]
@@ -216,6 +218,10 @@ pub struct Ledger {
     pub(crate) first_leader: Option<(NodeId, Time)>,
     /// The number of hops on which a node relayed another replica's message. The other counts include these hops.
     pub relayed: u64,
+    pub(crate) host_load: MeteredLoad,
+    pub(crate) signature_load: MeteredLoad,
+    pub(crate) link_load: MeteredLoad,
+    pub(crate) late_responses: BTreeMap<OpId, Time>,
     pub(crate) contested_answers: Vec<ContestedAnswer>,
 }
 
@@ -229,6 +235,26 @@ impl Ledger {
     /// The first node that announced itself as a leader, and when it did.
     pub fn first_leader(&self) -> Option<(NodeId, Time)> {
         self.first_leader
+    }
+
+    /// The load on hosts with a service time, within [`crate::setup::Settings::metered_periods`].
+    pub fn host_load(&self) -> &MeteredLoad {
+        &self.host_load
+    }
+
+    /// Like [`Ledger::host_load`], for the time that hosts spend on signing and verifying, which has a queue of its own.
+    pub fn signature_load(&self) -> &MeteredLoad {
+        &self.signature_load
+    }
+
+    /// Like [`Ledger::host_load`], for links and network interfaces with a limited bandwidth.
+    pub fn link_load(&self) -> &MeteredLoad {
+        &self.link_load
+    }
+
+    /// For each operation that got a response after its client had given up, the time of the first such response.
+    pub fn late_responses(&self) -> &BTreeMap<OpId, Time> {
+        &self.late_responses
     }
 
     /// The counts of each kind of message over all links except loopback.
@@ -332,6 +358,10 @@ impl Observer for Ledger {
             depth_max: 0,
             first_leader: None,
             relayed: 0,
+            host_load: MeteredLoad::default(),
+            signature_load: MeteredLoad::default(),
+            link_load: MeteredLoad::default(),
+            late_responses: BTreeMap::new(),
             contested_answers: Vec::new(),
         }
     }

@@ -2,6 +2,7 @@
 //! their fields, so they cannot grow; [`Settings`] can.
 
 use crate::id::NodeId;
+use crate::meter::{MeteredPeriod, WindowMargins};
 use crate::setup::{Network, Setup};
 use crate::wire::ValueSize;
 use std::collections::BTreeMap;
@@ -29,6 +30,10 @@ pub struct Settings {
     pub first_leader: Option<NodeId>,
     /// The size with which each value of a client counts in messages and log records.
     pub value_size: ValueSize,
+    /// The measurement window as a scenario writes it. The engine uses only `metered_periods`.
+    pub window: Option<WindowMargins>,
+    /// The periods in which the load on queues is metered; see [`crate::ledger::Ledger::host_load`].
+    pub metered_periods: Vec<MeteredPeriod>,
     /// Values that actors read with [`crate::Context::added_option`].
     pub added_options: BTreeMap<&'static str, u64>,
 }
@@ -53,8 +58,20 @@ impl Settings {
     }
 
     #[must_use]
+    pub fn with_window(mut self, window: Option<WindowMargins>) -> Settings {
+        self.window = window;
+        self
+    }
+
+    #[must_use]
     pub fn with_value_size(mut self, size: ValueSize) -> Settings {
         self.value_size = size;
+        self
+    }
+
+    #[must_use]
+    pub fn with_metered_periods(mut self, periods: Vec<MeteredPeriod>) -> Settings {
+        self.metered_periods = periods;
         self
     }
 

@@ -36,6 +36,8 @@ pub const SCENARIO: &[Key] = &[
     key("faults", types::table("[[faults]]"), "Faults that start at a fixed time or on a trigger event.").tables(FAULT),
     key("nemesis", types::table("[nemesis]"), "Random faults, drawn from the seed.").table(NEMESIS),
     key("workload", types::table("[workload]"), "Operations that clients send.").table(WORKLOAD),
+    key("window", types::table("[window]"),
+        "The measurement window of ops.goodput, ops.offered, ops.unanswered, ops.overloaded, the utilisations and window.*. Default: the time in which clients are active.").table(WINDOW),
     key("schedule", types::table("[schedule]"), "Scripted outcomes that replace random draws. `quorate run --record` writes a run's schedule.").table(SCHEDULE),
     key("expect", types::table("[expect]"),
         "Conditions that every run must satisfy, each as NAME = \"check or bound\".").with_shape(ValueShape::Names),
@@ -77,6 +79,11 @@ pub(super) const SPREAD: &[Key] = &[
 ];
 const NORMAL: &[Key] =
     &[key("mean", types::VALUE, "The mean.").required(), key("stddev", types::VALUE, "The standard deviation.").required()];
+
+const WINDOW: &[Key] = &[
+    key("warm-up", types::DURATION, "Time after the start of the first clients that is not measured. Default: 0."),
+    key("cool-down", types::DURATION, "Time before the end of the last clients that is not measured. Default: 0."),
+];
 
 const CI: &[Key] = &[
     key("seeds", types::INTEGER, "Maximum number of seeds to run. Default: 20."),
