@@ -11,6 +11,7 @@ use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{Report, ScheduledOperation};
+use quorate_testkit::Suite;
 use quorate_testkit::script::*;
 use quorate_testkit::worlds::{FAULTS_END, NODE_COUNT, World};
 
@@ -18,9 +19,14 @@ fn primary_backup_options(mode: &'static str, failover: &'static str) -> Values 
     SUITE.options_with("primary-backup", &[("mode", Value::Choice(mode)), ("failover", Value::Choice(failover))])
 }
 
+/// Two tests compare primary-backup with the consensus protocols, which use the same log.
+fn suite_of(protocol: &str) -> Suite {
+    if matches!(protocol, "register" | "primary-backup") { SUITE } else { Suite::of(&quorate_consensus::FAMILY) }
+}
+
 /// Runs the correct variant of a protocol, and drops the checks that do not apply with the default options.
 fn run(protocol: &str, setup: &Setup, options: &Values, workload: &[ScheduledOperation]) -> Report {
-    let protocol = SUITE.protocol_named(protocol);
+    let protocol = suite_of(protocol).protocol_named(protocol);
     let mut report =
         (protocol.run)(&job(setup, options, workload)).unwrap_or_else(|error| panic!("{}: {error:?}", protocol.name));
     report.checks.retain(|check| !SUITE.is_conditional(check.name));
@@ -241,9 +247,11 @@ fn a_failover_loses_writes_only_in_asynchronous_mode() {
 #[test]
 fn writes_continue_when_a_disk_hangs() {
     let primary_backup = ("primary-backup", primary_backup_options("synchronous", "view-server"));
-    for (protocol, options) in
-        [("raft", SUITE.options_with("raft", &[])), ("multi-paxos", SUITE.options_with("multi-paxos", &[])), primary_backup]
-    {
+    for (protocol, options) in [
+        ("raft", suite_of("raft").options_with("raft", &[])),
+        ("multi-paxos", suite_of("multi-paxos").options_with("multi-paxos", &[])),
+        primary_backup,
+    ] {
         for hanging_node in [0, 1] {
             let mut setup = with_slow_disks(fault_free_setup(1, 3), 2, 2);
             setup.faults = vec![fault_at(5_000, Fault::SlowDisk(single_node(hanging_node), u32::MAX))];
@@ -263,7 +271,7 @@ fn writes_continue_when_a_disk_hangs() {
 fn byzantine_messages_do_not_make_other_nodes_panic() {
     let half = Probability::from_f64(0.5).expect("0.5 is a valid probability");
     for protocol in ["gossip", "g-counter", "pn-counter", "primary-backup"] {
-        let options = SUITE.default_options(SUITE.protocol_named(protocol));
+        let options = SUITE.default_options(suite_of(protocol).protocol_named(protocol));
         let mut tampered_count = 0;
         for seed in 0..60 {
             for behaviour in [Behaviour::Forging(half), Behaviour::Equivocating, Behaviour::Replaying(half)] {
