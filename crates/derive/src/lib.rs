@@ -10,6 +10,7 @@ mod attribute;
 mod choice;
 mod fact;
 mod message;
+mod metric;
 mod options;
 #[cfg(test)]
 mod tests;
@@ -102,16 +103,30 @@ pub fn derive_choice(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), choice::derive)
 }
 
+/// Implements `Metric` for an enum of the quantities that a protocol passes to `Context::observe`. List the enum's `METRICS` in
+/// `Declaration::OBSERVED`. Doc comments become help texts.
+///
+/// `#[metric("job.wait", duration)]` gives the name and the unit: `duration` (observed in ns), `bytes`, `ratio` (0 to 1), or none
+/// for a plain number. The default name is that of the variant in snake case. The metric with this name is the mean of the
+/// observed values; further metrics have the suffixes `_p50`, `_p90`, `_p99`, `_p999`, `_max`, `_count` and `_sum`.
+#[proc_macro_derive(Metric, attributes(metric))]
+pub fn derive_metric(input: TokenStream) -> TokenStream {
+    expand(parse_macro_input!(input as DeriveInput), metric::derive)
+}
+
 /// Implements `Options` for the parameters of a protocol.
 ///
 /// Each field declares an option of the same name, and its doc comment becomes the help text. `#[option(…)]` accepts:
 ///
-/// - `default = …`: required. The type of the field determines the kind of option: `bool`, an unsigned integer, a duration in
-///   nanoseconds (an integer with a default such as `"100ms"`), or an enum that derives `Choice`.
-/// - `range = 1..=100`: the inclusive range of valid integers or durations. Required for integers.
+/// - `default = …`: required. The type of the field determines the kind of option: `bool`, an unsigned integer, `f64`, a
+///   duration in nanoseconds (an integer with a default such as `"100ms"`), `RandomDuration`, or an enum that derives `Choice`.
+///   The default of a `RandomDuration` is `"5ms"`, `exponential(mean)`, `uniform(low, high)`, `lognormal(median, p99)`,
+///   `normal(mean, stddev)` or `pareto(scale, shape)`, such as `uniform("1ms", "9ms")`. Scenarios can set any latency distribution.
+/// - `range = 1..=100`: the inclusive range of valid integers, floats or durations. Required for integers and floats.
 /// - `name = "…"`: overrides the name used in scenarios.
 /// - `mistake`: the field receives the selected planted mistake. Its type is `Option<M>`, where `M` derives `Variant`.
 /// - `group`: the field is a struct that derives `Options`, whose options are inlined here.
+/// - `roles`: the field, of type `Roles`, receives the roles of the nodes, for the hooks that have no `Context`.
 /// - `computed`: the field is not an option. It is initialised to its default.
 ///
 /// `#[options(finalize = path)]` on the struct names a function that fills in computed fields and validates combinations:

@@ -1,7 +1,7 @@
 //! Implements `#[derive(Options)]`: generates the table of option fields and the code that reads their values from a job.
 
 use crate::attribute::{Argument, UniqueNames, arguments, implement, kebab_case, literal_text, required_doc_comment};
-use proc_macro2::TokenStream;
+use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::{Data, DeriveInput, Error, Field, Fields, Result, Type};
 
@@ -11,7 +11,7 @@ struct OptionAttribute {
     name: Option<String>,
     default: Option<Argument>,
     range: Option<Argument>,
-    /// Set to `mistake`, `group` or `computed` if the field is not itself an option.
+    /// Set to `mistake`, `group`, `roles` or `computed` if the field is not itself an option.
     role: Option<String>,
 }
 
@@ -41,6 +41,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 field_lists.push(quote! { <#field_type as ::quorate::derived::Options>::FIELDS });
                 quote! { <#field_type as ::quorate::derived::Options>::from_job(job)? }
             }
+            Some("roles") => quote! { job.setup.settings().roles.clone() },
             Some("computed") => match &attribute.default {
                 Some(default) => default.value.clone(),
                 None => quote! { ::core::default::Default::default() },
@@ -48,12 +49,9 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             _ => {
                 let name = attribute.name.clone().unwrap_or_else(|| kebab_case(ident));
                 names.add(&name, ident)?;
-                let option = ScenarioOption::new(field, &attribute)?;
-                let (kind, default, doc) = (&option.kind, &option.default, required_doc_comment(&field.attrs, field)?);
-                own_fields.push(quote! {
-                    ::quorate::derived::Field { name: #name, kind: #kind, default: #default, doc: #doc }
-                });
-                option.read(&name, field_type)
+                let option = ScenarioOption::new(&name, field, &attribute)?;
+                own_fields.push(option.field);
+                option.read
             }
         };
         values.extend(quote! { #ident: #value, });
@@ -95,84 +93,126 @@ fn parse_option_attribute(field: &Field) -> Result<OptionAttribute> {
             "name" => attribute.name = literal_text(&argument.value.to_string()),
             "default" => attribute.default = Some(argument),
             "range" => attribute.range = Some(argument),
-            "mistake" | "group" | "computed" => attribute.role = Some(argument.name),
-            _ => return Err(argument.error("expected `default`, `range`, `name`, `mistake`, `group` or `computed`")),
+            "mistake" | "group" | "roles" | "computed" => attribute.role = Some(argument.name),
+            _ => return Err(argument.error("expected `default`, `range`, `name`, `mistake`, `group`, `roles` or `computed`")),
         }
     }
     Ok(attribute)
 }
 
-/// The type and default of an option in the scenario format.
+/// The generated code for one option of scenarios.
 struct ScenarioOption {
-    value_type: ValueType,
-    /// Expressions of the types `derived::FieldKind` and `derived::Default`.
-    kind: TokenStream,
-    default: TokenStream,
+    /// An expression of the type `derived::Field`.
+    field: TokenStream,
+    /// The expression that reads the option's value.
+    read: TokenStream,
 }
 
 #[derive(Clone, Copy, PartialEq)]
 enum ValueType {
     Flag,
     Integer,
+    Float,
     /// In nanoseconds.
     Duration,
+    Distribution,
     Choice,
 }
 
 impl ScenarioOption {
-    fn new(field: &Field, attribute: &OptionAttribute) -> Result<ScenarioOption> {
+    fn new(name: &str, field: &Field, attribute: &OptionAttribute) -> Result<ScenarioOption> {
         let Some(default) = &attribute.default else {
             return Err(Error::new_spanned(field, "an option needs a default: `#[option(default = …)]`"));
         };
-        let duration = literal_text(&default.value.to_string());
-        let value_type = match field.ty.to_token_stream().to_string().as_str() {
+        let (field_type, value, doc) = (&field.ty, &default.value, required_doc_comment(&field.attrs, field)?);
+        let duration = literal_text(&value.to_string());
+        let value_type = match field_type.to_token_stream().to_string().as_str() {
             "bool" => ValueType::Flag,
+            "f64" => ValueType::Float,
+            "f32" => return Err(Error::new_spanned(field_type, "a float option has the type `f64`")),
+            path if path.rsplit(' ').next() == Some("RandomDuration") => ValueType::Distribution,
             _ if duration.is_some() => ValueType::Duration,
             "u8" | "u16" | "u32" | "u64" | "usize" => ValueType::Integer,
             _ => ValueType::Choice,
         };
         let range = attribute.range.as_ref().map(|range| parse_range(range, value_type)).transpose()?;
-        let value = &default.value;
-        let (kind, default) = match value_type {
-            ValueType::Flag => (quote! { Flag }, quote! { Flag(#value) }),
+        let field_of = |kind: TokenStream, default: TokenStream| {
+            let (kind, default) =
+                (quote! { ::quorate::derived::FieldKind::#kind }, quote! { ::quorate::derived::Default::#default });
+            quote! { ::quorate::derived::Field { name: #name, kind: #kind, default: #default, doc: #doc } }
+        };
+        let (field, read) = match value_type {
+            ValueType::Flag => (field_of(quote! { Flag }, quote! { Flag(#value) }), quote! { values.flag(#name) }),
             ValueType::Integer => {
                 let (low, high) =
                     range.ok_or_else(|| default.error("an integer option needs a range, such as `range = 1..=100`"))?;
                 require_in_range(default, value, &low, &high)?;
-                require_range_fits_type(default, &high, &field.ty)?;
-                (quote! { Integer(#low as u64, #high as u64) }, quote! { Integer(#value as u64) })
+                require_range_fits_type(default, &high, field_type)?;
+                let field = field_of(quote! { Integer(#low as u64, #high as u64) }, quote! { Integer(#value as u64) });
+                (field, quote! { values.integer(#name) as #field_type })
+            }
+            ValueType::Float => {
+                let (low, high) =
+                    range.ok_or_else(|| default.error("a float option needs a range, such as `range = 0.0..=1.0`"))?;
+                let field =
+                    quote! { ::quorate::derived::Field::float(#name, (#low) as f64, (#high) as f64, (#value) as f64, #doc) };
+                (field, quote! { values.float(#name) })
             }
             ValueType::Duration => {
                 // The default range is 100 µs to 1 hour.
                 let (low, high) = range.unwrap_or((quote! { 100_000 }, quote! { 3_600_000_000_000 }));
                 let nanos = parse_duration(default, &duration.unwrap_or_default())?;
                 require_in_range(default, &nanos.to_token_stream(), &low, &high)?;
-                (quote! { Duration(#low, #high) }, quote! { Duration(#nanos) })
+                (field_of(quote! { Duration(#low, #high) }, quote! { Duration(#nanos) }), quote! { values.duration(#name) })
+            }
+            ValueType::Distribution => {
+                if let Some(range) = &attribute.range {
+                    return Err(range.error("a distribution has no range; check it in `#[options(finalize = path)]`"));
+                }
+                let encoded = encode_distribution(default)?;
+                (quote! { ::quorate::derived::Field::distribution(#name, #encoded, #doc) }, quote! { values.distribution(#name) })
             }
             ValueType::Choice => {
-                let choices = &field.ty;
-                (
-                    quote! { Choice(<#choices as ::quorate::derived::Choices>::CHOICES) },
-                    quote! { Choice(<#choices>::name(&#value)) },
-                )
+                let kind = quote! { Choice(<#field_type as ::quorate::derived::Choices>::CHOICES) };
+                let field = field_of(kind, quote! { Choice(<#field_type>::name(&#value)) });
+                (field, quote! { ::quorate::derived::read_choice(values, #name) })
             }
         };
-        Ok(ScenarioOption {
-            value_type,
-            kind: quote! { ::quorate::derived::FieldKind::#kind },
-            default: quote! { ::quorate::derived::Default::#default },
-        })
+        Ok(ScenarioOption { field, read })
     }
+}
 
-    /// Generates the expression that reads the option's value.
-    fn read(&self, name: &str, field_type: &Type) -> TokenStream {
-        match self.value_type {
-            ValueType::Flag => quote! { values.flag(#name) },
-            ValueType::Integer => quote! { values.integer(#name) as #field_type },
-            ValueType::Duration => quote! { values.duration(#name) },
-            ValueType::Choice => quote! { ::quorate::derived::read_choice(values, #name) },
+/// Validates a default such as `uniform("1ms", "5ms")`, and encodes it for `Field::distribution`: `uniform 1000000 5000000`.
+fn encode_distribution(default: &Argument) -> Result<String> {
+    let invalid = || {
+        default.error(
+            "expected a duration such as \"5ms\", `exponential(mean)`, `uniform(low, high)`, `lognormal(median, p99)`, \
+             `normal(mean, stddev)` or `pareto(scale, shape)`",
+        )
+    };
+    let mut tokens = default.value.clone().into_iter();
+    let (name, parameters) = match (tokens.next(), tokens.next(), tokens.next()) {
+        (Some(TokenTree::Literal(literal)), None, _) => ("constant".to_string(), literal.to_string()),
+        (Some(TokenTree::Ident(name)), Some(TokenTree::Group(group)), None) => (name.to_string(), group.stream().to_string()),
+        _ => return Err(invalid()),
+    };
+    let ns = |text: &str| parse_duration(default, &literal_text(text).ok_or_else(invalid)?);
+    let (parameters, is_valid) = match (name.as_str(), &parameters.split(',').map(str::trim).collect::<Vec<_>>()[..]) {
+        ("constant", [value]) => (ns(value)?.to_string(), true),
+        ("exponential", [mean]) => (ns(mean)?.to_string(), ns(mean)? > 0),
+        ("uniform", [low, high]) => (format!("{} {}", ns(low)?, ns(high)?), ns(low)? <= ns(high)?),
+        ("lognormal", [median, p99]) => (format!("{} {}", ns(median)?, ns(p99)?), (1..=ns(p99)?).contains(&ns(median)?)),
+        ("normal", [mean, stddev]) => (format!("{} {}", ns(mean)?, ns(stddev)?), true),
+        ("pareto", [scale, shape]) => {
+            let shape: f64 = shape.parse().map_err(|_| invalid())?;
+            (format!("{} {shape}", ns(scale)?), ns(scale)? > 0 && shape > 0.0)
         }
+        _ => return Err(invalid()),
+    };
+    if !is_valid {
+        return Err(default.error(format!("the parameters of `{name}` must be above 0, and two bounds in ascending order")));
     }
+    Ok(format!("{name} {parameters}"))
 }
 
 /// Rejects a default outside the range. Only literals are checked, because a macro cannot evaluate constants.

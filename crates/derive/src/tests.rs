@@ -1,6 +1,6 @@
 //! Tests the compile errors that invalid declarations produce.
 
-use crate::{choice, fact, message, options, timer, variant};
+use crate::{choice, fact, message, metric, options, timer, variant};
 use proc_macro2::TokenStream;
 use syn::{DeriveInput, Result};
 
@@ -51,6 +51,16 @@ fn invalid_option_declarations_are_rejected() {
             "the default `\"1s\"` is not in the option's range",
         ),
         (r#"#[option(default = "soon")] period: Nanos"#, "`soon` is not a duration; write one such as \"100ms\""),
+        ("#[option(default = 0.5)] share: f64", "a float option needs a range, such as `range = 0.0..=1.0`"),
+        ("#[option(default = 0.5, range = 0.0..=1.0)] share: f32", "a float option has the type `f64`"),
+        (
+            r#"#[option(default = uniform("2ms", "1ms"))] work: RandomDuration"#,
+            "the parameters of `uniform` must be above 0, and two bounds in ascending order",
+        ),
+        (
+            r#"#[option(default = "1ms", range = "1ms"..="1s")] work: RandomDuration"#,
+            "a distribution has no range; check it in `#[options(finalize = path)]`",
+        ),
         ("fanout: u32", "an option needs a default: `#[option(default = …)]`"),
     ] {
         assert_rejected(options::derive, &format!("struct Settings {{ /** A comment. */ {field} }}"), expected);
@@ -92,4 +102,18 @@ fn a_second_embedded_variant_is_rejected() {
         "enum Message { #[kind(embedded)] Raft(Raft), #[kind(embedded)] Gossip(Gossip) }",
         "only one variant may have `#[kind(embedded)]`; wrap both in one message type",
     );
+}
+
+#[test]
+fn invalid_metrics_are_rejected() {
+    for (variants, expected) in [
+        (r#"/** A. */ JobWait, #[metric("job_wait")] /** B. */ Wait"#, "two metrics have the name `job_wait`"),
+        ("#[metric(seconds)] /** A. */ Wait", "expected a name in quotes, `duration`, `bytes` or `ratio`"),
+        (
+            r#"#[metric("job wait")] /** A. */ Wait"#,
+            "expectations cannot refer to `job wait`; use a-z, 0-9, _ and dots, such as \"job.wait\"",
+        ),
+    ] {
+        assert_rejected(metric::derive, &format!("enum Measure {{ {variants} }}"), expected);
+    }
 }

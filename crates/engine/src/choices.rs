@@ -3,6 +3,7 @@
 use crate::id::NodeId;
 use crate::random::StreamKey;
 use crate::script::{ActiveScript, NodeDraw};
+use std::ops::RangeInclusive;
 
 /// The source behind [`crate::Context::choose`].
 pub(crate) struct ChoiceSource<'a> {
@@ -71,6 +72,20 @@ impl ChoiceSource<'_> {
             None => drawn,
             Some(script) => script.resolve_draw(NodeDraw::Choice, node, drawn, 0..=bound - 1),
         }
+    }
+
+    /// Draws 64 random bits and maps them to an outcome, unless the run's script has an outcome in `valid_range`.
+    pub(crate) fn draw(&mut self, node: NodeId, valid_range: RangeInclusive<u64>, to_outcome: impl FnOnce(u64) -> u64) -> u64 {
+        let drawn = to_outcome(self.key.draw(node.0, *self.counter));
+        *self.counter = self.counter.wrapping_add(1);
+        match &mut self.active_script {
+            None => drawn,
+            Some(script) => script.resolve_draw(NodeDraw::Choice, node, drawn, valid_range),
+        }
+    }
+
+    pub(crate) fn is_exploring(&self) -> bool {
+        self.exploration_script.is_some()
     }
 
     pub(crate) fn reborrow(&mut self) -> ChoiceSource<'_> {

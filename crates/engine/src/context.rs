@@ -11,8 +11,10 @@ use crate::actor::Actor;
 use crate::choices::ChoiceSource;
 use crate::clock::Clock;
 use crate::disk::Damage;
-use crate::id::{NodeId, OpId, UpdateId};
+use crate::id::{NodeId, NodeSet, OpId, UpdateId};
 use crate::network::Links;
+use crate::observations::{Metric, Observable, Observations};
+use crate::roles::Roles;
 use crate::signature::Signatures;
 use crate::time::{Nanos, Time};
 use std::mem::ManuallyDrop;
@@ -89,9 +91,11 @@ pub struct Context<'a, A: Actor> {
     pub(crate) damage: Option<Damage>,
     pub(crate) disk_is_new: bool,
     pub(crate) restarts: u32,
+    pub(crate) inbox_len: u32,
     pub(crate) options: &'a A::Options,
     pub(crate) choices: ChoiceSource<'a>,
     pub(crate) signatures: &'a mut Signatures,
+    pub(crate) observations: &'a mut Observations,
     pub(crate) effects: &'a mut Vec<Effect<A>>,
 }
 
@@ -125,6 +129,49 @@ impl<'a, A: Actor> Context<'a, A> {
     /// The value of an option that [`Actor::Options`] has no field for, if the run sets it; see [`crate::setup::Settings`].
     pub fn added_option(&self, name: &str) -> Option<u64> {
         self.links.settings.added_options.get(name).copied()
+    }
+
+    /// The roles of all nodes.
+    pub fn roles(&self) -> &'a Roles {
+        &self.links.settings.roles
+    }
+
+    /// This node's role, if it has one.
+    pub fn role(&self) -> Option<&'a str> {
+        self.roles().role_of(self.node)
+    }
+
+    /// The nodes of a role, whether up or down.
+    ///
+    /// # Panics
+    /// If the run has no such role. [`Roles::get`] looks up an optional role.
+    #[track_caller]
+    pub fn nodes_of(&self, role: &str) -> &'a NodeSet {
+        self.roles().nodes_of(role)
+    }
+
+    /// The number of messages and requests in this node's inbox, waiting or in service. The one that this handler handles has
+    /// left the inbox. Always 0 on a host without a service time, and during exploration.
+    pub fn inbox_len(&self) -> u32 {
+        self.inbox_len
+    }
+
+    /// Records one value of a metric; a duration is in ns. The run reports statistics over the values of all nodes. Observing
+    /// does not change the run, and a crash loses no value.
+    ///
+    /// # Panics
+    /// If the value is negative, not finite, or a ratio above 1.
+    #[track_caller]
+    pub fn observe(&mut self, metric: impl Metric, value: impl Observable) {
+        let (name, value) = (metric.name(), value.to_f64());
+        assert!(
+            (0.0..=metric.limit()).contains(&value),
+            "{} observed {value} for {name}; a value must be finite and at least 0, and a ratio at most 1",
+            self.node
+        );
+        if !self.choices.is_exploring() {
+            self.observations.record(name, value);
+        }
     }
 
     /// The replicas that currently have a direct link to this one. In a full mesh, these are all other replicas.
@@ -173,7 +220,8 @@ impl<'a, A: Actor> Context<'a, A> {
         self.restarts
     }
 
-    /// Returns a uniform random number below `bound`. Use no other randomness, so that exploration can try every answer.
+    /// Returns a uniform random number below `bound`. Exploration tries every answer. See [`Context::draw`] and
+    /// [`Context::chance`] for other distributions.
     ///
     /// # Panics
     /// If `bound` is 0.
@@ -337,9 +385,11 @@ impl<'a, A: Actor> Context<'a, A> {
             damage: self.damage,
             disk_is_new: self.disk_is_new,
             restarts: self.restarts,
+            inbox_len: self.inbox_len,
             options,
             choices: self.choices.reborrow(),
             signatures: self.signatures,
+            observations: self.observations,
             effects,
         });
         if !effects.is_empty() {

@@ -100,6 +100,22 @@ impl NodeSet {
         self.ranges.iter().flat_map(|&(low, high)| (low..high).map(NodeId))
     }
 
+    /// The node at this position in ascending order, counted from 0.
+    pub fn nth(&self, mut position: u64) -> Option<NodeId> {
+        for &(low, high) in &self.ranges {
+            match position.checked_sub(u64::from(high - low)) {
+                Some(rest) => position = rest,
+                None => return Some(NodeId(low + position as u32)),
+            }
+        }
+        None
+    }
+
+    /// The number of members below `node`. For a member, this is its position.
+    pub fn count_below(&self, node: NodeId) -> u64 {
+        self.ranges.iter().map(|&(low, high)| u64::from(node.0.clamp(low, high) - low)).sum()
+    }
+
     /// Whether the node belongs to the set.
     pub fn contains(&self, node: NodeId) -> bool {
         let next_range = self.ranges.partition_point(|&(low, _)| low <= node.0);

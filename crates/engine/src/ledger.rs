@@ -5,6 +5,7 @@
 use crate::actor::{MessageKind, MessagePurpose};
 use crate::hint::cold_path;
 use crate::histogram::Histogram;
+use crate::observations::Observations;
 use crate::queue::Key;
 use crate::random::mix;
 pub use crate::rivals::ContestedAnswer;
@@ -215,9 +216,15 @@ pub struct Ledger {
     /// The number of hops on which a node relayed another replica's message. The other counts include these hops.
     pub relayed: u64,
     pub(crate) contested_answers: Vec<ContestedAnswer>,
+    pub(crate) observations: Observations,
 }
 
 impl Ledger {
+    /// The values that handlers passed to [`crate::Context::observe`]. Empty until the run is finished.
+    pub fn observations(&self) -> &Observations {
+        &self.observations
+    }
+
     /// The answers that a leader gave while another running node also led, in order of time. Includes only each leader's first
     /// answer after a node became leader, or resumed as one.
     pub fn contested_answers(&self) -> &[ContestedAnswer] {
@@ -325,6 +332,7 @@ impl Observer for Ledger {
             depth_max: 0,
             relayed: 0,
             contested_answers: Vec::new(),
+            observations: Observations::default(),
         }
     }
 

@@ -1,6 +1,9 @@
 //! The settings of a run that [`Setup`] and a protocol's options have no field for. Programs build those types by listing all
 //! their fields, so they cannot grow; [`Settings`] can.
 
+use crate::id::NodeSet;
+use crate::latency::RandomDuration;
+use crate::roles::Roles;
 use crate::setup::{Network, Setup};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,6 +28,33 @@ pub struct Settings {
     pub ordered_classes: BTreeMap<String, bool>,
     /// Values that actors read with [`crate::Context::added_option`].
     pub added_options: BTreeMap<&'static str, u64>,
+    /// The roles that actors read with [`crate::Context::roles`].
+    pub roles: Roles,
+    /// The nodes among which client populations choose, at random, in turn or for a retry. All nodes if `None`.
+    pub contacts: Option<NodeSet>,
+    /// Exceptions from [`crate::setup::HostGroup::service`].
+    pub services_by_kind: Vec<KindService>,
+}
+
+/// How a group of hosts serves one kind of message.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct KindService {
+    /// The nodes of one [`crate::setup::HostGroup`] that has a service time.
+    pub nodes: NodeSet,
+    /// The name of a kind of message, or [`KindService::CLIENT_REQUEST`].
+    pub kind: &'static str,
+    /// If `None`, the message bypasses the inbox: its handler runs on arrival.
+    pub service: Option<RandomDuration>,
+}
+
+impl KindService {
+    /// Stands for the requests of clients. Several protocols have a kind of message that is called `request`.
+    pub const CLIENT_REQUEST: &'static str = "client-request";
+
+    pub fn new(nodes: NodeSet, kind: &'static str, service: Option<RandomDuration>) -> KindService {
+        KindService { nodes, kind, service }
+    }
 }
 
 impl Settings {
@@ -43,6 +73,24 @@ impl Settings {
     #[must_use]
     pub fn with_added_option(mut self, name: &'static str, value: u64) -> Settings {
         self.added_options.insert(name, value);
+        self
+    }
+
+    #[must_use]
+    pub fn with_roles(mut self, roles: Roles) -> Settings {
+        self.roles = roles;
+        self
+    }
+
+    #[must_use]
+    pub fn with_contacts(mut self, contacts: NodeSet) -> Settings {
+        self.contacts = Some(contacts);
+        self
+    }
+
+    #[must_use]
+    pub fn with_kind_service(mut self, service: KindService) -> Settings {
+        self.services_by_kind.push(service);
         self
     }
 

@@ -7,7 +7,7 @@ use crate::id::{NodeId, NodeSet};
 use crate::latency::{Distribution, RandomDuration};
 use crate::random::{Probability, Purpose, RandomStreams};
 use crate::script::Script;
-pub use crate::settings::Settings;
+pub use crate::settings::{KindService, Settings};
 use crate::time::{Nanos, Time};
 use crate::topology::Topology;
 pub use crate::workload::{PlannedOperation, Population, Workload};
@@ -84,7 +84,8 @@ impl Setup {
         let clocks_and_hosts = self.clocks.iter().map(|clocks| &clocks.nodes).chain(self.hosts.iter().map(|hosts| &hosts.nodes));
         let disks = self.disks.iter().map(|disks| &disks.nodes);
         let homes = self.populations.iter().map(|population| &population.homes);
-        clocks_and_hosts.chain(disks).chain(&self.network.sites.members).chain(homes)
+        let roles_and_contacts = self.settings().roles.iter().map(|(_, nodes)| nodes).chain(&self.settings().contacts);
+        clocks_and_hosts.chain(disks).chain(&self.network.sites.members).chain(homes).chain(roles_and_contacts)
     }
 }
 
@@ -271,7 +272,7 @@ pub struct HostGroup {
     /// A replica belongs to at most one group of hosts.
     pub nodes: NodeSet,
     /// The service time of a message or request. A host serves them one at a time in FIFO order, and the handler runs at the end
-    /// of the service time. Timers and completed writes bypass the queue.
+    /// of the service time. Timers and completed writes bypass the queue. See also [`Settings::services_by_kind`].
     pub service: Option<RandomDuration>,
     /// The maximum number of messages and requests waiting or being handled. Unlimited if `None`.
     pub inbox: Option<u32>,

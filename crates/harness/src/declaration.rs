@@ -2,6 +2,7 @@
 
 use crate::history::HistoryAdapter;
 use crate::objects::Object;
+use crate::observed::{MetricList, ObservedMetrics};
 use crate::options::{Field, OptionError, Options};
 use crate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protocol, Report, Variant};
 use crate::run::{self, CONVERGES, DIGESTS_MATCH_STATES, RunView};
@@ -37,6 +38,12 @@ pub trait Declaration: 'static {
     const CHECKS: &'static [CheckInfo] = &[];
     /// The protocol's own metrics, which [`Declaration::report`] adds.
     const METRICS: &'static [MetricInfo] = &[];
+    /// The quantities that handlers pass to `Context::observe`: the `METRICS` of each enum that derives `Metric`. List those of
+    /// embedded actors too, if reports should have them.
+    const OBSERVED: &'static [&'static [ObservedMetrics]] = &[];
+    /// The roles of nodes. A scenario's `[roles]` must give each node one of them, and each role a node. Without that section,
+    /// the roles get one node each, in this order, and the last role gets the rest. If the list is empty, any roles are valid.
+    const ROLES: &'static [&'static str] = &[];
     /// The options that a scenario can set.
     const OPTIONS: &'static [Field] = OptionsOf::<Self>::FIELDS;
     /// The entries of [`Declaration::OPTIONS`] that the actor reads with [`Field::added_value`]: integers, durations and flags that
@@ -105,7 +112,7 @@ impl Protocol {
             // An actor that never writes to disk has a zero-sized record type.
             records: size_of::<<D::Actor as Actor>::Record>() > 0,
             facts: <<D::Actor as Actor>::Fact as Fact>::KINDS,
-            metrics: D::METRICS,
+            metrics: MetricList::<D>::ALL,
             scenarios: D::SCENARIOS,
             run: run::run_erased::<D>,
             explore: run::explore_if_possible::<D>,

@@ -4,6 +4,8 @@ pub use crate::options::{
     Choice, Choices, Default, Field, FieldKind, OptionError, OptionalMistake, Options, Variants, count_fields, join_fields,
     planted_mistake, read_choice,
 };
-pub use crate::registry::{Exemption, Job, SharedTest, Variant};
+pub use crate::registry::{Exemption, Job, MetricInfo, ObservedMetrics, SharedTest, Variant};
 pub use quorate_engine::timers::count as timer_count;
-pub use quorate_engine::{Fact, FactKind, Leadership, Message, MessageKind, MessagePurpose, Sink, Timer, TimerSlot, Wire};
+pub use quorate_engine::{
+    Fact, FactKind, Leadership, Message, MessageKind, MessagePurpose, Metric, Sink, Timer, TimerSlot, Wire,
+};

@@ -1,19 +1,23 @@
 //! Describes a protocol's options as data. Validation, defaults, help and the schema are all generated from one table of fields.
 
+mod types;
+
 use crate::registry::{Exemption, Job, Variant};
+use quorate_engine::latency::RandomDuration;
 use quorate_engine::time::{MICROSECOND, Nanos, SECOND, format_duration};
 use quorate_engine::{Actor, Context};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+pub use types::{OptionType, OptionValue};
 
 /// One option of a protocol.
 #[derive(Clone, Copy, Debug)]
 pub struct Field {
     /// The key in the scenario file.
     pub name: &'static str,
-    /// The allowed values.
+    /// The allowed values. For a float or a distribution, read [`Field::option_type`] instead.
     pub kind: FieldKind,
-    /// The value used if the scenario does not set the option.
+    /// The value used if the scenario does not set the option. For a float or a distribution, read [`Field::default_value`].
     pub default: Default,
     /// The help text.
     pub doc: &'static str,
@@ -107,24 +111,90 @@ impl fmt::Display for Value {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Values {
     by_name: BTreeMap<&'static str, Value>,
+    /// The floats and distributions, which [`Value`] cannot hold.
+    others: BTreeMap<&'static str, Candidates>,
+}
+
+/// The values from which a seed chooses. An option that is not random has one.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Candidates {
+    values: Vec<OptionValue>,
+    selected: usize,
 }
 
 impl Values {
     pub fn defaults(fields: &[Field]) -> Values {
-        let by_name = fields.iter().map(|field| (field.name, field.default.value())).collect();
-        Values { by_name }
+        let mut values = Values::default();
+        fields.iter().for_each(|field| values.set_value(field.name, field.default_value()));
+        values
     }
 
     /// Sets an option. The caller has validated the value.
+    ///
+    /// # Panics
+    /// If the option is a float or a distribution, and the value does not come from [`Values::set_candidates`].
     pub fn set(&mut self, name: &'static str, value: Value) {
-        self.by_name.insert(name, value);
+        match (self.others.get_mut(name), value) {
+            (None, value) => drop(self.by_name.insert(name, value)),
+            (Some(candidates), Value::Integer(index)) if index < candidates.values.len() as u64 => {
+                candidates.selected = index as usize;
+            }
+            (Some(_), value) => panic!("option {name} is a float or a distribution, not {value:?}; use `set_value`"),
+        }
+    }
+
+    /// Sets an option of any type. The caller has validated the value.
+    pub fn set_value(&mut self, name: &'static str, value: OptionValue) {
+        self.set_candidates(name, vec![value]);
+    }
+
+    /// Sets an option to the first of several values of one type. Returns a [`Value`] for each, with which [`Values::set`] selects
+    /// it. For a float or a distribution, that is its position.
+    ///
+    /// # Panics
+    /// If there is no value.
+    pub fn set_candidates(&mut self, name: &'static str, values: Vec<OptionValue>) -> Vec<Value> {
+        let selector = |(index, value): (u64, &OptionValue)| match value {
+            OptionValue::Basic(value) => value.clone(),
+            _ => Value::Integer(index),
+        };
+        let selectors: Vec<Value> = (0..).zip(&values).map(selector).collect();
+        match &values[0] {
+            OptionValue::Basic(first) => drop(self.by_name.insert(name, first.clone())),
+            _ => drop(self.others.insert(name, Candidates { values, selected: 0 })),
+        }
+        selectors
+    }
+
+    /// The value that `selector`, a result of [`Values::set_candidates`], stands for.
+    pub fn candidate(&self, name: &str, selector: &Value) -> OptionValue {
+        match (self.others.get(name), selector) {
+            (Some(candidates), Value::Integer(index)) => candidates.values[*index as usize].clone(),
+            _ => OptionValue::Basic(selector.clone()),
+        }
+    }
+
+    /// The value of an option of any type.
+    pub fn get(&self, name: &str) -> Option<OptionValue> {
+        match self.others.get(name) {
+            Some(candidates) => Some(candidates.values[candidates.selected].clone()),
+            None => self.by_name.get(name).cloned().map(OptionValue::Basic),
+        }
+    }
+
+    /// The options of all types, ordered by name.
+    pub fn iter_all(&self) -> impl Iterator<Item = (&'static str, OptionValue)> {
+        let names: BTreeSet<&'static str> = self.by_name.keys().chain(self.others.keys()).copied().collect();
+        names.into_iter().filter_map(|name| Some((name, self.get(name)?)))
     }
 
     /// Removes an option, for example because its value differs from run to run and should not be reported.
     pub fn remove(&mut self, name: &str) {
         self.by_name.remove(name);
+        self.others.remove(name);
     }
 
+    /// The options except floats and distributions, ordered by name.
     pub fn iter(&self) -> impl Iterator<Item = (&'static str, &Value)> {
         self.by_name.iter().map(|(name, value)| (*name, value))
     }
@@ -145,6 +215,22 @@ impl Values {
         match self.by_name.get(name) {
             Some(Value::Duration(value)) => *value,
             other => panic!("option {name} must be a duration, found {other:?}"),
+        }
+    }
+
+    /// Returns the value of a float option.
+    pub fn float(&self, name: &str) -> f64 {
+        match self.get(name) {
+            Some(OptionValue::Float(value)) => value,
+            other => panic!("option {name} must be a float, found {other:?}"),
+        }
+    }
+
+    /// Returns the value of a distribution option.
+    pub fn distribution(&self, name: &str) -> RandomDuration {
+        match self.get(name) {
+            Some(OptionValue::Distribution(value)) => value,
+            other => panic!("option {name} must be a distribution, found {other:?}"),
         }
     }
 

@@ -4,16 +4,24 @@ pub use crate::declaration::Declaration;
 pub use crate::history::HistoryAdapter;
 pub use crate::links::{LinkKinds, LinkOptions, Links, Packet};
 pub use crate::objects::{self, Object};
+pub use crate::options::{Field, OptionError, OptionValue, Options, Values};
 pub use crate::outbox::Outbox;
-pub use crate::registry::{Check, CheckInfo, ClientOperation, MetricInfo, Protocol, Registry, Report};
+pub use crate::registry::{
+    Check, CheckInfo, ClientOperation, Job, Law, Laws, MetricInfo, ObservedMetrics, Protocol, Registry, Report, Variant, Way,
+};
 pub use crate::rounds::{Rounds, majority};
 pub use crate::run::RunView;
 pub use crate::unique::IdGenerator;
 pub use quorate_check::Verdict;
 pub use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
-pub use quorate_derive::{Choice, Fact, Message, Options, Timer, Variant, Wire};
+pub use quorate_derive::{Choice, Fact, Message, Metric, Options, Timer, Variant, Wire};
+pub use quorate_engine::convergence::UpdateGuarantee;
+pub use quorate_engine::disk::Damage;
+pub use quorate_engine::latency::{Distribution, RandomDuration};
 pub use quorate_engine::{
-    Actor, Certificate, ClientStep, Context, Embeds, Fact, Forger, Message, MessageKind, MessagePurpose, Monitor, Nanos,
-    NoMessage, NoTimer, NodeId, OpId, PropertyViolation, SignatureCosts, Signed, Sink, StateSummary, Time, Timer, UpdateId, Wire,
+    Actor, Certificate, ClientStep, Context, Embeds, Fact, FactKind, Forger, Leadership, Message, MessageKind, MessagePurpose,
+    Metric, Monitor, Nanos, NoMessage, NoTimer, NodeId, NodeSet, OpId, PropertyViolation, Roles, SignatureCosts, Signed,
+    SingleTimer, Sink, StateSummary, Time, Timer, UpdateId, Wire,
 };
+pub use serde_json::{self, json};
 pub use std::collections::{BTreeMap, BTreeSet};

@@ -5,6 +5,7 @@
 
 pub use crate::family::{Exemption, Family, PlantedRun, SharedTest};
 pub use crate::footprint::Footprint;
+pub use crate::observed::ObservedMetrics;
 use crate::options::{Field, OptionError, Values};
 use quorate_check::history::History;
 use quorate_engine::actor::{FactKind, MessageKind};

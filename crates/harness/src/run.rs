@@ -8,7 +8,7 @@ use crate::declaration::{Declaration, OptionsOf, RequestOf};
 use crate::options::Field;
 pub use crate::options::unknown_variant;
 use crate::registry::{Check, CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
-use crate::{history, judge};
+use crate::{history, judge, observed, roles};
 use quorate_check::history::History;
 use quorate_check::{Verdict, eventual};
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage, UpdateGuarantee};
@@ -81,6 +81,7 @@ pub const DIGESTS_MATCH_STATES: CheckInfo =
 /// Simulates a job on an engine that is monomorphised for the protocol.
 #[inline(never)]
 pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
+    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let run = simulate::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
     Ok(report::<D>(job, &options, run))
@@ -89,6 +90,7 @@ pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 /// Simulates a job and records the selected events.
 #[inline(never)]
 pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
+    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
     let (run, trace) =
@@ -100,6 +102,7 @@ pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result
 /// Like [`run`], but on the type-erased engine that all protocols share.
 #[inline(never)]
 pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
+    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let run = erased::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
     Ok(report::<D>(job, &options, run))
@@ -108,6 +111,7 @@ pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 /// Like [`trace`], but on the type-erased engine that all protocols share.
 #[inline(never)]
 pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
+    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
     let (run, trace) =
@@ -140,6 +144,8 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
     let history = |report: &Report| history::history(&D::history(options), &view, &report.outcome.operations);
     check_guarantees(&mut report, D::GUARANTEES, &history);
     D::report(&view, &mut report);
+    // This comes last, because `D::report` may replace the list of metrics.
+    observed::add_metrics(&mut report, D::OBSERVED);
     attach_history(job, &mut report, &history);
     report
 }
@@ -194,6 +200,7 @@ fn attach_history(job: &Job<'_>, report: &mut Report, history: &dyn Fn(&Report) 
 
 /// Explores all schedules of a job within the bounds.
 pub fn explore<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
+    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     Ok(erased::explore::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload, bounds))
 }
@@ -210,6 +217,7 @@ pub(crate) fn explore_if_possible<D: Declaration>(job: &Job<'_>, bounds: &Search
 /// Simulates a job, replays its schedule, and compares the two executions.
 #[inline(never)]
 pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
+    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let (record, difference) =
         erased::replay::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;

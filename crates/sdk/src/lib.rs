@@ -65,8 +65,10 @@ use flags::{Command, HistoryCommand};
 use output::CliError;
 pub use quorate_harness::registry::{Footprint, Registry};
 pub use quorate_harness::{derived, objects, prelude};
+// The prelude has the types in the signatures of hooks. These crates have the types of their fields.
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
+pub use {quorate_check as checkers, quorate_engine as engine, quorate_harness as harness, serde_json};
 
 /// Returns a registry of the built-in protocols. It is empty without the feature `protocols`.
 pub fn builtin() -> Registry {

@@ -4,8 +4,9 @@
 use crate::ladder::ladder;
 use crate::scenario::{Scenario, parse};
 use quorate_engine::time::{MILLISECOND, format_duration};
-use quorate_harness::options::{Field, FieldKind, Value as OptionValue};
+use quorate_harness::options::{Field, OptionType, OptionValue, Value as BasicValue};
 use quorate_lab::arithmetic::{Dimension, Quantity};
+use quorate_lab::describe::option_text;
 use quorate_lab::metrics::Unit;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::text::format_value;
@@ -175,21 +176,36 @@ fn option(scenario: &Scenario<'_>, written: &Plan, field: &Field) -> Option<Cont
     // Without an override, the option follows the parameters that it is computed from.
     let is_overridden = scenario.overrides.iter().any(|set| set.key.trim() == key);
     let plan = if is_overridden { written } else { &scenario.plan };
-    let (_, value) = plan.options.iter().find(|(name, _)| *name == field.name)?;
-    let (is_slider, steps) = match (field.kind, value) {
-        (FieldKind::Integer(low, high), OptionValue::Integer(value)) => (true, count_steps(*value, low, high)),
-        (FieldKind::Duration(low, high), OptionValue::Duration(value)) => (true, duration_steps(*value, low, high)),
-        (FieldKind::Choice(choices), _) => {
+    let value = plan.options.get(field.name)?;
+    let (is_slider, steps) = match (field.option_type(), &value) {
+        (OptionType::Integer(low, high), OptionValue::Basic(BasicValue::Integer(value))) => {
+            (true, count_steps(*value, low, high))
+        }
+        (OptionType::Duration(low, high), OptionValue::Basic(BasicValue::Duration(value))) => {
+            (true, duration_steps(*value, low, high))
+        }
+        (OptionType::Float(low, high), OptionValue::Float(value)) => (true, float_steps(*value, low, high)),
+        (OptionType::Choice(choices), _) => {
             (false, choices.iter().map(|choice| Step { help: choice.doc, ..Step::plain(&choice.name) }).collect())
         }
-        _ => (false, vec![Step::plain(&false), Step::plain(&true)]),
+        (OptionType::Flag, _) => (false, vec![Step::plain(&false), Step::plain(&true)]),
+        _ => return None,
     };
     let is_random = plan.drawn.iter().any(|(name, _)| *name == field.name);
-    let own_value = if is_random { "by seed".to_string() } else { value.to_string() };
+    let own_value = if is_random { "by seed".to_string() } else { option_text(&value) };
     let is_written =
         scenario.request.text().lines().any(|line| line.split('=').next().is_some_and(|key| key.trim() == field.name));
     let is_primary = is_written && !is_random;
     Some(Control { key, label: field.name.to_string(), help: field.doc, is_slider, is_primary, steps, own_value })
+}
+
+/// The scenario's own value, and the tenths and round numbers within the bounds.
+fn float_steps(own: f64, low: f64, high: f64) -> Vec<Step> {
+    let round = (0..=10).map(|tenths| f64::from(tenths) / 10.0).chain([0.01, 0.05, 1.5, 2.0, 3.0, 5.0, 10.0, 20.0, 50.0, 100.0]);
+    let mut values: Vec<f64> = round.filter(|value| (low..=high).contains(value)).chain([own]).collect();
+    values.sort_by(f64::total_cmp);
+    values.dedup();
+    values.into_iter().map(|value| Step::plain(&option_text(&OptionValue::Float(value)))).collect()
 }
 
 fn variant(plan: &Plan) -> Option<Control> {

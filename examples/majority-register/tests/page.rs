@@ -22,14 +22,16 @@ fn the_page_has_the_code_and_the_output_of_this_program() {
     let read = |path: &str| fs::read_to_string(folder.join(path)).unwrap();
     let page = read("../../docs/protocols.md");
 
-    let mut code = code_blocks(&page, "rust");
+    // The rest of the page belongs to another example.
+    let (own_part, _) = page.split_once("## A load balancer").unwrap();
+    let mut code = code_blocks(own_part, "rust");
     let tests = code.pop().unwrap().join("\n");
     assert!(read("src/main.rs").contains(&tests), "the tests on the page differ from those in src/main.rs");
     assert_eq!(without_blank_lines(&code.concat().join("\n")), without_blank_lines(&read("src/protocol.rs")));
     assert_eq!(code_blocks(&page, "toml")[0].join("\n"), read("scenario.toml").trim_end());
 
     let mut regenerated = page.clone();
-    for block in code_blocks(&page, "console") {
+    for block in code_blocks(own_part, "console") {
         let arguments =
             block[0].strip_prefix(COMMAND_PREFIX).expect("a console block must start by running this program").split(' ');
         let run = Command::new(env!("CARGO_BIN_EXE_majority-register")).args(arguments).current_dir(folder).output().unwrap();

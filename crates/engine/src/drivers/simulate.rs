@@ -313,6 +313,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         self.world.check_all_clock_bounds();
         self.world.links.degradation_stats().into_iter().for_each(|stats| self.world.record_degradation(stats));
         self.world.observer.contested_answers = std::mem::take(&mut self.world.rivals.contested_answers);
+        self.world.observer.observations = std::mem::take(&mut self.world.observations);
         let digest = self.digest();
         // The remaining events will not happen. Free their memory.
         drop(std::mem::replace(&mut self.world.schedule, TimedSchedule::new()));

@@ -32,6 +32,8 @@ pub(crate) struct RequestGenerator {
     /// Think times, or the intervals of an open loop.
     interval_sampler: Sampler,
     node_count: u32,
+    /// The replicas among which clients choose. Not empty.
+    contacts: NodeSet,
 }
 
 impl RequestGenerator {
@@ -59,6 +61,7 @@ impl RequestGenerator {
             network_key: derive_key(Purpose::Network),
             interval_sampler,
             node_count,
+            contacts: NodeSet::range(0, node_count),
             population: population.clone(),
         }
     }
@@ -159,13 +162,31 @@ impl RequestGenerator {
     pub(crate) fn first_replica(&self, client: u32, sequence: u32, preferred_replica: NodeId) -> NodeId {
         match self.population.replica_choice {
             ReplicaChoice::Home => self.population.home(client),
-            ReplicaChoice::Random => self.random_node(self.workload_key.draw(client, sequence), REPLICA_LANE),
+            ReplicaChoice::Random => {
+                self.contact_at(Draw(lane(self.workload_key.draw(client, sequence), REPLICA_LANE)).below(self.contacts.len()))
+            }
             ReplicaChoice::RoundRobin => {
-                let home = self.population.home(client).0;
-                NodeId(((u64::from(home) + u64::from(sequence)) % u64::from(self.node_count)) as u32)
+                self.contact_at(self.contacts.count_below(self.population.home(client)) + u64::from(sequence))
             }
             ReplicaChoice::Sticky => preferred_replica,
         }
+    }
+
+    /// The replica to try after an attempt at `failed`.
+    pub(crate) fn next_replica(&self, failed: NodeId) -> NodeId {
+        self.contact_at(self.contacts.count_below(NodeId(failed.0 + 1)))
+    }
+
+    /// The contact at this position, which wraps around.
+    fn contact_at(&self, position: u64) -> NodeId {
+        self.contacts.nth(position % self.contacts.len()).expect("the position is below the number of contacts")
+    }
+
+    /// Limits the replicas among which the clients choose, unless `contacts` is `None`.
+    pub(crate) fn with_contacts(self, contacts: Option<&NodeSet>) -> RequestGenerator {
+        let Some(contacts) = contacts else { return self };
+        assert!(!contacts.is_empty(), "clients need at least one contact");
+        RequestGenerator { contacts: contacts.clone(), ..self }
     }
 
     /// The random draw for the wait before a retry. `attempt` is at least 2.

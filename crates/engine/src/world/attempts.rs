@@ -162,7 +162,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return self.give_up(operation);
         }
         if retries.use_next_replica {
-            open.target = NodeId((open.target.0 + 1) % self.setup.nodes);
+            open.target = state.generator.next_replica(open.target);
         }
         let next_attempt = open.attempts + 1;
         let index_in_population = self.operations.outcomes[operation.index()].client - state.first_client;

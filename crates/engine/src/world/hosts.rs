@@ -4,10 +4,10 @@
 
 use super::triggers::NodeAction;
 use super::{TimelineEvent, World};
-use crate::actor::{Actor, Message};
+use crate::actor::{Actor, Message, MessageKind};
 use crate::histogram::WaitTimes;
 use crate::id::{NodeId, OpId};
-use crate::latency::Sampler;
+use crate::latency::{RandomDuration, Sampler};
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::outcome::RunError;
 use crate::queue::Key;
@@ -15,7 +15,7 @@ use crate::random::StreamKey;
 use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
 use crate::service::Server;
-use crate::setup::{OverflowPolicy, Setup};
+use crate::setup::{HostGroup, KindService, OverflowPolicy, Setup};
 use crate::time::{Nanos, Time};
 use std::collections::VecDeque;
 
@@ -24,6 +24,16 @@ pub(super) enum WorkItem<M> {
     Message(Envelope<M>),
     /// A client's request, with its message number.
     Request(OpId, u32),
+}
+
+impl<M: Message> WorkItem<M> {
+    /// An index into [`HostKind::services`].
+    fn service_index(&self) -> usize {
+        match self {
+            WorkItem::Request(..) => 0,
+            WorkItem::Message(envelope) => 1 + envelope.message.kind(),
+        }
+    }
 }
 
 /// A message that has arrived at its receiver.
@@ -56,9 +66,20 @@ pub(crate) struct HostStates<M> {
 
 #[derive(Clone, Debug)]
 struct HostKind {
-    service: Sampler,
+    /// The service times of clients' requests, and then of each kind of message. `None` bypasses the inbox.
+    services: Vec<Option<Sampler>>,
     inbox_capacity: Option<u32>,
     overflow: OverflowPolicy,
+}
+
+impl HostKind {
+    fn new(hosts: &HostGroup, usual_service: &RandomDuration, exceptions: &[KindService], names: &[&str]) -> HostKind {
+        let service_of = |name: &&str| {
+            let exception = exceptions.iter().find(|exception| exception.kind == *name && exception.nodes == hosts.nodes);
+            exception.map_or(Some(usual_service), |exception| exception.service.as_ref()).map(RandomDuration::sampler)
+        };
+        HostKind { services: names.iter().map(service_of).collect(), inbox_capacity: hosts.inbox, overflow: hosts.overflow }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -98,15 +119,27 @@ impl<M> Host<M> {
 }
 
 impl<M> HostStates<M> {
-    pub(super) fn new(setup: &Setup, key: StreamKey) -> HostStates<M> {
+    pub(super) fn new(setup: &Setup, message_kinds: &[MessageKind], key: StreamKey) -> HostStates<M> {
+        let exceptions = &setup.settings().services_by_kind;
+        let names = || std::iter::once(KindService::CLIENT_REQUEST).chain(message_kinds.iter().map(|kind| kind.name));
+        for KindService { nodes, kind, .. } in exceptions {
+            let has_hosts = setup.hosts.iter().any(|hosts| hosts.nodes == *nodes && hosts.service.is_some());
+            assert!(has_hosts, "the nodes {nodes} are not a group of hosts with a service time");
+            assert!(names().any(|name| name == *kind), "the protocol has no kind of message {kind:?}");
+        }
         let (mut kinds, mut by_node) = (Vec::new(), Vec::new());
         for hosts in &setup.hosts {
             let Some(service) = &hosts.service else { continue };
             by_node.resize_with(setup.nodes as usize, Host::new);
             hosts.nodes.iter().for_each(|node| by_node[node.index()].kind = Some(kinds.len() as u32));
-            kinds.push(HostKind { service: service.sampler(), inbox_capacity: hosts.inbox, overflow: hosts.overflow });
+            kinds.push(HostKind::new(hosts, service, exceptions, &names().collect::<Vec<_>>()));
         }
         HostStates { key, kinds, by_node, waits: WaitTimes::default() }
+    }
+
+    #[inline(always)]
+    pub(super) fn inbox_len(&self, id: NodeId) -> u32 {
+        self.by_node.get(id.index()).map_or(0, |host| host.inbox.len() as u32)
     }
 
     /// The host with the longest total service time up to `now`, and that time.
@@ -119,7 +152,7 @@ impl<M> HostStates<M> {
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Queues a message or request in the host's inbox, or handles it immediately if the host has no service time.
+    /// Queues a message or request in the host's inbox, or handles it immediately if it has no service time.
     #[cold]
     #[inline(never)]
     pub(super) fn enqueue_work(&mut self, id: NodeId, depth: u16, work: WorkItem<A::Message>) {
@@ -128,7 +161,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some((host, kind)) = host.and_then(|host| host.kind.map(|kind| (host, kind))) else {
             return self.perform_work(id, depth, work);
         };
-        let HostKind { inbox_capacity, overflow, .. } = &self.hosts.kinds[kind as usize];
+        let HostKind { services, inbox_capacity, overflow } = &self.hosts.kinds[kind as usize];
+        if services[work.service_index()].is_none() {
+            return self.perform_work(id, depth, work);
+        }
         if inbox_capacity.is_some_and(|capacity| host.inbox.len() >= capacity as usize) {
             let overflow = *overflow;
             self.drop_work(id, work, DropCause::Inbox);
@@ -145,7 +181,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let host = &mut self.hosts.by_node[id.index()];
         let (Some(head), Some(kind)) = (host.inbox.front(), host.kind) else { return };
         self.hosts.waits.record(self.now.since(head.arrived_at));
-        let drawn = self.hosts.kinds[kind as usize].service.sample(self.hosts.key.draw(id.0, host.services_started));
+        let service = self.hosts.kinds[kind as usize].services[head.work.service_index()].as_ref();
+        let drawn = service
+            .expect("work without a service time is never queued")
+            .sample(self.hosts.key.draw(id.0, host.services_started));
         host.services_started = host.services_started.wrapping_add(1);
         let duration = self.resolve_draw(NodeDraw::Service, id, drawn, 0..=Nanos::MAX);
         let end = self.hosts.by_node[id.index()].server.start_job(self.now, duration);

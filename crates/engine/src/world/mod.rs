@@ -35,6 +35,7 @@ use crate::leaders::LeaderTracker;
 use crate::ledger::{CLIENT_KINDS, LinkClass, Observer};
 use crate::monitor::{Monitor, Violation};
 use crate::network::Links;
+use crate::observations::Observations;
 use crate::outcome::{DigestMismatch, FaultRecord, RunError};
 use crate::partitions::Partitions;
 use crate::queue::Key;
@@ -105,6 +106,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     triggers: Triggers,
     pub(crate) byzantine: ByzantineNodes<A>,
     pub(crate) signatures: Signatures,
+    pub(crate) observations: Observations,
     /// Whether messages can bypass the inbox: no host has a service time, and no trigger waits for a delivery.
     delivers_on_arrival: bool,
     /// The number of crashes caused by a full inbox.
@@ -268,6 +270,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             triggers,
             byzantine: ByzantineNodes::new(streams.stream(Purpose::Byzantine)),
             signatures,
+            observations: Observations::default(),
             overflows: 0,
             dynamic_targets: BTreeMap::new(),
             fault_records: setup.faults.iter().map(FaultRecord::new).collect(),
@@ -283,7 +286,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             unsent: UnsentMessages::default(),
             hops_in_flight: HashMap::default(),
             next_hop_number: 0,
-            hosts: HostStates::new(setup, streams.stream(Purpose::Service)),
+            hosts: HostStates::new(setup, A::message_kinds(options), streams.stream(Purpose::Service)),
             stream_keys: StreamKeys {
                 network: streams.stream(Purpose::Network),
                 actor: streams.stream(Purpose::Actor),
@@ -362,9 +365,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             damage: None,
             disk_is_new: false,
             restarts: u32::from(node.incarnation),
+            inbox_len: self.hosts.inbox_len(id),
             options: &self.options,
             choices,
             signatures: &mut self.signatures,
+            observations: &mut self.observations,
             effects: &mut self.effects,
         };
         (&mut node.actor, ctx, &mut self.schedule)

@@ -75,7 +75,7 @@ pub(super) fn build_populations<R>(
             (0..population.clients)
                 .map(|client| Client::new(ranks.rank(setup.nodes + first_client + client), index, population.home(client))),
         );
-        let generator = RequestGenerator::new(population, streams, setup.nodes);
+        let generator = RequestGenerator::new(population, streams, setup.nodes).with_contacts(setup.settings().contacts.as_ref());
         states.push(PopulationState { generator, first_client, arrival_count: 0, retry_tokens: RETRY_TOKENS_MAX });
     }
     (states, clients)

@@ -2,12 +2,14 @@
 //! that implements an object can use all workloads and history checks for that object.
 
 pub mod broadcast;
+pub mod job;
 mod kinds;
 pub mod register;
 pub mod set;
 
 pub use crate::machine;
 pub use broadcast::Broadcast;
+pub use job::Jobs;
 pub use kinds::{Counter, KeyValue, Lists, Locks};
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_engine::workload::ClientOperation;

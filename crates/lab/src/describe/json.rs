@@ -62,7 +62,7 @@ fn option_json(field: &Field) -> Value {
         "summary": field.doc,
         "takes": option_takes(field),
         "unit": unit,
-        "default": field.default.value().to_string(),
+        "default": super::option_text(&field.default_value()),
         "choices": choices.iter().map(|choice| json!({ "name": choice.name, "summary": choice.doc })).collect::<Vec<_>>(),
     })
 }

@@ -7,7 +7,7 @@ use super::takes::{ValueForm, ValueType, parse_forms};
 use crate::text::CHOICE_KEY;
 use crate::text::schema::{COMPARISON, FAULT, Key, MUSEUM, SCENARIO, TABLE, ValueShape, WHEN};
 use quorate_engine::fault::FAULTS;
-use quorate_harness::options::{self, Field, FieldKind};
+use quorate_harness::options::{Field, OptionType};
 use quorate_harness::registry::{Protocol, Registry};
 use serde_json::{Map, Value, json};
 
@@ -60,7 +60,7 @@ fn type_definitions() -> Value {
     let or_expression = |literal: Value| json!({ "anyOf": [literal, { "$ref": "#/$defs/expression" }] });
     let nodes = [
         json!({ "type": "integer", "minimum": 0 }),
-        or_expression(matching_string(r"^(all|[0-9]+|.+\.\..+|(region|zone):.+)$".to_string())),
+        or_expression(matching_string(r"^(all|[0-9]+|.+\.\..+|(region|zone|role):.+)$".to_string())),
     ];
     let target = matching_string(r"^(leader|there|fact:.+)(\+[0-9]+(\.\.[0-9]+)?)?$".to_string());
     json!({
@@ -228,10 +228,16 @@ fn allowed_key_count(key: &Key) -> KeyCount {
     if has_alternative_forms && !is_trigger && !has_required_keys { KeyCount::ExactlyOne } else { KeyCount::Any }
 }
 
+/// Returns the schema of a latency outside the declared keys. It accepts any bare word, as an expression.
+fn latency_schema() -> Value {
+    json!({ "anyOf": [{ "$ref": "#/$defs/duration" }, { "$ref": "#/$defs/latency" }] })
+}
+
 /// Returns the schema of a table with user-defined keys.
 fn user_defined_keys_schema(key: &Key) -> Value {
     let value = match key.name {
-        "regions" => type_schema(ValueType::Set),
+        "regions" | "roles" => type_schema(ValueType::Set),
+        "service-by-kind" => latency_schema(),
         "expect" | "where" => type_schema(ValueType::Text),
         _ => json!({}),
     };
@@ -342,25 +348,26 @@ fn protocol_options_schema(protocol: &Protocol) -> Value {
 
 /// Returns the schema of a protocol option: a single value, or an `any` list from which each seed draws a value.
 fn option_schema(field: &Field) -> Value {
-    let default = match field.default.value() {
-        options::Value::Integer(number) => number.into(),
-        options::Value::Flag(flag) => flag.into(),
-        other => Value::from(other.to_string()),
-    };
+    let default = crate::resolved::option_json(&field.default_value());
     let mut schema = json!({
         "description": format!("{} Takes {}. Default: {}.", field.doc, option_takes(field), option_default(field)),
         "default": default,
     });
-    let value = match field.kind {
-        FieldKind::Integer(low, high) => json!({
+    let value = match field.option_type() {
+        OptionType::Integer(low, high) => json!({
             "anyOf": [{ "type": "integer", "minimum": low, "maximum": high }, { "$ref": "#/$defs/expression" }],
         }),
-        FieldKind::Duration(..) => type_schema(ValueType::Duration),
-        FieldKind::Choice(choices) => {
+        OptionType::Duration(..) => type_schema(ValueType::Duration),
+        OptionType::Choice(choices) => {
             let names = choices.iter().map(|choice| json!({ "const": choice.name, "description": choice.doc }));
             json!({ "oneOf": names.collect::<Vec<_>>() })
         }
-        FieldKind::Flag => type_schema(ValueType::Flag),
+        OptionType::Flag => type_schema(ValueType::Flag),
+        OptionType::Float(low, high) => json!({
+            "anyOf": [{ "type": "number", "minimum": low.max(f64::MIN), "maximum": high.min(f64::MAX) }, { "$ref": "#/$defs/expression" }],
+        }),
+        OptionType::Distribution => latency_schema(),
+        other => unreachable!("scenarios have no syntax for {other:?}"),
     };
     let random_choice = json!({
         "type": "object",

@@ -118,7 +118,7 @@ fn format_list(items: &[Value], indent: usize) -> String {
 }
 
 /// Formats a value on a single line.
-fn format_inline(value: &Value) -> String {
+pub(super) fn format_inline(value: &Value) -> String {
     match value {
         Value::String(text) => format_text(text),
         Value::Array(items) => format!("[{}]", items.iter().map(format_inline).collect::<Vec<_>>().join(", ")),

@@ -1,30 +1,44 @@
 //! Describes the accepted values and the default of a protocol option, in the same notation as for scenario keys.
 
+use super::layout::format_inline;
+use crate::resolved::option_json;
 use quorate_engine::time::format_duration;
-use quorate_harness::options::{Field, FieldKind};
+use quorate_harness::options::{Field, OptionType, OptionValue};
 
 /// Describes the values that an option accepts, in the notation of [`crate::text::schema::Key::takes`].
 pub fn option_takes(field: &Field) -> String {
-    match field.kind {
-        FieldKind::Integer(low, high) if high == u64::MAX => format!("whole number from {low}"),
-        FieldKind::Integer(low, high) => format!("whole number, {low} to {high}"),
-        FieldKind::Duration(low, high) => format!("duration, {} to {}", format_duration(low), format_duration(high)),
-        FieldKind::Choice(choices) => {
+    match field.option_type() {
+        OptionType::Integer(low, high) if high == u64::MAX => format!("whole number from {low}"),
+        OptionType::Integer(low, high) => format!("whole number, {low} to {high}"),
+        OptionType::Duration(low, high) => format!("duration, {} to {}", format_duration(low), format_duration(high)),
+        OptionType::Choice(choices) => {
             let names: Vec<String> = choices.iter().map(|choice| format!("\"{}\"", choice.name)).collect();
             match names.split_last() {
                 Some((last, rest)) if !rest.is_empty() => format!("{} or {last}", rest.join(", ")),
                 _ => names.concat(),
             }
         }
-        FieldKind::Flag => "true or false".to_string(),
+        OptionType::Flag => "true or false".to_string(),
+        OptionType::Float(low, high) => match (low > f64::MIN, high < f64::MAX) {
+            (true, true) => format!("number, {low} to {high}"),
+            (true, false) => format!("number from {low}"),
+            (false, true) => format!("number up to {high}"),
+            (false, false) => "number".to_string(),
+        },
+        OptionType::Distribution => "duration or latency distribution".to_string(),
+        other => unreachable!("scenarios have no syntax for {other:?}"),
     }
 }
 
 /// Formats the option's default as a TOML value.
 pub fn option_default(field: &Field) -> String {
-    let value = field.default.value().to_string();
-    match field.kind {
-        FieldKind::Duration(..) | FieldKind::Choice(_) => format!("\"{value}\""),
-        FieldKind::Integer(..) | FieldKind::Flag => value,
+    format_inline(&option_json(&field.default_value()))
+}
+
+/// Formats a value as `--set` takes it: like a TOML value, but without quotes around a duration or a choice.
+pub fn option_text(value: &OptionValue) -> String {
+    match option_json(value) {
+        serde_json::Value::String(text) => text,
+        other => format_inline(&other),
     }
 }

@@ -67,12 +67,16 @@ const TYPES: &[(&str, ValueType, &str)] = &[
     ("path", ValueType::Text, "the path of a file, relative to the scenario"),
     ("a region or zone", ValueType::Text, "a name under [regions]"),
     ("a-z, 0-9 and -", ValueType::Name, ""),
-    ("SET", ValueType::Set, "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", or a list of these"),
+    (
+        "SET",
+        ValueType::Set,
+        "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", or a list of these",
+    ),
     ("TARGET", ValueType::Target, "\"leader\" (the latest leader) or \"fact:NAME\" (the last node to state this fact)"),
     (
         "NODES",
         ValueType::Nodes,
-        "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"leader\" (the latest leader), \"fact:NAME\" (the last node to state this fact), \"there\" (the node where the trigger fired), \"leader+1\" (the next node by number), or a list of these",
+        "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", \"leader\" (the latest leader), \"fact:NAME\" (the last node to state this fact), \"there\" (the node where the trigger fired), \"leader+1\" (the next node by number), or a list of these",
     ),
     ("PROTOCOL", ValueType::Text, "the name of a protocol, to run it with default options; see quorate list protocols"),
     ("FACT", ValueType::Text, "the name of a fact of the protocol; quorate describe PROTOCOL lists them"),

@@ -5,7 +5,7 @@ use crate::arithmetic::{self, Cursor, Dimension, NameResolver, Quantity, Rationa
 use crate::metrics::Unit;
 use crate::text::did_you_mean;
 use quorate_engine::time::SECOND;
-use quorate_harness::options::Value;
+use quorate_harness::options::{OptionValue, Value};
 
 /// Evaluates a bound and converts it to `unit`, the unit of `metric`.
 pub(super) fn parse_bound(
@@ -59,10 +59,11 @@ impl NameResolver for Scope<'_> {
         if let Some(parameter) = self.parameters.get(name) {
             return Some(parameter);
         }
-        let (number, dimension) = match (self.options.iter().find(|(option, _)| *option == name), name) {
-            (Some((_, Value::Integer(number))), _) => (i128::from(*number), Dimension::Plain),
-            (Some((_, Value::Duration(nanos))), _) => (i128::from(*nanos), Dimension::Time),
-            (Some((_, Value::Choice(_) | Value::Flag(_))), _) => return None,
+        let (number, dimension) = match (self.options.get(name), name) {
+            (Some(OptionValue::Basic(Value::Integer(number))), _) => (i128::from(number), Dimension::Plain),
+            (Some(OptionValue::Basic(Value::Duration(nanos))), _) => (i128::from(nanos), Dimension::Time),
+            (Some(OptionValue::Float(number)), _) => return crate::units::float_to_rational(number).map(Quantity::plain),
+            (Some(_), _) => return None,
             (None, QUORUM) => (i128::from(self.nodes / 2 + 1), Dimension::Plain),
             (None, RTT) => (i128::from(self.rtt?), Dimension::Time),
             (None, _) => return None,
@@ -71,9 +72,7 @@ impl NameResolver for Scope<'_> {
     }
 
     fn is_known(&self, name: &str) -> bool {
-        ["nodes", QUORUM, RTT].contains(&name)
-            || self.parameters.has(name)
-            || self.options.iter().any(|(option, _)| option == name)
+        ["nodes", QUORUM, RTT].contains(&name) || self.parameters.has(name) || self.options.get(name).is_some()
     }
 
     fn unknown_name_error(&self, token: &Token<'_>) -> ExpressionError {
@@ -81,8 +80,10 @@ impl NameResolver for Scope<'_> {
             let error = token.error("rtt is undefined, because the latencies between replicas vary");
             return error.with_help("define it: [parameters] rtt = …");
         }
-        let is_numeric = |value: &Value| matches!(value, Value::Integer(_) | Value::Duration(_));
-        let options = self.options.iter().filter(|(_, value)| is_numeric(value)).map(|(name, _)| name);
+        let is_numeric = |value: &OptionValue| {
+            matches!(value, OptionValue::Basic(Value::Integer(_) | Value::Duration(_)) | OptionValue::Float(_))
+        };
+        let options = self.options.iter_all().filter(|(_, value)| is_numeric(value)).map(|(name, _)| name);
         // Do not list built-in names that a parameter shadows.
         let built_in = ["nodes", QUORUM].into_iter().chain(self.rtt.map(|_| RTT)).filter(|name| !self.parameters.has(name));
         let names: Vec<&str> = built_in.chain(options).chain(self.parameters.names()).collect();

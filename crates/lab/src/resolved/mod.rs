@@ -11,14 +11,15 @@ mod topology;
 use crate::arithmetic::{Dimension, Quantity};
 use crate::plan::{OperationEntry, Plan, SCHEMA};
 use crate::text::schema::words::{STOP_CONDITIONS, TIE_BREAKS, keyword_for};
+use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
 use crate::units::{float_to_rational, format_signed_duration};
 use latency::random_duration_json;
 use quorate_engine::clock::Spread;
 use quorate_engine::id::NodeSet;
-use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, HostGroup, OverflowPolicy, Wander};
+use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, HostGroup, OverflowPolicy, Settings, Wander};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::{AdminCommand, TextEdit};
-use quorate_harness::options;
+use quorate_harness::options::{self, OptionValue};
 use quorate_harness::registry::ClientOperation;
 use serde_json::{Map, Value, json};
 
@@ -47,8 +48,8 @@ impl JsonTable {
     }
 
     /// Adds a nested object, unless `entries` is empty.
-    fn with_entries<'n>(self, key: &str, entries: impl Iterator<Item = (&'n String, Value)>) -> JsonTable {
-        let table: Map<String, Value> = entries.map(|(name, value)| (name.clone(), value)).collect();
+    fn with_entries(self, key: &str, entries: impl Iterator<Item = (impl ToString, Value)>) -> JsonTable {
+        let table: Map<String, Value> = entries.map(|(name, value)| (name.to_string(), value)).collect();
         if table.is_empty() { self } else { self.with(key, table) }
     }
 
@@ -60,7 +61,7 @@ impl JsonTable {
         groups: &[T],
         node_count: u32,
         nodes_of: fn(&T) -> &NodeSet,
-        to_table: fn(&T) -> JsonTable,
+        to_table: impl Fn(&T) -> JsonTable,
     ) -> JsonTable {
         match groups {
             [group] if *nodes_of(group) == NodeSet::range(0, node_count) => self.with(key, to_table(group)),
@@ -86,11 +87,13 @@ impl Plan {
     /// Serializes the plan as a valid scenario, with all defaults filled in and the keys in a fixed order.
     pub fn to_json(&self) -> Value {
         let option_value = |name: &str, value| match self.drawn.iter().find(|(random_name, _)| *random_name == name) {
-            Some((_, values)) => json!({ "any": values.iter().map(option_json).collect::<Vec<_>>() }),
-            None => option_json(value),
+            Some((_, values)) => {
+                json!({ "any": values.iter().map(|value| option_json(&self.options.candidate(name, value))).collect::<Vec<_>>() })
+            }
+            None => option_json(&value),
         };
         let options: Map<String, Value> =
-            self.options.iter().map(|(name, value)| (name.to_string(), option_value(name, value))).collect();
+            self.options.iter_all().map(|(name, value)| (name.to_string(), option_value(name, value))).collect();
         let expect: Map<String, Value> =
             self.expectations.iter().map(|expectation| (expectation.name.clone(), expectation.text.as_str().into())).collect();
         JsonTable::default()
@@ -107,8 +110,9 @@ impl Plan {
             .with_entries("parameters", self.parameters.iter().map(|(name, value)| (name, parameter_json(*value))))
             .with("protocol", JsonTable::default().with(self.protocol.name, options))
             .with_entries("regions", self.regions.iter().map(|region| (&region.name, nodes_json(&region.nodes))))
+            .with_entries("roles", self.links.settings().roles.iter().map(|(name, nodes)| (name, nodes_json(nodes))))
             .with("network", network::network_json(&self.network, self.links.settings()))
-            .with_groups("hosts", &self.hosts, self.nodes, |group| &group.nodes, hosts_json)
+            .with_groups("hosts", &self.hosts, self.nodes, |group| &group.nodes, |group| hosts_json(group, self.links.settings()))
             .with_groups("disks", &self.disks, self.nodes, |group| &group.nodes, disks_json)
             .with_groups("clocks", &self.clocks, self.nodes, |group| &group.nodes, clocks_json)
             .with("faults", self.faults.iter().map(|entry| faults::fault_json(entry, self.nodes)).collect::<Vec<_>>())
@@ -135,18 +139,24 @@ fn parameter_json(quantity: Quantity) -> Value {
     }
 }
 
-fn option_json(value: &options::Value) -> Value {
+pub(crate) fn option_json(value: &OptionValue) -> Value {
     match value {
-        options::Value::Integer(number) => (*number).into(),
-        options::Value::Duration(nanos) => format_duration(*nanos).into(),
-        options::Value::Choice(word) => (*word).into(),
-        options::Value::Flag(flag) => (*flag).into(),
+        OptionValue::Basic(options::Value::Integer(number)) => (*number).into(),
+        OptionValue::Basic(options::Value::Duration(nanos)) => format_duration(*nanos).into(),
+        OptionValue::Basic(options::Value::Choice(word)) => (*word).into(),
+        OptionValue::Basic(options::Value::Flag(flag)) => (*flag).into(),
+        OptionValue::Float(number) => (*number).into(),
+        OptionValue::Distribution(duration) => random_duration_json(duration),
+        other => unreachable!("scenarios have no syntax for {other:?}"),
     }
 }
 
-fn hosts_json(hosts: &HostGroup) -> JsonTable {
+fn hosts_json(hosts: &HostGroup, settings: &Settings) -> JsonTable {
+    let by_kind = settings.services_by_kind.iter().filter(|entry| entry.nodes == hosts.nodes);
+    let by_kind = by_kind.map(|entry| (entry.kind, entry.service.as_ref().map_or(IMMEDIATE.into(), random_duration_json)));
     JsonTable::default()
         .with_some("service", hosts.service.as_ref().map(random_duration_json))
+        .with_entries(SERVICE_BY_KIND, by_kind)
         .with_some("inbox", hosts.inbox)
         .with_some("overflow", hosts.inbox.map(|_| overflow_json(hosts.overflow)))
         .with_some("egress", hosts.egress.as_ref().map(network::bandwidth_json))
@@ -226,6 +236,7 @@ fn workload_json(plan: &Plan) -> JsonTable {
         .with_items("transactions", entries_of_kind(|operation| matches!(operation, ClientOperation::Transaction(_))))
         .with_items("changes", entries_of_kind(|operation| matches!(operation, ClientOperation::Administer(_))))
         .with_some("trace", plan.trace.as_ref().map(|entry| entry.written.as_str()))
+        .with_some("contacts", plan.links.settings().contacts.as_ref().map(nodes_json))
         .with_items("clients", plan.populations.iter().map(clients::population_json))
 }
 

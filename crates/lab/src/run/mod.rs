@@ -392,6 +392,9 @@ fn run_protocol(plan: &Plan, run: impl FnOnce() -> Result<Report, JobError>) -> 
 fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
     match error {
         JobError::Options(error) if error.field == "variant" => RunFailure::new("variant", error.message),
+        JobError::Options(error) if error.field == "roles" && plan.options.get("roles").is_none() => {
+            RunFailure::new(if plan.links.settings().roles.is_empty() { "nodes" } else { "roles" }, error.message)
+        }
         JobError::Options(error) => RunFailure::new(format!("protocol.{}.{}", plan.protocol.name, error.field), error.message),
         JobError::Workload(index, message) => {
             let operation = &plan.workload[index];

@@ -62,7 +62,7 @@ impl Control {
         let mut guesses: Vec<Vec<Control>> =
             plan.parameters.iter().map(|(name, _)| scaled(&format!("parameters.{name}"))).collect();
         for field in plan.protocol.options {
-            if plan.options.iter().any(|(name, value)| name == field.name && *value != field.default.value()) {
+            if plan.options.get(field.name).is_some_and(|value| value != field.default_value()) {
                 let key = format!("protocol.{}.{}", plan.protocol.name, field.name);
                 guesses.push([vec![Control::of(&key, None)], scaled(&key)].concat());
             }

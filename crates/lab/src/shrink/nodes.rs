@@ -60,6 +60,16 @@ pub(super) fn remove_range(plan: &mut Plan, removed: &Range<u32>) {
         }
     }
     plan.hosts.retain_mut(|group| renumber_set(&mut group.nodes));
+    let mut settings = plan.links.settings().clone();
+    settings.services_by_kind.retain_mut(|entry| renumber_set(&mut entry.nodes));
+    settings.contacts.take_if(|contacts| !renumber_set(contacts));
+    for (role, nodes) in std::mem::take(&mut settings.roles).iter() {
+        let mut nodes = nodes.clone();
+        if renumber_set(&mut nodes) {
+            settings.roles = settings.roles.with(role, nodes);
+        }
+    }
+    plan.links = plan.links.clone().with_settings(settings);
     plan.disks.retain_mut(|group| renumber_set(&mut group.nodes));
     plan.clocks.retain_mut(|group| renumber_set(&mut group.nodes));
     plan.faults.retain_mut(|entry| {

@@ -89,7 +89,7 @@ impl Shrinker<'_> {
         let (cause, mut has_changed) = (self.cause, false);
         // Any option could be the cause of a missed bound, unless the cause is known.
         for field in self.plan.protocol.0.options.iter().filter(|_| !cause.is_guessed) {
-            has_changed |= self.try_change(seed_count, |plan| plan.options.set(field.name, field.default.value()));
+            has_changed |= self.try_change(seed_count, |plan| plan.options.set_value(field.name, field.default_value()));
         }
         has_changed |= self.try_change(seed_count, |plan| {
             plan.populations.iter_mut().for_each(|entry| (entry.population.retries, entry.population.timeout) = (None, None));

@@ -11,6 +11,7 @@ use super::spanned_value::SpannedValue;
 use super::workload::OperationCount;
 use crate::plan::PopulationEntry;
 use crate::units::{quoted, to_thousandths};
+use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, Time, format_duration};
@@ -37,6 +38,7 @@ const SKEW_MAX: f64 = 100.0;
 pub(super) fn parse_clients(
     workload: &SpannedValue<'_>,
     cluster: &Cluster<'_>,
+    contacts: Option<&NodeSet>,
     run_duration: Nanos,
     client_rtt: Nanos,
     total: &mut OperationCount,
@@ -45,7 +47,7 @@ pub(super) fn parse_clients(
     let mut entries: Vec<PopulationEntry> = Vec::new();
     let mut used_numbers = BTreeSet::new();
     for (index, value) in (0..).zip(workload.list_at("clients")) {
-        let result = parse_entry(&value, index, cluster, run_duration, &used_numbers).and_then(|entry| {
+        let result = parse_entry(&value, index, cluster, contacts, run_duration, &used_numbers).and_then(|entry| {
             total.add(&value, cluster, estimate_operations(&entry.population, client_rtt))?;
             Ok(entry)
         });
@@ -62,6 +64,7 @@ fn parse_entry(
     value: &SpannedValue<'_>,
     index: u32,
     cluster: &Cluster<'_>,
+    contacts: Option<&NodeSet>,
     run_duration: Nanos,
     used_numbers: &BTreeSet<u32>,
 ) -> ParseResult<PopulationEntry> {
@@ -79,10 +82,11 @@ fn parse_entry(
         LoadModel::Listed { operations } => Some(mix_of_operations(operations)),
         _ => value.optional("mix", parse_mix)?,
     };
+    let contacts = contacts.cloned().unwrap_or_else(|| cluster.all_nodes());
     let population = Population {
         number: name.as_deref().map_or(index, population_number),
         clients,
-        homes: value.optional("homes", |homes| parse_node_set(homes, cluster))?.unwrap_or_else(|| cluster.all_nodes()),
+        homes: value.optional("homes", |homes| parse_node_set(homes, cluster))?.unwrap_or_else(|| contacts.clone()),
         from,
         until,
         operations: value.optional("operations", |operations_max| operations_max.integer(1..=u32::MAX))?,
@@ -93,6 +97,11 @@ fn parse_entry(
         timeout: value.optional("timeout", SpannedValue::positive_duration)?,
         retries: value.optional("retries", parse_retries)?,
     };
+    let starts_at_home = matches!(population.replica_choice, ReplicaChoice::Home | ReplicaChoice::Sticky);
+    if let Some(home) = population.homes.without(&contacts).nth(0).filter(|_| starts_at_home && value.get("sends").is_none()) {
+        let message = format!("node {} is not among workload.contacts; choose other homes, or write ask = \"any\"", home.0);
+        return Err(value.problem_at("homes", message));
+    }
     let odds = value.optional("odds", SpannedValue::probability)?.unwrap_or(Probability::always());
     match (&population.load_model, value.get("mix").and_then(|mix| mix.get("locks"))) {
         (LoadModel::Open { .. }, Some(locks)) if population.mix.locks > 0 => Err(locks

@@ -3,7 +3,7 @@
 
 use super::error::Errors;
 use super::protocol::CHOICE_KEY;
-use super::schema::{Key, SCENARIO, ValueShape};
+use super::schema::{Key, LATENCY, SCENARIO, ValueShape};
 use super::tree::{self, Content, Position, SyntaxNode};
 use super::{Override, Source, parse_tree};
 use crate::describe::{child_keys, format_scenario, meaning_and_default};
@@ -71,7 +71,7 @@ fn copy(written: &SyntaxNode, resolved: &Value, keys: &[Key]) -> Value {
             let counterparts = resolved.as_array().map_or(std::slice::from_ref(resolved), Vec::as_slice);
             if counterparts.len() == items.len() {
                 items.iter().zip(counterparts).map(|(item, resolved)| copy(item, resolved, keys)).collect()
-            } else if included_paths(written, keys).is_empty() {
+            } else if resolved.is_null() || included_paths(written, keys).is_empty() {
                 items.iter().map(|item| copy(item, &Value::Null, keys)).collect()
             } else {
                 resolved.clone()
@@ -84,7 +84,7 @@ fn copy(written: &SyntaxNode, resolved: &Value, keys: &[Key]) -> Value {
             };
             // The content of a file has other keys than its path, so the resolved table replaces the written one.
             let mut unmatched = entries.iter().filter(|entry| resolved.get(&entry.key).is_none());
-            if unmatched.any(|entry| !paths_below(&entry.key, &entry.node, keys).is_empty()) {
+            if !resolved.is_null() && unmatched.any(|entry| !paths_below(&entry.key, &entry.node, keys).is_empty()) {
                 return resolved.clone();
             }
             copy_table(written, resolved, keys).into()
@@ -100,7 +100,9 @@ fn copy_table(written: &SyntaxNode, resolved: &Value, keys: &[Key]) -> Map<Strin
         if table.contains_key(name) {
             continue;
         }
-        let (key, resolved) = (keys.iter().find(|key| key.name == name), &resolved[name]);
+        let resolved = &resolved[name];
+        // Without a resolved value, a file of samples cannot be embedded, and its path stays.
+        let key = find_key(keys, name).filter(|_| !keys.is_empty() || !resolved.is_null());
         let value = match (written.get(name), key) {
             (Some(_), Some(Key { shape: ValueShape::File, .. })) => Some(resolved.clone()),
             (Some(node), Some(Key { shape: ValueShape::Protocol, .. })) => Some(copy_protocol(node, resolved)),
@@ -136,7 +138,7 @@ fn copy_protocol(written: &SyntaxNode, resolved: &Value) -> Value {
     let (chosen, defaults) = resolved.as_object().and_then(|section| section.iter().next()).expect("a plan has one protocol");
     let mut section = Map::new();
     for entry in written.entries().iter().filter(|entry| matches!(entry.node.content, Content::Table(_))) {
-        section.insert(entry.key.clone(), copy(&entry.node, &Value::Null, &[]));
+        section.insert(entry.key.clone(), copy(&entry.node, &resolved[&entry.key], &[]));
     }
     let mut options = defaults.as_object().cloned().unwrap_or_default();
     options.extend(section.get(chosen).and_then(Value::as_object).cloned().unwrap_or_default());
@@ -167,9 +169,14 @@ fn included_paths<'n>(node: &'n SyntaxNode, keys: &[Key]) -> Vec<&'n SyntaxNode>
 
 fn paths_below<'n>(name: &str, node: &'n SyntaxNode, keys: &[Key]) -> Vec<&'n SyntaxNode> {
     let is_inline_json = matches!(&node.content, Content::Text(text) if text.trim_start().starts_with('{'));
-    match keys.iter().find(|key| key.name == name) {
+    match find_key(keys, name) {
         Some(Key { shape: ValueShape::File, .. }) if !is_inline_json => vec![node],
-        Some(key) => included_paths(node, child_keys(key)),
-        None => Vec::new(),
+        key => included_paths(node, key.map_or(&[], child_keys)),
     }
+}
+
+/// Looks up a key. A table without known keys, such as the options of a protocol, may be an empirical distribution.
+fn find_key<'k>(keys: &'k [Key], name: &str) -> Option<&'k Key> {
+    let keys = if keys.is_empty() && name == "empirical" { LATENCY } else { keys };
+    keys.iter().find(|key| key.name == name)
 }

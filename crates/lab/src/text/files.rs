@@ -157,9 +157,18 @@ fn collect_from_table(value: &SpannedValue<'_>, keys: &[Key], files: &mut Vec<Re
                     .flat_map(|row| row.list().unwrap_or_default())
                     .for_each(|cell| collect_from_table(&cell, keys, files));
             }
-            ValueShape::Value | ValueShape::Protocol | ValueShape::Names => {}
+            ValueShape::Protocol | ValueShape::Names => collect_from_free_form(&child, files),
+            ValueShape::Value => {}
         }
     }
+}
+
+/// Adds the files of the latencies anywhere below a table whose keys the schema does not know.
+fn collect_from_free_form(value: &SpannedValue<'_>, files: &mut Vec<RequiredFile>) {
+    if value.get("empirical").is_some() {
+        collect_from_table(value, schema::LATENCY, files);
+    }
+    value.entries().flat_map(|(_, child)| child.items()).for_each(|item| collect_from_free_form(&item, files));
 }
 
 fn parse_required_file(value: &SpannedValue<'_>) -> ParseResult<RequiredFile> {

@@ -3,13 +3,21 @@
 
 use super::error::{ParseResult, Problems};
 use super::intervals::Intervals;
-use super::latency::parse_random_duration;
+use super::latency::{parse_free_form_duration, parse_random_duration};
 use super::network::parse_bandwidth;
 use super::nodes::{Cluster, parse_node_set};
 use super::schema;
 use super::spanned_value::SpannedValue;
+use crate::suggest::nearest;
+use crate::units::quoted;
 use quorate_engine::id::NodeSet;
-use quorate_engine::setup::{HostGroup, OverflowPolicy};
+use quorate_engine::latency::RandomDuration;
+use quorate_engine::setup::{HostGroup, KindService, OverflowPolicy, Settings};
+
+pub(crate) const SERVICE_BY_KIND: &str = "service-by-kind";
+
+/// The service time of a kind of message that bypasses the inbox.
+pub(crate) const IMMEDIATE: &str = "immediate";
 
 /// Parses a section that is either one table or a list of tables. Each table configures a group of nodes, and the groups must be
 /// disjoint.
@@ -32,8 +40,49 @@ pub(crate) fn parse_node_groups<T>(
     groups
 }
 
-pub(crate) fn parse_host_group(value: &SpannedValue<'_>, nodes: NodeSet) -> ParseResult<HostGroup> {
-    let service = value.optional("service", parse_random_duration)?;
+/// Parses the groups of hosts, and adds their service times by kind to `settings`.
+pub(crate) fn parse_hosts(
+    section: Option<SpannedValue<'_>>,
+    cluster: &Cluster<'_>,
+    settings: &mut Settings,
+    problems: &mut Problems,
+) -> Vec<HostGroup> {
+    let parse_group = |value: &SpannedValue<'_>, nodes: NodeSet| {
+        let services = value.optional(SERVICE_BY_KIND, |table| parse_kind_services(table, &nodes, cluster))?.unwrap_or_default();
+        Ok((parse_host_group(value, nodes, &services)?, services))
+    };
+    let (hosts, services): (Vec<_>, Vec<_>) = parse_node_groups(section, cluster, problems, parse_group).into_iter().unzip();
+    settings.services_by_kind = services.concat();
+    hosts
+}
+
+fn parse_kind_services(table: &SpannedValue<'_>, nodes: &NodeSet, cluster: &Cluster<'_>) -> ParseResult<Vec<KindService>> {
+    let Some(protocol) = cluster.protocol else { return Err(table.problem("the kinds of message need a valid protocol")) };
+    let kinds: Vec<&'static str> = protocol.kinds.iter().map(|kind| kind.name).chain([KindService::CLIENT_REQUEST]).collect();
+    let parse_entry = |(name, value): (&str, SpannedValue<'_>)| {
+        let Some(kind) = kinds.iter().copied().find(|kind| *kind == name) else {
+            return Err(cluster.unknown_name_problem(&value, "message", name, &kinds).with_names("kinds of message", &kinds));
+        };
+        let service = match value.text() {
+            Ok(IMMEDIATE) => None,
+            Ok(word) if nearest(word, [IMMEDIATE]).is_some() && !value.contains_parameter(word) => {
+                return Err(value.problem(format!("unknown value {}; did you mean \"{IMMEDIATE}\"?", quoted(word))));
+            }
+            _ => Some(parse_free_form_duration(&value)?),
+        };
+        Ok(KindService::new(nodes.clone(), kind, service))
+    };
+    table.entries().map(parse_entry).collect()
+}
+
+fn parse_host_group(value: &SpannedValue<'_>, nodes: NodeSet, by_kind: &[KindService]) -> ParseResult<HostGroup> {
+    // If any kind takes time, the other kinds queue too.
+    let zero = by_kind.iter().any(|kind| kind.service.is_some()).then(|| RandomDuration::constant(0));
+    let service = value.optional("service", parse_random_duration)?.or(zero);
+    if service.is_none() && !by_kind.is_empty() {
+        let message = "every message is immediate without a processing time; add service = \"50us\"";
+        return Err(value.problem_at(SERVICE_BY_KIND, message));
+    }
     if let (Some(inbox), None) = (value.get("inbox"), &service) {
         return Err(inbox.problem("an inbox never fills without a processing time; add service = \"50us\""));
     }

@@ -1,7 +1,9 @@
 //! Parses latencies: a duration, or a table with a distribution.
 
-use super::error::ParseResult;
+use super::check_keys::check_keys;
+use super::error::{ParseResult, Problems};
 use super::samples::parse_samples;
+use super::schema::LATENCY;
 use super::spanned_value::SpannedValue;
 use crate::units::quoted;
 use quorate_engine::latency::{Component, Distribution, RandomDuration};
@@ -17,6 +19,16 @@ pub(crate) fn parse_latency(value: &SpannedValue<'_>) -> ParseResult<Distributio
 /// Parses a latency and prepares it for sampling.
 pub(crate) fn parse_random_duration(value: &SpannedValue<'_>) -> ParseResult<RandomDuration> {
     parse_latency(value).map(RandomDuration::new)
+}
+
+/// Like [`parse_random_duration`], for a value under a name that the schema does not know, and whose keys it has not checked.
+pub(crate) fn parse_free_form_duration(value: &SpannedValue<'_>) -> ParseResult<RandomDuration> {
+    let mut problems = Problems::default();
+    check_keys(value, LATENCY, &mut problems);
+    match problems.list.into_iter().next() {
+        Some(problem) => Err(Box::new(problem)),
+        None => parse_random_duration(value),
+    }
 }
 
 fn parse_distribution(value: &SpannedValue<'_>) -> ParseResult<Distribution> {

@@ -1,16 +1,19 @@
-//! Parses node sets: `7`, `"0..60"` (the end is exclusive), `"all"`, `"region:eu"`, `[1, 5, "10..20"]`, and expressions such as
-//! `"f..3*f+1"`. Every node in a set must exist. Also parses dynamic targets such as `"leader"`, which are resolved during the
+//! Parses node sets: `7`, `"0..60"` (the end is exclusive), `"all"`, `"region:eu"`, `"role:server"`, `[1, 5, "10..20"]`,
+//! and expressions such as `"f..3*f+1"`.
+//!
+//! Every node in a set must exist. Also parses dynamic targets such as `"leader"`, which are resolved during the
 //! run from facts: the statements that nodes make about themselves, such as "elected".
 
 use super::error::{ParseResult, Problem};
+use super::roles::parse_role;
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use crate::plan::Region;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
-use quorate_engine::FactKind;
 use quorate_engine::fault::TargetSelector;
 use quorate_engine::id::{NodeId, NodeSet};
+use quorate_engine::{FactKind, Roles};
 use quorate_harness::registry::Protocol;
 
 /// The scenario's node count, regions and protocol. Parsers use these to validate node sets and the names of facts and message
@@ -19,6 +22,8 @@ use quorate_harness::registry::Protocol;
 pub(crate) struct Cluster<'a> {
     pub(crate) count: u32,
     pub(crate) regions: &'a [Region],
+    /// `None` while regions and roles are parsed.
+    pub(crate) roles: Option<&'a Roles>,
     /// `None` if the scenario's protocol is invalid.
     pub(crate) protocol: Option<&'static Protocol>,
 }
@@ -26,7 +31,7 @@ pub(crate) struct Cluster<'a> {
 impl Cluster<'_> {
     /// Creates a cluster with neither regions nor a protocol.
     pub(crate) fn without_regions(count: u32) -> Cluster<'static> {
-        Cluster { count, regions: &[], protocol: None }
+        Cluster { count, regions: &[], roles: None, protocol: None }
     }
 
     pub(crate) fn all_nodes(&self) -> NodeSet {
@@ -97,7 +102,7 @@ impl Cluster<'_> {
         })
     }
 
-    fn unknown_name_problem(&self, value: &SpannedValue<'_>, noun: &str, name: &str, names: &[&str]) -> Box<Problem> {
+    pub(super) fn unknown_name_problem(&self, value: &SpannedValue<'_>, noun: &str, name: &str, names: &[&str]) -> Box<Problem> {
         let suggestion = did_you_mean(name, names.iter().copied());
         value.problem(format!("{} has no {noun} {}{suggestion}", self.protocol_name(), quoted(name)))
     }
@@ -168,8 +173,11 @@ pub(super) fn parse_union(value: &SpannedValue<'_>, items: &[SpannedValue<'_>], 
     }
 }
 
-/// Parses a single item (a region, a node, a range or `"all"`) into half-open ranges of node numbers.
+/// Parses a single item (a role, a region, a node, a range or `"all"`) into half-open ranges of node numbers.
 fn parse_ranges(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<Vec<(u32, u32)>> {
+    if let Some(nodes) = parse_role(value, cluster)? {
+        return Ok(nodes.ranges().to_vec());
+    }
     let Some(name) = cluster.parse_region(value)? else { return Ok(vec![parse_range(value, cluster.count)?]) };
     let regions = cluster.regions.iter().filter(|region| region.matches(name));
     let ranges: Vec<_> = regions.flat_map(|region| region.nodes.ranges()).copied().collect();
@@ -200,7 +208,8 @@ fn names_dynamic_target(text: &str) -> bool {
     name == "leader" || name == "there" || name.starts_with("fact:")
 }
 
-const NODE_SET_FORMS: &str = "write 7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", or a list of these";
+const NODE_SET_FORMS: &str =
+    "write 7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", or a list of these";
 
 /// Parses `"all"`, a node or a range. For a common but unsupported notation, the error suggests the correct syntax.
 fn parse_range_text(value: &SpannedValue<'_>, text: &str, node_count: u32) -> ParseResult<(u32, u32)> {

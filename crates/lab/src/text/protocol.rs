@@ -1,10 +1,12 @@
 //! Parses `[protocol.NAME]` and `variant`. Each protocol declares its own options and its variants with planted bugs.
 
 use super::error::{ParseResult, Problems};
+use super::latency::parse_free_form_duration;
 use super::spanned_value::SpannedValue;
 use super::tree::Position;
+use crate::describe::option_takes;
 use quorate_engine::time::format_duration;
-use quorate_harness::options::{Choice, Field, FieldKind, Value, Values};
+use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Value, Values};
 use quorate_harness::registry::Protocol;
 
 /// The name of a protocol's correct variant, which has no planted bug.
@@ -46,7 +48,7 @@ fn parse_options(protocol: &'static Protocol, options: Option<SpannedValue<'_>>,
     for field in protocol.options {
         let Some(value) = options.as_ref().and_then(|options| options.get(field.name)) else { continue };
         let Some(values) = problems.record(parse_candidates(&value, field)) else { continue };
-        choice.options.set(field.name, values[0].clone());
+        let values = choice.options.set_candidates(field.name, values);
         if values.len() > 1 {
             choice.random_options.push((field.name, values));
         }
@@ -61,15 +63,15 @@ fn parse_options(protocol: &'static Protocol, options: Option<SpannedValue<'_>>,
 }
 
 /// Parses an option's candidate values: a single value, or `{ any = [..] }`, from which each seed draws one value.
-fn parse_candidates(value: &SpannedValue<'_>, field: &Field) -> ParseResult<Vec<Value>> {
-    if !value.is_table() {
+fn parse_candidates(value: &SpannedValue<'_>, field: &Field) -> ParseResult<Vec<OptionValue>> {
+    if !value.is_table() || field.option_type() == OptionType::Distribution && value.get("any").is_none() {
         return parse_option(value, field).map(|only| vec![only]);
     }
     let ("any", any) = value.require_single_entry("a random option")? else {
         return Err(value.problem("expected a value, or { any = [..] } to pick one at random"));
     };
     let values = any.list().ok_or_else(|| any.problem("expected a list of at least two values"))?;
-    let parsed: Vec<Value> = values.iter().map(|item| parse_option(item, field)).collect::<ParseResult<_>>()?;
+    let parsed: Vec<OptionValue> = values.iter().map(|item| parse_option(item, field)).collect::<ParseResult<_>>()?;
     if parsed.len() < 2 {
         return Err(any.problem("needs at least two values"));
     }
@@ -98,20 +100,28 @@ fn find_protocol<'a>(root: &SpannedValue<'a>) -> ParseResult<(&'static Protocol,
 }
 
 /// Parses one value of an option. An error includes the option's documentation as help.
-fn parse_option(value: &SpannedValue<'_>, field: &Field) -> ParseResult<Value> {
-    let parsed = match field.kind {
-        FieldKind::Integer(low, high) => value.integer(low..=high).map(Value::Integer),
-        FieldKind::Duration(low, high) => match value.duration() {
-            Ok(nanos) if !(low..=high).contains(&nanos) => Err(value.problem(format!(
-                "{} is out of range; write a duration from {} to {}",
-                value.describe(),
-                format_duration(low),
-                format_duration(high)
-            ))),
-            parsed => parsed.map(Value::Duration),
+fn parse_option(value: &SpannedValue<'_>, field: &Field) -> ParseResult<OptionValue> {
+    let out_of_range = |allowed: String| Err(value.problem(format!("{} is out of range; write {allowed}", value.describe())));
+    let parsed = match field.option_type() {
+        OptionType::Integer(low, high) => value.integer(low..=high).map(Value::Integer).map(OptionValue::Basic),
+        OptionType::Duration(low, high) => match value.duration() {
+            Ok(nanos) if !(low..=high).contains(&nanos) => {
+                out_of_range(format!("a duration from {} to {}", format_duration(low), format_duration(high)))
+            }
+            parsed => parsed.map(Value::Duration).map(OptionValue::Basic),
         },
-        FieldKind::Choice(choices) => value.one_of(choices.iter().map(|choice: &Choice| choice.name)).map(Value::Choice),
-        FieldKind::Flag => value.boolean().map(Value::Flag),
+        OptionType::Choice(choices) => {
+            value.one_of(choices.iter().map(|choice: &Choice| choice.name)).map(Value::Choice).map(OptionValue::Basic)
+        }
+        OptionType::Flag => value.boolean().map(Value::Flag).map(OptionValue::Basic),
+        OptionType::Float(low, high) => match value.number() {
+            Ok(number) if !(low..=high).contains(&number) => {
+                out_of_range(format!("a {}", option_takes(field).replace(", ", " from ")))
+            }
+            parsed => parsed.map(OptionValue::Float),
+        },
+        OptionType::Distribution => parse_free_form_duration(value).map(OptionValue::Distribution),
+        other => unreachable!("scenarios have no syntax for {other:?}"),
     };
     parsed.map_err(|problem| {
         let help = problem.help.as_ref().map_or(String::new(), |help| format!("{help}. "));

@@ -4,13 +4,13 @@ use super::clocks::parse_clock_group;
 use super::disks::parse_disk_group;
 use super::error::{ParseResult, Problems};
 use super::expectations::{parse_ci, parse_expectations};
-use super::hosts::{parse_host_group, parse_node_groups};
+use super::hosts::{parse_hosts, parse_node_groups};
 use super::nodes::Cluster;
 use super::schedule::parse_schedule;
 use super::schema::words::{STOP_CONDITIONS, TIE_BREAKS};
 use super::spanned_value::SpannedValue;
 use super::workload::{Workload, parse_workload, schedule_operations};
-use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, timeline};
+use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, roles, timeline};
 use crate::expect::{Expectation, MetricRef, Scope};
 use crate::plan::{Plan, ProtocolRef, SCHEMA, engine_network};
 use quorate_engine::setup::{StopCondition, TieBreak};
@@ -44,15 +44,19 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
         (None, Some(figures)) => problems.record(regions::region_per_node(&figures, nodes))?,
         (section, _) => regions::parse_regions(section, nodes, problems)?,
     };
-    let cluster = Cluster { count: nodes, regions: &regions, protocol: protocol.as_ref().map(|choice| choice.protocol) };
+    let cluster =
+        Cluster { count: nodes, regions: &regions, roles: None, protocol: protocol.as_ref().map(|choice| choice.protocol) };
+    let roles = roles::parse_roles(root.get("roles"), &cluster, problems)?;
+    let cluster = Cluster { roles: Some(&roles), ..cluster };
     let network = network::parse_network(root.get("network"), &cluster, duration, problems);
-    let settings = network::parse_settings(root.get("network"), problems);
-    let hosts = parse_node_groups(root.get("hosts"), &cluster, problems, parse_host_group);
+    let mut settings = network::parse_settings(root.get("network"), problems).with_roles(roles.clone());
+    let hosts = parse_hosts(root.get("hosts"), &cluster, &mut settings, problems);
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
     let client_rtt = network.client_latency.as_ref().map_or(0, |latency| (2.0 * latency.distribution().mean()) as Nanos);
-    let Workload { planned_operations, editing_session, populations } =
+    let Workload { planned_operations, editing_session, populations, contacts } =
         parse_workload(root.get("workload"), &cluster, duration, client_rtt, problems);
+    settings.contacts = contacts;
     let context = faults::FaultContext { cluster: &cluster, hosts: &hosts, disks: &disks, duration };
     let parsed_faults = faults::parse_faults(root, context, problems);
     let has_clients = !planned_operations.is_empty() || editing_session.is_some() || !populations.is_empty();

@@ -58,6 +58,8 @@ pub(crate) struct Workload {
     pub(crate) planned_operations: Vec<OperationEntry>,
     pub(crate) editing_session: Option<SessionEntry>,
     pub(crate) populations: Vec<PopulationEntry>,
+    /// The nodes among which the populations choose; `None` for all.
+    pub(crate) contacts: Option<quorate_engine::NodeSet>,
 }
 
 /// Parses the section. `client_rtt` is the mean round-trip time between a client and its home replica.
@@ -72,11 +74,12 @@ pub(crate) fn parse_workload(
     let mut total = OperationCount::default();
     let planned_operations = parse_entries(&section, cluster, run_duration, &mut total, problems);
     let editing_session = problems.optional(&section, "trace", |trace| parse_editing_session(trace, cluster, &mut total));
-    let populations = parse_clients(&section, cluster, run_duration, client_rtt, &mut total, problems);
+    let contacts = problems.optional(&section, "contacts", |contacts| parse_node_set(contacts, cluster));
+    let populations = parse_clients(&section, cluster, contacts.as_ref(), run_duration, client_rtt, &mut total, problems);
     if let Some(trace) = section.get("trace") {
         problems.record(check_no_other_writes(&trace, &planned_operations, &populations));
     }
-    Workload { planned_operations, editing_session, populations }
+    Workload { planned_operations, editing_session, populations, contacts }
 }
 
 /// Parses the keys of an entry that are specific to its kind of operation.

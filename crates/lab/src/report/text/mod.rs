@@ -23,7 +23,7 @@ use crate::report::escape::{escape_hidden, one_line};
 use layout::{WIDTH, heading, indent_lines, paragraph, wrap_after};
 use numbers::count_with_noun;
 use quorate_engine::time::format_duration;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 
 /// Formats the first line of a report: the verdict, the scenario and seeds, and the reason for the verdict.
 fn headline(style: Style, status: VerdictStatus, subject: &str, reason: &str) -> String {
@@ -46,15 +46,29 @@ fn scenario_lines(plan: &Plan, seed: Option<u64>) -> String {
     summary + &paragraph("", &describe_setting(plan, seed))
 }
 
+/// Formats the value of an option. A long distribution, such as a list of samples, is described by its median.
+fn brief_option(value: &OptionValue) -> String {
+    const LENGTH_MAX: usize = 80;
+    let text = crate::describe::option_text(value);
+    match value {
+        OptionValue::Distribution(duration) if text.len() > LENGTH_MAX => {
+            format!("with median {}", format_duration(duration.distribution().quantile(0.5) as u64))
+        }
+        _ => text,
+    }
+}
+
 /// Describes the protocol, its options and the size of the run in one sentence. Randomised options show the value drawn for
 /// `seed`, or all candidate values if `seed` is `None`.
 pub fn describe_setting(plan: &Plan, seed: Option<u64>) -> String {
     let options = seed.map_or_else(|| plan.options.clone(), |seed| plan.options_of(seed));
-    let option_text = |name: &str, value: &Value| match plan.drawn.iter().find(|(random_name, _)| *random_name == name) {
-        Some((_, values)) if seed.is_none() => values.iter().map(Value::to_string).collect::<Vec<_>>().join(" or "),
-        _ => value.to_string(),
+    let option_text = |name: &str, value: &OptionValue| match plan.drawn.iter().find(|(random_name, _)| *random_name == name) {
+        Some((_, values)) if seed.is_none() => {
+            values.iter().map(|value| brief_option(&options.candidate(name, value))).collect::<Vec<_>>().join(" or ")
+        }
+        _ => brief_option(value),
     };
-    let options: Vec<String> = options.iter().map(|(name, value)| format!("{name} {}", option_text(name, value))).collect();
+    let options: Vec<String> = options.iter_all().map(|(name, value)| format!("{name} {}", option_text(name, &value))).collect();
     let mut description = plan.protocol.name.to_string();
     if !options.is_empty() {
         description += &format!(" ({})", options.join(", "));

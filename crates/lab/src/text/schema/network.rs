@@ -129,6 +129,9 @@ const OVERFLOW_CRASH: &[Key] = &[key("restart-after", "duration", "Time after wh
 pub const HOSTS: &[Key] = &[
     key("nodes", "SET", "Nodes that this entry applies to. Default: all."),
     latency_key("service", "Time to process a message or request. A host processes one at a time. Default: 0."),
+    key("service-by-kind", "{ append = \"1ms\", heartbeat = \"immediate\" }",
+        "Exceptions from `service`: a latency for a kind of message or for client-request, or \"immediate\" to bypass the inbox.")
+    .with_shape(super::ValueShape::Names),
     key("inbox", "whole number",
         "Maximum number of messages and requests in the host, queued or being processed. Default: unlimited."),
     key("overflow", "\"shed\", \"crash\" or { crash = { restart-after = \"2s\" } }",

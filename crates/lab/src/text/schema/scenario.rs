@@ -25,6 +25,8 @@ pub const SCENARIO: &[Key] = &[
         "The protocol to run: a table with its options, or just its name. Among several tables, `use = \"NAME\"` chooses one.").required().with_shape(ValueShape::Protocol),
     key("regions", "[regions]",
         "Location of the replicas: NAME = SET for a region, \"NAME/ZONE\" = SET for a zone in a region.").with_shape(ValueShape::Names),
+    key("roles", "[roles]",
+        "Groups of nodes that do different work: NAME = SET. Elsewhere, \"role:NAME\" selects the nodes of a role.").with_shape(ValueShape::Names),
     key("network", "[network]", "Links between the nodes. Default: 1 ms latency and no loss.").table(NETWORK),
     key("hosts", "[hosts] or [[hosts]]",
         "Processing time and queues of the nodes' machines. Default: no processing time.").table_or_tables(HOSTS),

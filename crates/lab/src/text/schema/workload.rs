@@ -17,6 +17,8 @@ pub(super) const WORKLOAD: &[Key] = &[
     key("trace", "path",
         "Recorded editing session to replay: a JSON file (optionally gzipped) or inline JSON. Replica k makes the edits of agent k.")
     .with_shape(ValueShape::File),
+    key("contacts", "SET",
+        "Nodes that `clients` know: their default homes, and those among which `ask` and `retries` choose. Default: all."),
     key("clients", "[[workload.clients]]", "Clients that generate random operations.").tables(CLIENTS),
 ];
 
@@ -77,7 +79,7 @@ const CLIENTS: &[Key] = &[
     key("odds", "probability", "Fraction of the seeds in which these clients exist. Default: 1."),
     key("count", "whole number", "Number of clients. Default: 1."),
     key("homes", "SET",
-        "Home replicas, assigned to the clients round robin. With [regions], a client is located at its home. Default: all."),
+        "Home replicas, assigned to the clients round robin. With [regions], a client is located at its home. Default: the contacts."),
     key("at", "duration", "Time at which the clients start. Default: \"0s\"."),
     key("until", "duration", "Time after which the clients start no new operations. Default: the end of the run."),
     key("operations", "whole number", "Maximum number of operations per client. Default: unlimited."),

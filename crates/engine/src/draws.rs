@@ -1,0 +1,58 @@
+//! A handler's draws from distributions. Like [`Context::choose`], each takes one value of the node's random stream, and a
+//! schedule records its outcome.
+
+#![warn(missing_docs)]
+
+use crate::actor::Actor;
+use crate::context::Context;
+use crate::id::{NodeId, NodeSet};
+use crate::latency::RandomDuration;
+use crate::random::Probability;
+use crate::time::Nanos;
+
+/// The number of floats from 0 up to 1 with equal distances.
+const FRACTIONS: u64 = 1 << f64::MANTISSA_DIGITS;
+
+/// The random bits in the middle of their range.
+const MIDDLE_DRAW: u64 = 1 << 63;
+
+impl<A: Actor> Context<'_, A> {
+    /// Draws a duration, in ns. Exploration tries only the median or, for a mixture, the median of one component.
+    pub fn draw(&mut self, duration: &RandomDuration) -> Nanos {
+        if self.choices.is_exploring() {
+            return duration.sample(MIDDLE_DRAW);
+        }
+        self.choices.draw(self.node, 0..=Nanos::MAX, |bits| duration.sample(bits))
+    }
+
+    /// Draws a uniform number that is at least 0 and below 1. Exploration tries only the smallest and the largest.
+    pub fn draw_fraction(&mut self) -> f64 {
+        let numerator = if self.choices.is_exploring() { self.choose(2) * (FRACTIONS - 1) } else { self.choose(FRACTIONS) };
+        numerator as f64 / FRACTIONS as f64
+    }
+
+    /// Returns `true` with this probability. Exploration tries each possible answer.
+    ///
+    /// # Panics
+    /// If `probability` is not between 0 and 1.
+    #[track_caller]
+    pub fn chance(&mut self, probability: f64) -> bool {
+        let probability = match Probability::from_f64(probability) {
+            Ok(probability) => probability,
+            Err(invalid) => panic!("{invalid}"),
+        };
+        let (lowest, highest) = (u64::from(probability.is_always()), u64::from(!probability.is_never()));
+        if self.choices.is_exploring() {
+            return lowest + self.choose(highest - lowest + 1) == 1;
+        }
+        self.choices.draw(self.node, lowest..=highest, |bits| probability.happens(bits).into()) == 1
+    }
+
+    /// Picks one of the nodes, each with the same probability. Exploration tries all.
+    ///
+    /// # Panics
+    /// If the set is empty.
+    pub fn choose_node(&mut self, nodes: &NodeSet) -> NodeId {
+        nodes.nth(self.choose(nodes.len())).expect("the choice is below the number of nodes")
+    }
+}

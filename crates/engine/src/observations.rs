@@ -1,0 +1,154 @@
+//! A protocol's own measurements: the values that handlers pass to [`crate::Context::observe`], summarised in bounded memory.
+
+#![warn(missing_docs)]
+
+use std::collections::BTreeMap;
+
+/// A quantity that a protocol measures. Usually derived.
+pub trait Metric: Copy {
+    /// The name in reports, such as `job.wait`.
+    fn name(self) -> &'static str;
+
+    /// The largest valid value.
+    fn limit(self) -> f64 {
+        f64::MAX
+    }
+}
+
+/// A number that [`crate::Context::observe`] accepts.
+pub trait Observable {
+    /// The value as a float. `true` is 1, so the mean of a flag is the share of the times that it was set.
+    fn to_f64(self) -> f64;
+}
+
+macro_rules! observable_numbers {
+    ($($number:ty),*) => {$(
+        impl Observable for $number {
+            fn to_f64(self) -> f64 {
+                self as f64
+            }
+        }
+    )*};
+}
+
+observable_numbers!(u8, u16, u32, u64, usize, i32, i64, f64);
+
+impl Observable for bool {
+    fn to_f64(self) -> f64 {
+        u8::from(self).into()
+    }
+}
+
+/// Values share a bucket if they agree in their exponent and in this many bits of their fraction.
+const BUCKET_BITS: u32 = 8;
+
+/// A summary of the values of one metric. Its memory depends on the range of the values, not on their number: it has at most 256
+/// buckets for each power of two.
+#[derive(Clone, PartialEq, Default, Debug)]
+pub struct Summary {
+    buckets: BTreeMap<u32, Bucket>,
+    count: u64,
+    sum: f64,
+}
+
+/// No value is NaN.
+impl Eq for Summary {}
+
+#[derive(Clone, Copy, PartialEq, Default, Debug)]
+struct Bucket {
+    count: u64,
+    largest: f64,
+}
+
+impl Summary {
+    fn record(&mut self, value: f64) {
+        // Floats without a sign are ordered like their bits. `abs` removes the sign of -0.
+        let index = value.abs().to_bits() >> (f64::MANTISSA_DIGITS - 1 - BUCKET_BITS);
+        let bucket = self.buckets.entry(index as u32).or_default();
+        *bucket = Bucket { count: bucket.count + 1, largest: bucket.largest.max(value.abs()) };
+        self.count += 1;
+        self.sum += value;
+    }
+
+    /// The number of values.
+    pub fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// The sum of the values.
+    pub fn sum(&self) -> f64 {
+        self.sum
+    }
+
+    /// The mean; `None` without values.
+    pub fn mean(&self) -> Option<f64> {
+        (self.count > 0).then(|| self.sum / self.count as f64)
+    }
+
+    /// The quantile `permille` / 1000 by nearest rank; `None` without values. The result is an observed value, at most 0.4 % above
+    /// the exact quantile. It is exact for whole numbers up to 512, and for the maximum.
+    pub fn quantile(&self, permille: u32) -> Option<f64> {
+        let rank = (u128::from(self.count) * u128::from(permille)).div_ceil(1_000);
+        let mut seen = 0;
+        let bucket = self.buckets.values().find(|bucket| {
+            seen += u128::from(bucket.count);
+            seen >= rank
+        });
+        bucket.map(|bucket| bucket.largest)
+    }
+}
+
+/// The summaries of all metrics that the nodes of a run have observed.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Observations {
+    by_name: Vec<(&'static str, Summary)>,
+}
+
+impl Observations {
+    /// The summary of a metric; `None` if no node observed it.
+    pub fn get(&self, name: &str) -> Option<&Summary> {
+        self.by_name.iter().find(|(other, _)| *other == name).map(|(_, summary)| summary)
+    }
+
+    pub(crate) fn record(&mut self, name: &'static str, value: f64) {
+        let index = self.by_name.iter().position(|(other, _)| *other == name).unwrap_or_else(|| {
+            self.by_name.push((name, Summary::default()));
+            self.by_name.len() - 1
+        });
+        self.by_name[index].1.record(value);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::random::StreamKey;
+
+    fn summary_of(values: &[f64]) -> Summary {
+        let mut summary = Summary::default();
+        values.iter().for_each(|value| summary.record(*value));
+        summary
+    }
+
+    #[test]
+    fn quantiles_are_close_to_those_of_the_sorted_values() {
+        let key = StreamKey::new(1, 2);
+        let mut values: Vec<f64> = (0..100_000).map(|index| (key.draw(0, index) >> (24 + index % 16)) as f64 / 7.0).collect();
+        let summary = summary_of(&values);
+        values.sort_by(f64::total_cmp);
+        for permille in 1..=1_000 {
+            let (exact, found) = (values[permille as usize * 100 - 1], summary.quantile(permille).unwrap());
+            assert!(exact <= found && found <= exact * 1.004, "at {permille} thousandths: {found} instead of {exact}");
+        }
+        assert_eq!(summary.quantile(1_000), values.last().copied());
+        assert!(summary.buckets.len() <= 40 << BUCKET_BITS, "{} buckets", summary.buckets.len());
+    }
+
+    #[test]
+    fn small_whole_numbers_are_exact() {
+        let summary = summary_of(&(0..500).map(f64::from).collect::<Vec<_>>());
+        assert!((1..=500).all(|rank| summary.quantile(2 * rank) == Some(f64::from(rank - 1))));
+        assert_eq!((summary.count(), summary.mean()), (500, Some(249.5)));
+        assert_eq!((summary_of(&[]).quantile(500), summary_of(&[-0.0, 1.0]).quantile(500)), (None, Some(0.0)));
+    }
+}

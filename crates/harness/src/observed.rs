@@ -1,0 +1,57 @@
+//! Turns the values that a protocol observes into metrics: their mean, percentiles, maximum, number and sum.
+
+use crate::declaration::Declaration;
+use crate::registry::{MetricInfo, Report};
+use quorate_engine::observations::Summary;
+use quorate_engine::time::SECOND;
+
+/// The metrics of one observed quantity, as `#[derive(Metric)]` declares them: the mean, under the quantity's own name, and those
+/// with the suffixes `_p50`, `_p90`, `_p99`, `_p999`, `_max`, `_count` and `_sum`.
+pub type ObservedMetrics = [MetricInfo; STATISTICS];
+
+const STATISTICS: usize = 8;
+
+/// Adds the statistics of the `declared` quantities to the report.
+pub(crate) fn add_metrics(report: &mut Report, declared: &[&[ObservedMetrics]]) {
+    let empty = Summary::default();
+    for metrics in declared.iter().copied().flatten() {
+        let summary = report.outcome.ledger.observations().get(metrics[0].name).unwrap_or(&empty);
+        let [p50, p90, p99, p999, max] = [500, 900, 990, 999, 1_000].map(|permille| summary.quantile(permille));
+        let values = [summary.mean(), p50, p90, p99, p999, max, Some(summary.count() as f64), Some(summary.sum())];
+        for (metric, value) in metrics.iter().zip(values) {
+            // Protocols observe durations in ns.
+            let scale = if metric.unit == "s" { SECOND as f64 } else { 1.0 };
+            report.metrics.extend(value.map(|value| (metric.name, value / scale)));
+        }
+    }
+}
+
+/// Concatenates a protocol's metrics at compile time: those of its report, then the observed ones.
+pub(crate) struct MetricList<D>(D);
+
+impl<D: Declaration> MetricList<D> {
+    pub(crate) const ALL: &'static [MetricInfo] =
+        if D::OBSERVED.is_empty() { D::METRICS } else { Self::PADDED.0.split_at(Self::PADDED.1).0 };
+
+    /// The metrics and their number. The rest of the array is padding, as its length cannot depend on `D`.
+    const PADDED: &'static ([MetricInfo; METRICS_MAX], usize) = &{
+        let mut joined = ([MetricInfo::count("", ""); METRICS_MAX], 0);
+        if !D::OBSERVED.is_empty() {
+            append(&mut joined, D::METRICS);
+        }
+        let mut index = 0;
+        while index < D::OBSERVED.len() {
+            append(&mut joined, D::OBSERVED[index].as_flattened());
+            index += 1;
+        }
+        joined
+    };
+}
+
+const METRICS_MAX: usize = 512;
+
+const fn append((joined, count): &mut ([MetricInfo; METRICS_MAX], usize), metrics: &[MetricInfo]) {
+    assert!(*count + metrics.len() <= METRICS_MAX, "a protocol has at most 512 metrics, and each observed one counts as 8");
+    joined.split_at_mut(*count).1.split_at_mut(metrics.len()).0.copy_from_slice(metrics);
+    *count += metrics.len();
+}

@@ -1,0 +1,102 @@
+//! All types of option, including floats and distributions. [`FieldKind`], [`Default`] and [`Value`] are exhaustive and lack
+//! those two, so code that handles any option uses [`OptionType`] and [`OptionValue`].
+//!
+//! A [`Field`] of a newer type pairs a kind with a default of another type, which no other field does. Only this file knows how:
+//!
+//! | type | `kind` | `default` |
+//! |---|---|---|
+//! | float | `Integer`, with the bits of the bounds | `Duration`, with the bits of the default |
+//! | distribution | `Duration` | `Choice`, with a name and parameters: `uniform 1000 5000` |
+
+use super::{Choice, Default, Field, FieldKind, Value};
+use quorate_engine::latency::{Distribution, RandomDuration};
+use quorate_engine::time::Nanos;
+
+/// The type of an option, with its allowed values. All bounds are inclusive.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
+pub enum OptionType {
+    Integer(u64, u64),
+    /// In ns.
+    Duration(Nanos, Nanos),
+    Choice(&'static [Choice]),
+    Flag,
+    Float(f64, f64),
+    /// A distribution of durations, written like a latency.
+    Distribution,
+}
+
+/// The validated value of an option of any type.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub enum OptionValue {
+    /// An integer, a duration, a choice or a flag.
+    Basic(Value),
+    /// Never NaN.
+    Float(f64),
+    Distribution(RandomDuration),
+}
+
+impl Eq for OptionValue {}
+
+impl Field {
+    /// Declares an option that accepts the numbers from `low` to `high`.
+    ///
+    /// # Panics
+    /// If the default is not in that range.
+    pub const fn float(name: &'static str, low: f64, high: f64, default: f64, doc: &'static str) -> Field {
+        assert!(low <= default && default <= high, "the default of a float option is not in its range");
+        Field {
+            name,
+            kind: FieldKind::Integer(low.to_bits(), high.to_bits()),
+            default: Default::Duration(default.to_bits()),
+            doc,
+        }
+    }
+
+    /// Declares an option that accepts a distribution. The derive validates and encodes the default.
+    #[doc(hidden)]
+    pub const fn distribution(name: &'static str, default: &'static str, doc: &'static str) -> Field {
+        Field { name, kind: FieldKind::Duration(0, Nanos::MAX), default: Default::Choice(default), doc }
+    }
+
+    /// The allowed values. Unlike [`Field::kind`], this is also valid for floats and distributions.
+    pub fn option_type(&self) -> OptionType {
+        match (self.kind, self.default) {
+            (FieldKind::Integer(low, high), Default::Duration(_)) => OptionType::Float(f64::from_bits(low), f64::from_bits(high)),
+            (FieldKind::Duration(..), Default::Choice(_)) => OptionType::Distribution,
+            (FieldKind::Integer(low, high), _) => OptionType::Integer(low, high),
+            (FieldKind::Duration(low, high), _) => OptionType::Duration(low, high),
+            (FieldKind::Choice(choices), _) => OptionType::Choice(choices),
+            (FieldKind::Flag, _) => OptionType::Flag,
+        }
+    }
+
+    /// The value if the scenario sets none. Unlike [`Field::default`], this is also valid for floats and distributions.
+    pub fn default_value(&self) -> OptionValue {
+        match (self.kind, self.default) {
+            (FieldKind::Integer(..), Default::Duration(bits)) => OptionValue::Float(f64::from_bits(bits)),
+            (FieldKind::Duration(..), Default::Choice(text)) => {
+                let distribution = decode_distribution(text).filter(|distribution| distribution.validate().is_ok());
+                let Some(distribution) = distribution else {
+                    panic!("the default of the option {} is invalid: {text}", self.name)
+                };
+                OptionValue::Distribution(distribution.into())
+            }
+            (_, default) => OptionValue::Basic(default.value()),
+        }
+    }
+}
+
+fn decode_distribution(text: &str) -> Option<Distribution> {
+    let ns = |word: &str| word.parse::<Nanos>().ok();
+    Some(match text.split(' ').collect::<Vec<_>>()[..] {
+        ["constant", value] => Distribution::Constant { ns: ns(value)? },
+        ["exponential", mean] => Distribution::Exponential { mean_ns: ns(mean)? },
+        ["uniform", low, high] => Distribution::Uniform { low_ns: ns(low)?, high_ns: ns(high)? },
+        ["lognormal", median, p99] => Distribution::Lognormal { median_ns: ns(median)?, p99_ns: ns(p99)? },
+        ["normal", mean, stddev] => Distribution::Normal { mean_ns: ns(mean)?, stddev_ns: ns(stddev)? },
+        ["pareto", scale, shape] => Distribution::Pareto { scale_ns: ns(scale)?, shape: shape.parse().ok()? },
+        _ => return None,
+    })
+}

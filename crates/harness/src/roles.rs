@@ -1,0 +1,48 @@
+//! Matches the roles of a scenario with those that its protocol declares.
+
+use crate::options::OptionError;
+use crate::registry::JobError;
+use quorate_engine::setup::Setup;
+use quorate_engine::{NodeSet, Roles};
+use std::borrow::Cow;
+
+/// Returns a setup in which every node has one of the `declared` roles, and every role has a node. Accepts any roles if the
+/// protocol declares none.
+pub(crate) fn assign<'a>(setup: &'a Setup, declared: &[&str]) -> Result<Cow<'a, Setup>, JobError> {
+    let invalid = |message| JobError::Options(OptionError { field: "roles", message });
+    if declared.is_empty() {
+        return Ok(Cow::Borrowed(setup));
+    }
+    if setup.settings().roles.is_empty() {
+        let roles = default_roles(setup.nodes, declared).map_err(invalid)?;
+        return Ok(Cow::Owned(setup.clone().with_settings(setup.settings().clone().with_roles(roles))));
+    }
+    validate(&setup.settings().roles, setup.nodes, declared).map_err(invalid)?;
+    Ok(Cow::Borrowed(setup))
+}
+
+/// Gives one node to each role, and the remaining nodes to the last role.
+fn default_roles(node_count: u32, declared: &[&str]) -> Result<Roles, String> {
+    let role_count = declared.len() as u32;
+    if node_count < role_count {
+        let names = declared.join(", ");
+        return Err(format!("the protocol needs a node for each of its roles ({names}); write at least nodes = {role_count}"));
+    }
+    let nodes_of = |index: u32| NodeSet::range(index, if index + 1 == role_count { node_count } else { index + 1 });
+    Ok((0..).zip(declared).fold(Roles::default(), |roles, (index, role)| roles.with(role, nodes_of(index))))
+}
+
+fn validate(roles: &Roles, node_count: u32, declared: &[&str]) -> Result<(), String> {
+    let names = declared.join(", ");
+    if let Some((unknown, _)) = roles.iter().find(|(role, _)| !declared.contains(role)) {
+        return Err(format!("the protocol has no role \"{unknown}\"; its roles are: {names}"));
+    }
+    if let Some(missing) = declared.iter().find(|role| roles.get(role).is_none_or(NodeSet::is_empty)) {
+        return Err(format!("the protocol needs the role \"{missing}\"; give it at least one node, such as {missing} = 0"));
+    }
+    let unassigned = roles.iter().fold(NodeSet::range(0, node_count), |rest, (_, nodes)| rest.without(nodes));
+    match unassigned.nth(0) {
+        Some(node) => Err(format!("node {} has no role; add it to one of: {names}", node.0)),
+        None => Ok(()),
+    }
+}
