@@ -8,6 +8,7 @@ const BALANCER: &str = "balancer";
 const SERVER: &str = "server";
 
 #[derive(Clone, Debug, Options)]
+#[options(finalize = validate)]
 pub struct Settings {
     /// The share of jobs for which a balancer compares two random servers. The other jobs go to one random server.
     #[option(default = 1.0, range = 0.0..=1.0)]
@@ -18,6 +19,14 @@ pub struct Settings {
     /// The time between two load reports of a server.
     #[option(default = uniform("500ms", "1500ms"))]
     report_every: RandomDuration,
+}
+
+fn validate(settings: &mut Settings, _: &Job<'_>) -> Result<(), OptionError> {
+    if settings.report_every.distribution().mean() < 100_000.0 {
+        let message = "the reports would flood the network; write a mean of at least 100us".to_string();
+        return Err(OptionError { field: "report-every", message });
+    }
+    Ok(())
 }
 
 #[derive(Clone, Copy, Debug, Metric)]

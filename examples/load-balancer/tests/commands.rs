@@ -48,6 +48,7 @@ fn wrong_input_is_explained() {
         ("protocol.load-balancer.report-every={exponental={mean='1s'}}", "did you mean \"exponential\"?"),
         ("protocol.load-balancer.report-every={exponential={mean='1s',max='2s'}}", "unknown key \"max\""),
         ("protocol.load-balancer.report-every={uniform=['2s','1s']}", "is above the upper bound"),
+        ("protocol.load-balancer.report-every=0s", "report-every: the reports would flood the network"),
         ("roles.server=1..12", "node 1 already has the role \"balancer\""),
         ("roles.server=2..11", "node 11 has no role; add it to one of: balancer, server"),
         ("roles.server=role:balancer", "a role cannot define a region or another role"),
@@ -107,7 +108,8 @@ fn clients_choose_among_their_contacts() {
         assert_ne!(metric(&format!("{SHORT} {clients} --set workload.contacts=all"), "ops.redirects"), 0, "{ask}");
     }
     // After the last balancer, a retry goes to the first.
-    let clients = "--set workload.clients=[{every='50ms',operations=3,homes=1,retries={attempts=2,patience='80ms'}}]";
+    let clients =
+        "--set workload.clients=[{every='50ms',operations=3,homes=1,retries={attempts=2,patience='80ms',elsewhere=true}}]";
     let run = json_of(&format!("run {SHORT} {clients} --set faults=[{{at='0s',crash=1}}] --set hosts=[]"));
     assert_eq!([&run["metrics"]["ops.ok"], &run["metrics"]["ops.redirects"]], [3, 0]);
 }
@@ -133,7 +135,7 @@ fn immediate_messages_overtake_the_queue() {
 
 #[test]
 fn shrinking_keeps_the_roles() {
-    let failing = format!("{SHORT} --set expect={{short='server.queue_max<1'}}");
+    let failing = format!("{SHORT} --set expect={{short='job.time_count<1'}}");
     output_of(&format!("shrink {failing} --out TMP/small.toml"));
     let small = json_of("run TMP/small.toml");
     assert_eq!(small["verdict"], "failed");

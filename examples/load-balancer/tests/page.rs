@@ -23,7 +23,7 @@ fn the_page_has_the_code_and_the_output_of_this_program() {
     for block in consoles {
         let command = block.lines().next().unwrap();
         let output = output_of(command.strip_prefix("$ cargo run -- ").expect("a console block starts by running this program"));
-        regenerated = regenerated.replace(block, &format!("{command}\n{}", output.trim_end()));
+        regenerated = regenerated.replace(&format!("{block}\n```"), &format!("{command}\n{}\n```", output.trim_end()));
     }
     if std::env::var_os("QUORATE_BLESS").is_some() {
         std::fs::write(format!("{}/{PAGE}", env!("CARGO_MANIFEST_DIR")), regenerated).unwrap();

@@ -31,13 +31,13 @@ fn one_server_is_an_mm1_queue() {
     let mean = SERVICE_S / (1.0 - 0.5);
     let quantile = |q: f64| -mean * (1.0 - q).ln();
     check(
-        &[],
+        &["duration=10s"],
         &[
             ("job.time", mean),
             ("job.time_p50", quantile(0.5)),
             ("job.time_p90", quantile(0.9)),
             ("job.time_p99", quantile(0.99)),
-            ("job.time_count", 2_000.0),
+            ("job.time_count", 5_000.0),
             ("server.queue", 1.0),
         ],
     );
