@@ -108,8 +108,7 @@ fn clients_choose_among_their_contacts() {
         assert_ne!(metric(&format!("{SHORT} {clients} --set workload.contacts=all"), "ops.redirects"), 0, "{ask}");
     }
     // After the last balancer, a retry goes to the first.
-    let clients =
-        "--set workload.clients=[{every='50ms',operations=3,homes=1,retries={attempts=2,patience='80ms',elsewhere=true}}]";
+    let clients = "--set workload.clients=[{every='50ms',operations=3,homes=1,retries={attempts=2,patience='80ms',elsewhere=true,refusals=true}}]";
     let run = json_of(&format!("run {SHORT} {clients} --set faults=[{{at='0s',crash=1}}] --set hosts=[]"));
     assert_eq!([&run["metrics"]["ops.ok"], &run["metrics"]["ops.redirects"]], [3, 0]);
 }
