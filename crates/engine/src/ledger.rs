@@ -7,6 +7,7 @@ use crate::hint::cold_path;
 use crate::histogram::Histogram;
 use crate::id::{NodeId, OpId};
 use crate::meter::MeteredLoad;
+use crate::observations::Observations;
 use crate::queue::Key;
 use crate::random::mix;
 pub use crate::rivals::ContestedAnswer;
@@ -223,9 +224,15 @@ pub struct Ledger {
     pub(crate) link_load: MeteredLoad,
     pub(crate) late_responses: BTreeMap<OpId, Time>,
     pub(crate) contested_answers: Vec<ContestedAnswer>,
+    pub(crate) observations: Observations,
 }
 
 impl Ledger {
+    /// The values that handlers passed to [`crate::Context::observe`]. Empty until the run is finished.
+    pub fn observations(&self) -> &Observations {
+        &self.observations
+    }
+
     /// The answers that a leader gave while another running node also led, in order of time. Includes only each leader's first
     /// answer after a node became leader, or resumed as one.
     pub fn contested_answers(&self) -> &[ContestedAnswer] {
@@ -363,6 +370,7 @@ impl Observer for Ledger {
             link_load: MeteredLoad::default(),
             late_responses: BTreeMap::new(),
             contested_answers: Vec::new(),
+            observations: Observations::default(),
         }
     }
 

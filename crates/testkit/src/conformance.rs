@@ -2,14 +2,16 @@
 //! pass all checks in simulation, replay and exhaustive search. Each planted variant contains one deliberate mistake, and must
 //! fail the check named in the variant's `caught_by`. A new protocol is tested without further code.
 
-use crate::script::{job, operation_at};
+use crate::script::{fault_at, job, operation_at, single_node};
 use crate::suite::set_existing;
 use crate::worlds::{FAULTY_WORLDS, World};
 use crate::{Suite, effort};
 use quorate_check::Verdict;
 use quorate_engine::NodeSet;
 use quorate_engine::explore::{SearchBounds, SearchResult};
+use quorate_engine::fault::{Behaviour, Fault};
 use quorate_engine::outcome::OperationStatus;
+use quorate_engine::random::Probability;
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, JobError, Protocol, Report, SharedTest, Variant};
 
@@ -203,4 +205,22 @@ pub fn declarations_match_the_family(suite: &Suite) {
         let covered_count = suite.family.protocols.iter().filter(is_covered).count();
         assert!(covered_count >= exemption.only.len().max(1), "{exemption:?} names a protocol that does not have the mistake");
     }
+}
+
+/// Asserts that forged and replayed messages make no node panic. They may well break the protocol's guarantees.
+pub fn assert_survives_byzantine_messages(suite: &Suite, protocol: &str) {
+    let half = Probability::from_f64(0.5).expect("0.5 is a valid probability");
+    let protocol = suite.protocol_named(protocol);
+    let options = suite.default_options(protocol);
+    let mut tampered_count = 0;
+    for seed in 0..60 {
+        for behaviour in [Behaviour::Forging(half), Behaviour::Equivocating, Behaviour::Replaying(half)] {
+            let byzantine_node = (seed % 5) as u32;
+            let mut setup = World::Crashes.setup(seed);
+            setup.faults.insert(0, fault_at(500, Fault::Byzantine(single_node(byzantine_node), behaviour)));
+            let report = (protocol.run)(&job(&setup, &options, &World::Crashes.workload(seed))).expect("the job must be valid");
+            tampered_count += report.outcome.strikes[0].messages_changed;
+        }
+    }
+    assert!(tampered_count > 1_000, "{}: {tampered_count}", protocol.name);
 }

@@ -2,7 +2,7 @@
 //! scenario, which must be the same in all builds and on all platforms. Say in the commit message why digests changed.
 
 use crate::{Suite, effort, scenarios};
-use quorate_harness::options::{Field, FieldKind};
+use quorate_harness::options::{Field, OptionType};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::run::{Verify, run_seed};
 use std::fs;
@@ -49,7 +49,7 @@ pub fn names_in_scenarios_and_reports_are_unchanged(suite: &Suite) {
 }
 
 fn option_with_choices(field: &Field) -> String {
-    let choices = if let FieldKind::Choice(choices) = field.kind { choices } else { &[] };
+    let choices = if let OptionType::Choice(choices) = field.option_type() { choices } else { &[] };
     choices.iter().fold(field.name.to_string(), |text, choice| format!("{text} {}={}", field.name, choice.name))
 }
 

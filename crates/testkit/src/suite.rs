@@ -3,7 +3,7 @@
 use crate::script::{Overrides, job};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::{FieldKind, Value, Values};
+use quorate_harness::options::{OptionType, Value, Values};
 use quorate_harness::registry::{Family, Protocol, Report, ScheduledOperation};
 use std::path::{Path, PathBuf};
 
@@ -76,10 +76,10 @@ impl Suite {
         let defaults = self.default_options(protocol);
         let mut variations = vec![defaults.clone()];
         for field in protocol.options {
-            let values: Vec<Value> = match field.kind {
-                FieldKind::Choice(choices) => choices.iter().map(|choice| Value::Choice(choice.name)).collect(),
-                FieldKind::Flag => vec![Value::Flag(true), Value::Flag(false)],
-                FieldKind::Integer(..) | FieldKind::Duration(..) => continue,
+            let values: Vec<Value> = match field.option_type() {
+                OptionType::Choice(choices) => choices.iter().map(|choice| Value::Choice(choice.name)).collect(),
+                OptionType::Flag => vec![Value::Flag(true), Value::Flag(false)],
+                _ => continue,
             };
             for value in values {
                 let mut variation = defaults.clone();

@@ -318,6 +318,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         self.world.observer.signature_load = self.world.signatures.meter.finish();
         self.world.observer.link_load = self.world.links.meter().finish();
         self.world.observer.late_responses = std::mem::take(&mut self.world.operations.late_responses);
+        self.world.observer.observations = std::mem::take(&mut self.world.observations);
         let digest = self.digest();
         // The remaining events will not happen. Free their memory.
         drop(std::mem::replace(&mut self.world.schedule, TimedSchedule::new()));

@@ -77,7 +77,7 @@ pub(super) fn build_populations<R>(
             (0..population.clients)
                 .map(|client| Client::new(ranks.rank(setup.nodes + first_client + client), index, population.home(client))),
         );
-        let generator = RequestGenerator::new(population, streams, setup.nodes);
+        let generator = RequestGenerator::new(population, streams, setup.nodes).with_contacts(setup.settings().contacts.as_ref());
         let operations_left = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
         states.push(PopulationState {
             generator,

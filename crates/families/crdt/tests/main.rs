@@ -15,3 +15,9 @@ const SUITE: Suite = Suite {
 };
 
 family_tests!(SUITE);
+
+#[test]
+fn byzantine_messages_do_not_make_other_nodes_panic() {
+    quorate_testkit::conformance::assert_survives_byzantine_messages(&SUITE, "g-counter");
+    quorate_testkit::conformance::assert_survives_byzantine_messages(&SUITE, "pn-counter");
+}

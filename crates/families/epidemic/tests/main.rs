@@ -9,3 +9,8 @@ use quorate_testkit::{Suite, family_tests};
 const SUITE: Suite = Suite { slow_scenarios: &["gossip/million.toml"], ..Suite::of(&quorate_epidemic::FAMILY) };
 
 family_tests!(SUITE);
+
+#[test]
+fn byzantine_messages_do_not_make_other_nodes_panic() {
+    quorate_testkit::conformance::assert_survives_byzantine_messages(&SUITE, "gossip");
+}

@@ -1,10 +1,10 @@
 //! Tests `register` and `primary-backup`: the cost of operations, disk failures, and the limits of a single copy.
 
 use crate::SUITE;
-use quorate_engine::fault::{Behaviour, Fault, Partition, UnsyncedTail};
+use quorate_engine::fault::{Fault, Partition, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
-use quorate_engine::random::{Probability, StreamKey};
+use quorate_engine::random::StreamKey;
 use quorate_engine::setup::{DiskGroup, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice, RetryPolicy};
@@ -12,6 +12,7 @@ use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{Report, ScheduledOperation};
 use quorate_testkit::Suite;
+use quorate_testkit::conformance::assert_survives_byzantine_messages;
 use quorate_testkit::script::*;
 use quorate_testkit::worlds::{FAULTS_END, NODE_COUNT, World};
 
@@ -19,7 +20,7 @@ fn primary_backup_options(mode: &'static str, failover: &'static str) -> Values 
     SUITE.options_with("primary-backup", &[("mode", Value::Choice(mode)), ("failover", Value::Choice(failover))])
 }
 
-/// Two tests compare primary-backup with the consensus protocols, which use the same log.
+/// One test compares primary-backup with the consensus protocols, which use the same log.
 fn suite_of(protocol: &str) -> Suite {
     if matches!(protocol, "register" | "primary-backup") { SUITE } else { Suite::of(&quorate_consensus::FAMILY) }
 }
@@ -269,22 +270,7 @@ fn writes_continue_when_a_disk_hangs() {
 
 #[test]
 fn byzantine_messages_do_not_make_other_nodes_panic() {
-    let half = Probability::from_f64(0.5).expect("0.5 is a valid probability");
-    for protocol in ["gossip", "g-counter", "pn-counter", "primary-backup"] {
-        let options = SUITE.default_options(suite_of(protocol).protocol_named(protocol));
-        let mut tampered_count = 0;
-        for seed in 0..60 {
-            for behaviour in [Behaviour::Forging(half), Behaviour::Equivocating, Behaviour::Replaying(half)] {
-                let byzantine_node = (seed % 5) as u32;
-                let mut setup = World::Crashes.setup(seed);
-                setup.faults.insert(0, fault_at(500, Fault::Byzantine(single_node(byzantine_node), behaviour)));
-                let report = run(protocol, &setup, &options, &World::Crashes.workload(seed));
-                tampered_count += report.outcome.strikes[0].messages_changed;
-            }
-        }
-        println!("{protocol}: {tampered_count} messages forged or replayed");
-        assert!(tampered_count > 1_000, "{protocol}: {tampered_count}");
-    }
+    assert_survives_byzantine_messages(&SUITE, "primary-backup");
 }
 
 /// Adds clients that read, write, compare-and-set and run transactions until the faults end. These clients retry at other nodes.

@@ -428,6 +428,9 @@ fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
         JobError::Options(error) if ["variant", settings::FIRST_LEADER, settings::VALUE_SIZE].contains(&error.field) => {
             RunFailure::new(error.field, error.message)
         }
+        JobError::Options(error) if error.field == "roles" && plan.options.get("roles").is_none() => {
+            RunFailure::new(if plan.links.settings().roles.is_empty() { "nodes" } else { "roles" }, error.message)
+        }
         JobError::Options(error) => RunFailure::new(format!("protocol.{}.{}", plan.protocol.name, error.field), error.message),
         JobError::Workload(index, message) => {
             let operation = &plan.workload[index];

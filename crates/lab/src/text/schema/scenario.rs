@@ -27,6 +27,8 @@ pub const SCENARIO: &[Key] = &[
         "The node that leads first. A region stands for its lowest node. Default: the protocol's own choice."),
     key("regions", types::REGIONS,
         "Location of the replicas: NAME = SET for a region, \"NAME/ZONE\" = SET for a zone in a region. A list of names spreads the nodes over these regions in turn.").with_shape(ValueShape::Names),
+    key("roles", types::table("[roles]"),
+        "Groups of nodes that do different work: NAME = SET. Elsewhere, \"role:NAME\" selects the nodes of a role.").with_shape(ValueShape::Names),
     key("network", types::table("[network]"), "Links between the nodes. Default: 1 ms latency and no loss.").table(NETWORK),
     key("hosts", types::table("[hosts] or [[hosts]]"),
         "Processing time and queues of the nodes' machines. Default: no processing time.").table_or_tables(HOSTS),

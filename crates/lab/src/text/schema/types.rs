@@ -107,10 +107,10 @@ types! {
     PROBABILITY = explained("probability", ValueType::Probability, "a number from 0 to 1");
     PATH = explained("path", Text, "the path of a file, relative to the scenario");
     REGION = explained("a region or zone", Text, "a name under [regions]");
-    SET = explained("SET", ValueType::Set, "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", or a list of these");
+    SET = explained("SET", ValueType::Set, "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", or a list of these");
     TARGET = explained("TARGET", ValueType::Target, "\"leader\" (the latest leader) or \"fact:NAME\" (the last node to state this fact)");
     NODES = explained("NODES", ValueType::Nodes,
-        "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"leader\" (the latest leader), \"fact:NAME\" (the last node to state this fact), \"there\" (the node where the trigger fired), \"leader+1\" (the next node by number), or a list of these");
+        "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", \"leader\" (the latest leader), \"fact:NAME\" (the last node to state this fact), \"there\" (the node where the trigger fired), \"leader+1\" (the next node by number), or a list of these");
     PROTOCOL = explained("PROTOCOL", Text, "the name of a protocol, to run it with default options; see quorate list protocols");
     FACT = explained("FACT", Text, "the name of a fact of the protocol; quorate describe PROTOCOL lists them");
     KIND = explained("KIND", Text, "a message kind of the protocol; quorate describe PROTOCOL lists them");

@@ -17,9 +17,11 @@ pub(super) const WORKLOAD: &[Key] = &[
     key("trace", types::PATH,
         "Recorded editing session to replay: a JSON file (optionally gzipped) or inline JSON. Replica k makes the edits of agent k.")
     .with_shape(ValueShape::File),
-    key("clients", types::table("[[workload.clients]]"), "Clients that generate random operations.").tables(CLIENTS),
     key("value-size", types::BYTES,
         "Size of each value that clients write, in every request, response, message, log record and snapshot. Default: \"8B\"."),
+    key("contacts", types::SET,
+        "Nodes that `clients` know: their default homes, and those among which `ask` and `retries` choose. Default: all."),
+    key("clients", types::table("[[workload.clients]]"), "Clients that generate random operations.").tables(CLIENTS),
 ];
 
 const UPDATES: &[Key] =
@@ -79,7 +81,7 @@ const CLIENTS: &[Key] = &[
     key("odds", types::PROBABILITY, "Fraction of the seeds in which these clients exist. Default: 1."),
     key("count", types::INTEGER, "Number of clients. Default: 1."),
     key("homes", types::SET,
-        "Home replicas, assigned to the clients round robin. With [regions], a client is located at its home. Default: all."),
+        "Home replicas, assigned to the clients round robin. With [regions], a client is located at its home. Default: the contacts."),
     key("at", types::DURATION, "Time at which the clients start. Default: \"0s\"."),
     key("until", types::DURATION, "Time after which the clients start no new operations. Default: the end of the run."),
     key("operations", types::INTEGER, "Maximum number of operations per client. Default: unlimited."),
