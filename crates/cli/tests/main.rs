@@ -25,6 +25,7 @@ mod printed_commands;
 mod reference;
 mod report;
 mod schema;
+mod search;
 mod settings;
 mod shrink;
 mod shrink_cause;

@@ -15,6 +15,7 @@ pub mod report;
 mod resolved;
 pub mod run;
 pub mod schedule;
+pub mod search;
 pub mod shrink;
 pub mod statistics;
 mod suggest;

@@ -45,6 +45,7 @@ mod reproduction;
 mod result_folder;
 mod run;
 mod scenario_file;
+mod search;
 mod show;
 mod shrink;
 mod spill;
@@ -104,6 +105,7 @@ fn run_command(registry: &Registry) -> ExitCode {
         Command::Merge(flags) => sweep::merge::print_summary(registry, flags),
         #[cfg(not(feature = "parquet"))]
         Command::Sweep(_) | Command::Merge(_) => Err(subject::sweeps_unavailable()),
+        Command::Search(flags) => search::run_search(registry, flags),
         Command::Diff(flags) => diff::compare_results(registry, flags),
         Command::Plot(flags) => plot::write_figure(registry, flags),
         Command::Table(flags) => table::run_table(registry, flags),

@@ -7,14 +7,33 @@ use crate::panics::hide_caught_panics;
 use crate::parallel::{check_job_count, run_jobs};
 use crate::run::classify_failure;
 use crate::scenario_file::{self, SourceTexts};
+use crate::search::PoolSimulator;
 use crate::version::with_commit;
 use crate::{comparison, library, plot, tables};
+use indicatif::ProgressBar;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, SeedResult};
-use quorate_lab::table::{Job, Table, TablePlan, TableReport, TableScenario};
-use quorate_lab::text::Errors;
+use quorate_lab::search::{SearchError, Tuning, tune};
+use quorate_lab::table::{Job, Table, TablePlan, TableReport, TableScenario, TableSearch};
+use quorate_lab::text::{Errors, Override};
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
+
+/// The plan of a table, with what its searches need to load their scenarios again.
+pub(crate) struct LoadedTable {
+    plan: TablePlan,
+    registry: Registry,
+    folder: PathBuf,
+}
+
+impl Deref for LoadedTable {
+    type Target = TablePlan;
+
+    fn deref(&self) -> &TablePlan {
+        &self.plan
+    }
+}
 
 /// Runs a table and prints its report; without a name, lists the tables.
 pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Status, CliError> {
@@ -63,14 +82,14 @@ fn run_all(registry: &Registry, flags: &TableFlags) -> Result<Status, CliError> 
     Ok(Status::Held)
 }
 
-fn load_plan_for_flags(registry: &Registry, path: &Path, flags: &TableFlags) -> Result<TablePlan, CliError> {
+fn load_plan_for_flags(registry: &Registry, path: &Path, flags: &TableFlags) -> Result<LoadedTable, CliError> {
     let (table, texts) = tables::load(path)?;
     let table = if flags.quick { table.quick() } else { table };
     plan_table(registry, path, table, &texts, &flags.set, flags.seeds)
 }
 
 /// Reads a table and its scenarios, and applies `--set` and `--seeds`.
-pub(crate) fn load_plan(registry: &Registry, path: &Path, sets: &[String], seeds: Option<u32>) -> Result<TablePlan, CliError> {
+pub(crate) fn load_plan(registry: &Registry, path: &Path, sets: &[String], seeds: Option<u32>) -> Result<LoadedTable, CliError> {
     let (table, texts) = tables::load(path)?;
     plan_table(registry, path, table, &texts, sets, seeds)
 }
@@ -83,7 +102,7 @@ pub(crate) fn plan_table(
     texts: &SourceTexts,
     sets: &[String],
     seeds: Option<u32>,
-) -> Result<TablePlan, CliError> {
+) -> Result<LoadedTable, CliError> {
     let overrides = scenario_file::overrides(sets)?;
     let folder = path.parent().unwrap_or(Path::new(""));
     comparison::read_files(&mut table, texts, folder, &overrides)?;
@@ -95,7 +114,11 @@ pub(crate) fn plan_table(
         .iter()
         .map(|scenario| load_scenario(registry, scenario, folder, &invalid_table))
         .collect::<Result<Vec<_>, _>>()?;
-    scenarios.plan(plans).map_err(invalid_table)
+    Ok(LoadedTable {
+        plan: scenarios.plan(plans).map_err(invalid_table)?,
+        registry: registry.clone(),
+        folder: folder.to_path_buf(),
+    })
 }
 
 /// Loads one scenario of the table. Errors caused by the table's overrides are reported at their position in the table file.
@@ -124,12 +147,12 @@ fn load_scenario(
 const SHRINKING_RUNS_MIN: u64 = 20_000;
 
 /// Runs all jobs of the table. For a table of known bugs, also shrinks the first run that found each bug.
-pub(crate) fn run_plan(plan: &TablePlan, threads: Option<u16>) -> Result<TableReport, CliError> {
+pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>) -> Result<TableReport, CliError> {
     run_plan_with_label(plan, threads, "runs")
 }
 
 /// Like [`run_plan`]. `label` follows the number of runs in the progress bar.
-fn run_plan_with_label(plan: &TablePlan, threads: Option<u16>, label: &str) -> Result<TableReport, CliError> {
+fn run_plan_with_label(plan: &LoadedTable, threads: Option<u16>, label: &str) -> Result<TableReport, CliError> {
     let jobs = plan.jobs();
     let results: Vec<SeedResult> = run_jobs(threads, jobs.len() as u64, label, |index| {
         let job = jobs[index as usize];
@@ -144,7 +167,28 @@ fn run_plan_with_label(plan: &TablePlan, threads: Option<u16>, label: &str) -> R
         })
     })?;
     bugs.into_iter().zip(shrunk_faults).for_each(|(bug, faults)| report.add_shrunk_faults(bug, faults));
+    let searches = plan.searches();
+    if !searches.is_empty() {
+        check_job_count(searches.iter().map(|search| u64::from(search.budget.runs)).sum(), "runs")?;
+        let results = run_jobs(threads, searches.len() as u64, "searches", |index| run_search(plan, &searches[index as usize]))?;
+        plan.add_searches(&mut report, &results);
+    }
     Ok(report)
+}
+
+fn run_search(table: &LoadedTable, search: &TableSearch<'_>) -> Result<Tuning, CliError> {
+    let scenario = search.scenario;
+    let path = library::join(&table.folder, &scenario.path);
+    let texts = SourceTexts::read(&path)?;
+    let load = |setting: &[Override]| {
+        let override_folder = |path: &str| if scenario.sets_path(path) { &*table.folder } else { Path::new("") };
+        let overrides = [&scenario.overrides, setting].concat();
+        scenario_file::parse_and_check(&table.registry, texts.clone(), &path, &overrides, override_folder)
+    };
+    tune(&search.question, search.budget, &PoolSimulator { load: &load, progress: ProgressBar::hidden() }).map_err(|error| {
+        let message = format!("{}: {}: {error}", table.name(), scenario.path);
+        if matches!(error, SearchError::Panic(..)) { CliError::System(message) } else { CliError::Input(message) }
+    })
 }
 
 /// Builds the error for a job that produced no result.

@@ -23,9 +23,11 @@ pub(super) fn parse_bound(
             Unit::Ratio => "0.99\" or \"99%",
             Unit::Count => "400",
         };
+        let is_event_rate = found == Dimension::Rate && unit == Unit::Count;
         let (expected, found) = (expected.describe(), found.describe());
         let message = format!("{metric} is {expected}, but the bound is {found}; write a value such as \"{example}\"");
-        return Err(ExpressionError::new(message, bound.span));
+        let help = is_event_rate.then(|| format!("for events in simulated time, write rate({metric}) < 1/h"));
+        return Err(ExpressionError { help, ..ExpressionError::new(message, bound.span) });
     }
     in_unit(bound.quantity, unit).ok_or_else(|| ExpressionError::new("this duration is too large to represent", bound.span))
 }

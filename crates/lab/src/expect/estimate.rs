@@ -111,7 +111,7 @@ impl Comparison {
     }
 
     /// Holds if every value in the interval satisfies the bound, and fails if none does.
-    fn judge_interval(&self, Interval { low, high }: Interval) -> VerdictStatus {
+    pub(super) fn judge_interval(&self, Interval { low, high }: Interval) -> VerdictStatus {
         match (self.accepts(low), self.accepts(high)) {
             // For `==`, both ends can fail while the interval still contains the bound.
             (false, false) if self.comparator == Comparator::Equal && low <= self.bound && self.bound <= high => {

@@ -10,12 +10,17 @@
 
 use super::format::format_value;
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
-use super::{Claim, Comparator, Comparison, Expectation, ExpectationTally, Statistic, Subject};
+use super::{Claim, Comparator, Comparison, EventCounts, Expectation, ExpectationTally, Statistic, Subject};
 use crate::metrics::Unit;
 use quorate_check::Verdict;
 
 impl Expectation {
     pub fn judge_one(&self, run: &impl RunResults) -> ExpectationVerdict {
+        if let Some(comparison) = self.claim.event_rate() {
+            let mut counts = EventCounts::default();
+            counts.add_run(comparison, run);
+            return comparison.judge_events(&counts).with_counts_of_one_run();
+        }
         let value = match &self.claim {
             Claim::Check(_) => None,
             Claim::Compare(comparison) => Some(comparison.value_of(run)),
@@ -27,17 +32,7 @@ impl Expectation {
             }
             None => (self.claim.judge_run(run), observed),
         };
-        let failed = standing == VerdictStatus::Failed;
-        ExpectationVerdict {
-            standing,
-            observed,
-            value,
-            failed: u64::from(failed),
-            undecided: u64::from(standing == VerdictStatus::Undecided),
-            first_failed: failed.then_some(0),
-            worst: failed.then_some(0),
-            ..ExpectationVerdict::default()
-        }
+        ExpectationVerdict { standing, observed, value, ..ExpectationVerdict::default() }.with_counts_of_one_run()
     }
 
     /// Judges runs in seed order.
@@ -94,6 +89,7 @@ impl Claim {
             Claim::Compare(comparison) => match &comparison.subject {
                 Subject::Rate(condition) => condition.describe_run(run),
                 Subject::EachRun(metric) | Subject::Statistic(_, metric) => match run.metric(&metric.name) {
+                    Some(value) if metric.is_event_rate() => super::format_rate(value),
                     Some(value) => format_value(value, metric.unit),
                     None => format!("this run has no {}, which counts as a failure", metric.name),
                 },

@@ -5,6 +5,7 @@
 
 mod bound;
 mod estimate;
+mod event_rate;
 mod format;
 mod judge;
 mod metric_ref;
@@ -20,6 +21,8 @@ mod verdict;
 
 pub use crate::arithmetic::ExpressionError;
 pub(crate) use bound::{dimension_of, in_unit};
+use event_rate::format_rate;
+pub(crate) use event_rate::{EventCounts, SIMULATED_TIME};
 pub use metric_ref::{MessageFilter, MetricRef, MetricSource};
 pub(crate) use parse::{FILTERABLE, parse_metric, parse_over_operations, parse_statistic};
 pub use sequential_test::SequentialTest;

@@ -5,6 +5,7 @@
 //! comparison = subject ( "<" | "<=" | ">" | ">=" | "==" ) bound [ "with" NUMBER "%" "confidence" ]
 //! subject    = metric | statistic "(" metric ")" | "rate" "(" condition ")"
 //!            | quantile "(" "op.latency" "," "over" "=" "operations" ")"     over all operations of all runs
+//!            | "rate" "(" metric ")"                                  events in simulated time; the bound is a rate
 //! condition  = CHECK | metric ( "<" | … ) bound                       a condition on a single run
 //! metric     = METRIC | ( "messages" | "bytes" ) "(" filter { "," filter } ")" | "availability" "(" [ "side" "=" ] side ")"
 //!            | ( "availability" | "availability.longest_gap" | "availability.recovery" ) "(" ( "reads" | "writes" ) ")"
@@ -39,6 +40,9 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
     let tokens = arithmetic::tokenize(text, &|name| is_known(name, scope))?;
     if let [single_token, _end] = &tokens[..] {
         return Err(single_word_error(single_token, scope));
+    }
+    if let Some(comparison) = super::event_rate::parse(&tokens, scope)? {
+        return Ok(Claim::Compare(comparison));
     }
     parse_comparison(&mut Cursor::new(&tokens), scope).map(Claim::Compare)
 }
@@ -153,7 +157,8 @@ fn parse_run_condition(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Result
             return Err(single_word_error(first_token, scope));
         }
         let example = format!("write a condition, such as rate({} > 0)", first_token.text);
-        return Err(first_token.error(format!("a rate is the fraction of runs in which a condition holds; {example}")));
+        let error = first_token.error(format!("a rate is the fraction of runs in which a condition holds; {example}"));
+        return Err(error.with_help(format!("for events in simulated time, write rate({}) < 1/h", first_token.text)));
     }
     let subject = Subject::EachRun(parse_metric(first_token, cursor, scope)?);
     let (comparator, bound) = parse_comparator_and_bound(&subject, cursor, scope)?;
@@ -305,7 +310,7 @@ pub(crate) fn parse_statistic(token: &Token<'_>) -> Result<Statistic, Expression
     })
 }
 
-fn parse_comparator(token: &Token<'_>) -> Result<Comparator, ExpressionError> {
+pub(super) fn parse_comparator(token: &Token<'_>) -> Result<Comparator, ExpressionError> {
     let comparator = Comparator::ALL.into_iter().find(|comparator| comparator.symbol() == token.text);
     comparator.ok_or_else(|| {
         token
@@ -315,7 +320,7 @@ fn parse_comparator(token: &Token<'_>) -> Result<Comparator, ExpressionError> {
 }
 
 /// Parses an optional suffix such as `with 99% confidence` and returns the level as a fraction.
-fn parse_confidence(cursor: &mut Cursor<'_, '_>, subject: &Subject) -> Result<Option<f64>, ExpressionError> {
+pub(super) fn parse_confidence(cursor: &mut Cursor<'_, '_>, subject: &Subject) -> Result<Option<f64>, ExpressionError> {
     let Some(with_token) = cursor.take_if("with") else { return Ok(None) };
     let level = cursor.take();
     let percent = level.text.strip_suffix('%').and_then(|digits| digits.parse::<f64>().ok());

@@ -2,7 +2,7 @@
 //! runs, and gets the values again only if a statistic needs them.
 
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
-use super::{Claim, Expectation, MetricRef, Subject};
+use super::{Claim, EventCounts, Expectation, MetricRef, Subject};
 use crate::statistics::Latencies;
 use std::borrow::Cow;
 
@@ -15,6 +15,8 @@ pub(crate) struct ExpectationTally<'p> {
     undecided: Occurrences,
     /// The index and value of the run that violates the bound the most or satisfies it the least. Ties go to the earliest run.
     worst: Option<(usize, f64)>,
+    /// Empty unless the expectation bounds a rate of events.
+    events: EventCounts,
 }
 
 /// The runs that have one status when judged alone.
@@ -27,8 +29,8 @@ struct Occurrences {
 
 impl<'p> ExpectationTally<'p> {
     pub(crate) fn new(expectation: &'p Expectation) -> ExpectationTally<'p> {
-        let (failed, undecided) = Default::default();
-        ExpectationTally { expectation, runs: 0, first_verdict: None, failed, undecided, worst: None }
+        let (failed, undecided, events) = Default::default();
+        ExpectationTally { expectation, runs: 0, first_verdict: None, failed, undecided, worst: None, events }
     }
 
     /// Adds the next run in seed order.
@@ -44,6 +46,9 @@ impl<'p> ExpectationTally<'p> {
         if let Some(occurrences) = occurrences {
             occurrences.count += 1;
             occurrences.first.get_or_insert_with(|| (index, claim.describe_run(run)));
+        }
+        if let Some(comparison) = claim.event_rate() {
+            self.events.add_run(comparison, run);
         }
         if let Claim::Compare(comparison) = claim {
             let value = comparison.value_of(run);
@@ -73,6 +78,7 @@ impl<'p> ExpectationTally<'p> {
             // A run either counts against a rate or does not, so the first failed run in `per_run.worst` is already the worst.
             Subject::Rate(_) => return comparison.judge_rate(runs, rule, per_run),
             Subject::Operations(quantile) => comparison.judge_operations(*quantile, latencies, runs),
+            Subject::Statistic(_, metric) if metric.is_event_rate() => comparison.judge_events(&self.events),
             Subject::Statistic(statistic, metric) => comparison.judge_statistic(*statistic, metric, values_of(metric), rule),
         };
         // A statistic cannot fail only because of runs that were too short to have a value.

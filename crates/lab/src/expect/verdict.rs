@@ -93,6 +93,14 @@ impl ExpectationVerdict {
         ExpectationVerdict { failed, undecided, first_failed, worst, ..self }
     }
 
+    /// Fills in the counts and indices for a verdict on a single run.
+    pub(super) fn with_counts_of_one_run(self) -> ExpectationVerdict {
+        let [failed, undecided] =
+            [VerdictStatus::Failed, VerdictStatus::Undecided].map(|status| u64::from(self.standing == status));
+        let first_failed = (failed > 0).then_some(0);
+        ExpectationVerdict { failed, undecided, first_failed, worst: first_failed, ..self }
+    }
+
     /// Adds a caveat to both `remarks` and `observed`.
     pub(super) fn add_remark(&mut self, remark: String) {
         self.observed += &format!("; {remark}");

@@ -14,7 +14,7 @@ pub use network::{ChangeEntry, ChangeKind, LinkEntry, LinkOptions, LinkSelection
 pub(crate) use unlinked::starts_with_node_and_edge_counts;
 
 use crate::arithmetic::Quantity;
-use crate::expect::{Expectation, MetricRef, MetricSource};
+use crate::expect::{Expectation, MetricRef, MetricSource, SIMULATED_TIME};
 use crate::text::EditingSession;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::id::NodeSet;
@@ -166,10 +166,13 @@ pub struct Ci {
 }
 
 impl Plan {
-    /// Makes every run measure `metric` if it is a filtered message count. Ignores other metrics and duplicates.
+    /// Makes every run measure `metric` if it is a filtered message count or a rate of events. Ignores other metrics and duplicates.
     pub(crate) fn add_message_count(&mut self, metric: &MetricRef) {
-        if matches!(metric.of, MetricSource::Messages(_)) && !self.slices.contains(metric) {
+        if (matches!(metric.of, MetricSource::Messages(_)) || metric.is_event_rate()) && !self.slices.contains(metric) {
             self.slices.push(metric.clone());
+        }
+        if metric.is_event_rate() && self.slices.iter().all(|slice| *slice.name != *SIMULATED_TIME) {
+            self.slices.push(MetricRef::metric(SIMULATED_TIME, crate::metrics::Unit::Seconds));
         }
     }
 

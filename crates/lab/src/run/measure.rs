@@ -136,8 +136,18 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option
     })
 }
 
+/// Computes an entry of [`Plan::slices`]. `metrics` holds the other metrics of the run.
+pub(super) fn slice(plan: &Plan, outcome: &Outcome, metrics: &[(&'static str, Option<f64>)], slice: &MetricRef) -> Option<f64> {
+    // After the last event nothing happens until the scenario's duration is over.
+    let is_quiet = outcome.stopped == quorate_engine::outcome::StopReason::Quiet;
+    slice.derive(if is_quiet { seconds(plan.duration) } else { outcome.ended.seconds() }, || match slice.of {
+        MetricSource::Metric(name) => metrics.iter().find(|(metric, _)| *metric == name)?.1,
+        MetricSource::Messages(_) => message_count(outcome, slice),
+    })
+}
+
 /// Computes a filtered message count, such as `messages(kind = append)`. Returns `None` if `metric` is not one.
-pub(super) fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64> {
+fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64> {
     let MetricSource::Messages(filter) = &metric.of else { return None };
     let selected = outcome.ledger.by_kind().filter(|(kind, _)| {
         kind.role != MessagePurpose::Client

@@ -34,7 +34,7 @@ pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs};
 pub use sequential::{SequentialRuns, StoppingTest};
-pub(crate) use stored_runs::StoredRuns;
+pub(crate) use stored_runs::{Judgement, StoredRuns};
 pub(crate) use too_short::{is_too_short, premature_metric_reason};
 pub use unanswered::Unanswered;
 
@@ -207,7 +207,7 @@ fn measure_run(
     too_short::withdraw_premature_violations(plan, &job, &mut report);
     let history = report.history.map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
     let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics);
-    let message_count = |metric: &MetricRef| (metric.name.clone(), measure::message_count(&report.outcome, metric));
+    let message_count = |metric: &MetricRef| (metric.name.clone(), measure::slice(plan, &report.outcome, &metrics, metric));
     let slices = plan.slices.iter().map(message_count).collect();
     Ok(RunReport {
         plan,

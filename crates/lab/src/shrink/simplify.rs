@@ -31,7 +31,7 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
         plan.expectations =
             vec![Expectation { name: property.to_string(), text: check.name.to_string(), claim: Claim::Check(check.name) }];
     }
-    plan.slices.retain(|slice| plan.expectations.iter().any(|expectation| expectation.reading() == Some(slice)));
+    plan.slices.retain(|slice| plan.expectations.iter().filter_map(Expectation::reading).any(|metric| metric.needs(&slice.name)));
     // Only the scenario's own seed is known to fail, so CI must not try others.
     plan.ci = Ci { seeds: 1, skip: false };
 }

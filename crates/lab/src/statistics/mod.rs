@@ -8,6 +8,7 @@ mod interval;
 mod moments;
 mod operations;
 mod order_statistics;
+mod poisson;
 pub(crate) mod select;
 mod share;
 mod special;
@@ -23,6 +24,7 @@ pub use moments::{Moments, Support, hoeffding_interval};
 pub(crate) use operations::MergedLatencies;
 pub use operations::{Latencies, PooledLatencies};
 pub(crate) use order_statistics::OrderStatistics;
+pub(crate) use poisson::poisson_interval;
 pub use share::{ConfidenceSequence, share_interval};
 
 use std::{fmt, iter};

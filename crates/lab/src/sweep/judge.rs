@@ -61,7 +61,7 @@ impl<'e> PointJudge<'e> {
         memory_bytes: usize,
         file: impl SpillFile + 'static,
     ) -> PointJudge<'e> {
-        let is_expected = |name: &str| expectations.iter().filter_map(Expectation::reading).any(|metric| *metric.name == *name);
+        let is_expected = |name: &str| expectations.iter().filter_map(Expectation::reading).any(|metric| metric.needs(name));
         let columns: Vec<usize> =
             (0..manifest.columns.len()).filter(|index| is_expected(&manifest.columns[*index].name)).collect();
         let run = SeedResult {

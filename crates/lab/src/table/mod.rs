@@ -19,6 +19,7 @@ mod print;
 mod quick;
 mod report;
 mod scenarios;
+mod searches;
 
 pub use answer::Answer;
 pub(crate) use answer::AnswerPart;
@@ -27,14 +28,18 @@ pub use comparison::{ClaimOutcome, ClaimVerdict, Comparison, ComparisonReport, P
 pub(crate) use comparison::{NODES_MAX, NODES_MIN, NOT_DOMINATED, QUANTITIES, TRAFFIC_CLASSES};
 pub(crate) use growth::EXPONENT_COLUMN;
 pub use growth::{GrowthFit, GrowthOrder};
+pub(crate) use measure::Measure;
 pub use museum::BugFound;
 pub(crate) use museum::COLUMNS as MUSEUM_COLUMNS;
 pub use plan::{Job, TablePlan};
 pub(crate) use quick::{QUICK_SEEDS_DEFAULT, Quick};
 pub use report::{Cell, CellVerdict, FailedCheck, Provenance, RowReport, TableReport};
 pub use scenarios::{TableScenario, TableScenarios};
+pub use searches::TableSearch;
+pub(crate) use searches::{RANK_ROW, RowSearch};
 
 use crate::arithmetic::Quantity;
+use crate::search::Method;
 use crate::text::{self, Errors, Override, Source, UnparsedValue};
 
 /// A parsed table file. Its expressions stay unparsed until the scenarios of the cells are known.
@@ -82,6 +87,8 @@ pub struct Column {
     /// The heading, 1 to 40 characters.
     pub name: String,
     pub(crate) settings: RunSettings,
+    /// The method of the searches in this column.
+    pub(crate) method: Option<Method>,
 }
 
 /// A row: a quantity to measure in each column.
@@ -99,6 +106,8 @@ pub struct Row {
     pub growth: Option<GrowthOrder>,
     /// The names of the columns that this row skips.
     pub(crate) without: Vec<String>,
+    /// Set if the row tunes its scenario instead of running it as it is.
+    pub(crate) search: Option<RowSearch>,
     pub(crate) settings: RunSettings,
 }
 

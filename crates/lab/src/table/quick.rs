@@ -10,6 +10,8 @@ pub(crate) const QUICK_SEEDS_DEFAULT: u32 = 20;
 #[derive(Clone, Debug)]
 pub(crate) struct Quick {
     pub(crate) seeds_max: u32,
+    /// The limit on the runs of each search.
+    pub(crate) runs_max: u32,
     /// The names of the columns, rows and bugs to leave out.
     pub(crate) without: Vec<String>,
 }
@@ -18,7 +20,7 @@ impl Table {
     /// Returns the reduced table, with a note that lists what was omitted. Each cell keeps its original seed count too, so that
     /// a difference that may be sampling noise is reported as undecided.
     pub fn quick(mut self) -> Table {
-        let Quick { seeds_max, without } = self.quick.clone();
+        let Quick { seeds_max, runs_max, without } = self.quick.clone();
         let kept_columns: Vec<bool> = self.columns.iter().map(|column| !without.contains(&column.name)).collect();
         retain_columns(&mut self.columns, &kept_columns);
         self.rows.retain(|row| !without.contains(&row.name));
@@ -27,6 +29,9 @@ impl Table {
             retain_columns(&mut row.claimed, &kept_columns);
             retain_columns(&mut row.closed_forms, &kept_columns);
             retain_columns(&mut row.tolerance, &kept_columns);
+            if let Some(search) = row.search.as_mut().filter(|search| search.runs > runs_max) {
+                (search.runs, self.answer) = (runs_max, None);
+            }
         }
         self.comparison.iter_mut().for_each(|comparison| comparison.leave_out(&without));
         // The table's prose answer may quote a fitted exponent, which changes when columns are dropped.

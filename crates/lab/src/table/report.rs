@@ -140,6 +140,7 @@ impl TablePlan {
             let cells = planned.iter().zip(&row.claimed).map(|(cell, claim)| match cell {
                 PlannedCell::Skipped(SkipReason::NotBuilt(reason)) => not_built_cell(claim.as_ref(), reason),
                 PlannedCell::Skipped(SkipReason::LeftOut) => Cell::default(),
+                PlannedCell::Measured(_) if row.search.is_some() => Cell::default(),
                 PlannedCell::Measured(cell) => {
                     let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
                     measured_cell(self, cell, claim.as_ref(), runs)

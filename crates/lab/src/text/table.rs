@@ -11,9 +11,10 @@ use super::table_references::{CellNames, parse_answer, parse_names, parse_quick}
 use super::tree::{Content, SyntaxNode};
 use super::{Override, Source, check_keys, parse_document, with_empty_context};
 use crate::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
+use crate::search::{self, Goal, Method};
 use crate::table::{
-    Bug, ClaimedValue, Column, EXPONENT_COLUMN, GrowthOrder, MUSEUM_COLUMNS, Row, RunSettings, ScenarioChange, SourceKind, Table,
-    Tolerance,
+    Bug, ClaimedValue, Column, EXPONENT_COLUMN, GrowthOrder, MUSEUM_COLUMNS, RANK_ROW, Row, RowSearch, RunSettings,
+    ScenarioChange, SourceKind, Table, Tolerance,
 };
 use crate::units::{self, quoted};
 use std::collections::BTreeSet;
@@ -146,6 +147,9 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
     if rows.iter().any(|row| row.growth.is_some()) {
         cell_names.columns.push(EXPONENT_COLUMN);
     }
+    if rows.iter().any(|row| row.search.is_some()) {
+        cell_names.rows.push(RANK_ROW);
+    }
     let answer = problems.optional(root, "answer", |answer| parse_answer(answer, &cell_names));
     Some(Table {
         file: file.to_string(),
@@ -216,7 +220,8 @@ pub(super) fn parse_column(value: &SpannedValue<'_>, problems: &mut Problems) ->
         text => Ok(text),
     }));
     let settings = parse_run_settings(value, problems);
-    Some(Column { name: name?, settings })
+    let method = problems.optional(value, "method", |method| method.choice(Method::ALL));
+    Some(Column { name: name?, settings, method })
 }
 
 fn parse_row(value: &SpannedValue<'_>, columns: &[Column], problems: &mut Problems) -> Option<Row> {
@@ -234,7 +239,36 @@ fn parse_row(value: &SpannedValue<'_>, columns: &[Column], problems: &mut Proble
     let growth = problems.optional(value, "growth", parse_growth);
     let column_names: Vec<&str> = columns.iter().map(|column| &*column.name).collect();
     let without = parse_names(value, "without", "column", &column_names, problems);
-    Some(Row { name: name?, measure: measure?, claimed, closed_forms: closed, tolerance, growth, without, note, settings })
+    let search = problems.optional(value, "search", |search| parse_search(search, value));
+    Some(Row {
+        name: name?,
+        measure: measure?,
+        claimed,
+        closed_forms: closed,
+        tolerance,
+        growth,
+        without,
+        note,
+        settings,
+        search,
+    })
+}
+
+fn parse_search(value: &SpannedValue<'_>, row: &SpannedValue<'_>) -> ParseResult<RowSearch> {
+    if let Some(other) = ["claimed", "closed", "tolerance", "growth"].into_iter().find_map(|key| row.get(key)) {
+        return Err(other.problem("a row with search is compared only with its other columns; remove this key"));
+    }
+    let vary = value.require("vary")?;
+    let ranges: Vec<String> = vary.items().iter().map(non_empty_text).collect::<ParseResult<_>>()?;
+    if ranges.is_empty() {
+        return Err(vary.problem("the list is empty; name a key to tune, such as \"network.loss=0..0.2\""));
+    }
+    let goal = value.get("goal").map(|goal| goal.choice(&[("minimise", Goal::Minimise), ("maximise", Goal::Maximise)]));
+    Ok(RowSearch {
+        ranges,
+        goal: goal.transpose()?.unwrap_or(Goal::Minimise),
+        runs: value.require("runs")?.integer(search::RUNS)?,
+    })
 }
 
 fn parse_growth(value: &SpannedValue<'_>) -> ParseResult<GrowthOrder> {

@@ -37,7 +37,10 @@ pub(super) fn parse_answer(value: &SpannedValue<'_>, names: &CellNames<'_>) -> P
 
 /// Parses `quick`, the reduced settings for `--quick`. `names` holds the rows and columns that may be left out.
 pub(super) fn parse_quick(root: &SpannedValue<'_>, names: &CellNames<'_>, problems: &mut Problems) -> Quick {
-    let Some(section) = root.get("quick") else { return Quick { seeds_max: QUICK_SEEDS_DEFAULT, without: Vec::new() } };
+    let Some(section) = root.get("quick") else {
+        return Quick { seeds_max: QUICK_SEEDS_DEFAULT, runs_max: u32::MAX, without: Vec::new() };
+    };
+    let runs_max = problems.optional(&section, "runs", |runs| runs.integer(crate::search::RUNS)).unwrap_or(u32::MAX);
     let seeds_max = problems.optional(&section, "seeds", |seeds| seeds.integer(1..=u32::MAX)).unwrap_or(QUICK_SEEDS_DEFAULT);
     let all_names = [&names.columns[..], &names.rows].concat();
     let without = parse_names(&section, "without", "column or row", &all_names, problems);
@@ -46,7 +49,7 @@ pub(super) fn parse_quick(root: &SpannedValue<'_>, names: &CellNames<'_>, proble
             problems.add(section.problem_at("without", format!("this leaves out every {noun}; keep at least one")));
         }
     }
-    Quick { seeds_max, without }
+    Quick { seeds_max, runs_max, without }
 }
 
 /// Parses the list under `key`, whose items must be among `known`.

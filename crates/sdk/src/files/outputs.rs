@@ -45,6 +45,7 @@ fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
         Command::Replay(_)
         | Command::Why(_)
         | Command::Merge(_)
+        | Command::Search(_)
         | Command::Diff(_)
         | Command::Advise(_)
         | Command::Validate(_)

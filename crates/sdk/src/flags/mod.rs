@@ -3,6 +3,7 @@
 mod advise;
 mod others;
 mod runs;
+mod search;
 
 use crate::output::set_colour_mode;
 pub(crate) use advise::*;
@@ -12,6 +13,7 @@ use clap_complete::Shell;
 pub(crate) use others::*;
 use quorate_harness::registry::Registry;
 pub(crate) use runs::*;
+pub(crate) use search::*;
 use std::path::PathBuf;
 
 /// Deterministic simulator of distributed systems. Measures what coordination costs and which guarantees survive faults.
@@ -87,6 +89,11 @@ pub(crate) enum Command {
     /// Verify the shards of a sweep, summarise each point, and print the digest of all rows.
     #[command(after_help = "Example: quorate merge sweeps/push")]
     Merge(MergeFlags),
+    /// Find the value of a key at which the expectations stop holding, or tune several keys while they hold.
+    #[command(arg = colour_flag("colors"), after_help = "Example: quorate search patterns/lossy --largest network.loss=0..0.1 --runs 1000\n\n\
+        To tune keys: quorate search gossip/push --vary protocol.gossip.fanout=1..8 --minimise messages.total. The exit status is 1 if \
+        the expectations hold nowhere. More: docs/search.md")]
+    Search(SearchFlags),
     /// Compare two results seed by seed, and show which metrics got better or worse.
     #[command(after_help = "Example: quorate diff baselines/push results/push --margin 5%\n\n\
         A result is a folder written by quorate run --seeds N --out DIR or by quorate sweep. Runs with the same seed are compared in pairs. \

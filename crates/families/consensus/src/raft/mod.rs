@@ -73,6 +73,7 @@ const BYTES_PER_COMMIT: &str = "raft.bytes_per_commit";
 const FSYNCS_PER_COMMIT: &str = "raft.forced_per_commit";
 const ELECTION_TIME: &str = "raft.election_time";
 const FIRST_ELECTION_TERMS: &str = "raft.first_election_terms";
+const NEEDLESS_ELECTIONS: &str = "raft.needless_elections";
 const SPLIT_VOTES: &str = "raft.split_votes";
 
 /// Carries Raft's declaration: its name, checks, metrics and scenarios.
@@ -135,6 +136,10 @@ impl Declaration for RaftDeclaration {
             SPLIT_VOTES,
             "1 if the first term ended without a leader, else 0; the mean over many runs is the split-vote rate",
         ),
+        MetricInfo::count(
+            NEEDLESS_ELECTIONS,
+            "elections that replaced a healthy leader: since its election, no fault had hit it and no partition had begun. A transfer of leadership counts too",
+        ),
     ];
     const SCENARIOS: &'static [&'static str] = &[
         "order/consensus-load.toml",
@@ -171,6 +176,7 @@ impl Declaration for RaftDeclaration {
         "raft/split-votes.toml",
         "raft/steady.toml",
         "raft/swarm.toml",
+        "raft/timeout.toml",
         "raft/transactions.toml",
         "raft/wan-failover.toml",
         "museum/raft-ack-before-fsync.toml",

@@ -5,14 +5,15 @@ use super::monitor::Fact;
 use super::server::Raft;
 use super::{
     ABSENT_VOTERS, BYTES_PER_COMMIT, COMMITTED_ENTRIES, ELECTION_TIME, ELECTIONS, FIRST_ELECTION_TERMS, FSYNCS_PER_COMMIT,
-    MESSAGES_PER_COMMIT, RETAINED_LOG_LENGTH, SNAPSHOT_BYTES, SPLIT_VOTES, TERMS, UNANSWERED_ADMIN_COMMANDS,
+    MESSAGES_PER_COMMIT, NEEDLESS_ELECTIONS, RETAINED_LOG_LENGTH, SNAPSHOT_BYTES, SPLIT_VOTES, TERMS, UNANSWERED_ADMIN_COMMANDS,
 };
 use quorate::judge;
 use quorate::liveness;
 use quorate::machine::Request;
 use quorate::registry::Report;
 use quorate::run::RunView;
-use quorate_engine::outcome::OperationOutcome;
+use quorate_engine::fault::Fault;
+use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::{NodeId, Time, Wire};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
@@ -40,6 +41,7 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let largest_snapshot_bytes = run.live().filter_map(|(_, server)| server.snapshot.as_ref()).map(Wire::wire_len).max();
     report.metrics.extend([
         (ELECTIONS, elections.len() as f64),
+        (NEEDLESS_ELECTIONS, count_needless_elections(&elections, &report.outcome, run.job.setup.nodes) as f64),
         (TERMS, run.facts.iter().filter_map(|(_, _, fact)| campaign_term(fact)).max().unwrap_or(0) as f64),
         (COMMITTED_ENTRIES, committed_count as f64),
         (RETAINED_LOG_LENGTH, longest_log_length.unwrap_or(0) as f64),
@@ -65,6 +67,19 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     ]);
     report.metrics.extend(first_election_metrics(run, &elections));
     report.evidence = run.details_if_requested(|| evidence(run, report, &elections, committed_count));
+}
+
+/// Counts the elections after the first for which no fault of the previous leader's time in office gives a reason.
+fn count_needless_elections(elections: &[Election], outcome: &Outcome, nodes: u32) -> usize {
+    let is_justified = |previous: &Election, next: &Election| {
+        outcome.strikes.iter().filter(|record| record.touched > 0).any(|record| {
+            let in_office = record.instants.iter().filter(|(at, _)| (previous.time..=next.time).contains(at));
+            in_office.map(|(_, target)| record.fault_at(*target, nodes)).any(|fault| {
+                matches!(fault, Fault::Partition(..)) || fault.affected_nodes().is_some_and(|hit| hit.contains(previous.leader))
+            })
+        })
+    };
+    elections.windows(2).filter(|pair| !is_justified(&pair[0], &pair[1])).count()
 }
 
 fn campaign_term(fact: &Fact) -> Option<u64> {

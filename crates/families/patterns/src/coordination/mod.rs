@@ -76,6 +76,7 @@ impl Declaration for CoordinationPattern {
         "patterns/coordination.toml",
         "patterns/coordination-crash.toml",
         "patterns/coordination-swarm.toml",
+        "patterns/lossy.toml",
         "course/dinner.toml",
     ];
 

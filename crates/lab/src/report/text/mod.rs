@@ -26,7 +26,7 @@ use quorate_engine::time::format_duration;
 use quorate_harness::options::Value;
 
 /// Formats the first line of a report: the verdict, the scenario and seeds, and the reason for the verdict.
-fn headline(style: Style, status: VerdictStatus, subject: &str, reason: &str) -> String {
+pub(crate) fn headline(style: Style, status: VerdictStatus, subject: &str, reason: &str) -> String {
     let word = status.name().to_uppercase();
     wrap_after(&format!("{}  ", style.verdict(status, &word)), word.len() + 2, &format!("{subject}: {reason}"))
 }
@@ -130,6 +130,11 @@ fn verdict_mark(style: Style, status: VerdictStatus) -> String {
         VerdictStatus::Undecided => "open",
     };
     format!("  {}{}", style.verdict(status, mark), " ".repeat(6 - mark.len()))
+}
+
+/// Formats a verdict's mark, followed by the first line of `text`.
+pub(crate) fn expectation_line(style: Style, status: VerdictStatus, text: &str) -> String {
+    wrap_after(&verdict_mark(style, status), 8, text.lines().next().unwrap_or_default())
 }
 
 fn unjudged_line(name: &str, reason: &str) -> String {

@@ -238,6 +238,7 @@ impl MultiRunReport<'_> {
         let mut text = "\n  Expectations\n".to_string();
         for (expectation, result) in ordered.iter().take(EXPECTATIONS_MAX) {
             let observation = match (result.standing, &expectation.claim) {
+                (_, claim) if claim.event_rate().is_some() => Some(result.observed.clone()),
                 (
                     VerdictStatus::Held,
                     Claim::Compare(Comparison { subject: subject @ (Subject::Statistic(..) | Subject::Operations(_)), .. }),

@@ -5,10 +5,12 @@ mod parse;
 
 pub(super) use parse::{parse, unit_of};
 
-use crate::arithmetic;
+use super::plan::CellScope;
+use crate::arithmetic::{self, ExpressionError};
 use crate::expect::{Expectation, MetricRef, MetricSource, RunResults, Scope, Statistic, VerdictStatus, in_unit};
 use crate::metrics::{self, Unit};
-use crate::run::Unanswered;
+use crate::plan::Plan;
+use crate::run::{SeedResult, Unanswered};
 use crate::statistics::{
     Interval, Latencies, Moments, PooledLatencies, Quantile, Support, mean, quantile_interval, sorted, standard_deviation,
     standard_error,
@@ -18,10 +20,10 @@ use std::borrow::Cow;
 
 /// A measure, parsed for the scenario of one cell.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) struct Measure {
+pub(crate) struct Measure {
     /// How the values of the runs are combined.
     pub(super) statistic: Statistic,
-    pub(super) unit: Unit,
+    pub(crate) unit: Unit,
     per_run: RunValue,
 }
 
@@ -61,8 +63,24 @@ const LEVEL: f64 = 0.95;
 const WIDE_LEVEL: f64 = 0.999;
 
 impl Measure {
+    /// Parses a measure for a scenario, and makes its runs measure what it needs.
+    pub(crate) fn for_plan(text: &str, plan: &mut Plan) -> Result<Measure, ExpressionError> {
+        let measure = parse(text, &CellScope::of(plan).scope())?;
+        measure.metric().into_iter().for_each(|metric| plan.add_message_count(metric));
+        Ok(measure)
+    }
+
+    /// The value and its 95 % interval, if a run without a value counts as `worst`, which is infinite.
+    pub(crate) fn estimate_with_worst_case(&self, runs: &[SeedResult], plan: &Plan, worst: f64) -> (f64, Option<Interval>) {
+        let cell_scope = CellScope::of(plan);
+        let missing = if matches!(self.per_run, RunValue::Condition(_)) { worst.clamp(0.0, 1.0) } else { worst };
+        let values = runs.iter().map(|run| self.value(run, &cell_scope.scope()).unwrap_or(missing)).collect();
+        let estimate = self.estimate_from(values, runs);
+        (estimate.value.filter(|value| !value.is_nan()).unwrap_or(worst), estimate.interval)
+    }
+
     /// The registered metrics that the measure uses.
-    pub(super) fn metric_names(&self) -> Vec<&'static str> {
+    pub(crate) fn metric_names(&self) -> Vec<&'static str> {
         match (&self.per_run, self.metric()) {
             (RunValue::Expression(_, names), _) => names.clone(),
             (_, Some(MetricRef { of: MetricSource::Metric(name), .. })) => vec![name],
@@ -71,7 +89,7 @@ impl Measure {
     }
 
     /// Whether the measure times only the operations that were answered.
-    pub(super) fn is_latency(&self) -> bool {
+    pub(crate) fn is_latency(&self) -> bool {
         matches!(self.per_run, RunValue::PooledLatency(_)) || self.metric_names().into_iter().any(Unanswered::affects)
     }
 
@@ -96,7 +114,10 @@ impl Measure {
 
     /// Evaluates the measure over the runs of a cell.
     pub(super) fn estimate<S: RunResults>(&self, runs: &[S], scope: &Scope<'_>) -> Estimate {
-        let values: Vec<f64> = runs.iter().filter_map(|run| self.value(run, scope)).collect();
+        self.estimate_from(runs.iter().filter_map(|run| self.value(run, scope)).collect(), runs)
+    }
+
+    fn estimate_from<S: RunResults>(&self, values: Vec<f64>, runs: &[S]) -> Estimate {
         let estimate = Estimate { missing_count: runs.len() - values.len(), ..Estimate::default() };
         if values.is_empty() {
             return estimate;

@@ -37,7 +37,10 @@ pub const BUG: &[Key] = &[
 ];
 
 /// An entry of `[[columns]]`.
-pub const COLUMN: &[Key] = &[key("name", "text", "Column heading, at most 40 characters.").required(), SCENARIO, SEEDS, SET];
+pub const COLUMN: &[Key] = &[key("name", "text", "Column heading, at most 40 characters.").required(), SCENARIO, SEEDS, SET,
+    key("method", "\"racing\", \"annealing\", \"genetic\", \"swarm\", \"ants\", \"random\" or \"grid\"",
+        "Method for the rows with `search`. Default: that of quorate search."),
+];
 
 /// An entry of `[[rows]]`.
 pub const ROW: &[Key] = &[
@@ -55,6 +58,12 @@ pub const ROW: &[Key] = &[
         "Claimed order of growth with the number of nodes: \"1\", \"log n\", \"n\", \"n log n\" or \"n^2\". The report fits the exponent."),
     key("without", "[\"n = 100\", …]", "Names of the columns to skip in this row."),
     key("note", "text", "Note for readers of this row."),
+    key("search", "{ vary = [\"KEY=LOW..HIGH\"], runs = 1000 }",
+        "Tune the scenario for the measure, once for each seed, and show the mean result.").table(&[
+        key("vary", "[\"KEY=LOW..HIGH\", …]", "Keys to tune, as with quorate search --vary.").required(),
+        key("runs", "whole number", "Maximum number of runs of each search.").required(),
+        key("goal", "\"minimise\" or \"maximise\"", "Whether the measure should be small or large. Default: \"minimise\"."),
+    ]),
     SCENARIO, SEEDS, SET,
 ];
 
@@ -62,6 +71,7 @@ pub(super) const QUESTION: Key = key("question", "text", "The question that the 
 pub(super) const ANSWER: Key = key("answer", "text", "One-sentence answer to the question. {ROW | COLUMN} is replaced by that cell's value.");
 pub(super) const QUICK: Key = key("quick", "{ seeds = 5 }", "Reduced settings that --quick uses.").table(&[
     key("seeds", "whole number", "Maximum number of seeds per cell. Default: 20."),
+    key("runs", "whole number", "Maximum number of runs of each search, in rows with `search`."),
     key("without", "[\"n = 100\", …]", "Names of the columns, rows or bugs to leave out."),
 ]);
 const SCENARIO: Key = key("scenario", "path",

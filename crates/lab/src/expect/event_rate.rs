@@ -1,0 +1,165 @@
+//! Bounds on how often something happens in simulated time, such as `rate(raft.needless_elections) < 1/h`.
+//!
+//! Such a bound is stored as the mean of the derived metric `NAME/h`. Each run measures that and [`SIMULATED_TIME`] beside its
+//! filtered message counts, so stored results have all that a verdict needs. The estimate is all events divided by all time.
+
+use super::format::{format_number, format_value, percent};
+use super::parse::{parse_comparator, parse_confidence, parse_metric};
+use super::verdict::{ExpectationVerdict, RunResults, VerdictStatus};
+use super::{Claim, Comparison, ExpressionError, MetricRef, Scope, Statistic, Subject, range};
+use crate::arithmetic::{self, Cursor, Dimension, Rational, Token, TokenKind};
+use crate::metrics::Unit;
+use crate::report::text::numbers::{count_with_noun, format_count};
+use crate::statistics::{Interval, poisson_interval};
+use quorate_engine::time::SECOND;
+
+/// The name of the length of a run, in seconds.
+pub(crate) const SIMULATED_TIME: &str = "time.simulated";
+const PER_HOUR: &str = "/h";
+const SECONDS_PER_HOUR: f64 = 3_600.0;
+
+impl MetricRef {
+    /// Whether this is a count divided by the hours of the run.
+    pub(crate) fn is_event_rate(&self) -> bool {
+        self.name.ends_with(PER_HOUR)
+    }
+
+    /// Whether judging this metric needs the value of that name.
+    pub(crate) fn needs(&self, name: &str) -> bool {
+        *self.name == *name || self.is_event_rate() && name == SIMULATED_TIME
+    }
+
+    /// The value in a run of this length. `count` returns the value of the metric's source.
+    pub(crate) fn derive(&self, length_s: f64, count: impl FnOnce() -> Option<f64>) -> Option<f64> {
+        match &*self.name {
+            SIMULATED_TIME => Some(length_s),
+            _ if self.is_event_rate() => count().filter(|_| length_s > 0.0).map(|count| count * SECONDS_PER_HOUR / length_s),
+            _ => count(),
+        }
+    }
+}
+
+impl Claim {
+    /// The comparison, if it bounds a rate of events.
+    pub(crate) fn event_rate(&self) -> Option<&Comparison> {
+        match self {
+            Claim::Compare(comparison) if self.metric().is_some_and(MetricRef::is_event_rate) => Some(comparison),
+            _ => None,
+        }
+    }
+}
+
+/// Parses `rate(METRIC) < 1/h`. Returns `None` for any other form, such as a bound that is not a rate.
+pub(super) fn parse(tokens: &[Token<'_>], scope: &Scope<'_>) -> Result<Option<Comparison>, ExpressionError> {
+    let mut cursor = Cursor::new(tokens);
+    let Some(_) = cursor.take_if("rate").and_then(|_| cursor.take_if("(")) else { return Ok(None) };
+    let metric_token = cursor.take();
+    let Ok(metric) = parse_metric(metric_token, &mut cursor, scope) else { return Ok(None) };
+    let Some(Ok(comparator)) = cursor.take_if(")").map(|_| parse_comparator(cursor.take())) else { return Ok(None) };
+    let start = cursor.position();
+    let bound = arithmetic::evaluate_sum(&mut cursor, scope)?;
+    if bound.quantity.dimension != Dimension::Rate {
+        return Ok(None);
+    }
+    if metric.unit != Unit::Count || metric.name.contains("per_") {
+        return Err(metric_token.error(format!("{} does not count events, so it has no rate in time", metric.name)));
+    }
+    let per_hour = Rational::from_integer(3_600 * i128::from(SECOND)).and_then(|hour| bound.quantity.value.checked_mul(hour));
+    let per_hour =
+        per_hour.ok_or_else(|| ExpressionError::new("this rate is too large to represent", bound.span.clone()))?.to_f64();
+    let subject = Subject::Statistic(Statistic::Mean, MetricRef { name: format!("{}{PER_HOUR}", metric.name).into(), ..metric });
+    range::check_bound(&subject, comparator, per_hour, cursor.taken_since(start), bound.span)?;
+    let confidence = parse_confidence(&mut cursor, &subject)?;
+    match cursor.peek() {
+        next if next.kind == TokenKind::End => Ok(Some(Comparison { subject, comparator, bound: per_hour, confidence })),
+        next => Err(next.error(format!("unexpected {}; an expectation is a single comparison", next.describe()))),
+    }
+}
+
+/// The events of several runs.
+#[derive(Default)]
+pub(crate) struct EventCounts {
+    runs: u64,
+    pub(crate) runs_without_value: u64,
+    events: f64,
+    hours: f64,
+    /// The sum of events² / hours over the runs.
+    squares: f64,
+}
+
+impl EventCounts {
+    pub(crate) fn add_run(&mut self, comparison: &Comparison, run: &impl RunResults) {
+        let (Some(rate), Some(length_s)) = (run.metric(comparison.subject.name()), run.metric(SIMULATED_TIME)) else {
+            self.runs_without_value += 1;
+            return;
+        };
+        let hours = length_s / SECONDS_PER_HOUR;
+        self.runs += 1;
+        self.events += rate * hours;
+        self.hours += hours;
+        self.squares += rate * rate * hours;
+    }
+
+    /// How many times the counts of the runs vary more than those of independent events: Pearson's statistic by its degrees of
+    /// freedom, and at least 1.
+    fn dispersion(&self) -> f64 {
+        if self.runs < 2 || self.events <= 0.0 {
+            return 1.0;
+        }
+        ((self.squares * self.hours / self.events - self.events) / (self.runs - 1) as f64).max(1.0)
+    }
+
+    /// The events and the hours, both divided by the dispersion, so that a burst weighs about as much as one event.
+    pub(crate) fn as_independent_events(&self) -> (f64, f64) {
+        (self.events / self.dispersion(), self.hours / self.dispersion())
+    }
+}
+
+pub(super) fn format_rate(per_hour: f64) -> String {
+    format!("{}{PER_HOUR}", crate::report::text::format_value(per_hour, Unit::Count))
+}
+
+impl Comparison {
+    /// Compares the rate of the events in one or more runs with the bound.
+    pub(super) fn judge_events(&self, counts: &EventCounts) -> ExpectationVerdict {
+        if counts.runs_without_value > 0 {
+            let observed = format!("{} without a count, which is a failure", count_with_noun(counts.runs_without_value, "run"));
+            let value = Some(self.worst_value());
+            return ExpectationVerdict { standing: VerdictStatus::Failed, observed, value, ..ExpectationVerdict::default() };
+        }
+        // Rounding keeps a rate that is exactly the bound from falling on either side by chance.
+        let round = |value: f64| format!("{value:.9e}").parse().unwrap_or(value);
+        let (rate, level) = (round(counts.events / counts.hours), self.level());
+        let (events, hours) = counts.as_independent_events();
+        let Interval { low, high } = poisson_interval(round(events), level);
+        let interval = Interval { low: low / hours, high: high / hours };
+        let standing = match self.confidence {
+            Some(_) => self.judge_interval(interval),
+            None => VerdictStatus::from_bool(self.accepts(rate)),
+        };
+        let observed = format!(
+            "{} in {} of simulated time, a rate of {}, {} % interval {} to {}",
+            format_number(round(counts.events)),
+            format_value(round(counts.hours * SECONDS_PER_HOUR), Unit::Seconds),
+            format_rate(rate),
+            percent(level),
+            format_rate(interval.low),
+            format_rate(interval.high)
+        );
+        let (value, interval) = (Some(rate), Some(interval));
+        let mut verdict = ExpectationVerdict { standing, observed, value, interval, ..ExpectationVerdict::default() };
+        let hours_needed = poisson_interval(0.0, level).high / self.bound;
+        if self.comparator.is_upper_bound()
+            && standing != VerdictStatus::Failed
+            && self.bound > 0.0
+            && counts.hours < hours_needed
+        {
+            let runs = libm::ceil(hours_needed / counts.hours * counts.runs as f64) as u64;
+            verdict.add_remark(format!(
+                "too short to establish the bound, which takes {} runs without an event",
+                format_count(runs)
+            ));
+        }
+        verdict
+    }
+}

@@ -1,0 +1,137 @@
+//! A trial is one setting of the varied keys, with its runs on consecutive seeds.
+
+use super::{SearchError, Simulator};
+use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, MetricSource, VerdictStatus};
+use crate::plan::Plan;
+use crate::run::{Judgement, SeedResult, StoredRuns, Unanswered};
+use crate::statistics::Latencies;
+use crate::table::Measure;
+use crate::text::Override;
+use std::io;
+
+pub(super) struct Trial {
+    pub(super) setting: Vec<Override>,
+    /// The scenario, or the reason why it is invalid or cannot run.
+    pub(super) plan: Result<Plan, String>,
+    /// What is minimised or maximised, if anything.
+    pub(super) measure: Option<Measure>,
+    pub(super) first_seed: u64,
+    /// In seed order, with only the values that the expectations and the measure need.
+    pub(super) runs: Vec<SeedResult>,
+}
+
+/// What a report shows of a trial.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct TrialReport {
+    pub(super) setting: Vec<Override>,
+    pub(super) first_seed: u64,
+    pub(super) seeds: u64,
+    pub(super) verdict: VerdictStatus,
+    /// The reason why the scenario is invalid or cannot run.
+    pub(super) invalid: Option<String>,
+    /// The expectations, then the other checks that did not hold.
+    pub(super) findings: Vec<(Expectation, ExpectationVerdict)>,
+}
+
+impl Trial {
+    pub(super) fn new(setting: Vec<Override>, first_seed: u64, simulator: &dyn Simulator) -> Trial {
+        Trial { plan: simulator.load(&setting), setting, measure: None, first_seed, runs: Vec::new() }
+    }
+
+    /// Lets the point estimates decide the expectations. A search accounts for chance itself.
+    pub(super) fn without_confidence(mut self) -> Trial {
+        for expectation in self.plan.iter_mut().flat_map(|plan| &mut plan.expectations) {
+            if let Claim::Compare(Comparison { confidence, .. }) = &mut expectation.claim {
+                *confidence = None;
+            }
+        }
+        self
+    }
+
+    /// The number of runs that are missing to have `seeds`.
+    pub(super) fn runs_missing(&self, seeds: u64) -> u64 {
+        if self.plan.is_ok() { seeds.saturating_sub(self.runs.len() as u64) } else { 0 }
+    }
+
+    fn add_run(&mut self, mut run: SeedResult) {
+        let Ok(plan) = &self.plan else { return };
+        let mut needed = self.measure.as_ref().map_or_else(Vec::new, Measure::metric_names);
+        needed.extend(Unanswered::METRICS);
+        for metric in plan.expectations.iter().filter_map(Expectation::reading) {
+            if let MetricSource::Metric(name) = metric.of {
+                needed.push(name);
+            }
+        }
+        run.metrics.retain(|(name, _)| needed.contains(name));
+        run.metrics.shrink_to_fit();
+        let pools_latencies = plan.expectations.iter().any(|expectation| expectation.claim.pools_latencies());
+        if !pools_latencies && !self.measure.as_ref().is_some_and(Measure::is_latency) {
+            run.latencies = Latencies::default();
+        }
+        self.runs.push(run);
+    }
+
+    pub(super) fn report(&self) -> TrialReport {
+        let (setting, first_seed, seeds) = (self.setting.clone(), self.first_seed, self.runs.len() as u64);
+        let mut report =
+            TrialReport { setting, first_seed, seeds, verdict: VerdictStatus::Failed, invalid: None, findings: Vec::new() };
+        let plan = match &self.plan {
+            Ok(plan) => plan,
+            Err(reason) => return TrialReport { invalid: Some(reason.clone()), ..report },
+        };
+        let judgement = judge(plan, &self.runs);
+        report.findings = plan.expectations.iter().cloned().zip(judgement.expectations).collect();
+        if let Some(unanswered) = Unanswered::of_runs(&self.runs) {
+            report.findings.iter_mut().for_each(|(expectation, verdict)| unanswered.add_remark(&expectation.claim, verdict));
+        }
+        for check in judgement.checks.iter().filter(|check| check.standing != VerdictStatus::Held) {
+            let claim = Claim::Check(check.name);
+            if plan.expectations.iter().all(|expectation| expectation.claim != claim) {
+                let expectation = Expectation { name: check.name.to_string(), text: check.name.to_string(), claim };
+                // Unlike an expectation, the summary of a check ignores the runs in which the check does not apply.
+                let count = if check.failed > 0 { check.failed } else { check.undecided };
+                let verdict = ExpectationVerdict {
+                    standing: check.standing,
+                    observed: format!("{} in {count} of {seeds} runs; in the first: {}", check.standing.name(), check.evidence),
+                    failed: check.failed,
+                    undecided: check.undecided,
+                    first_failed: check.first_failed_seed.map(|seed| (seed - first_seed) as usize),
+                    ..ExpectationVerdict::default()
+                };
+                report.findings.push((expectation, verdict));
+            }
+        }
+        TrialReport { verdict: judgement.verdict, ..report }
+    }
+}
+
+/// Judges consecutive runs as `quorate run --seeds` does.
+pub(super) fn judge(plan: &Plan, runs: &[SeedResult]) -> Judgement {
+    let mut stored = StoredRuns::new(&plan.expectations, usize::MAX, Box::new(io::empty()));
+    let added = runs.iter().try_for_each(|run| stored.add_run(run));
+    added.and_then(|()| stored.judge(runs.first().map_or(0, |run| run.seed))).expect("results in memory cause no I/O error")
+}
+
+/// Runs further seeds, in one batch, until each of the chosen trials has `seeds`. Returns the number of runs. A trial with a run
+/// that cannot finish becomes invalid.
+pub(super) fn extend(trials: &mut [Trial], chosen: &[usize], seeds: u64, simulator: &dyn Simulator) -> Result<u64, SearchError> {
+    let (mut owners, mut jobs) = (Vec::new(), Vec::new());
+    for &index in chosen {
+        let Trial { plan: Ok(plan), first_seed, runs, .. } = &trials[index] else { continue };
+        for seed in first_seed + runs.len() as u64..first_seed + seeds {
+            owners.push((index, seed));
+            jobs.push((plan, seed));
+        }
+    }
+    let results = simulator.run(&jobs);
+    for (&(index, seed), result) in owners.iter().zip(results) {
+        let trial = &mut trials[index];
+        match result {
+            Ok(run) => trial.add_run(run),
+            Err(failure) if failure.is_panic => return Err(SearchError::Panic(trial.setting.clone(), seed, failure)),
+            Err(failure) if trial.plan.is_ok() => trial.plan = Err(format!("seed {seed}: {failure}")),
+            Err(_) => {}
+        }
+    }
+    Ok(owners.len() as u64)
+}
