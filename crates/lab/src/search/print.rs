@@ -1,6 +1,7 @@
 //! Formats the results of searches as text of at most 80 columns, and as JSON.
 
 use super::boundary::{Boundary, Extreme, Finding};
+use super::observe::binds_every_run;
 use super::range::number_of;
 use super::trial::TrialReport;
 use super::tuning::{Goal, Tuning};
@@ -35,6 +36,10 @@ fn percent(share: f64) -> String {
 impl TrialReport {
     fn value(&self) -> &str {
         &self.setting[0].value
+    }
+
+    fn has_counterexample(&self) -> bool {
+        self.findings.iter().any(|(expectation, verdict)| verdict.standing != VerdictStatus::Held && binds_every_run(expectation))
     }
 
     /// A heading, the verdicts, and the command that gives them.
@@ -100,6 +105,10 @@ impl Boundary {
         let subject = format!("the {extreme} {key} at which the expectations hold");
         match (self.finding, self.ends()) {
             (Finding::Between { is_tight: true }, _) => format!("{subject} is {holds}; they do not at {fails}"),
+            // Where a rare failure first shows depends on the seeds, so the two values bracket nothing that is fixed.
+            (Finding::Between { .. }, _) if self.fails.as_ref().is_some_and(TrialReport::has_counterexample) => {
+                format!("the {extreme} {key} found at which no run missed an expectation is {holds}; a run did at {fails}")
+            }
             (Finding::Between { .. }, [Some(low), Some(high)]) => format!("{subject} is between {low} and {high}"),
             (Finding::Everywhere, _) => format!("the expectations still hold at {key}={holds}, the end of the range; widen it"),
             (Finding::Nowhere, _) => format!("the expectations already fail at {key}={fails}, and no other value tried holds"),
