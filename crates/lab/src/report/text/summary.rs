@@ -280,7 +280,8 @@ fn expectation_finding(expectation: &Expectation, result: &ExpectationVerdict) -
     }
     match (&expectation.claim, result.value.filter(|value| value.is_finite())) {
         (Claim::Compare(comparison), Some(value)) => {
-            let value = numbers::format_value(value, comparison.subject.unit());
+            let per_hour = if expectation.claim.event_rate().is_some() { "/h" } else { "" };
+            let value = numbers::format_value(value, comparison.subject.unit()) + per_hour;
             Finding { check: None, problem: format!("expected {text}, measured {value}"), evidence: String::new() }
         }
         _ => Finding { check: None, problem: format!("expected {text}"), evidence },
