@@ -27,6 +27,7 @@ mod printed_commands;
 mod reference;
 mod report;
 mod schema;
+mod search;
 mod settings;
 mod setups;
 mod shrink;

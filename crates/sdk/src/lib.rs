@@ -46,6 +46,7 @@ mod reproduction;
 mod result_folder;
 mod run;
 mod scenario_file;
+mod search;
 mod show;
 mod shrink;
 mod spill;
@@ -104,6 +105,7 @@ fn run_command(registry: &Registry) -> ExitCode {
         Command::Shrink(flags) => shrink::shrink_run(registry, flags),
         Command::Sweep(flags) => require_parquet().and_then(|()| sweep::run_sweep(registry, flags)),
         Command::Merge(flags) => require_parquet().and_then(|()| sweep::merge::print_summary(registry, flags)),
+        Command::Search(flags) => search::run_search(registry, flags),
         Command::Diff(flags) => diff::compare_results(registry, flags),
         Command::Plot(flags) => plot::write_figure(registry, flags),
         Command::Table(flags) => table::run_table(registry, flags),

@@ -38,7 +38,7 @@ pub(crate) use multi_run::{combined_digest, digest_of_runs};
 pub(crate) use overload::OverloadSign;
 pub use overload::Overloaded;
 pub use sequential::{SequentialRuns, StoppingTest};
-pub(crate) use stored_runs::StoredRuns;
+pub(crate) use stored_runs::{Judgement, StoredRuns};
 pub(crate) use too_short::{is_too_short, premature_metric_reason};
 pub use unanswered::Unanswered;
 pub(crate) use window::{WindowedRun, busiest_queue};
@@ -215,7 +215,7 @@ fn measure_run(
     meter_final_window(plan, &job, &mut report.outcome)?;
     let history = report.history.map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
     let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics);
-    let message_count = |metric: &MetricRef| (metric.name.clone(), measure::message_count(&report.outcome, metric));
+    let message_count = |metric: &MetricRef| (metric.name.clone(), measure::slice(plan, &report.outcome, &metrics, metric));
     let slices = plan.slices.iter().map(message_count).collect();
     Ok(RunReport {
         plan,

@@ -37,7 +37,10 @@ pub const BUG: &[Key] = &[
 ];
 
 /// An entry of `[[columns]]`.
-pub const COLUMN: &[Key] = &[key("name", types::TEXT, "Column heading, at most 40 characters.").required(), SCENARIO, SEEDS, SET];
+pub const COLUMN: &[Key] = &[key("name", types::TEXT, "Column heading, at most 40 characters.").required(), SCENARIO, SEEDS, SET,
+    key("method", types::SEARCH_METHOD,
+        "Method for the rows with `search`. Default: that of quorate search."),
+];
 
 /// An entry of `[[rows]]`.
 pub const ROW: &[Key] = &[
@@ -55,6 +58,12 @@ pub const ROW: &[Key] = &[
         "Claimed order of growth with the number of nodes: \"1\", \"log n\", \"n\", \"n log n\" or \"n^2\". The report fits the exponent."),
     key("without", types::COLUMN_NAMES, "Names of the columns to skip in this row."),
     key("note", types::TEXT, "Note for readers of this row."),
+    key("search", types::table("{ vary = [\"KEY=LOW..HIGH\"], runs = 1000 }"),
+        "Tune the scenario for the measure, once for each seed, and show the mean result.").table(&[
+        key("vary", types::KEY_RANGES, "Keys to tune, as with quorate search --vary.").required(),
+        key("runs", types::INTEGER, "Maximum number of runs of each search.").required(),
+        key("goal", types::SEARCH_GOAL, "Whether the measure should be small or large. Default: \"minimise\"."),
+    ]),
     SCENARIO, SEEDS, SET,
 ];
 
@@ -62,6 +71,7 @@ pub(super) const QUESTION: Key = key("question", types::TEXT, "The question that
 pub(super) const ANSWER: Key = key("answer", types::TEXT, "One-sentence answer to the question. {ROW | COLUMN} is replaced by that cell's value.");
 pub(super) const QUICK: Key = key("quick", types::table("{ seeds = 5 }"), "Reduced settings that --quick uses.").table(&[
     key("seeds", types::INTEGER, "Maximum number of seeds per cell. Default: 20."),
+    key("runs", types::INTEGER, "Maximum number of runs of each search, in rows with `search`."),
     key("without", types::COLUMN_NAMES, "Names of the columns, rows or bugs to leave out."),
 ]);
 const SCENARIO: Key = key("scenario", types::PATH,

@@ -171,6 +171,9 @@ types! {
 
     NODE_OR_REGION = one_of![NODE, REGION];
     REGIONS = one_of![table("[regions]"), REGION_NAMES];
+    SEARCH_METHOD = words!["racing", "annealing", "genetic", "swarm", "ants", "random", "grid"];
+    SEARCH_GOAL = words!["minimise", "maximise"];
+    KEY_RANGES = plain("[\"KEY=LOW..HIGH\", …]", List(&Text));
     PROTOCOL_CHOICE = one_of![table("[protocol.NAME]"), PROTOCOL];
     NUMBER_SPREAD = one_of![NUMBER, table("distribution")];
     DURATION_SPREAD = plain("duration, negative allowed, or distribution", OneOf(&[SIGNED_DURATION, table("distribution")]));
