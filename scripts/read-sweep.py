@@ -3,7 +3,7 @@
 
 usage: scripts/read-sweep.py [DIR [METRIC]]      needs Python 3.10 or later and: pip install polars (1.0 or later)
 Try it with results/sweep/example, which is small. The columns are the varied keys, then seed, digest, verdict, and every metric by
-its name; a metric is null if the run has none.
+its name; a metric is null if the run has none. Varied durations, sizes and rates follow as numbers, such as network.latency_seconds.
 
 The same rows elsewhere:
   pandas   pandas.read_parquet(sorted(glob.glob(DIR + "/part-*.parquet")))          pip install pandas pyarrow

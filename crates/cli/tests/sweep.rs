@@ -153,8 +153,9 @@ fn merge_rejects_unrelated_parts() {
 
     let manifest = folder.read("one/sweep.json");
     let version = format!("\"quorate\": \"{}\"", env!("CARGO_PKG_VERSION"));
+    folder.write("one/sweep.json", manifest.replacen(&version, "\"quorate\": \"0.0.9\"", 1));
+    folder.assert_merge_fails("one", 2, &["part-00000.parquet", "the sweep was started by version 0.0.9"]);
     for (from, to, message) in [
-        (version.as_str(), "\"quorate\": \"0.0.9\"", "made by quorate 0.0.9"),
         ("\"format\": 1", "\"format\": 2", "format 2"),
         ("\"rows\": 4000", "\"rows\": 4001", "are inconsistent"),
         ("\"seeds\"", "\"sedes\"", "does not describe a sweep"),

@@ -1,5 +1,5 @@
-//! Numbers the distinct values of a column that has few of them, for histograms and for dictionary encoding. A sweep looks up
-//! each varying metric of each run twice, so this is a small hash table with linear probing rather than a general map.
+//! Numbers the distinct values of a column that has few of them, for histograms. A merge looks up each varying metric of
+//! each run, so this is a small hash table with linear probing rather than a general map.
 
 const DISTINCT_MAX: usize = 256;
 /// The table is at most a quarter full, so most look-ups need a single probe.

@@ -1,33 +1,48 @@
 //! Parses `--vary key=a,b,c` into axes. The grid is the Cartesian product of the axes in command-line order, with the last axis
 //! varying fastest. The values themselves are validated later, by the scenario parser.
 
+use super::quantities::parse_quantity;
+use super::range;
 use crate::text::Override;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// One dimension of the grid: a scenario key and the values that it takes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Axis {
     /// The key, in the form that `--set` accepts.
     pub key: String,
-    /// The values as the user typed them. Never empty.
+    /// The values as the user typed them, with ranges expanded. Never empty.
     pub values: Vec<String>,
 }
 
 impl Axis {
-    /// Parses `key=a,b,c`. A comma within brackets, braces or quotes is part of a value.
+    /// Parses `key=a,b,c`. A comma within brackets, braces or quotes is part of a value. A range, such as `0..0.4 step 0.1`
+    /// or `1ms..1s log 7`, stands for its values; those that the axis already has are left out, so ranges may share an end.
     ///
     /// # Errors
-    /// Fails if `=` is missing, or a value is empty or repeated. The caller prefixes the message with the flag.
+    /// Fails if `=` is missing, a value is empty or repeated, or a range is invalid. The caller prefixes the message with the
+    /// flag.
     pub fn parse(text: &str) -> Result<Axis, String> {
-        let Some((key, values)) = text.split_once('=') else {
+        let Some((key, list)) = text.split_once('=') else {
             return Err("write --vary KEY=VALUE,VALUE, as in --vary network.loss=0,0.01,0.1".to_string());
         };
-        let values: Vec<String> = split_values(values).into_iter().map(|value| value.trim().to_string()).collect();
-        for (index, value) in values.iter().enumerate() {
+        let (mut values, mut listed) = (Vec::new(), BTreeSet::new());
+        // For each value so far, whether a range gave it.
+        let mut is_from_range = BTreeMap::new();
+        for (index, value) in split_values(list).into_iter().map(str::trim).enumerate() {
+            if let Some(range) = range::expand(value) {
+                values.extend(range?.into_iter().filter(|value| is_from_range.insert(canonical(value), true).is_none()));
+                continue;
+            }
             if value.is_empty() {
                 return Err(format!("value {} is empty; write \"\" for an empty string", index + 1));
             }
-            if values[..index].iter().any(|earlier| are_equal_values(earlier, value)) {
+            // Numerically equal values, such as `3` and `3.0`, are the same. Adding 0 turns -0 into 0.
+            if !listed.insert(parse_number(value).map(|number| (number + 0.0).to_bits()).ok_or(value)) {
                 return Err(format!("the value {value} appears twice"));
+            }
+            if !*is_from_range.entry(canonical(value)).or_insert(false) {
+                values.push(value.to_string());
             }
         }
         Ok(Axis { key: key.trim().to_string(), values })
@@ -121,9 +136,9 @@ pub(crate) fn parse_number(text: &str) -> Option<f64> {
     value.filter(|value| value.is_finite())
 }
 
-/// Treats numerically equal values, such as `3` and `3.0`, as the same.
-fn are_equal_values(left: &str, right: &str) -> bool {
-    left == right || parse_number(left).zip(parse_number(right)).is_some_and(|(left, right)| left == right)
+/// Spells equal quantities alike, such as `1s` and `1000ms`.
+fn canonical(value: &str) -> String {
+    parse_quantity(value).map_or_else(|_| value.to_string(), |quantity| quantity.to_literal())
 }
 
 #[cfg(test)]

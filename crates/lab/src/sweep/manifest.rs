@@ -40,7 +40,7 @@ pub struct Manifest {
 /// Why a document could not be read as a manifest.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ManifestError {
-    /// The document has a different format version or was written by a different version of quorate.
+    /// The document has a different format version.
     Version(String),
     /// The document is incomplete or inconsistent.
     Malformed(String),
@@ -102,22 +102,16 @@ impl Manifest {
         })
     }
 
-    /// Parses a document that the same version of quorate wrote with [`Manifest::to_json`].
+    /// Parses a document that any version of quorate wrote with [`Manifest::to_json`].
     ///
     /// # Errors
-    /// Fails if the document comes from another version, lacks a field, or contradicts itself.
+    /// Fails if the document has another [`FORMAT`], lacks a field, or contradicts itself.
     pub fn from_json(document: &Value) -> Result<Manifest, ManifestError> {
         if let Some(format) = document.get("format").filter(|format| format.as_u64() != Some(FORMAT)) {
             return Err(ManifestError::Version(format!("it has format {format}; this version of quorate reads format {FORMAT}")));
         }
         let manifest = Manifest::parse_fields(document)
             .ok_or_else(|| ManifestError::Malformed("it does not describe a sweep".to_string()))?;
-        let (manifest_version, current_version) = (&manifest.quorate, env!("CARGO_PKG_VERSION"));
-        if manifest_version != current_version {
-            let reason =
-                format!("it was made by quorate {manifest_version}; this is version {current_version}, whose results may differ");
-            return Err(ManifestError::Version(reason));
-        }
         if !manifest.is_consistent() || document.get("parts").and_then(Value::as_u64) != Some(manifest.partitioning.parts()) {
             return Err(ManifestError::Malformed("its counts of seeds, rows and parts are inconsistent".to_string()));
         }
@@ -215,7 +209,9 @@ mod tests {
 
     #[test]
     fn a_manifest_survives_a_round_trip() {
-        assert_eq!(Manifest::from_json(&manifest().to_json()), Ok(manifest()));
+        for manifest in [manifest(), Manifest { quorate: "0.0.1".to_string(), ..manifest() }] {
+            assert_eq!(Manifest::from_json(&manifest.to_json()), Ok(manifest));
+        }
     }
 
     #[test]
@@ -232,9 +228,8 @@ mod tests {
 
     #[test]
     fn inconsistent_manifests_are_rejected() {
-        let changes: [(&str, Value); 9] = [
+        let changes: [(&str, Value); 8] = [
             ("format", json!(2)),
-            ("quorate", json!("0.0.1")),
             ("plan", json!("x")),
             ("rows", json!(61)),
             ("rows_per_part", json!(0)),

@@ -2,7 +2,7 @@
 //! `grid` defines the points (combinations of values), `manifest` maps rows to runs, and `partitioning` splits the rows into
 //! parts (one file each) and assigns the parts to shards (one process each). `columns`, `cells` and `rows` hold the results and
 //! their digest; `summary` and `print` summarise them. `judge` gives each point its verdict, from the rows and their `evidence`.
-//! This module uses no files or threads.
+//! `range` and `quantities` handle varied values that are numbers. This module uses no files or threads.
 
 mod cells;
 mod column_totals;
@@ -14,6 +14,8 @@ mod judge;
 mod manifest;
 mod partitioning;
 mod print;
+mod quantities;
+mod range;
 mod rows;
 mod summary;
 mod verdicts;
@@ -29,10 +31,12 @@ pub use judge::{Finding, PointJudge, PointVerdict, rows_agree};
 pub use manifest::{FORMAT, Manifest, ManifestError};
 pub use partitioning::{Partitioning, Shard, format_ranges};
 pub use print::{metrics_html, point_verdicts_html, to_csv, to_markdown, to_markdown_with_verdicts, verdicts_html};
+pub use quantities::QuantityColumn;
 pub use rows::{RowDigest, Rows};
 pub use summary::{MetricSummary, PointSummariser, PointSummary};
 pub use verdicts::{count_verdicts, missing_evidence_note, verdicts_to_csv, verdicts_to_text};
 
+use crate::expect::Expectation;
 use crate::plan::Plan;
 use crate::run::{RunFailure, SeedResult, run_seed_result, simulate};
 use quorate_engine::outcome::Digest;
@@ -45,9 +49,13 @@ pub struct Sweep {
     pub manifest: Manifest,
     /// The plan of each point, in grid order.
     plans: Vec<Plan>,
-    /// For each point, the indices of the columns that its runs fill.
+    /// For each point, the indices of the columns that its runs fill, or [`NOT_STORED`].
     column_indices: Vec<Vec<usize>>,
+    quantity_columns: Vec<QuantityColumn>,
 }
+
+/// The column index of a metric that the rows do not have.
+const NOT_STORED: usize = usize::MAX;
 
 impl Sweep {
     /// Combines the plans of all points. `plans` has one entry per point of the grid, in grid order. `file` (the scenario's
@@ -86,6 +94,7 @@ impl Sweep {
         // gives the same partitioning on every machine.
         let sample_plans = [plans.first(), plans[1..].last()].into_iter().flatten();
         let events_per_run = sample_plans.filter_map(|plan| Some(simulate(plan, first_seed).ok()?.events)).max();
+        let quantity_columns = quantities::quantity_columns(&axes);
         let mut manifest = Manifest {
             quorate: env!("CARGO_PKG_VERSION").to_string(),
             plan: Digest(0),
@@ -98,8 +107,48 @@ impl Sweep {
             columns,
             partitioning: Partitioning::new(rows, events_per_run.unwrap_or(0)),
         };
-        manifest.plan = plan_hash(&manifest, &plans);
-        Ok(Sweep { manifest, plans, column_indices })
+        manifest.plan = plan_hash(&manifest, &quantity_columns, &plans);
+        Ok(Sweep { manifest, plans, column_indices, quantity_columns })
+    }
+
+    /// Adapts the sweep to a folder in which another build of quorate began the same runs. The rows then have only the metrics
+    /// of `stored`, and only the quantity columns for whose names `has_column` is true.
+    ///
+    /// # Errors
+    /// Fails if the grid or the seeds differ, or if the runs no longer have one of the stored metrics.
+    pub fn continuing(mut self, stored: &Manifest, has_column: impl Fn(&str) -> bool) -> Result<Sweep, String> {
+        let own = self.manifest;
+        if (&own.axes, own.seeds, own.first_seed) != (&stored.axes, stored.seeds, stored.first_seed) {
+            return Err("it has another grid or other seeds".to_string());
+        }
+        if let Some(column) = stored.columns.iter().find(|column| !own.columns.contains(column)) {
+            return Err(format!("its rows have the metric {}, which these runs lack", column.name));
+        }
+        let stored_index = |column| stored.columns.iter().position(|stored| stored == column).unwrap_or(NOT_STORED);
+        let stored_indices: Vec<usize> = own.columns.iter().map(stored_index).collect();
+        self.column_indices.iter_mut().flatten().for_each(|index| *index = stored_indices[*index]);
+        self.quantity_columns.retain(|column| has_column(&column.name));
+        self.manifest = Manifest { file: own.file, set: own.set, ..stored.clone() };
+        Ok(self)
+    }
+
+    /// Leaves the column with this index empty in all rows that are yet to run.
+    ///
+    /// # Errors
+    /// Fails if an expectation needs the column.
+    pub fn leave_empty(&mut self, column: usize) -> Result<(), String> {
+        let name = &self.manifest.columns[column].name;
+        let mut expected = self.plans.iter().flat_map(|plan| &plan.expectations).filter_map(Expectation::reading);
+        if expected.any(|metric| *metric.name == **name) {
+            return Err(format!("an expectation needs {name}"));
+        }
+        self.column_indices.iter_mut().flatten().filter(|index| **index == column).for_each(|index| *index = NOT_STORED);
+        Ok(())
+    }
+
+    /// The columns that follow the metrics in a part.
+    pub fn quantity_columns(&self) -> &[QuantityColumn] {
+        &self.quantity_columns
     }
 
     /// The plan of each point, in grid order.
@@ -140,7 +189,11 @@ impl Sweep {
             let result = self.run(row).map_err(|failure| (row, failure))?;
             let (point, _) = self.manifest.point_and_seed(row);
             let (cells, indices) = (&mut table[index * width..][..width], &self.column_indices[point as usize][..]);
-            columns::column_values(&result).enumerate().for_each(|(position, value)| cells[indices[position]] = Cell::new(value));
+            columns::column_values(&result).enumerate().for_each(|(position, value)| {
+                if let Some(cell) = cells.get_mut(indices[position]) {
+                    *cell = Cell::new(value);
+                }
+            });
             rows.digests.push(result.digest);
             rows.verdicts.push(result.verdict);
             evidence.add_run(point, row, &self.plans[point as usize].expectations, result);
@@ -152,9 +205,10 @@ impl Sweep {
 
 /// Hashes everything that determines the rows. The hash ignores the file's path and whether a value came from the file or from
 /// `--set`.
-fn plan_hash(manifest: &Manifest, plans: &[Plan]) -> Digest {
+fn plan_hash(manifest: &Manifest, quantity_columns: &[QuantityColumn], plans: &[Plan]) -> Digest {
     let axes: Vec<(&str, &[String])> = manifest.axes.iter().map(|axis| (axis.key.as_str(), axis.values.as_slice())).collect();
-    let columns: Vec<&str> = manifest.columns.iter().map(|column| column.name.as_str()).collect();
+    let metrics = manifest.columns.iter().map(|column| column.name.as_str());
+    let columns: Vec<&str> = metrics.chain(quantity_columns.iter().map(|column| column.name.as_str())).collect();
     let grid =
         serde_json::json!({ "vary": axes, "seeds": manifest.seeds, "first_seed": manifest.first_seed, "columns": columns });
     let hashes = std::iter::once(grid).chain(plans.iter().map(Plan::to_json)).map(|document| document.to_string().wire_digest());

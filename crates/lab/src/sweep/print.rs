@@ -1,6 +1,7 @@
 //! Formats the summary of a sweep, with one entry per point (combination of parameter values). `summary.csv` holds every
 //! statistic; `summary.md` and the HTML report show a readable selection.
 
+use super::quantities::CsvQuantities;
 use super::summary::{MetricSummary, PointSummary};
 use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
 use crate::report::json::unit_name;
@@ -14,8 +15,10 @@ pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
     let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
     let statistics = "runs,failed,undecided,first_failed_seed,metric,unit,missing,mean,mean_low,mean_high,\
         stddev,min,p50,p50_low,p50_high,p90,p90_low,p90_high,p99,p99_low,p99_high,max";
-    let mut text = keys.map(|key| escape::csv(key) + ",").collect::<String>() + statistics + "\n";
+    let quantities = CsvQuantities::new(manifest);
+    let mut text = keys.map(|key| escape::csv(key) + ",").collect::<String>() + statistics + &quantities.header() + "\n";
     for point in points {
+        let line_end = quantities.cells(point.point) + "\n";
         let settings = manifest.settings(point.point).into_iter().map(|(_, value)| escape::csv(value));
         let first_failed_seed = point.first_failed_seed.map_or(String::new(), |seed| seed.to_string());
         let counts = [point.runs, point.failed, point.undecided].map(|count| count.to_string());
@@ -26,7 +29,7 @@ pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
             for cell in summary.as_ref().map_or(vec![None; 15], summary_cells) {
                 text += &format!(",{}", cell.map_or(String::new(), |value| value.to_string()));
             }
-            text.push('\n');
+            text += &line_end;
         }
     }
     text

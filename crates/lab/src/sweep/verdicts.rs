@@ -1,5 +1,6 @@
 //! Formats the verdicts on the points of a sweep as text, CSV and JSON.
 
+use super::quantities::{CsvQuantities, quantities_json};
 use super::{Finding, Manifest, PointVerdict};
 use crate::expect::VerdictStatus;
 use crate::report::escape::{self, one_line};
@@ -53,12 +54,13 @@ pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> Strin
 /// Formats one CSV line per point and finding. A point without findings has a line too.
 pub fn verdicts_to_csv(manifest: &Manifest, verdicts: &[PointVerdict]) -> String {
     let keys: String = manifest.axes.iter().map(|axis| escape::csv(&axis.key) + ",").collect();
-    let mut text = keys + "point_verdict,expectation,text,verdict,value,low,high,observed\n";
+    let quantities = CsvQuantities::new(manifest);
+    let mut text = keys + "point_verdict,expectation,text,verdict,value,low,high,observed" + &quantities.header() + "\n";
     for point in verdicts {
         let settings: String = manifest.settings(point.point).into_iter().map(|(_, value)| escape::csv(value) + ",").collect();
-        let line_start = settings + point.verdict.name();
+        let (line_start, line_end) = (settings + point.verdict.name(), quantities.cells(point.point));
         if point.findings.is_empty() {
-            text += &format!("{line_start},,,,,,,\n");
+            text += &format!("{line_start},,,,,,,{line_end}\n");
         }
         for Finding { expectation, is_declared, verdict } in &point.findings {
             let name = if *is_declared { expectation.name.as_str() } else { "" };
@@ -66,7 +68,8 @@ pub fn verdicts_to_csv(manifest: &Manifest, verdicts: &[PointVerdict]) -> String
             let numbers =
                 numbers.map(|number| number.filter(|number| number.is_finite()).map_or(String::new(), |n| n.to_string()));
             let [name, claim, observed] = [name, &expectation.text, &verdict.observed].map(escape::csv);
-            text += &format!("{line_start},{name},{claim},{},{},{observed}\n", verdict.standing.name(), numbers.join(","));
+            text +=
+                &format!("{line_start},{name},{claim},{},{},{observed}{line_end}\n", verdict.standing.name(), numbers.join(","));
         }
     }
     text
@@ -93,6 +96,7 @@ impl PointVerdict {
         };
         json!({
             "vary": manifest.settings(self.point).iter().map(|(key, value)| format!("{key}={value}")).collect::<Value>(),
+            "quantities": quantities_json(manifest, self.point),
             "verdict": self.verdict.name(),
             "first_failed_seed": self.first_failed_seed,
             "expectations": findings(true),

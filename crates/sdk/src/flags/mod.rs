@@ -4,9 +4,11 @@ mod advise;
 mod others;
 mod runs;
 
+use crate::command_line::shell_quoted;
 use crate::output::set_colour_mode;
 pub(crate) use advise::*;
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
+use clap::error::ErrorKind;
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum, value_parser};
 use clap_complete::Shell;
 pub(crate) use others::*;
@@ -33,12 +35,28 @@ pub(crate) fn command(registry: &Registry) -> clap::Command {
 
 /// Parses the command line of this process, and applies `--color` and `--memory-limit`.
 pub(crate) fn parse(registry: &Registry) -> Result<Command, clap::Error> {
-    let matches = command(registry).try_get_matches()?;
+    let matches = command(registry).try_get_matches().map_err(explain_unquoted_range)?;
     let colour = matches.subcommand().and_then(|(_, flags)| flags.try_get_one("color").ok().flatten());
     set_colour_mode(colour.copied().unwrap_or(Colour::Never));
     let flags = Flags::from_arg_matches(&matches)?;
     crate::memory::enforce_limit(flags.memory_limit);
     Ok(flags.command)
+}
+
+/// Replaces the error about an unexpected argument if the shell has split a range, as in `--vary nodes=3..9 step 2`.
+fn explain_unquoted_range(error: clap::Error) -> clap::Error {
+    let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
+    let is_keyword = |word: &String| word == "step" || word == "log";
+    let start = words.windows(2).position(|pair| pair[0].contains('=') && pair[0].contains("..") && is_keyword(&pair[1]));
+    let is_varied =
+        |start: &usize| words[*start].starts_with("--vary=") || words[..*start].last().is_some_and(|flag| flag == "--vary");
+    let Some(start) = start.filter(is_varied).filter(|_| error.kind() == ErrorKind::UnknownArgument) else { return error };
+    let mut range = words[start].trim_start_matches("--vary=").to_string();
+    for pair in words[start + 1..].chunks(2).take_while(|pair| is_keyword(&pair[0])) {
+        range += &format!(" {}", pair.join(" "));
+    }
+    let message = format!("a range contains spaces, so it needs quotes: --vary {}\n", shell_quoted(&range));
+    clap::Error::raw(ErrorKind::UnknownArgument, message)
 }
 
 /// Builds the `--color` flag. It is not a field of any flags struct, because only [`parse`] reads it.

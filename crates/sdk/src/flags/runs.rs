@@ -242,7 +242,8 @@ pub(crate) struct SweepFlags {
     /// Scenario file, or name of a built-in scenario (see quorate list scenarios).
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, value_parser = scenario_path())]
     pub(crate) file: PathBuf,
-    /// Run with each of these values of a key, such as --vary nodes=3,5,7. Repeat to run every combination.
+    /// Run with each of these values of a key: a list such as nodes=3,5,7, or a range with both ends, such as
+    /// 'network.loss=0..0.4 step 0.1' or 'network.latency=1ms..1s log 7'. Repeat to run every combination.
     #[arg(long = "vary", value_name = "KEY=VALUES")]
     pub(crate) vary: Vec<String>,
     /// Number of seeds for each combination of values.
@@ -330,7 +331,8 @@ pub(crate) struct PlotFlags {
     /// For a sweep: use only the points with this value of a key, such as --at network.loss=0.01. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE")]
     pub(crate) at: Vec<String>,
-    /// For a scenario: run with each of these values of a key, such as --vary nodes=3,5,7. Can be repeated.
+    /// For a scenario: run with each of these values of a key, such as nodes=3,5,7, 'network.loss=0..0.4 step 0.1' or
+    /// 'network.latency=1ms..1s log 7'. Can be repeated.
     #[arg(long = "vary", value_name = "KEY=VALUES")]
     pub(crate) vary: Vec<String>,
     /// For a scenario or table: number of seeds.

@@ -25,7 +25,7 @@ const LINES_MAX: u64 = 6;
 pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Figure, Digest), CliError> {
     reject_flags(flags, "no key is varied (--vary KEY=A,B,C)", &["--x", "--y", "--by", "--at"])?;
     let axes = grid(&flags.vary, &scenario_file::overrides(&flags.set)?).map_err(CliError::Input)?;
-    let points: u64 = axes.iter().map(|axis| axis.values.len() as u64).product();
+    let points: u64 = axes.iter().map(|axis| axis.values.len() as u64).fold(1, u64::saturating_mul);
     if points > LINES_MAX {
         return Err(CliError::Input(format!(
             "the figure would have {points} lines, but the maximum is {LINES_MAX}; vary fewer values"

@@ -1,5 +1,7 @@
 //! Converts the digests and verdicts of rows to and from the text stored in Parquet columns.
 
+use bytes::Bytes;
+use parquet::data_type::ByteArray;
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::VerdictStatus;
 
@@ -30,20 +32,18 @@ const DIGIT_VALUES: [u8; 256] = {
 
 pub(super) const VERDICTS: [VerdictStatus; 3] = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided];
 
-/// Appends text in Parquet's plain encoding, which is its length in four bytes followed by the text.
-#[inline]
-pub(super) fn push_plain_text(output: &mut Vec<u8>, text: &[u8]) {
-    output.extend_from_slice(&(text.len() as u32).to_le_bytes());
-    output.extend_from_slice(text);
+/// Formats the digests as hexadecimal texts, which share one allocation.
+pub(super) fn digest_texts(digests: &[Digest]) -> Vec<ByteArray> {
+    let mut digits = Vec::with_capacity(digests.len() * HEX_DIGITS);
+    for Digest(digest) in digests {
+        digits.extend_from_slice(digest.to_be_bytes().map(|byte| DIGIT_PAIRS[usize::from(byte)]).as_flattened());
+    }
+    let mut digits = Bytes::from(digits);
+    digests.iter().map(|_| digits.split_to(HEX_DIGITS).into()).collect()
 }
 
-/// Formats the digests as hexadecimal text in Parquet's plain encoding.
-pub(super) fn plain_digests(digests: &[Digest]) -> Vec<u8> {
-    let mut output = Vec::with_capacity(digests.len() * (4 + HEX_DIGITS));
-    for Digest(digest) in digests {
-        push_plain_text(&mut output, digest.to_be_bytes().map(|byte| DIGIT_PAIRS[usize::from(byte)]).as_flattened());
-    }
-    output
+pub(super) fn verdict_texts(verdicts: &[VerdictStatus]) -> Vec<ByteArray> {
+    verdicts.iter().map(|verdict| Bytes::from_static(verdict.name().as_bytes()).into()).collect()
 }
 
 /// Parses a digest. `None` unless there are exactly 32 hexadecimal digits.
@@ -73,7 +73,7 @@ mod tests {
     fn digests_are_stored_as_they_are_printed() {
         let digest = Digest(0x0123_4567_89ab_cdef_f0e1_d2c3_b4a5_9687);
         let text = digest.to_string().into_bytes();
-        assert_eq!(plain_digests(&[digest]), [&[32, 0, 0, 0], &text[..]].concat());
+        assert_eq!(digest_texts(&[Digest(0), digest])[1].data(), text);
         assert_eq!(parse_hex(&text), Some(digest));
         assert_eq!(parse_hex(&text[1..]), None);
         for position in 0..HEX_DIGITS {

@@ -58,10 +58,24 @@ impl Folder {
         })
     }
 
+    fn manifest_document(&self) -> Option<serde_json::Value> {
+        serde_json::from_str(&beginning(&self.manifest_path(), u64::MAX)?).ok()
+    }
+
     /// The checksum of the scenario's text, if the manifest has one.
     pub(super) fn scenario_checksum(&self) -> Option<u32> {
-        let document: serde_json::Value = serde_json::from_str(&beginning(&self.manifest_path(), u64::MAX)?).ok()?;
-        document[scenario_copy::CHECKSUM_FIELD].as_u64()?.try_into().ok()
+        self.manifest_document()?[scenario_copy::CHECKSUM_FIELD].as_u64()?.try_into().ok()
+    }
+
+    /// The version and commit of the build that began the sweep, unless it is this build.
+    pub(super) fn other_build(&self) -> Option<String> {
+        let stored = self.manifest_document()?;
+        let own = crate::version::with_commit(serde_json::json!({ "quorate": env!("CARGO_PKG_VERSION") }));
+        if ["quorate", "commit"].iter().all(|key| stored.get(key) == own.get(key)) {
+            return None;
+        }
+        let commit = stored["commit"].as_str().map_or(String::new(), |commit| format!(" (commit {commit:.10})"));
+        Some(format!("{}{commit}", stored["quorate"].as_str()?))
     }
 
     /// Creates the folder and writes the manifest and the text of the scenario, unless the folder already holds the same sweep.
@@ -76,7 +90,7 @@ impl Folder {
             None => self.start_sweep(manifest, scenario)?,
         }
         self.refuse_foreign_summaries()?;
-        let has_copy = scenario_copy::FILES.iter().any(|name| self.path.join(name).exists());
+        let has_copy = scenario_copy::exists(&self.path);
         let is_original = |text: &&str| self.scenario_checksum().is_none_or(|stored| stored == scenario_copy::checksum(text));
         match scenario.filter(|_| !has_copy).filter(is_original) {
             Some(text) => self.write_text(scenario_copy::file_name(text), text).map(drop),
@@ -126,9 +140,12 @@ impl Folder {
         if existing.plan == manifest.plan {
             return Ok(());
         }
-        let differences = manifest.differences(existing).join("; ");
-        let path = self.path.display();
-        Err(CliError::Input(format!("{path} contains another sweep: {differences}\nchoose another folder with --out")))
+        Err(self.another_sweep(&manifest.differences(existing)))
+    }
+
+    pub(super) fn another_sweep(&self, differences: &[String]) -> CliError {
+        let (path, differences) = (self.path.display(), differences.join("; "));
+        CliError::Input(format!("{path} contains another sweep: {differences}\nchoose another folder with --out"))
     }
 
     /// Reads a part and verifies its checksum. The outer error is an I/O failure, and the inner error is a missing or invalid

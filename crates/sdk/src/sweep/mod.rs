@@ -2,7 +2,6 @@
 //! combination of settings, and each run is one *row*. A *part* is a file of consecutive rows, and a *shard* is a range of parts.
 //! Intact parts are kept, so the same command resumes an interrupted sweep.
 
-mod chunks;
 mod columns;
 pub(crate) mod folder;
 pub(crate) mod judge;
@@ -11,7 +10,7 @@ pub(crate) mod overhead;
 mod part;
 mod part_rows;
 pub(crate) mod read;
-mod rle;
+mod resume;
 pub(crate) mod scenario_copy;
 mod work;
 
@@ -30,27 +29,36 @@ use quorate_lab::run::RunFailure;
 use quorate_lab::sweep::{Axis, Manifest, Shard, Sweep, format_ranges, grid, settings};
 use quorate_lab::text::{Origin, Override, unused_settings};
 use rayon::prelude::*;
+use resume::Earlier;
 use std::ops::Range;
 use std::path::Path;
 use work::WorkError;
 
 /// Runs the missing parts of the sweep or of a shard, or with `--missing` lists the incomplete shards.
 pub(crate) fn run_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Status, CliError> {
-    let sweep = plan_sweep(registry, flags)?;
+    let mut sweep = plan_sweep(registry, flags)?;
     let folder = Folder::new(&flags.out);
     let pool = thread_pool(flags.threads)?;
+    let earlier = Earlier::find(registry, &folder, &sweep)?;
+    let manifest = earlier.as_ref().map_or(&sweep.manifest, |earlier| &earlier.manifest);
     if let Some(shard_count) = flags.missing {
-        let missing = incomplete_shards(&sweep.manifest, &folder, shard_count, &pool)?;
+        let missing = incomplete_shards(manifest, &folder, shard_count, &pool)?;
         let text = format_ranges(missing);
         if !text.is_empty() {
             print(&format!("{text}\n"))?;
         }
         return Ok(Status::Held);
     }
-    folder.claim(&sweep.manifest, scenario_copy::read(&flags.file)?.as_deref())?;
-    let partitioning = sweep.manifest.partitioning;
+    // Only an equal hash proves that the stored rows came from this text.
+    let scenario = scenario_copy::read(&flags.file)?.filter(|_| manifest.plan == sweep.manifest.plan);
+    folder.claim(manifest, scenario.as_deref())?;
+    let partitioning = manifest.partitioning;
     let parts = flags.shard.map_or(0..partitioning.parts(), |shard| partitioning.parts_of(shard));
-    run_missing_parts(flags, &sweep, &folder, parts.clone(), &pool)?;
+    let parts_to_run = missing_parts(manifest, &folder, parts.clone(), &pool)?;
+    if let Some(earlier) = earlier {
+        sweep = earlier.resume(sweep, !parts_to_run.is_empty(), &pool)?;
+    }
+    run_with_progress(flags, &sweep, &folder, parts.clone(), &parts_to_run, &pool)?;
     match flags.shard {
         None => print(&merge::merge_folder(registry, &flags.out)?.to_text(&flags.out))?,
         Some(Shard { number, of }) => {
@@ -94,17 +102,16 @@ fn incomplete_shards(
     Ok((1..=shard_count).filter(is_incomplete).collect())
 }
 
-fn run_missing_parts(
-    flags: &SweepFlags,
-    sweep: &Sweep,
+/// Returns those of `parts` that are missing or damaged.
+fn missing_parts(
+    manifest: &Manifest,
     folder: &Folder,
     parts: Range<u64>,
     pool: &rayon::ThreadPool,
-) -> Result<(), CliError> {
-    let manifest = &sweep.manifest;
+) -> Result<Vec<u64>, CliError> {
     let error_of_part = |part: u64| Ok((part, part_error(manifest, folder, part)?));
     let errors: Vec<(u64, Option<PartError>)> =
-        pool.install(|| parts.clone().into_par_iter().map(error_of_part).collect::<Result<_, CliError>>())?;
+        pool.install(|| parts.into_par_iter().map(error_of_part).collect::<Result<_, CliError>>())?;
     let mut parts_to_run = Vec::new();
     for (part, error) in errors {
         let Some(error) = error else { continue };
@@ -118,13 +125,26 @@ fn run_missing_parts(
         }
         parts_to_run.push(part);
     }
+    Ok(parts_to_run)
+}
+
+/// Runs `parts_to_run`. The progress bar counts the rest of `parts` as done.
+fn run_with_progress(
+    flags: &SweepFlags,
+    sweep: &Sweep,
+    folder: &Folder,
+    parts: Range<u64>,
+    parts_to_run: &[u64],
+    pool: &rayon::ThreadPool,
+) -> Result<(), CliError> {
+    let manifest = &sweep.manifest;
     let row_count = |part: u64| manifest.partitioning.rows_of(part).end - manifest.partitioning.rows_of(part).start;
     let total_runs: u64 = parts.map(row_count).sum();
     let remaining_runs: u64 = parts_to_run.iter().copied().map(row_count).sum();
     let progress = progress_bar(total_runs, "runs");
     progress.set_position(total_runs - remaining_runs);
     progress.reset_eta();
-    let result = work::run_and_write(sweep, folder, &parts_to_run, pool, &progress);
+    let result = work::run_and_write(sweep, folder, parts_to_run, pool, &progress);
     progress.finish_and_clear();
     result.map_err(|error| match error {
         WorkError::Other(error) => error,
@@ -210,11 +230,11 @@ fn plan_point(
     let varied = varied_overrides(axes, point);
     let overrides: Vec<Override> = fixed.iter().chain(&varied).cloned().collect();
     scenario_file::parse_and_check(registry, texts.clone(), &flags.file, &overrides, |_| Path::new(""))
-        .map_err(|error| describe_error_at_point(axes, &varied, error))
+        .map_err(|error| describe_error_at_point(&flags.vary, &varied, error))
 }
 
 /// Reports an error at a point of the grid, and names the --vary flag that caused it.
-fn describe_error_at_point(axes: &[Axis], varied: &[Override], error: CliError) -> CliError {
+fn describe_error_at_point(vary: &[String], varied: &[Override], error: CliError) -> CliError {
     let mut text = String::new();
     if let CliError::InvalidFile(errors, _) = &error {
         for problem in &errors.problems {
@@ -222,9 +242,9 @@ fn describe_error_at_point(axes: &[Axis], varied: &[Override], error: CliError) 
             let axis_index = varied.iter().position(|setting| *flag == format!("{}={}", setting.key, setting.value));
             let Some(axis_index) = axis_index else { continue };
             let path = if problem.path.is_empty() { String::new() } else { format!("{}: ", problem.path) };
-            text +=
-                &format!("error: --vary {}: {}: {path}{}\n", axes[axis_index].text(), varied[axis_index].value, problem.message);
-            if let Some(help) = &problem.help {
+            let value = &varied[axis_index].value;
+            text += &format!("error: --vary {}: {value}: {path}{}\n", vary[axis_index], problem.message);
+            if let Some(help) = bare_range_help(&varied[axis_index]).as_ref().or(problem.help.as_ref()) {
                 text += &format!("      = help: {help}\n");
             }
         }
@@ -240,6 +260,14 @@ fn describe_error_at_point(axes: &[Axis], varied: &[Override], error: CliError) 
         }
         error => error,
     }
+}
+
+/// Says how to write a range, if the value is a bare `A..B`.
+fn bare_range_help(Override { key, value }: &Override) -> Option<String> {
+    let (start, end) = value.split_once("..")?;
+    [start, end].iter().all(|end| end.starts_with(|first: char| first.is_ascii_digit())).then(|| {
+        format!("{value} is one value; for a range, write --vary '{key}={value} step STEP' or --vary '{key}={value} log COUNT'")
+    })
 }
 
 /// The values at a point as flags: `--vary nodes=3 --vary network.loss=0.1`.

@@ -3,8 +3,7 @@
 //!
 //! The [`Evidence`] of the rows lies between the row group and the footer, where readers of Parquet do not look.
 
-use super::chunks::{IndexedColumn, write_constant, write_plain};
-use super::columns::{VERDICTS, plain_digests, push_plain_text};
+use super::columns::{digest_texts, verdict_texts};
 use super::part_rows::PartRows;
 use bytes::Bytes;
 use parquet::basic::{Compression, Encoding, LogicalType, Repetition, Type as Physical};
@@ -15,10 +14,9 @@ use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use parquet::file::reader::FileReader;
 use parquet::file::serialized_reader::SerializedFileReader;
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
-use parquet::schema::types::{ColumnDescPtr, ColumnPath, Type, TypePtr};
+use parquet::schema::types::{ColumnPath, Type, TypePtr};
 use quorate_engine::random::Hasher64;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::sweep::{Cell, Cells, Evidence, FORMAT, Manifest, RowDigest, Rows};
+use quorate_lab::sweep::{Cell, Cells, Evidence, FORMAT, Manifest, QuantityColumn, RowDigest, Rows};
 use std::collections::BTreeSet;
 use std::hash::Hasher;
 use std::iter::repeat_n;
@@ -56,20 +54,17 @@ impl PartError {
 }
 
 /// Encodes a part. `rows` are all of its rows.
-pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows, evidence: &Evidence) -> ParquetResult<Vec<u8>> {
-    let metrics: Vec<MetricColumn<'_>> = rows.values.iter().map(MetricColumn::new).collect();
-    let properties = writer_properties(manifest, &metrics);
-    let mut file = SerializedFileWriter::new(Vec::new(), schema(manifest)?, Arc::new(properties))?;
-    // The columns after the axes and the seed: digest, verdict, and the metrics.
-    let columns = file.schema_descr().columns()[manifest.axes.len() + 1..].to_vec();
+pub(crate) fn encode(
+    manifest: &Manifest,
+    quantities: &[QuantityColumn],
+    part: u64,
+    rows: &Rows,
+    evidence: &Evidence,
+) -> ParquetResult<Vec<u8>> {
+    let properties = writer_properties(manifest, quantities, rows);
+    let mut file = SerializedFileWriter::new(Vec::new(), schema(manifest, quantities)?, Arc::new(properties))?;
     let mut group = file.next_row_group()?;
-    write_axes_and_seeds(&mut group, manifest, rows)?;
-    // Digests are random, so compression would save less than a tenth of their size.
-    write_plain(&mut group, columns[0].clone(), plain_digests(&rows.digests), rows.len())?;
-    write_verdicts(&mut group, columns[1].clone(), &rows.verdicts)?;
-    for (column, metric) in columns[2..].iter().zip(&metrics) {
-        metric.write(&mut group, column.clone())?;
-    }
+    write_columns(&mut group, manifest, quantities, rows)?;
     group.close()?;
     let evidence_start = file.bytes_written();
     file.write_all(&evidence.to_bytes())?;
@@ -88,9 +83,11 @@ pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows, evidence: &Evi
     Ok(bytes)
 }
 
-fn write_axes_and_seeds(
+/// Writes the columns in the order of [`schema`].
+fn write_columns(
     group: &mut SerializedRowGroupWriter<'_, Vec<u8>>,
     manifest: &Manifest,
+    quantities: &[QuantityColumn],
     rows: &Rows,
 ) -> ParquetResult<()> {
     // For each point in the part: the index of its value on each axis, and its number of rows.
@@ -103,8 +100,9 @@ fn write_axes_and_seeds(
         seeds.extend((0..count).map(|offset| (first_seed + offset) as i64));
         points.push((manifest.value_indices(point), count as usize));
     }
+    let indices_on = |axis: usize| points.iter().flat_map(move |(indices, count)| repeat_n(indices[axis], *count));
     for (axis_index, axis) in manifest.axes.iter().enumerate() {
-        let value_indices = points.iter().flat_map(|(indices, count)| repeat_n(indices[axis_index], *count));
+        let value_indices = indices_on(axis_index);
         match axis.numbers() {
             Some(numbers) => {
                 let values: Vec<f64> = value_indices.map(|value_index| numbers[value_index]).collect();
@@ -117,57 +115,22 @@ fn write_axes_and_seeds(
             }
         }
     }
-    write_column::<Int64Type>(group, &seeds, None)
+    write_column::<Int64Type>(group, &seeds, None)?;
+    write_column::<ByteArrayType>(group, &digest_texts(&rows.digests), None)?;
+    write_column::<ByteArrayType>(group, &verdict_texts(&rows.verdicts), None)?;
+    rows.values.iter().try_for_each(|cells| write_cells(group, cells))?;
+    quantities
+        .iter()
+        .try_for_each(|column| write_cells(group, &indices_on(column.axis).map(|index| column.values[index]).collect()))
 }
 
-fn write_verdicts(
-    group: &mut SerializedRowGroupWriter<'_, Vec<u8>>,
-    column: ColumnDescPtr,
-    verdicts: &[VerdictStatus],
-) -> ParquetResult<()> {
-    if let Some(first) = verdicts.first().filter(|first| verdicts.iter().all(|verdict| verdict == *first)) {
-        let mut name = Vec::new();
-        push_plain_text(&mut name, first.name().as_bytes());
-        return write_constant(group, column, Some(&name), verdicts.len());
-    }
-    let names = VERDICTS.map(|verdict| (verdict, ByteArray::from(Bytes::from_static(verdict.name().as_bytes()))));
-    let name_of = |verdict: &VerdictStatus| names.iter().find(|(named, _)| named == verdict).map(|(_, name)| name.clone());
-    write_column::<ByteArrayType>(group, &verdicts.iter().filter_map(name_of).collect::<Vec<_>>(), None)
-}
-
-/// The cells of a metric, with the cheapest way to encode them.
-enum MetricColumn<'r> {
-    Constant(Cell, usize),
-    Indexed(IndexedColumn, &'r [Cell]),
-    /// Left to the general writer, which also compresses the column.
-    General(&'r [Cell]),
-}
-
-impl MetricColumn<'_> {
-    fn new(cells: &Cells) -> MetricColumn<'_> {
-        match cells {
-            Cells::Constant { cell, len } => MetricColumn::Constant(*cell, *len),
-            Cells::Varying(cells) => {
-                IndexedColumn::new(cells).map_or(MetricColumn::General(cells), |indexed| MetricColumn::Indexed(indexed, cells))
-            }
-        }
-    }
-
-    fn write(&self, group: &mut SerializedRowGroupWriter<'_, Vec<u8>>, column: ColumnDescPtr) -> ParquetResult<()> {
-        match self {
-            MetricColumn::Constant(cell, len) => {
-                let bytes = cell.value().map(f64::to_le_bytes);
-                write_constant(group, column, bytes.as_ref().map(|bytes| &bytes[..]), *len)
-            }
-            MetricColumn::Indexed(indexed, cells) => indexed.write(group, column, cells),
-            MetricColumn::General(cells) => {
-                let mut values = Vec::with_capacity(cells.len());
-                values.extend(cells.iter().filter_map(|cell| cell.value()));
-                let levels: Vec<i16> = cells.iter().map(|cell| i16::from(*cell != Cell::MISSING)).collect();
-                write_column::<DoubleType>(group, &values, Some(&levels))
-            }
-        }
-    }
+fn write_cells(group: &mut SerializedRowGroupWriter<'_, Vec<u8>>, cells: &Cells) -> ParquetResult<()> {
+    let level = |cell: &Cell| i16::from(*cell != Cell::MISSING);
+    let (values, levels): (Vec<f64>, Vec<i16>) = match cells {
+        Cells::Constant { cell, len } => (cell.value().map_or(Vec::new(), |value| vec![value; *len]), vec![level(cell); *len]),
+        Cells::Varying(cells) => (cells.iter().filter_map(|cell| cell.value()).collect(), cells.iter().map(level).collect()),
+    };
+    write_column::<DoubleType>(group, &values, Some(&levels))
 }
 
 /// Writes the next column. For an optional column, `levels` holds Parquet's definition levels: 0 for a null and 1 for a value.
@@ -198,8 +161,8 @@ fn part_metadata(manifest: &Manifest, part: u64, rows: &Rows) -> [(&'static str,
     ]
 }
 
-/// The columns: varied keys, seed, digest, verdict, and metrics. Only metrics may be missing in a row.
-fn schema(manifest: &Manifest) -> ParquetResult<TypePtr> {
+/// The columns: varied keys, seed, digest, verdict, metrics, and quantities. Only the last two may be missing in a row.
+fn schema(manifest: &Manifest, quantities: &[QuantityColumn]) -> ParquetResult<TypePtr> {
     let column = |name: &str, physical, repetition, logical| {
         Type::primitive_type_builder(name, physical).with_repetition(repetition).with_logical_type(logical).build().map(Arc::new)
     };
@@ -214,15 +177,14 @@ fn schema(manifest: &Manifest) -> ParquetResult<TypePtr> {
     columns.push(column("seed", Physical::INT64, Repetition::REQUIRED, Some(LogicalType::integer(64, false)))?);
     columns.push(text("digest")?);
     columns.push(text("verdict")?);
-    for metric in &manifest.columns {
-        columns.push(column(&metric.name, Physical::DOUBLE, Repetition::OPTIONAL, None)?);
+    for name in manifest.columns.iter().map(|metric| &metric.name).chain(quantities.iter().map(|quantity| &quantity.name)) {
+        columns.push(column(name, Physical::DOUBLE, Repetition::OPTIONAL, None)?);
     }
     Type::group_type_builder("rows").with_fields(columns).build().map(Arc::new)
 }
 
-/// Chooses the encoding of the columns that the general writer handles. The choice depends only on the data, so that the bytes
-/// are deterministic.
-fn writer_properties(manifest: &Manifest, metrics: &[MetricColumn<'_>]) -> WriterProperties {
+/// Chooses the encoding of each column. The choice depends only on the data, so that the bytes are deterministic.
+fn writer_properties(manifest: &Manifest, quantities: &[QuantityColumn], rows: &Rows) -> WriterProperties {
     let path = |name: &str| ColumnPath::new(vec![name.to_string()]);
     let mut builder = WriterProperties::builder()
         .set_created_by(format!("quorate {}", manifest.quorate))
@@ -231,12 +193,15 @@ fn writer_properties(manifest: &Manifest, metrics: &[MetricColumn<'_>]) -> Write
         .set_offset_index_disabled(true)
         .set_column_statistics_enabled(path("seed"), EnabledStatistics::Chunk)
         .set_column_dictionary_enabled(path("seed"), false)
-        .set_column_encoding(path("seed"), Encoding::DELTA_BINARY_PACKED);
-    for axis in &manifest.axes {
-        builder = builder.set_column_statistics_enabled(path(&axis.key), EnabledStatistics::Chunk);
+        .set_column_encoding(path("seed"), Encoding::DELTA_BINARY_PACKED)
+        // Digests are random, so compression would save less than a tenth of their size.
+        .set_column_dictionary_enabled(path("digest"), false)
+        .set_column_compression(path("digest"), Compression::UNCOMPRESSED);
+    for name in manifest.axes.iter().map(|axis| &axis.key).chain(quantities.iter().map(|quantity| &quantity.name)) {
+        builder = builder.set_column_statistics_enabled(path(name), EnabledStatistics::Chunk);
     }
-    for (metric, column) in manifest.columns.iter().zip(metrics) {
-        if matches!(column, MetricColumn::General(cells) if !has_repeated_values(cells)) {
+    for (metric, cells) in manifest.columns.iter().zip(&rows.values) {
+        if !has_repeated_values(cells) {
             builder = builder.set_column_dictionary_enabled(path(&metric.name), false);
         }
     }
@@ -244,7 +209,11 @@ fn writer_properties(manifest: &Manifest, metrics: &[MetricColumn<'_>]) -> Write
 }
 
 /// Estimates from the first 256 values whether dictionary encoding pays off.
-fn has_repeated_values(cells: &[Cell]) -> bool {
+fn has_repeated_values(cells: &Cells) -> bool {
+    let cells = match cells {
+        Cells::Constant { cell, .. } => return *cell != Cell::MISSING,
+        Cells::Varying(cells) => cells,
+    };
     let mut sampled: Vec<u64> = cells.iter().filter_map(|cell| cell.value()).take(256).map(f64::to_bits).collect();
     let sample_size = sampled.len();
     sampled.sort_unstable();
@@ -337,6 +306,10 @@ fn intern(name: &str) -> &'static str {
 }
 
 impl Part {
+    pub(super) fn has_column(&self, name: &str) -> bool {
+        self.file.metadata().file_metadata().schema_descr().columns().iter().any(|column| column.name() == name)
+    }
+
     /// Decodes the evidence. Returns `None` if an earlier release wrote the part.
     pub(crate) fn evidence(&self) -> ParquetResult<Option<Evidence>> {
         let row_count = self.file.metadata().file_metadata().num_rows() as usize;
@@ -354,12 +327,13 @@ impl Part {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sweep::columns::VERDICTS;
     use quorate_engine::outcome::Digest;
     use quorate_lab::metrics::Unit;
     use quorate_lab::sweep::{Axis, Column, Partitioning};
 
     fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResult<Vec<u8>> {
-        super::encode(manifest, part, rows, &Evidence::default())
+        super::encode(manifest, &[], part, rows, &Evidence::default())
     }
 
     fn manifest() -> Manifest {

@@ -4,7 +4,7 @@ use super::folder::Folder;
 use super::part::{self, Part, PartError};
 use super::part_rows::PartRows;
 use super::resume_command;
-use crate::output::CliError;
+use crate::output::{CliError, print_to_stderr};
 use parquet::errors::{ParquetError, Result as ParquetResult};
 use quorate_engine::outcome::Digest;
 use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, format_ranges};
@@ -34,6 +34,13 @@ impl Results {
         };
         let results = Results { manifest, folder };
         results.check_completeness()?;
+        let (stored, own) = (&results.manifest.quorate, env!("CARGO_PKG_VERSION"));
+        if stored != own {
+            let path = path.display();
+            print_to_stderr(&format!(
+                "note: quorate {stored} computed {path}; its runs may differ if version {own} replays them\n"
+            ));
+        }
         Ok(results)
     }
 

@@ -24,6 +24,10 @@ pub(super) fn read(file: &Path) -> Result<Option<String>, CliError> {
     Ok(Some(String::from_utf8_lossy(SourceTexts::read(file)?.source().bytes).into_owned()))
 }
 
+pub(super) fn exists(folder: &Path) -> bool {
+    FILES.iter().any(|name| folder.join(name).exists())
+}
+
 pub(super) fn file_name(text: &str) -> &'static str {
     if text.trim_start().starts_with('{') { JSON_FILE } else { TOML_FILE }
 }

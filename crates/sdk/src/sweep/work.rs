@@ -123,7 +123,7 @@ impl SharedWork<'_> {
                 part_rows.append(rows);
                 part_evidence.append(evidence);
             }
-            match part::encode(&self.sweep.manifest, part, &part_rows, &part_evidence) {
+            match part::encode(&self.sweep.manifest, self.sweep.quantity_columns(), part, &part_rows, &part_evidence) {
                 // If the writer has stopped, its error is already recorded.
                 Ok(bytes) => drop(sender.send((part, bytes))),
                 Err(error) => self.record_error(CliError::System(format!("cannot encode part {part}: {error}"))),
