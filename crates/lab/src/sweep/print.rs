@@ -1,6 +1,7 @@
 //! Formats the summary of a sweep, with one entry per point (combination of parameter values). `summary.csv` holds every
 //! statistic; `summary.md` and the HTML report show a readable selection.
 
+use super::quantities::CsvQuantities;
 use super::summary::{MetricSummary, PointSummary};
 use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
 use crate::report::json::unit_name;
@@ -15,10 +16,13 @@ pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
     let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
     let statistics = "runs,failed,undecided,first_failed_seed,metric,unit,missing,mean,mean_low,mean_high,\
         stddev,min,p50,p50_low,p50_high,p90,p90_low,p90_high,p99,p99_low,p99_high,max";
+    let quantities = CsvQuantities::new(manifest);
     let mut text = keys.map(|key| escape::csv(key) + ",").collect::<String>() + statistics;
     let has_marks = Overloaded::column(manifest).is_some();
-    text += if has_marks { ",overloaded\n" } else { "\n" };
+    text += if has_marks { ",overloaded" } else { "" };
+    text += &(quantities.header() + "\n");
     for point in points {
+        let line_end = quantities.cells(point.point) + "\n";
         let settings = manifest.settings(point.point).into_iter().map(|(_, value)| escape::csv(value));
         let first_failed_seed = point.first_failed_seed.map_or(String::new(), |seed| seed.to_string());
         let counts = [point.runs, point.failed, point.undecided].map(|count| count.to_string());
@@ -30,7 +34,7 @@ pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
                 text += &format!(",{}", cell.map_or(String::new(), |value| value.to_string()));
             }
             text.extend(has_marks.then(|| format!(",{}", Overloaded::of_point(manifest, point).is_some())));
-            text.push('\n');
+            text += &line_end;
         }
     }
     text

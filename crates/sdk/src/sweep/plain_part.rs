@@ -6,7 +6,7 @@
 pub(super) use super::part_error::PartError;
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::sweep::{Cells, Evidence, Manifest, RowDigest, Rows};
+use quorate_lab::sweep::{Cells, Evidence, Manifest, QuantityColumn, RowDigest, Rows};
 use std::sync::Arc;
 
 const VERDICTS: [VerdictStatus; 3] = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided];
@@ -17,7 +17,13 @@ const METRICS_START: usize = DIGEST_BYTES + 1;
 type FormatResult<T> = Result<T, &'static str>;
 
 /// Encodes a part. `rows` are all of its rows.
-pub(crate) fn encode(manifest: &Manifest, _part: u64, rows: &Rows, evidence: &Evidence) -> FormatResult<Vec<u8>> {
+pub(crate) fn encode(
+    manifest: &Manifest,
+    _: &[QuantityColumn],
+    _part: u64,
+    rows: &Rows,
+    evidence: &Evidence,
+) -> FormatResult<Vec<u8>> {
     let mut digest = RowDigest::EMPTY;
     digest.add(manifest, rows);
     let mut bytes = digest.finish(manifest).0.to_le_bytes().to_vec();
@@ -51,6 +57,11 @@ pub(crate) fn open(manifest: &Manifest, part: u64, bytes: Vec<u8>) -> Result<Par
 }
 
 impl Part {
+    /// These parts have no columns of quantities.
+    pub(super) fn has_column(&self, _: &str) -> bool {
+        false
+    }
+
     pub(crate) fn evidence(&self) -> FormatResult<Option<Evidence>> {
         // The few names of checks stay allocated until the process ends.
         let evidence =
