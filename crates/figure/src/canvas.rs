@@ -28,6 +28,15 @@ pub(crate) enum Anchor {
     End,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Fill {
+    Solid,
+    /// Filled with the background colour.
+    Hollow,
+    /// Hollow, and large enough to be visible around another marker at the same position.
+    Ring,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TextStyle {
     /// The font size in canvas units.
@@ -78,8 +87,8 @@ impl Canvas {
         self.polygon(&[from, (to.0, from.1), to, (from.0, to.1)], colour, 100);
     }
 
-    /// Draws the marker of a series at `centre`. A hollow marker is filled with the background colour.
-    pub(crate) fn marker(&mut self, centre: Position, series_style: usize, is_hollow: bool) {
+    /// Draws the marker of a series at `centre`.
+    pub(crate) fn marker(&mut self, centre: Position, series_style: usize, fill: Fill) {
         let (colour, (x, y)) = (palette::colour(series_style), centre);
         // All markers have about the same area, so that no series stands out.
         let corners: &[Position] = match palette::marker(series_style) {
@@ -89,8 +98,8 @@ impl Canvas {
             Marker::Diamond => &[(0, -50), (50, 0), (0, 50), (-50, 0)],
             Marker::InvertedTriangle => &[(0, 50), (46, -32), (-46, -32)],
         };
-        // Hollow markers are larger, so that they are visible around a filled marker at the same position.
-        let scale = |length: i32| if is_hollow { length * 8 / 5 } else { length };
+        let scale = |length: i32| if fill == Fill::Ring { length * 8 / 5 } else { length };
+        let is_hollow = fill != Fill::Solid;
         let corners: Vec<Position> = corners.iter().map(|(right, down)| (x + scale(*right), y + scale(*down))).collect();
         // Each layer is (colour, whether it is a fill instead of an outline).
         let layers: &[(Colour, bool)] = if is_hollow { &[(BACKGROUND_COLOUR, true), (colour, false)] } else { &[(colour, true)] };

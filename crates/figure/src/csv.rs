@@ -1,40 +1,55 @@
 //! Writes the data of a figure as CSV, for plotting tools such as pgfplots, matplotlib and R.
 
-use crate::{Axis, Figure, Panel, Scale, Unit};
+use crate::{Axis, Chart, Plot, PlotAxis, Point, Sample, Scale, Unit};
 use quorate_check::visible::{is_formula, is_hidden};
 
-/// Writes one CSV line for each point of a series and for each shaded period.
-pub(crate) fn format_csv(figure: &Figure) -> String {
-    let mut text = String::from("panel,line,x,y,low,high\n");
-    for panel in &figure.panels {
-        let name = cell(&panel_name(panel));
-        for series in &panel.series {
-            for point in &series.points {
-                // Infinite ends and missing intervals give empty cells.
-                let (low, high) = point.interval.unwrap_or((f64::INFINITY, f64::INFINITY));
-                let (x, y) = (format_coordinate(&panel.x, point.x), format_coordinate(&panel.y, point.y));
-                let (low, high) = (format_number(low), format_number(high));
-                text += &format!("{name},{},{x},{y},{low},{high}\n", cell(&series.name));
-            }
+const HEADER: &str = "panel,line,x,y,low,high,x_low,x_high,x_unit,y_unit,varied,varied_unit,overloaded\n";
+
+/// Writes one CSV line for each point of a curve, each end of a bound, and each shaded period.
+pub(crate) fn format_csv(chart: &Chart) -> String {
+    let mut text = String::from(HEADER);
+    for plot in &chart.plots {
+        let (name, units) = (cell(&panel_name(plot)), format!("{},{}", plot.x.unit_name(), plot.y.unit_name()));
+        let samples = plot.curves.iter().flat_map(|curve| curve.samples.iter().map(|sample| (curve.name.as_str(), *sample)));
+        for (line, Sample { point, x_interval, is_overloaded, varied }) in samples.chain(bound_ends(plot)) {
+            let (x, y) = (format_coordinate(&plot.x.axis, point.x), format_coordinate(&plot.y.axis, point.y));
+            let intervals = [point.interval, x_interval].map(format_interval).join(",");
+            let varied = varied.map_or(",".to_string(), |(value, unit)| format!("{},{unit}", format_number(value)));
+            text += &format!("{name},{},{x},{y},{intervals},{units},{varied},{}\n", cell(line), u8::from(is_overloaded));
         }
-        for lane in &panel.lanes {
+        for lane in &plot.lanes {
             for (from, to) in &lane.spans {
                 let [from, to] = [from, to].map(|value| format_number(*value));
-                text += &format!("{name},{},{from},,{from},{to}\n", cell(&lane.name));
+                text += &format!("{name},{},{from},,{from},{to},,,{units},,,0\n", cell(&lane.name));
             }
         }
     }
     text
 }
 
+/// Returns two points for each bound, level with the outermost points of the curves.
+fn bound_ends(plot: &Plot) -> impl Iterator<Item = (&str, Sample)> {
+    plot.bounds.iter().flat_map(|bound| {
+        let across = plot.samples().map(|sample| if bound.is_vertical { sample.point.y } else { sample.point.x });
+        [across.clone().fold(f64::NAN, f64::min), across.fold(f64::NAN, f64::max)].map(|end| {
+            let (x, y) = if bound.is_vertical { (bound.value, end) } else { (end, bound.value) };
+            (bound.name.as_str(), Sample::from(Point { x, y, interval: None }))
+        })
+    })
+}
+
+/// Formats two cells. Infinite ends and missing intervals give empty cells.
+fn format_interval(interval: Option<(f64, f64)>) -> String {
+    interval.map_or(",".to_string(), |(low, high)| format!("{},{}", format_number(low), format_number(high)))
+}
+
 /// Names a panel after its axes and their units, such as "latency (s) by number of nodes".
-fn panel_name(panel: &Panel) -> String {
+fn panel_name(panel: &Plot) -> String {
     let (measured_axis, parameter_axis) = if panel.is_horizontal() { (&panel.x, &panel.y) } else { (&panel.y, &panel.x) };
-    let label_with_unit = |axis: &Axis| match (&axis.scale, axis.unit) {
-        (Scale::Names(_), _) | (_, Unit::Count) => axis.label.clone(),
-        (_, Unit::Seconds) => format!("{} (s)", axis.label),
-        (_, Unit::Bytes) => format!("{} (bytes)", axis.label),
-        (_, Unit::Share) => format!("{} (share)", axis.label),
+    let label_with_unit = |axis: &PlotAxis| match (axis.unit_name(), axis.axis.unit) {
+        ("", _) => axis.axis.label.clone(),
+        (_, Unit::Share) => format!("{} (share)", axis.axis.label),
+        (unit, _) => format!("{} ({unit})", axis.axis.label),
     };
     match (label_with_unit(measured_axis), label_with_unit(parameter_axis)) {
         (measured_label, parameter_label) if parameter_label.is_empty() => measured_label,

@@ -1,10 +1,11 @@
 //! Lays out the title, legend, panels and note from top to bottom. Labels get as much space as they need, so no text overlaps the
 //! data.
 
-use crate::canvas::{Anchor, Canvas, POINT, Position, TextStyle};
-use crate::palette::{self, MUTED_COLOUR, TEXT_COLOUR};
+use crate::canvas::{Anchor, Canvas, POINT, TextStyle};
+use crate::legend::draw_legend;
+use crate::palette::{MUTED_COLOUR, TEXT_COLOUR};
 use crate::panel;
-use crate::{Figure, Mark, Width, text};
+use crate::{Chart, Width, text};
 
 pub(crate) const MARGIN: i32 = 4 * POINT;
 /// The style of ordinary text. Keep font sizes multiples of 25, or the backend writes them with a fraction.
@@ -13,8 +14,6 @@ pub(crate) const TEXT_STYLE: TextStyle = TextStyle { size: 15 * POINT / 2, colou
 pub(crate) const LINE_HEIGHT: i32 = 19 * POINT / 2;
 const TITLE_STYLE: TextStyle = TextStyle { size: 35 * POINT / 4, colour: TEXT_COLOUR, is_bold: true };
 const NOTE_STYLE: TextStyle = TextStyle { size: 25 * POINT / 4, colour: MUTED_COLOUR, is_bold: false };
-/// The width of a sample line in the legend.
-const SAMPLE_WIDTH: i32 = 19 * POINT;
 
 impl Width {
     /// The width in canvas units (twentieths of a point).
@@ -27,7 +26,7 @@ impl Width {
 }
 
 /// Draws a figure. Returns the canvas and the height of the figure.
-pub(crate) fn draw_figure(figure: &Figure) -> (Canvas, i32) {
+pub(crate) fn draw_chart(figure: &Chart) -> (Canvas, i32) {
     let mut canvas = Canvas::new(figure.width.in_canvas_units());
     let text_width = canvas.width - 2 * MARGIN;
     let mut y = MARGIN;
@@ -37,7 +36,7 @@ pub(crate) fn draw_figure(figure: &Figure) -> (Canvas, i32) {
         canvas.text(line, (MARGIN, y - 2 * POINT), Anchor::Start, TITLE_STYLE);
     }
     y = draw_legend(&mut canvas, figure, y + 3 * POINT);
-    for panel in &figure.panels {
+    for panel in &figure.plots {
         y = panel::draw_panel(&mut canvas, panel, y + 2 * POINT) + 3 * POINT;
     }
     let corner = figure.corner_text.as_deref().unwrap_or_default();
@@ -45,7 +44,7 @@ pub(crate) fn draw_figure(figure: &Figure) -> (Canvas, i32) {
     // Put the corner text beside the last line of the note, unless that leaves the note less than half the width.
     let corner_is_beside_note = text_width - corner_width > text_width / 2;
     let note_width = if corner_is_beside_note { text_width - corner_width } else { text_width };
-    let mut note_lines = text::wrap(&figure.note, NOTE_STYLE.size, note_width, 4);
+    let mut note_lines = text::wrap(&figure.note, NOTE_STYLE.size, note_width, 8);
     note_lines.retain(|line| !line.is_empty());
     for line in &note_lines {
         y += 15 * POINT / 2;
@@ -59,52 +58,4 @@ pub(crate) fn draw_figure(figure: &Figure) -> (Canvas, i32) {
         canvas.text(&text::shorten(corner, NOTE_STYLE.size, text_width), (right, y), Anchor::End, NOTE_STYLE);
     }
     (canvas, y + MARGIN)
-}
-
-#[derive(Clone, Copy, PartialEq, Debug)]
-struct LegendEntry<'f> {
-    name: &'f str,
-    series_style: usize,
-    mark: Mark,
-}
-
-/// Draws the legend below `y`, and returns the y coordinate of its bottom edge.
-fn draw_legend(canvas: &mut Canvas, figure: &Figure, mut y: i32) -> i32 {
-    let mut entries: Vec<LegendEntry<'_>> = Vec::new();
-    for series in figure.panels.iter().flat_map(|panel| &panel.series) {
-        let entry = LegendEntry { name: &series.name, series_style: series.style, mark: series.mark };
-        if series.in_legend && entries.iter().all(|listed| listed.name != entry.name) {
-            entries.push(entry);
-        }
-    }
-    // A single series needs no legend, because the label of the vertical axis suffices.
-    if entries.len() < 2 {
-        return y;
-    }
-    let mut x = MARGIN;
-    y += LINE_HEIGHT;
-    for entry in entries {
-        let sample_width = if matches!(entry.mark, Mark::Dots | Mark::Rings | Mark::Crosses) { 8 * POINT } else { SAMPLE_WIDTH };
-        let name = text::shorten(entry.name, TEXT_STYLE.size, canvas.width - 2 * MARGIN - sample_width - 3 * POINT);
-        let width = sample_width + 3 * POINT + text::width(&name, TEXT_STYLE.size);
-        if x > MARGIN && x + width > canvas.width - MARGIN {
-            (x, y) = (MARGIN, y + LINE_HEIGHT);
-        }
-        draw_sample(canvas, entry, (x, y - 5 * POINT / 2), sample_width);
-        canvas.text(&name, (x + sample_width + 3 * POINT, y), Anchor::Start, TEXT_STYLE);
-        x += width + 9 * POINT;
-    }
-    y + 2 * POINT
-}
-
-/// Draws a sample of the series as it looks in the panel.
-fn draw_sample(canvas: &mut Canvas, entry: LegendEntry<'_>, (left, middle): Position, sample_width: i32) {
-    let (ends, centre) = ([(left, middle), (left + sample_width, middle)], (left + sample_width / 2, middle));
-    panel::draw_line(canvas, &ends, entry.series_style, entry.mark);
-    match entry.mark {
-        Mark::Line | Mark::Dots => canvas.marker(centre, entry.series_style, false),
-        Mark::Rings => canvas.marker(centre, entry.series_style, true),
-        Mark::Crosses => panel::draw_cross(canvas, centre, palette::colour(entry.series_style)),
-        Mark::Band | Mark::Steps | Mark::Formula => {}
-    }
 }

@@ -1,18 +1,23 @@
 //! Draws publication-quality figures as SVG, and exports their data. A [`Figure`] has panels with axes and series.
 //! [`Figure::to_svg`] draws it one or two columns wide, and [`Figure::to_csv`] writes its data. The crate does no I/O, measures
 //! text with a table of character widths instead of fonts, and uses integer coordinates. The output is therefore byte-identical
-//! on every machine.
+//! on every machine. A [`Chart`] is a figure with more kinds of content.
 
+mod area;
 mod axis;
 mod canvas;
+mod chart;
 mod csv;
 mod layout;
+mod legend;
+mod marks;
 mod number;
 mod palette;
 mod panel;
 mod styles;
 mod text;
 
+pub use chart::{Bound, Chart, Curve, Plot, PlotAxis, Sample};
 pub use number::{Unit, format_value};
 pub use palette::NEUTRAL;
 
@@ -149,13 +154,6 @@ impl Axis {
     }
 }
 
-impl Panel {
-    /// Whether categories run down the vertical axis and values along the horizontal axis, as in a horizontal bar chart.
-    fn is_horizontal(&self) -> bool {
-        matches!(self.y.scale, Scale::Names(_))
-    }
-}
-
 /// CSS that adapts the figures within elements of this class to dark pages.
 pub fn dark_page_css(class: &str) -> String {
     palette::dark_page_css(&format!(".{class} "))
@@ -164,18 +162,16 @@ pub fn dark_page_css(class: &str) -> String {
 impl Figure {
     /// The figure as an SVG document with a white background.
     pub fn to_svg(&self) -> String {
-        let (canvas, height) = layout::draw_figure(self);
-        canvas.document(height, &self.title)
+        Chart::from(self.clone()).to_svg()
     }
 
     /// The figure as an SVG element with a transparent background, for an HTML page that contains [`dark_page_css`] once.
     pub fn to_element(&self) -> String {
-        let (canvas, height) = layout::draw_figure(self);
-        canvas.element(height, &self.title, "")
+        Chart::from(self.clone()).to_element()
     }
 
-    /// All points as CSV: `panel,line,x,y,low,high`, in seconds, bytes, fractions of 1 or plain numbers.
+    /// All points as CSV, whose first columns are `panel,line,x,y,low,high`, in seconds, bytes, fractions of 1 or plain numbers.
     pub fn to_csv(&self) -> String {
-        csv::format_csv(self)
+        Chart::from(self.clone()).to_csv()
     }
 }

@@ -34,6 +34,35 @@ impl Unit {
         }
     }
 
+    /// The display unit with this symbol, such as `ms`.
+    pub(crate) fn with_symbol(self, symbol: &str) -> Option<DisplayUnit> {
+        let units: &[DisplayUnit] = match self {
+            Unit::Seconds => &SECONDS,
+            Unit::Bytes => &BYTES,
+            Unit::Share => &[(0.01, "%")],
+            Unit::Count => &COUNTS[1..],
+        };
+        units.iter().chain(self.other_spellings()).copied().find(|(_, known)| *known == symbol)
+    }
+
+    fn other_spellings(self) -> &'static [DisplayUnit] {
+        match self {
+            Unit::Seconds => &[
+                (1e-6, "us"),
+                (1e-6, "μs"),
+                (1e-6, "microseconds"),
+                (1e-3, "msec"),
+                (1e-3, "milliseconds"),
+                (1.0, "sec"),
+                (1.0, "seconds"),
+                (60.0, "minutes"),
+            ],
+            Unit::Bytes => &[(1.0, "bytes"), (1e3, "KB"), (1_024.0, "KiB"), (1_048_576.0, "MiB"), (1_073_741_824.0, "GiB")],
+            Unit::Share => &[(0.01, "percent")],
+            Unit::Count => &[(1e3, "thousands")],
+        }
+    }
+
     /// The unit for a single value: the largest unit that does not exceed the value. Times never use minutes or hours.
     fn value_unit(self, value: f64) -> DisplayUnit {
         let largest_unit = |units: &[DisplayUnit]| units.iter().copied().rev().find(|(size, _)| value.abs() >= *size * 0.999_999);

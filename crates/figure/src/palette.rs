@@ -57,6 +57,8 @@ pub(crate) enum Marker {
 const MARKERS: [Marker; 5] = [Marker::Circle, Marker::Square, Marker::Triangle, Marker::Diamond, Marker::InvertedTriangle];
 /// SVG dash patterns in twentieths of a point. The first is a solid line.
 const DASHES: [&str; 5] = ["", "110 45", "35 35", "150 40 30 40", "60 30"];
+/// The dash patterns of bounds.
+pub(crate) const BOUND_DASHES: [&str; 3] = ["15 30", "200 30 15 30 15 30", "260 60"];
 
 /// The series style for legend entries that explain a kind of marker: a circle in the text colour.
 pub const NEUTRAL: usize = usize::MAX;

@@ -31,13 +31,14 @@ pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Statu
         TableFormat::Text => print(&report.to_text())?,
         TableFormat::Md => print(&report.to_markdown())?,
         TableFormat::Csv => print(&report.to_csv())?,
+        TableFormat::Latex => print(&report.to_latex())?,
         TableFormat::Json => print_json(&with_commit(report.to_json()))?,
     }
     flags.plot.iter().try_for_each(|file| plot::table::write_default_figure(&plan, &report, file))?;
     Ok(Status::Held)
 }
 
-/// Runs every table. Text, Markdown and CSV are printed as each table ends, so that a log shows the progress.
+/// Runs every table. All formats but JSON are printed as each table ends, so that a log shows the progress.
 fn run_all(registry: &Registry, flags: &TableFlags) -> Result<Status, CliError> {
     // Load all tables first, so that an error in the last one is reported at once, not after minutes of runs.
     let load = |path: &PathBuf| load_plan_for_flags(registry, path, flags);
@@ -50,6 +51,8 @@ fn run_all(registry: &Registry, flags: &TableFlags) -> Result<Status, CliError> 
         match flags.format {
             TableFormat::Text => print(&format!("{separator}{}", report.to_text()))?,
             TableFormat::Md => print(&format!("{separator}{}", report.to_markdown()))?,
+            // LaTeX can hold only a few dozen floats that wait for a page.
+            TableFormat::Latex => print(&format!("{separator}{}\\clearpage\n", report.to_latex()))?,
             TableFormat::Csv => {
                 let repeated_headers = usize::from(index > 0);
                 print(&report.to_csv().split_inclusive('\n').skip(repeated_headers).collect::<String>())?;

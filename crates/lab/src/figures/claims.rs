@@ -1,6 +1,6 @@
 //! Plots a table's claimed values next to the measured ones, with one panel per unit.
 
-use super::{Figure, error_bar, figure, labels, latency, legend_entry, scale_for};
+use super::{Figure, figure, labels, latency, legend_entry, scale_for};
 use crate::metrics::Unit;
 use crate::report::text::numbers::format_count;
 use crate::run::Unanswered;
@@ -10,7 +10,7 @@ use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
 const ROWS_MAX: usize = 60;
 
 /// Extracts one value from a cell, with its optional `(low, high)` confidence interval.
-type CellValue = fn(&Cell) -> Option<(f64, Option<(f64, f64)>)>;
+type CellValue = fn(&RowReport, &Cell) -> Option<(f64, Option<(f64, f64)>)>;
 
 /// Draws the rows whose names contain `name_filter`.
 ///
@@ -46,9 +46,9 @@ pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Figure, 
             let name = |quantity: &str| if has_several_columns { format!("{column}, {quantity}") } else { quantity.to_string() };
             let measured = if has_several_columns { column.clone() } else { "measured".to_string() };
             let marks: [(Mark, String, CellValue); 3] = [
-                (Mark::Rings, name(source_label), |cell| Some((cell.claimed.as_ref()?.0, None))),
-                (Mark::Crosses, name("closed form"), |cell| Some((cell.closed_form?, None))),
-                (Mark::Dots, measured, |cell| Some((cell.measured?, cell.interval.and_then(error_bar)))),
+                (Mark::Rings, name(source_label), |_, cell| Some((cell.claimed.as_ref()?.0, None))),
+                (Mark::Crosses, name("closed form"), |_, cell| Some((cell.closed_form?, None))),
+                (Mark::Dots, measured, |row, cell| Some((cell.measured?, row.error_bar(cell)))),
             ];
             for (mark, name, value) in marks {
                 let points = column_points(&rows, column_index, report.columns.len(), value);
@@ -88,7 +88,7 @@ pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Figure, 
             Some(format!("{percentage} in {}, {column}", row.name))
         })
     });
-    latency::note_omissions(&mut figure, &omissions.collect::<Vec<_>>());
+    figure.note.insert_str(0, &latency::describe_omissions(&omissions.collect::<Vec<_>>()));
     Ok(figure)
 }
 
@@ -97,7 +97,7 @@ fn column_points(rows: &[&RowReport], column: usize, column_count: usize, value:
     // Spread the columns over the middle 70 % of the row's height.
     let offset = (column as f64 + 0.5) / column_count as f64 * 0.7 - 0.35;
     let point = |(row, index): (&&RowReport, u32)| {
-        let (x, interval) = value(row.cells.get(column).filter(|cell| cell.measured.is_some())?)?;
+        let (x, interval) = value(row, row.cells.get(column).filter(|cell| cell.measured.is_some())?)?;
         x.is_finite().then(|| Point { x, y: f64::from(index) + offset, interval })
     };
     rows.iter().zip(0..).filter_map(point).collect()

@@ -1,7 +1,7 @@
 //! Plots a table's costs against the number of nodes, with a fitted scaling law and the closed form (the predicted cost).
 
 use super::scaling_law::ScalingLaw;
-use super::{Figure, error_bar, figure, labels, legend_entry};
+use super::{Figure, figure, labels, legend_entry};
 use crate::metrics::Unit;
 use crate::table::{GrowthFit, RowReport, TablePlan, TableReport};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, format_value};
@@ -23,7 +23,7 @@ impl CostRow<'_> {
         for (column, cell) in row.cells.iter().enumerate() {
             let (Some(nodes), Some(value)) = (plan.nodes(row_index, column), cell.measured) else { continue };
             // Omit unbounded intervals, which occur with few seeds: their error bars would cover the other marks.
-            let interval = cell.interval.and_then(error_bar).filter(|(low, high)| low.is_finite() && high.is_finite());
+            let interval = row.error_bar(cell).filter(|(low, high)| low.is_finite() && high.is_finite());
             let point = Point { x: f64::from(nodes), y: value, interval };
             measured.push(point);
             let formula = cell.closed_form.or(cell.claimed.as_ref().map(|(value, _)| *value));

@@ -20,8 +20,8 @@ pub(super) fn metric_label(name: &str) -> String {
         "op.latency_p99" => "99th percentile latency per run",
         "op.latency_max" => "maximum latency per run",
         "op.delays" => "message delays per operation",
-        "ops.throughput" => "operations per second",
-        "ops.goodput" => "operations per second while clients are active",
+        "ops.throughput" => "throughput",
+        "ops.goodput" => "goodput",
         "availability" => "operations answered",
         "availability.longest_gap" => "longest time without service",
         "availability.recovery" => "time until clients are served again",
@@ -35,6 +35,33 @@ pub(super) fn metric_label(name: &str) -> String {
         other => return other.to_string(),
     };
     label.to_string()
+}
+
+/// The label of an axis that shows statistics of the latencies within each run.
+pub(super) const LATENCY: &str = "latency";
+
+/// Names the statistic that a metric such as `op.latency_p99` takes of the latencies within a run.
+pub(super) fn latency_statistic(metric: &str) -> Option<String> {
+    let (family, statistic) = metric.split_once(".latency_")?;
+    ["op", "ops", "window"].contains(&family).then(|| statistic_label(statistic)).flatten()
+}
+
+/// Spells out `p50`, `p99`, `mean` or `max`.
+pub(super) fn statistic_label(statistic: &str) -> Option<String> {
+    match statistic {
+        "p50" => Some("median".to_string()),
+        "p999" => Some("99.9th percentile".to_string()),
+        "mean" => Some("mean".to_string()),
+        "max" => Some("maximum".to_string()),
+        _ => Some(format!("{}th percentile", statistic.strip_prefix('p').filter(|digits| digits.parse::<f64>().is_ok())?)),
+    }
+}
+
+/// If a metric is a rate, returns what it counts, which is empty unless these are operations.
+pub(super) fn counted_per_second(metric: &str) -> Option<&'static str> {
+    let is_rate =
+        ["throughput", "goodput", "offered", "offered_rate", "per_sec", "per_second"].iter().any(|end| metric.ends_with(end));
+    is_rate.then(|| if metric.starts_with("ops.") { "ops" } else { "" })
 }
 
 /// Returns the axis label for a scenario key. This is usually its last segment, such as `election min` for

@@ -2,12 +2,11 @@
 //! states a large share of unanswered operations.
 
 use super::run_data::{RunData, RunGroup};
-use super::{Figure, SweepFigure, describe_point, error_bar, figure, format_seed_count, line_name, scale_for};
+use super::{Figure, error_bar, figure, format_seed_count, is_overloaded, line_name, scale_for};
 use crate::plan::Plan;
 use crate::report::text::numbers::count_with_noun;
 use crate::run::Unanswered;
-use crate::statistics::{PooledLatencies, Quantile};
-use crate::sweep::Manifest;
+use crate::statistics::{PooledLatencies, Quantile, Support};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, Unit};
 
 /// The maximum number of points in a cumulative distribution. Additional points would not be visible.
@@ -42,7 +41,7 @@ pub(super) fn draw_percentiles(plan: &Plan, groups: &[RunGroup]) -> Result<Figur
         let is_meaningful = |quantile: &Quantile| (1.0 - quantile.to_f64()) * pooled.all().count() as f64 >= 2.0;
         let quantiles = PERCENTILES.into_iter().filter_map(Quantile::of_percent_digits).filter(is_meaningful);
         let point = |quantile: Quantile| {
-            let interval = error_bar(pooled.interval(quantile, 0.95));
+            let interval = error_bar(pooled.interval(quantile, 0.95), Support::NonNegative);
             Some(Point { x: quantile.to_f64(), y: pooled.all().quantile(quantile)?, interval })
         };
         quantiles.filter_map(point).collect()
@@ -61,7 +60,9 @@ fn series_by_group(groups: &[RunGroup], mark: Mark, points: impl Fn(&PooledLaten
         let pooled = PooledLatencies::of(runs.iter().map(|run| &run.latencies));
         let omitted =
             unanswered(runs.iter()).map_or_else(String::new, |omitted| format!(" ({} unanswered)", omitted.percentage()));
-        Series { name: line_name(name) + &omitted, in_legend: true, style, mark, points: points(&pooled) }
+        let overloaded_runs = runs.iter().filter(|run| run.is_overloaded).count();
+        let overloaded = if is_overloaded(overloaded_runs as u64, runs.len() as u64) { " (overloaded)" } else { "" };
+        Series { name: line_name(name) + overloaded + &omitted, in_legend: true, style, mark, points: points(&pooled) }
     };
     groups.iter().zip(0..).map(line).collect()
 }
@@ -71,39 +72,11 @@ fn unanswered<'r>(runs: impl Iterator<Item = &'r RunData> + Clone) -> Option<Una
     Unanswered::from_counts(runs.map(|run| run.unanswered_count).sum(), answered)
 }
 
-impl SweepFigure {
-    /// If the figure shows a latency, names the points with a large share of unanswered operations in its note. `total_of` sums a
-    /// column of `manifest`, the whole sweep, over the runs of a point.
-    ///
-    /// # Errors
-    /// The first error of `total_of`.
-    pub fn note_unanswered<E>(
-        &self,
-        figure: &mut Figure,
-        manifest: &Manifest,
-        mut total_of: impl FnMut(u64, usize) -> Result<f64, E>,
-    ) -> Result<(), E> {
-        let shows_latency = self.manifest.columns.first().is_some_and(|column| Unanswered::affects(&column.name));
-        let Some(columns) = Unanswered::columns(manifest).filter(|_| shows_latency) else { return Ok(()) };
-        let mut points = Vec::new();
-        for point in &self.points {
-            let [unknown, ok, refused] = columns.map(|column| total_of(*point, column));
-            let unanswered = Unanswered::from_totals([unknown?, ok?, refused?]);
-            points.extend(unanswered.map(|unanswered| (describe_point(&manifest.axes, *point), unanswered)));
-        }
-        points.sort_by(|(_, one), (_, other)| other.share().total_cmp(&one.share()));
-        let points: Vec<String> =
-            points.iter().map(|(point, unanswered)| format!("{} at {point}", unanswered.percentage())).collect();
-        note_omissions(figure, &points);
-        Ok(())
-    }
-}
-
-/// Starts the note of a figure with the places at which latencies omit many operations. A note that is too long loses its end.
-pub(super) fn note_omissions(figure: &mut Figure, places: &[String]) {
-    let Some(listed) = places.chunks(PLACES_LISTED_MAX).next() else { return };
+/// Returns the start of a figure's note: the places at which latencies omit many operations. It is empty if there are none.
+pub(super) fn describe_omissions(places: &[String]) -> String {
+    let Some(listed) = places.chunks(PLACES_LISTED_MAX).next() else { return String::new() };
     let more = if places.len() > listed.len() { format!("; and {} more", places.len() - listed.len()) } else { String::new() };
-    figure.note = format!("Latency excludes unanswered operations: {}{more}. {}", listed.join("; "), figure.note);
+    format!("Latency excludes unanswered operations: {}{more}. ", listed.join("; "))
 }
 
 /// Wraps the panel in a figure. Fails if no operation was answered.
@@ -116,6 +89,11 @@ fn latency_figure(plan: &Plan, groups: &[RunGroup], panel: Panel) -> Result<Figu
     let mut note = format!("Scenario {}, {seeds}: {} in total.", plan.name, count_with_noun(operations, "operation"));
     if let Some(unanswered) = unanswered(groups.iter().flat_map(|(_, runs)| runs)) {
         note += &format!(" The figure {unanswered}.");
+    }
+    if let [(_, runs)] = groups
+        && is_overloaded(runs.iter().filter(|run| run.is_overloaded).count() as u64, runs.len() as u64)
+    {
+        note += " The system is overloaded: the backlog grows.";
     }
     Ok(figure("How long clients wait for answers", note, vec![panel]))
 }

@@ -1,5 +1,6 @@
 //! Turns the results of runs, sweeps and tables into figures: series of points with axes. `quorate-figure` draws them.
 
+mod appearance;
 mod availability;
 mod claims;
 mod comparison;
@@ -11,18 +12,25 @@ mod run_data;
 mod scaling_law;
 mod sweep;
 
+pub use appearance::{Appearance, AxisAppearance, AxisRange, BoundRequest};
 pub use claims::claims_figure;
 pub use comparison::comparison_figure;
 pub use cost::costs_figure;
-pub use quorate_figure::{Figure, Width, dark_page_css};
+pub use quorate_figure::{Chart, Figure, Width, dark_page_css};
 pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};
-pub use sweep::{SweepFigure, SweepFigureOptions, default_measure, describe_point, expected_measure};
+pub use sweep::{
+    SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable, default_measure, describe_point, expected_measure,
+};
 
 use crate::metrics;
 use crate::report::text::numbers::count_with_noun;
-use crate::statistics::{Interval, Quantile};
+use crate::statistics::{Interval, Quantile, Support};
+use crate::table::{Cell, RowReport};
 use quorate_engine::outcome::Digest;
 use quorate_figure::{Mark, NEUTRAL, Panel, Point, Scale, Series};
+
+/// The metric that is 1 in a run whose backlog grows.
+const OVERLOADED_METRIC: &str = "ops.overloaded";
 
 impl From<metrics::Unit> for quorate_figure::Unit {
     fn from(unit: metrics::Unit) -> quorate_figure::Unit {
@@ -51,9 +59,36 @@ fn scale_for(series: &[Series], value: fn(&Point) -> f64, log_ratio_min: f64) ->
     if smallest > 0.0 && largest > log_ratio_min * smallest { Scale::Log } else { Scale::Linear }
 }
 
-/// Converts an interval to an error bar. Returns `None` if both ends are infinite.
-fn error_bar(interval: Interval) -> Option<(f64, f64)> {
-    (interval != Interval::UNBOUNDED).then_some((interval.low, interval.high))
+/// Converts an interval to an error bar, whose finite ends lie within `support`. Returns `None` if both ends are infinite.
+fn error_bar(interval: Interval, support: Support) -> Option<(f64, f64)> {
+    let range = match support {
+        Support::Share => Interval { low: 0.0, high: 1.0 },
+        Support::NonNegative => Interval { low: 0.0, high: f64::INFINITY },
+        Support::Real => Interval::UNBOUNDED,
+    };
+    let limit = |end: f64| if end.is_finite() { range.nearest(end) } else { end };
+    (interval != Interval::UNBOUNDED).then(|| (limit(interval.low), limit(interval.high)))
+}
+
+impl RowReport {
+    /// The interval of one of the row's cells, within the range of the row's measure.
+    pub(crate) fn error_bar(&self, cell: &Cell) -> Option<(f64, f64)> {
+        let (value, unit) = (cell.measured?, cell.unit?);
+        let supports =
+            self.measure.split(['(', ')', ' ', '+', '*', '/']).map(|name| metrics::support(name, metrics::Unit::Count));
+        let support = match unit {
+            _ if value < 0.0 || self.measure.contains('-') || supports.into_iter().any(|one| one == Support::Real) => {
+                Support::Real
+            }
+            metrics::Unit::Ratio if value <= 1.0 && !self.measure.contains(['+', '*', '/']) => Support::Share,
+            _ => Support::NonNegative,
+        };
+        error_bar(cell.interval?, support)
+    }
+}
+
+fn is_overloaded(overloaded_runs: u64, runs: u64) -> bool {
+    overloaded_runs > 0 && 2 * overloaded_runs >= runs
 }
 
 /// Combines the digests of several runs, in their order, like the digest that `quorate run --seeds` prints.

@@ -2,6 +2,7 @@
 
 use super::availability::Availability;
 use super::{Figure, availability, convergence, latency};
+use crate::expect::RunResults;
 use crate::plan::Plan;
 use crate::report::access::OperationCounts;
 use crate::report::text::curve;
@@ -23,6 +24,7 @@ pub struct RunData {
     pub(super) latencies: Latencies,
     /// The number of operations that `latencies` omits.
     pub(super) unanswered_count: u64,
+    pub(super) is_overloaded: bool,
     pub(super) availability: Availability,
     pub(super) faults: FaultPeriods,
 }
@@ -69,6 +71,7 @@ impl RunData {
             convergence_time: convergence.time,
             latencies: latencies(outcome),
             unanswered_count: OperationCounts::of(&outcome.operations).unknown,
+            is_overloaded: report.metric(super::OVERLOADED_METRIC) == Some(1.0),
             availability: Availability::of(outcome, report.plan.duration),
             faults: fault_periods(outcome, report.plan.nodes),
         }

@@ -8,6 +8,7 @@ pub mod fault_text;
 pub mod fault_totals;
 pub mod html;
 pub mod json;
+pub(crate) mod latex;
 pub mod operations_over_time;
 pub mod section;
 pub mod text;

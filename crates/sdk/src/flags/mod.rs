@@ -2,6 +2,7 @@
 
 mod advise;
 mod others;
+mod paper;
 mod runs;
 
 use crate::output::set_colour_mode;
@@ -10,6 +11,7 @@ use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum, value_parser};
 use clap_complete::Shell;
 pub(crate) use others::*;
+pub(crate) use paper::*;
 use quorate_harness::registry::Registry;
 pub(crate) use runs::*;
 use std::path::PathBuf;

@@ -1,6 +1,6 @@
 //! The flags of the commands that run scenarios, or show their results.
 
-use super::{Format, scenario_path};
+use super::{AppearanceFlags, Format, SummaryFlags, scenario_path};
 use clap::{Args, ValueEnum, ValueHint};
 use quorate_engine::NodeSet;
 use quorate_lab::sweep::Shard;
@@ -263,6 +263,8 @@ pub(crate) struct SweepFlags {
     /// Do not run; print which of N shards are incomplete, in job array syntax such as 3,5-7.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000), conflicts_with = "shard")]
     pub(crate) missing: Option<u64>,
+    #[command(flatten)]
+    pub(crate) summary: SummaryFlags,
     /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
@@ -273,9 +275,8 @@ pub(crate) struct MergeFlags {
     /// Folder of the sweep.
     #[arg(value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(crate) folder: PathBuf,
-    /// Output format.
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(crate) format: Format,
+    #[command(flatten)]
+    pub(crate) summary: SummaryFlags,
 }
 
 #[derive(Args)]
@@ -317,13 +318,13 @@ pub(crate) struct PlotFlags {
     /// Kind of figure. Default: chosen to suit the result.
     #[arg(long, value_enum)]
     pub(crate) kind: Option<PlotKind>,
-    /// For a sweep: the key on the horizontal axis. Default: the first key that varies.
-    #[arg(long, value_name = "KEY")]
+    /// For a sweep: the key or the metric on the horizontal axis, such as ops.goodput. Default: the first key that varies.
+    #[arg(long, value_name = "KEY|METRIC")]
     pub(crate) x: Option<String>,
-    /// For a sweep: the metric to draw, such as "p99(op.latency)", or the name of an expectation.
+    /// For a sweep: the metric to draw, such as "p99(op.latency)", or the name of an expectation. Can be repeated.
     /// For a table: draw only rows whose name contains this text.
     #[arg(long, value_name = "METRIC")]
-    pub(crate) y: Option<String>,
+    pub(crate) y: Vec<String>,
     /// For a sweep: draw one line for each value of this key. Can be repeated.
     #[arg(long, value_name = "KEY")]
     pub(crate) by: Vec<String>,
@@ -345,9 +346,8 @@ pub(crate) struct PlotFlags {
     /// Width of the figure.
     #[arg(long, value_enum, default_value_t = PlotWidth::Single)]
     pub(crate) width: PlotWidth,
-    /// Title of the figure. Use "" for no title.
-    #[arg(long, value_name = "TEXT")]
-    pub(crate) title: Option<String>,
+    #[command(flatten)]
+    pub(crate) appearance: Box<AppearanceFlags>,
     /// Print the commit of quorate and the digest of the runs in the lower right corner of the figure.
     #[arg(long)]
     pub(crate) digest: bool,
@@ -417,4 +417,6 @@ pub(crate) enum TableFormat {
     Md,
     Csv,
     Json,
+    /// LaTeX with booktabs.
+    Latex,
 }

@@ -11,14 +11,17 @@ use crate::flags::{PlotFlags, PlotKind, PlotWidth};
 use crate::output::{CliError, Status, print};
 use crate::subject::{self, Subject};
 use quorate_harness::registry::Registry;
-use quorate_lab::figures::{Figure, Width};
+use quorate_lab::figures::Width;
 use std::io::IsTerminal;
 use std::path::Path;
+
+/// Only the figure of a sweep can draw the bound of an expectation.
+const NAMED_BOUND: &str = "--bound with a name instead of a value";
 
 /// Draws a figure of the scenario, result, sweep or table that the argument names. Writes it as SVG and, if requested, as CSV.
 pub(crate) fn write_figure(registry: &Registry, flags: &PlotFlags) -> Result<Status, CliError> {
     check_output(flags)?;
-    let (figure, digest) = match Subject::find(&flags.input)? {
+    let (mut chart, digest) = match Subject::find(&flags.input)? {
         Subject::Result(report) => runs::draw_result(registry, flags, &report)?,
         Subject::Table(path) => table::draw_table(registry, flags, &path)?,
         Subject::Scenario(path) if !wants_sweep_figure(flags) => runs::draw_scenario(registry, flags, &path)?,
@@ -29,21 +32,22 @@ pub(crate) fn write_figure(registry: &Registry, flags: &PlotFlags) -> Result<Sta
         #[cfg(not(feature = "parquet"))]
         Subject::Scenario(_) => return Err(subject::sweeps_unavailable()),
     };
-    let figure = Figure {
-        title: flags.title.clone().unwrap_or(figure.title),
-        corner_text: flags.digest.then(|| format!("quorate {}, digest {digest}", crate::version::short_commit())),
-        width: match flags.width {
-            PlotWidth::Single => Width::Single,
-            PlotWidth::Double => Width::Double,
-        },
-        ..figure
+    chart.corner_text = flags.digest.then(|| format!("quorate {}, digest {digest}", crate::version::short_commit()));
+    chart.width = match flags.width {
+        PlotWidth::Single => Width::Single,
+        PlotWidth::Double => Width::Double,
     };
+    let appearance = flags.appearance.appearance();
+    appearance.add_bounds(&mut chart).map_err(CliError::Input)?;
+    // The data keeps its own names and units, whatever the labels say.
+    let csv = chart.to_csv();
+    appearance.restyle(&mut chart).map_err(CliError::Input)?;
     if let Some(data) = &flags.data {
-        write_file(data, &figure.to_csv())?;
+        write_file(data, &csv)?;
     }
     match &flags.out {
-        Some(out) => write_file(out, &figure.to_svg())?,
-        None => print(&figure.to_svg())?,
+        Some(out) => write_file(out, &chart.to_svg())?,
+        None => print(&chart.to_svg())?,
     }
     Ok(Status::Held)
 }
@@ -78,9 +82,10 @@ fn reject_flags(flags: &PlotFlags, reason: &str, rejected: &[&str]) -> Result<()
         ("--set", !flags.set.is_empty()),
         ("--vary", !flags.vary.is_empty()),
         ("--x", flags.x.is_some()),
-        ("--y", flags.y.is_some()),
+        ("--y", !flags.y.is_empty()),
         ("--by", !flags.by.is_empty()),
         ("--at", !flags.at.is_empty()),
+        (NAMED_BOUND, flags.appearance.appearance().expectation_bounds().next().is_some()),
     ];
     given.retain(|(flag, _)| rejected.contains(flag));
     subject::reject_flags(&flags.input, reason, &given)

@@ -1,7 +1,7 @@
 //! Draws figures of runs. A stored result lacks some of the data that figures need, so its runs are repeated and verified against
 //! the stored digest.
 
-use super::reject_flags;
+use super::{NAMED_BOUND, reject_flags};
 use crate::files::protect_input;
 use crate::flags::{PlotFlags, PlotKind};
 use crate::output::CliError;
@@ -10,7 +10,7 @@ use crate::run::run_error;
 use crate::scenario_file;
 use quorate_engine::outcome::Digest;
 use quorate_harness::registry::Registry;
-use quorate_lab::figures::{Figure, FigureKind, RunData, combined_digest, default_kind, describe_point, draw};
+use quorate_lab::figures::{Chart, FigureKind, RunData, combined_digest, default_kind, describe_point, draw};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail};
 use quorate_lab::sweep::{grid, settings};
@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 const LINES_MAX: u64 = 6;
 
 /// Runs a scenario for each value of the varied keys, and draws the runs.
-pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Figure, Digest), CliError> {
-    reject_flags(flags, "no key is varied (--vary KEY=A,B,C)", &["--x", "--y", "--by", "--at"])?;
+pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
+    reject_flags(flags, "no key is varied (--vary KEY=A,B,C)", &["--x", "--y", "--by", "--at", NAMED_BOUND])?;
     let axes = grid(&flags.vary, &scenario_file::overrides(&flags.set)?).map_err(CliError::Input)?;
     let points: u64 = axes.iter().map(|axis| axis.values.len() as u64).product();
     if points > LINES_MAX {
@@ -47,8 +47,12 @@ pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path)
 }
 
 /// Repeats the runs of a result and draws them.
-pub(super) fn draw_result(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Figure, Digest), CliError> {
-    reject_flags(flags, "this is a stored result", &["--seeds", "--seed", "--set", "--vary", "--x", "--y", "--by", "--at"])?;
+pub(super) fn draw_result(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
+    reject_flags(
+        flags,
+        "this is a stored result",
+        &["--seeds", "--seed", "--set", "--vary", "--x", "--y", "--by", "--at", NAMED_BOUND],
+    )?;
     let result = RunResult::read(registry, path)?;
     let run_error = |seed, failure: &RunFailure| result.run_error(seed, failure);
     let run_data = run_seeds(&result.plan, result.first_seed, result.seeds.unwrap_or(1), flags.threads, &run_error)?;
@@ -127,7 +131,7 @@ fn result_digest(groups: &[(String, Vec<RunData>)], is_combined: bool) -> Digest
 }
 
 /// Draws the kind of figure that `--kind` selects, or else the default for these runs. Each group is a labelled line.
-fn draw_figure(flags: &PlotFlags, plan: &Plan, groups: &[(String, Vec<RunData>)]) -> Result<Figure, CliError> {
+fn draw_figure(flags: &PlotFlags, plan: &Plan, groups: &[(String, Vec<RunData>)]) -> Result<Chart, CliError> {
     let kind = match flags.kind {
         None => default_kind(plan, &groups[0].1),
         Some(PlotKind::Convergence) => FigureKind::Convergence,
@@ -141,7 +145,7 @@ fn draw_figure(flags: &PlotFlags, plan: &Plan, groups: &[(String, Vec<RunData>)]
             return Err(CliError::Input("--kind: only tables have claims and costs; see quorate list tables".to_string()));
         }
     };
-    draw(kind, plan, groups).map_err(|reason| CliError::Input(format!("{}: {reason}", flags.input.display())))
+    draw(kind, plan, groups).map(Chart::from).map_err(|reason| CliError::Input(format!("{}: {reason}", flags.input.display())))
 }
 
 /// Runs consecutive seeds in parallel. On failure, returns the error of the lowest failing seed.

@@ -11,14 +11,14 @@ use crate::sweep::{plan_sweep, run_parts};
 use quorate_engine::outcome::Digest;
 use quorate_harness::registry::Registry;
 use quorate_lab::expect::Expectation;
-use quorate_lab::figures::{Figure, SweepFigure, SweepFigureOptions, expected_measure};
-use quorate_lab::sweep::{Manifest, PointSummariser, PointSummary, PointVerdict, RowDigest};
+use quorate_lab::figures::{Chart, SweepChart, SweepFigureOptions, SweepMeasure, expected_measure};
+use quorate_lab::sweep::{Manifest, PointSummary, PointVerdict, RowDigest};
 use std::path::Path;
 
 /// Default number of seeds for each point (combination of parameter values).
 const SEEDS_DEFAULT: u64 = 100;
 
-pub(super) fn draw_folder(registry: &Registry, flags: &PlotFlags, folder: &Path) -> Result<(Figure, Digest), CliError> {
+pub(super) fn draw_folder(registry: &Registry, flags: &PlotFlags, folder: &Path) -> Result<(Chart, Digest), CliError> {
     reject_flags(flags, "this is the result of a sweep", &["--seeds", "--seed", "--set", "--vary"])?;
     let results = Results::open(folder)?;
     let expectations = judge::expectations(registry, &results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
@@ -26,7 +26,7 @@ pub(super) fn draw_folder(registry: &Registry, flags: &PlotFlags, folder: &Path)
 }
 
 /// Runs a scenario over a grid and draws the result.
-pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Figure, Digest), CliError> {
+pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
     let folder =
         tempfile::tempdir().map_err(|error| CliError::System(format!("cannot create a folder for the runs: {error}")))?;
     let sweep_flags = SweepFlags {
@@ -38,6 +38,7 @@ pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path)
         out: folder.path().to_path_buf(),
         shard: None,
         missing: None,
+        summary: Default::default(),
         threads: flags.threads,
     };
     let sweep = plan_sweep(registry, &sweep_flags)?;
@@ -49,68 +50,55 @@ pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path)
 
 /// Decides what to draw from the flags, and rejects flags that do not fit the sweep. `expectations` are those of the first
 /// point, and determine the default.
-fn plan_figure(flags: &PlotFlags, manifest: &Manifest, expectations: &[Expectation]) -> Result<SweepFigure, CliError> {
+fn plan_figure(flags: &PlotFlags, manifest: &Manifest, expectations: &[Expectation]) -> Result<SweepChart, CliError> {
     if !matches!(flags.kind, None | Some(PlotKind::Sweep)) {
         let hint = "plot the scenario instead: quorate plot FILE --vary KEY=A,B --kind latency";
         return Err(CliError::Input(format!("--kind: a sweep contains only the metrics of its runs; {hint}")));
     }
     let is_known = |text: &String| manifest.columns.iter().any(|column| text.contains(&column.name));
-    let y = flags.y.clone().or(expected_measure(expectations).filter(is_known));
+    let y = (!flags.y.is_empty()).then(|| flags.y.join(",")).or(expected_measure(expectations).filter(is_known));
     let options = SweepFigureOptions { x: flags.x.clone(), y, by: flags.by.clone(), at: flags.at.clone() };
-    SweepFigure::with_expectations(manifest, &options, expectations).map_err(CliError::Input)
+    let figure = SweepChart::new(manifest, &options, expectations);
+    figure.and_then(|figure| figure.prepare_for(&flags.appearance.appearance(), expectations)).map_err(CliError::Input)
 }
 
 fn draw_results(
     registry: &Registry,
     flags: &PlotFlags,
     results: &Results,
-    figure: &SweepFigure,
-) -> Result<(Figure, Digest), CliError> {
+    figure: &SweepChart,
+) -> Result<(Chart, Digest), CliError> {
     let digest = if flags.digest { digest_of_rows(results)? } else { Digest(0) };
-    Ok((draw_summaries(results, figure, &judge_points(registry, results, &figure.points)?)?, digest))
+    Ok((draw_summaries(results, figure, &judge_points(registry, results, figure.points())?)?, digest))
 }
 
 /// Reads the points that the figure needs, and draws it with the verdicts on these points.
-pub(crate) fn draw_summaries(results: &Results, figure: &SweepFigure, verdicts: &[PointVerdict]) -> Result<Figure, CliError> {
-    let progress = progress_bar(figure.points.len() as u64, "points");
-    let mut summariser = figure.summariser();
-    let mut summaries = Vec::new();
-    for point in &figure.points {
-        summaries.push(summarise_point(results, figure, &mut summariser, *point)?);
+pub(crate) fn draw_summaries(results: &Results, figure: &SweepChart, verdicts: &[PointVerdict]) -> Result<Chart, CliError> {
+    figure.draw(verdicts, |measure| summarise_measure(results, measure, figure.points()))
+}
+
+/// Summarises one metric at each of the points.
+pub(crate) fn summarise_measure(
+    results: &Results,
+    measure: &SweepMeasure,
+    points: &[u64],
+) -> Result<Vec<PointSummary>, CliError> {
+    let progress = progress_bar(points.len() as u64, "points");
+    let (mut summariser, mut summaries) = (measure.summariser(), Vec::new());
+    let columns: Vec<usize> = measure.column.into_iter().collect();
+    let mut reader = results.reader(columns.clone());
+    for &point in points {
+        let rows = results.manifest.rows_of(point);
+        reader.seek(rows.start);
+        summariser.start_point(&measure.manifest, point);
+        while let Some(block) = reader.next(rows.end)? {
+            summariser.add_rows(&measure.manifest, &block);
+        }
+        summaries.push(finish_summary(results, &mut summariser, point, &columns)?);
         progress.inc(1);
     }
     progress.finish_and_clear();
-    let mut drawn = figure.figure_with_verdicts(&summaries, verdicts);
-    figure.note_unanswered(&mut drawn, &results.manifest, |point, column| column_total(results, point, column))?;
-    Ok(drawn)
-}
-
-/// Sums a column over the runs of one point.
-fn column_total(results: &Results, point: u64, column: usize) -> Result<f64, CliError> {
-    let (rows, mut reader, mut total) = (results.manifest.rows_of(point), results.reader(vec![column]), 0.0);
-    reader.seek(rows.start);
-    while let Some(block) = reader.values(rows.end)? {
-        total += block.into_iter().flatten().flatten().sum::<f64>();
-    }
-    Ok(total)
-}
-
-/// Summarises the plotted metric at one point.
-fn summarise_point(
-    results: &Results,
-    figure: &SweepFigure,
-    summariser: &mut PointSummariser,
-    point: u64,
-) -> Result<PointSummary, CliError> {
-    let rows = results.manifest.rows_of(point);
-    let columns: Vec<usize> = figure.column.into_iter().collect();
-    summariser.start_point(&figure.manifest, point);
-    let mut reader = results.reader(columns.clone());
-    reader.seek(rows.start);
-    while let Some(block) = reader.next(rows.end)? {
-        summariser.add_rows(&figure.manifest, &block);
-    }
-    finish_summary(results, summariser, point, &columns)
+    Ok(summaries)
 }
 
 /// Computes the digest over all rows and columns, as `quorate merge` prints it.

@@ -14,7 +14,7 @@ use crate::output::{CliError, Status};
 use crate::subject::{self, Subject};
 use quorate_engine::trace::Trace;
 use quorate_harness::registry::Registry;
-use quorate_lab::figures::{Figure, dark_page_css};
+use quorate_lab::figures::{Chart, dark_page_css};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::html;
 use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed, trace_seed};
@@ -73,10 +73,13 @@ fn render_page(title: &str, subtitle: &str, above: &str, below: &str, traced_run
 }
 
 /// Renders the figures as HTML, or returns an empty string if there are none.
-fn figures_html(figures: &[Figure]) -> String {
-    let figure_html = |figure: &Figure| format!("<figure>{}</figure>\n", figure.to_element());
+fn figures_html(figures: &[impl Clone + Into<Chart>]) -> String {
+    let figure_html = |figure: Chart| format!("<figure>{}</figure>\n", figure.to_element());
     match figures {
         [] => String::new(),
-        figures => format!("<div class=\"plots\">\n{}</div>\n", figures.iter().map(figure_html).collect::<String>()),
+        figures => format!(
+            "<div class=\"plots\">\n{}</div>\n",
+            figures.iter().cloned().map(Into::into).map(figure_html).collect::<String>()
+        ),
     }
 }

@@ -8,7 +8,7 @@ use crate::sweep::read::Results;
 use crate::sweep::{judge, merge, resume_command, scenario_copy};
 use quorate_harness::registry::Registry;
 use quorate_lab::expect::{Expectation, VerdictStatus};
-use quorate_lab::figures::{Figure, SweepFigure, SweepFigureOptions, expected_measure};
+use quorate_lab::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
 use quorate_lab::report::html::{Source, escape_markup};
 use quorate_lab::sweep::{Manifest, PointSummary, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
 use quorate_lab::sweep::{metrics_html, point_verdicts_html, verdicts_html};
@@ -105,12 +105,12 @@ fn figure(
     measure: Option<String>,
     expectations: &[Expectation],
     verdicts: &[PointVerdict],
-) -> Result<Option<Figure>, CliError> {
+) -> Result<Option<Chart>, CliError> {
     let mut options = SweepFigureOptions { y: measure, ..SweepFigureOptions::default() };
     for axis in results.manifest.axes.iter().filter(|axis| axis.values.len() > 1).rev() {
-        if let Ok(figure) = SweepFigure::with_expectations(&results.manifest, &options, expectations) {
+        if let Ok(figure) = SweepChart::new(&results.manifest, &options, expectations) {
             let drawn: Vec<PointVerdict> =
-                figure.points.iter().filter_map(|point| verdicts.get(*point as usize)).cloned().collect();
+                figure.points().iter().filter_map(|point| verdicts.get(*point as usize)).cloned().collect();
             return draw_summaries(results, &figure, &drawn).map(Some);
         }
         options.at.push(format!("{}={}", axis.key, axis.values[0]));

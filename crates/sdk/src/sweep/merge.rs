@@ -5,7 +5,7 @@ use super::read::Results;
 use super::{judge, replay_command, varied_set_args};
 use crate::command_line::shell_quoted;
 use crate::flags::MergeFlags;
-use crate::output::{CliError, Status, print_as};
+use crate::output::{CliError, Status};
 use crate::parallel::progress_bar;
 use crate::spill;
 use quorate_engine::outcome::Digest;
@@ -23,13 +23,12 @@ pub(crate) struct Merged {
     pub(crate) digest: Digest,
     pub(crate) points: Vec<PointSummary>,
     /// Empty if the expectations are unknown.
-    verdicts: Vec<PointVerdict>,
+    pub(super) verdicts: Vec<PointVerdict>,
     summary_paths: Vec<PathBuf>,
 }
 
 pub(crate) fn print_summary(registry: &Registry, flags: &MergeFlags) -> Result<Status, CliError> {
-    let merged = merge_folder(registry, &flags.folder)?;
-    print_as(flags.format, || merged.to_text(&flags.folder), || merged.to_json())
+    super::summary::merge_and_print(registry, &flags.summary, &flags.folder)
 }
 
 /// Reads all parts and writes the summary files.
@@ -177,7 +176,7 @@ impl Merged {
         text + &format!("summaries: {}\nrows: {rows}\n", summaries.join(", "))
     }
 
-    fn to_json(&self) -> serde_json::Value {
+    pub(super) fn to_json(&self) -> serde_json::Value {
         let manifest = &self.manifest;
         let first_failure = self.first_failed().map(|(point, seed)| {
             json!({ "seed": seed, "vary": varied_set_args(manifest, point), "replay": replay_command(manifest, point, seed) })

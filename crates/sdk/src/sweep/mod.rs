@@ -13,6 +13,7 @@ mod part_rows;
 pub(crate) mod read;
 mod rle;
 pub(crate) mod scenario_copy;
+mod summary;
 mod work;
 
 use crate::command_line::{program, shell_quoted};
@@ -38,6 +39,7 @@ use work::WorkError;
 pub(crate) fn run_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Status, CliError> {
     let sweep = plan_sweep(registry, flags)?;
     let folder = Folder::new(&flags.out);
+    summary::check_flags(flags, &sweep)?;
     let pool = thread_pool(flags.threads)?;
     if let Some(shard_count) = flags.missing {
         let missing = incomplete_shards(&sweep.manifest, &folder, shard_count, &pool)?;
@@ -52,7 +54,7 @@ pub(crate) fn run_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Statu
     let parts = flags.shard.map_or(0..partitioning.parts(), |shard| partitioning.parts_of(shard));
     run_missing_parts(flags, &sweep, &folder, parts.clone(), &pool)?;
     match flags.shard {
-        None => print(&merge::merge_folder(registry, &flags.out)?.to_text(&flags.out))?,
+        None => return summary::merge_and_print(registry, &flags.summary, &flags.out),
         Some(Shard { number, of }) => {
             let rows: u64 = parts.clone().map(|part| partitioning.rows_of(part)).map(|rows| rows.end - rows.start).sum();
             let (part_count, total_parts) = (parts.end - parts.start, partitioning.parts());

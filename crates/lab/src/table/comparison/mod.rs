@@ -9,6 +9,7 @@ mod claims;
 mod cost;
 mod faults;
 mod grid;
+mod latex;
 mod plan;
 mod prices;
 mod print;

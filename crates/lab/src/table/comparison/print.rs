@@ -130,12 +130,12 @@ impl ComparisonReport {
     }
 }
 
-fn claim_text(claim: &ClaimVerdict) -> String {
+pub(super) fn claim_text(claim: &ClaimVerdict) -> String {
     format!("\"{}\" {}", claim.statement, claim.evidence)
 }
 
 /// Collects the cells' notes, then the lines of the table's note. Drops duplicates within a row, whose cells share runs.
-fn notes(report: &TableReport) -> Vec<String> {
+pub(super) fn notes(report: &TableReport) -> Vec<String> {
     let mut notes = Vec::new();
     for row in &report.rows {
         let mut seen = Vec::new();

@@ -1,9 +1,10 @@
-//! Formats the report of a table as text, Markdown, HTML, CSV and JSON.
+//! Formats the report of a table as text, Markdown, HTML, LaTeX, CSV and JSON.
 
 mod csv;
 mod growth;
 mod html;
 mod json;
+mod latex;
 mod markdown;
 mod museum;
 mod text;
@@ -70,10 +71,7 @@ impl DisplayUnit {
     /// Formats both ends with the same number of decimals. Omits the unit, which the neighbouring estimate shows.
     fn format_interval(&self, interval: Interval) -> String {
         let (low, high) = (self.scaled(interval.low), self.scaled(interval.high));
-        let larger = [low, high].into_iter().filter(|end| end.is_finite()).fold(0.0, |larger: f64, end| larger.max(end.abs()));
-        // Use no decimals if both ends are whole numbers.
-        let places = if places(low) + places(high) == 0 { 0 } else { places_for_four_digits(larger) };
-        format_interval(Interval { low, high }, |end| format_number(end, places))
+        format_interval(Interval { low, high }, |end| format_number(end, interval_places([low, high])))
     }
 
     /// Converts a value from the unit of its metric to this unit.
@@ -83,6 +81,12 @@ impl DisplayUnit {
         let whole = libm::round(value);
         if (value - whole).abs() <= 1e-9 * value.abs() { whole } else { value }
     }
+}
+
+/// The decimal places for both ends of an interval: none if both are whole numbers.
+fn interval_places(ends: [f64; 2]) -> usize {
+    let larger = ends.into_iter().filter(|end| end.is_finite()).fold(0.0, |larger: f64, end| larger.max(end.abs()));
+    if ends.map(places) == [0, 0] { 0 } else { places_for_four_digits(larger) }
 }
 
 /// Returns 0 for whole numbers, and otherwise enough decimal places for four significant digits.

@@ -9,7 +9,7 @@ use crate::table::{Cell, TableReport};
 
 impl TableReport {
     /// Returns the fields of the header line and of each bug's line. Omits columns without any value.
-    fn bug_lines(&self) -> Vec<Vec<String>> {
+    pub(super) fn bug_lines(&self) -> Vec<Vec<String>> {
         let is_shown = |column: usize| self.rows.iter().any(|row| !cell_text(&row.cells[column]).is_empty());
         let shown: Vec<usize> = (0..COLUMNS.len()).filter(|&column| is_shown(column)).collect();
         let headings = shown.iter().map(|&column| COLUMNS[column].1.to_string());

@@ -118,7 +118,7 @@ fn format_cells(table: &TableReport, row: &RowReport) -> String {
 }
 
 /// The distinct notes of a row's cells, each with the columns that it applies to.
-fn notes(table: &TableReport, row: &RowReport) -> Vec<(String, String)> {
+pub(super) fn notes(table: &TableReport, row: &RowReport) -> Vec<(String, String)> {
     let mut columns_by_note: Vec<(&String, Vec<&str>)> = Vec::new();
     for (column, cell) in table.columns.iter().zip(&row.cells) {
         for note in &cell.notes {

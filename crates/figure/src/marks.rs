@@ -1,0 +1,164 @@
+//! Draws the data of a plot: bounds, intervals, lines and markers. Whatever lies beyond an axis ends in an arrowhead.
+
+use crate::area::PlotArea;
+use crate::canvas::{Canvas, Fill, POINT, Position};
+use crate::palette::{self, BOUND_DASHES, Colour, MUTED_COLOUR};
+use crate::{Curve, Mark, Plot, Point};
+
+/// Lines with more points than this have markers only at overloaded points.
+const MARKED_POINTS_MAX: usize = 24;
+/// The distance from the centre of a marker to the tip of its arrow.
+pub(crate) const ARROW_LENGTH: i32 = 13 * POINT / 2;
+/// The length of the error bar for an infinite end.
+const OPEN_BAR_LENGTH: i32 = 11 * POINT;
+
+pub(crate) fn draw_data(canvas: &mut Canvas, area: &PlotArea, plot: &Plot) {
+    for (index, bound) in plot.bounds.iter().enumerate() {
+        let (x, y) = area.position_of(&Point { x: bound.value, y: bound.value, interval: None });
+        let ends = if bound.is_vertical { [(x, area.bottom), (x, area.top)] } else { [(area.left, y), (area.right, y)] };
+        if area.nearest(ends[0]) == ends[0] {
+            draw_bound(canvas, ends, index);
+        }
+    }
+    let mut curves: Vec<(&Curve, i32)> = plot.curves.iter().zip(curve_shifts(plot)).collect();
+    curves.iter().for_each(|(curve, shift)| draw_intervals(canvas, area, curve, *shift));
+    // A ring would hide the marker that it surrounds.
+    curves.sort_by_key(|(curve, _)| curve.mark != Mark::Rings);
+    curves.iter().for_each(|(curve, shift)| draw_curve(canvas, area, curve, *shift));
+}
+
+/// Returns a horizontal offset for each curve, so that error bars do not overlap. All offsets are 0 if exact positions matter,
+/// such as next to a formula's curve.
+fn curve_shifts(plot: &Plot) -> Vec<i32> {
+    let count = plot.curves.len() as i32;
+    let can_shift = |curve: &Curve| matches!(curve.mark, Mark::Line | Mark::Dots) && curve.dashes.is_none();
+    let is_exact = plot.x.is_measured || plot.bounds.iter().any(|bound| bound.is_vertical);
+    if plot.is_horizontal() || is_exact || count < 2 || !plot.curves.iter().all(can_shift) {
+        return vec![0; plot.curves.len()];
+    }
+    let step = (3 * POINT).min(16 * POINT / count);
+    (0..count).map(|index| (2 * index - (count - 1)) * step / 2).collect()
+}
+
+/// Draws the intervals of a curve, as a band or as error bars.
+fn draw_intervals(canvas: &mut Canvas, area: &PlotArea, curve: &Curve, shift: i32) {
+    let colour = palette::colour(curve.style);
+    let intervals = || curve.samples.iter().filter_map(|sample| Some((sample.point, sample.point.interval?)));
+    if matches!(curve.mark, Mark::Band | Mark::Steps) && intervals().count() > 1 {
+        let edge = |end: fn((f64, f64)) -> f64| {
+            let positions = intervals().map(|(point, interval)| (area.x_of(point.x), area.y_of(end(interval))));
+            line_points(positions, curve.mark == Mark::Steps)
+        };
+        let mut upper = edge(|(_, high)| high);
+        upper.reverse();
+        return canvas.polygon(&[edge(|(low, _)| low), upper].concat(), colour, 22);
+    }
+    for sample in &curve.samples {
+        for (interval, is_along_x) in [(sample.point.interval, area.is_horizontal), (sample.x_interval, true)] {
+            interval.into_iter().for_each(|ends| draw_error_bar(canvas, area, (sample.point, shift), ends, is_along_x, colour));
+        }
+    }
+}
+
+fn draw_error_bar(
+    canvas: &mut Canvas,
+    area: &PlotArea,
+    (point, shift): (Point, i32),
+    (low, high): (f64, f64),
+    is_along_x: bool,
+    colour: Colour,
+) {
+    let centre = area.position_of(&point);
+    // Each end is (position, direction from the centre, whether the interval ends there).
+    let ends = [(low, -1), (high, 1)].map(|(value, sign)| {
+        let direction = if is_along_x { (sign, 0) } else { (0, -sign) };
+        let wanted = match value.is_finite() {
+            true => area.position_of(&if is_along_x { Point { x: value, ..point } } else { Point { y: value, ..point } }),
+            false => (centre.0 + direction.0 * OPEN_BAR_LENGTH, centre.1 + direction.1 * OPEN_BAR_LENGTH),
+        };
+        let (x, y) = area.nearest(wanted);
+        ((x + shift, y), direction, value.is_finite() && (x, y) == wanted)
+    });
+    // The caps of a bar that is shorter than the marker would only blur its shape.
+    let length = (ends[0].0.0 - ends[1].0.0).abs() + (ends[0].0.1 - ends[1].0.1).abs();
+    if area.nearest(centre) != centre || length < 4 * POINT {
+        return;
+    }
+    canvas.line(&ends.map(|(position, ..)| position), colour, POINT * 3 / 4, "");
+    for (position, direction, is_closed) in ends {
+        draw_cap(canvas, position, direction, if is_closed { 0 } else { 40 }, colour);
+    }
+}
+
+/// Draws an arrowhead that points in a direction, or a straight cap if `depth` is 0.
+fn draw_cap(canvas: &mut Canvas, (x, y): Position, (right, down): (i32, i32), depth: i32, colour: Colour) {
+    let corner = |side: i32| (x - right * depth + side * down.abs() * 26, y - down * depth + side * right.abs() * 26);
+    canvas.line(&[corner(-1), (x, y), corner(1)], colour, POINT * 3 / 4, "");
+}
+
+/// Draws the line and the markers of a curve. A point beyond an axis gets its marker on the edge, with an arrow.
+fn draw_curve(canvas: &mut Canvas, area: &PlotArea, curve: &Curve, shift: i32) {
+    let positions = || curve.samples.iter().map(|sample| area.position_of(&sample.point));
+    for piece in area.clip(&line_points(positions(), curve.mark == Mark::Steps)) {
+        draw_line(canvas, &piece.iter().map(|(x, y)| (x + shift, *y)).collect::<Vec<_>>(), curve);
+    }
+    let is_crowded = curve.mark == Mark::Line && curve.samples.len() > MARKED_POINTS_MAX;
+    for (sample, position) in curve.samples.iter().zip(positions()).filter(|(sample, _)| !is_crowded || sample.is_overloaded) {
+        let (x, y) = area.nearest(position);
+        // Beyond the horizontal axis, a marker would pile up with the others of its curve, whose line shows where it goes.
+        if position.0 != x && !area.is_horizontal && !sample.is_overloaded {
+            continue;
+        }
+        let direction = if position.1 == y { ((position.0 - x).signum(), 0) } else { (0, (position.1 - y).signum()) };
+        if direction != (0, 0) && matches!(curve.mark, Mark::Line | Mark::Dots) {
+            let tip = (x + shift + direction.0 * ARROW_LENGTH, y + direction.1 * ARROW_LENGTH);
+            canvas.line(&[(x + shift, y), tip], palette::colour(curve.style), POINT * 3 / 4, "");
+            draw_cap(canvas, tip, direction, 40, palette::colour(curve.style));
+        }
+        draw_mark(canvas, (x + shift, y), curve.mark, curve.style, sample.is_overloaded);
+    }
+}
+
+/// Draws the line of a curve, if it has one.
+pub(crate) fn draw_line(canvas: &mut Canvas, points: &[Position], curve: &Curve) {
+    let colour = palette::colour(curve.style);
+    match curve.mark {
+        Mark::Line | Mark::Band | Mark::Steps => {
+            canvas.line(points, colour, 6 * POINT / 5, palette::dashes(curve.dashes.unwrap_or(curve.style)));
+        }
+        Mark::Formula => canvas.line(points, colour, POINT * 9 / 10, "20 40"),
+        Mark::Dots | Mark::Rings | Mark::Crosses => {}
+    }
+}
+
+pub(crate) fn draw_bound(canvas: &mut Canvas, ends: [Position; 2], index: usize) {
+    canvas.line(&ends, MUTED_COLOUR, POINT * 3 / 4, BOUND_DASHES[index % BOUND_DASHES.len()]);
+}
+
+/// Draws the marker of a point, if its kind of curve has one.
+pub(crate) fn draw_mark(canvas: &mut Canvas, (x, y): Position, mark: Mark, style: usize, is_overloaded: bool) {
+    match mark {
+        Mark::Line | Mark::Dots => canvas.marker((x, y), style, if is_overloaded { Fill::Hollow } else { Fill::Solid }),
+        Mark::Rings => canvas.marker((x, y), style, Fill::Ring),
+        Mark::Crosses => {
+            canvas.line(&[(x - 52, y - 52), (x + 52, y + 52)], palette::colour(style), POINT * 3 / 4, "");
+            canvas.line(&[(x - 52, y + 52), (x + 52, y - 52)], palette::colour(style), POINT * 3 / 4, "");
+        }
+        Mark::Band | Mark::Steps | Mark::Formula => {}
+    }
+}
+
+/// Builds a polyline without consecutive duplicates. With `is_stepped`, adds corners so that each value holds until the next
+/// point.
+fn line_points(positions: impl Iterator<Item = Position>, is_stepped: bool) -> Vec<Position> {
+    let mut points: Vec<Position> = Vec::new();
+    for position in positions {
+        if let Some(&(_, last_y)) = points.last().filter(|last| is_stepped && last.1 != position.1) {
+            points.push((position.0, last_y));
+        }
+        if points.last() != Some(&position) {
+            points.push(position);
+        }
+    }
+    points
+}

@@ -1,0 +1,118 @@
+//! Reads the values of varied keys as numbers with a unit, and turns them into names and axes.
+
+use crate::arithmetic::{Dimension, Quantity, Rational};
+use crate::figures::labels;
+use crate::sweep;
+use crate::units::parse_any_quantity;
+use quorate_engine::time::SECOND;
+use quorate_figure::{Axis, PlotAxis, Scale, Unit};
+
+/// With more values than this, the ticks of an axis are at round numbers instead of at the values.
+const TICKS_MAX: usize = 10;
+
+/// A number in seconds, bytes, fractions of 1 or without a unit, or in one of these per second.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(in crate::figures) struct Amount {
+    pub(in crate::figures) value: f64,
+    pub(in crate::figures) unit: Unit,
+    pub(in crate::figures) is_per_second: bool,
+}
+
+impl Amount {
+    /// Parses a text such as `3`, `99%`, `20ms`, `1KB`, `500/s` or `1Gbit/s`.
+    pub(in crate::figures) fn parse(text: &str) -> Result<Amount, String> {
+        if let Some(value) = sweep::parse_number(text) {
+            return Ok(Amount { value, unit: Unit::Count, is_per_second: false });
+        }
+        let Quantity { value, dimension } = parse_any_quantity(text)?;
+        let second = Rational::from_integer(i128::from(SECOND));
+        let per_second = || second.and_then(|second| value.checked_mul(second));
+        let (value, unit, is_per_second) = match dimension {
+            Dimension::Plain => (Some(value), if text.ends_with('%') { Unit::Share } else { Unit::Count }, false),
+            Dimension::Time => (second.and_then(|second| value.checked_div(second)), Unit::Seconds, false),
+            Dimension::Data => (Some(value), Unit::Bytes, false),
+            Dimension::Rate => (per_second(), Unit::Count, true),
+            Dimension::Bandwidth => (per_second(), Unit::Bytes, true),
+        };
+        Ok(Amount { value: value.ok_or_else(|| format!("{text} has too many digits"))?.to_f64(), unit, is_per_second })
+    }
+
+    /// Returns `None` unless the value of the key is a number.
+    fn of_setting(key: &str, value: &str) -> Option<Amount> {
+        let amount = Amount::parse(unquoted(value)).ok()?;
+        let is_share = key == "network.loss" && amount.unit == Unit::Count && (0.0..=1.0).contains(&amount.value);
+        Some(if is_share { Amount { unit: Unit::Share, ..amount } } else { amount })
+    }
+
+    /// An axis for amounts of this kind.
+    pub(super) fn axis(self, label: String, scale: Scale) -> PlotAxis {
+        let mut axis = PlotAxis::from(Axis::new(label, self.unit, scale));
+        axis.per_second = self.is_per_second.then_some("");
+        axis
+    }
+}
+
+pub(super) fn unquoted(value: &str) -> &str {
+    value.trim().trim_matches(['"', '\''])
+}
+
+/// Returns the values of a key, if all are numbers of one kind.
+pub(super) fn amounts(sweep::Axis { key, values }: &sweep::Axis) -> Option<Vec<Amount>> {
+    let amounts: Vec<Amount> = values.iter().map(|value| Amount::of_setting(key, value)).collect::<Option<_>>()?;
+    amounts.iter().all(|amount| Amount { value: amounts[0].value, ..*amount } == amounts[0]).then_some(amounts)
+}
+
+pub(super) fn describe_value(key: &str, value: &str) -> String {
+    let value = unquoted(value);
+    let Some(amount) = Amount::of_setting(key, value) else { return value.to_string() };
+    // Converting would turn the round numbers of these units into odd ones.
+    let keeps_unit = value.contains("iB") || value.contains("bit") || (amount.is_per_second && !value.ends_with("/s"));
+    match value.find(|character: char| character.is_alphabetic() || character == '/').filter(|_| keeps_unit) {
+        Some(unit_start) if amount.unit == Unit::Bytes => format!("{} {}", value[..unit_start].trim(), &value[unit_start..]),
+        Some(_) => value.to_string(),
+        None => amount.axis(String::new(), Scale::Linear).format_value(amount.value),
+    }
+}
+
+/// Describes a point of a grid for the legend: `fanout 1, loss 10 %`.
+pub fn describe_point(axes: &[sweep::Axis], point: u64) -> String {
+    let settings = sweep::settings(axes, point).into_iter();
+    let settings = settings.map(|(key, value)| format!("{} {}", labels::short_label(key), describe_value(key, value)));
+    settings.collect::<Vec<_>>().join(", ")
+}
+
+/// Like [`describe_point`], but the name of a protocol stands alone.
+pub(super) fn describe_briefly(axes: &[sweep::Axis], point: u64) -> String {
+    let describe = |(key, value): (&str, &str)| match key {
+        "protocol" => describe_value(key, value),
+        _ => format!("{} {}", labels::short_label(key), describe_value(key, value)),
+    };
+    sweep::settings(axes, point).into_iter().map(describe).collect::<Vec<_>>().join(", ")
+}
+
+/// Builds the horizontal axis for a key whose numbers ascend, and returns the position of each value. Names are spaced evenly, as
+/// are a few numbers that would crowd together, unless `must_be_numeric`.
+pub(super) fn key_axis(varied: &sweep::Axis, must_be_numeric: bool) -> (PlotAxis, Vec<f64>) {
+    let sweep::Axis { key, values } = varied;
+    let (label, amounts) = (labels::key_label(key), amounts(varied).unwrap_or_default());
+    let numbers: Vec<f64> = amounts.iter().map(|amount| amount.value).collect();
+    let names = values.iter().map(|value| describe_value(key, value));
+    let scale = numbers.first().zip(numbers.last()).and_then(|(&first, &last)| {
+        let smallest_gap = numbers.windows(2).map(|pair| pair[1] - pair[0]).fold(f64::INFINITY, f64::min);
+        let is_even = numbers.len() > 2 && smallest_gap * (numbers.len() - 1) as f64 > 0.99 * (last - first);
+        // Costs by the number of nodes are drawn on logarithmic axes.
+        if first > 0.0 && last >= 8.0 * first && (key == "nodes" || !is_even) {
+            return Some(Scale::Log);
+        }
+        (must_be_numeric || numbers.len() > TICKS_MAX || smallest_gap * 14.0 >= last - first).then_some(Scale::Linear)
+    });
+    let Some(scale) = scale else {
+        let axis = Axis::new(label, Unit::Count, Scale::Names(names.collect()));
+        return (axis.into(), (0..).map(f64::from).take(values.len()).collect());
+    };
+    let mut axis = amounts[0].axis(label, scale);
+    if numbers.len() <= TICKS_MAX {
+        axis.axis.ticks = numbers.iter().copied().zip(names).collect();
+    }
+    (axis, numbers)
+}

@@ -1,0 +1,220 @@
+//! Turns the values of a sweep into plots, one for each unit. Colours and markers tell the lines apart, and dashes the measures.
+
+use super::SweepChart;
+use super::keys::{amounts, describe_briefly, describe_point};
+use super::shown::{Shown, Values, bounded_metric, comparison, finding};
+use super::verdicts::{culprits, verdict_marks};
+use crate::figures::legend_entry;
+use crate::figures::scaling_law::ScalingLaw;
+use crate::metrics::Unit;
+use crate::report::escape::one_line;
+use crate::sweep::PointVerdict;
+use quorate_figure::{Axis, Bound, Curve, Mark, NEUTRAL, Plot, PlotAxis, Point, Sample, Scale};
+
+/// A planned figure with its values. The lists have one entry for each of its points, or are empty if nothing is known.
+pub(super) struct Drawing<'d> {
+    pub(super) chart: &'d SweepChart,
+    /// The axis of the key that varies along the lines, with the position of each value.
+    pub(super) key_axis: Option<(PlotAxis, Vec<f64>)>,
+    pub(super) x: Option<&'d Values>,
+    pub(super) y: &'d [Values],
+    pub(super) overloaded: &'d [bool],
+    pub(super) verdicts: &'d [PointVerdict],
+}
+
+/// Groups the indices of the measures that can share an axis.
+pub(super) fn group_by_axis(measures: &[Shown]) -> Vec<Vec<usize>> {
+    let kind = |index: usize| {
+        let shown = &measures[index];
+        // Plain numbers are comparable only if they count the same thing, as `messages.total` and `messages.dropped` do.
+        let counted = shown.metric().filter(|_| shown.unit() == Unit::Count).and_then(|metric| metric.split(['.', '(']).next());
+        (shown.unit(), shown.per_second().is_some(), shown.per_second().or(counted))
+    };
+    let mut groups: Vec<Vec<usize>> = Vec::new();
+    for index in 0..measures.len() {
+        match groups.iter_mut().find(|group| kind(group[0]) == kind(index)) {
+            Some(group) => group.push(index),
+            None => groups.push(vec![index]),
+        }
+    }
+    groups
+}
+
+impl Drawing<'_> {
+    pub(super) fn plots(&self) -> Vec<Plot> {
+        let groups = group_by_axis(&self.chart.y);
+        let samples: Vec<Vec<Option<Sample>>> = (0..self.y.len()).map(|measure| self.samples(measure, &groups)).collect();
+        let mut plots: Vec<Plot> = groups.iter().map(|group| self.plot(group, &groups, &samples)).collect();
+        let plot_of = |measure: usize| groups.iter().position(|group| group.contains(&measure)).unwrap_or(0);
+        for (name, measure) in &self.chart.bounds {
+            self.add_bound(&mut plots[plot_of(*measure)], name, &samples[*measure]);
+        }
+        // A verdict is marked once: on the measure that it is about, or else on the first.
+        let place = |(index, judged)| {
+            let is_culprit = |shown: &Shown| {
+                culprits(judged).any(|culprit| match shown {
+                    Shown::Expectation(expectation) => expectation.name == culprit.expectation.name,
+                    Shown::Measure(_) => {
+                        bounded_metric(&culprit.expectation).is_some_and(|metric| Some(metric) == shown.metric())
+                    }
+                })
+            };
+            let measure = self.chart.y.iter().position(is_culprit).unwrap_or(0);
+            Some((judged, plot_of(measure), *samples[measure].get::<usize>(index)?.as_ref()?))
+        };
+        let places: Vec<_> = self.verdicts.iter().enumerate().filter_map(place).collect();
+        for (plot, curve) in verdict_marks(&places, self.chart.layout.line_count().max(self.y.len())) {
+            plots[plot].curves.push(curve);
+        }
+        plots
+    }
+
+    /// Whether the points of a line have an order, so that they can be connected.
+    fn is_ordered(&self) -> bool {
+        self.chart.layout.along.as_ref().and_then(amounts).is_some()
+    }
+
+    /// Returns the sample of a measure at each point that has finite values.
+    fn samples(&self, measure: usize, groups: &[Vec<usize>]) -> Vec<Option<Sample>> {
+        let layout = &self.chart.layout;
+        let (varied, is_ordered) = (layout.along.as_ref().and_then(amounts), self.is_ordered());
+        let (rank, group_size) = groups
+            .iter()
+            .find_map(|group| Some((group.iter().position(|index| *index == measure)?, group.len())))
+            .unwrap_or((0, 1));
+        let sample = |index: usize| {
+            let (line, step) = (index / layout.line_length(), index % layout.line_length());
+            let (x, x_interval) = match self.x {
+                Some(values) => values.estimates[index].map(|x| (x.value, x.interval))?,
+                None => {
+                    // Between names, offset the marks of each curve, so that they do not overlap.
+                    let slot = ((line * group_size + rank) as f64 + 0.5) / (layout.line_count() * group_size) as f64;
+                    (self.key_axis.as_ref()?.1[step] + if is_ordered { 0.0 } else { slot * 0.6 - 0.3 }, None)
+                }
+            };
+            let y = self.y[measure].estimates[index].filter(|y| y.value.is_finite() && x.is_finite())?;
+            let mut sample = Sample::from(Point { x, y: y.value, interval: y.interval });
+            sample.x_interval = x_interval;
+            sample.is_overloaded = self.overloaded.get(index) == Some(&true);
+            sample.varied =
+                varied.as_ref().map(|all| (all[step].value, all[step].axis(String::new(), Scale::Linear).unit_name()));
+            Some(sample)
+        };
+        (0..layout.points.len()).map(sample).collect()
+    }
+
+    /// Draws the measures of one group.
+    fn plot(&self, group: &[usize], groups: &[Vec<usize>], samples: &[Vec<Option<Sample>>]) -> Plot {
+        let SweepChart { layout, y: measures, .. } = self.chart;
+        let (label, measure_labels) = split_labels(&group.iter().map(|index| &measures[*index]).collect::<Vec<_>>());
+        let mark = if self.is_ordered() { Mark::Line } else { Mark::Dots };
+        let has_lines = !layout.line_keys.is_empty();
+        // The measures that share their plot, and so need to be told apart.
+        let sharing: Vec<usize> = groups.iter().filter(|group| group.len() > 1).flatten().copied().collect();
+        let (mut curves, mut dash_entries) = (Vec::new(), Vec::new());
+        for (&measure, measure_label) in group.iter().zip(&measure_labels) {
+            let (name, rank) = (measures[measure].name(), sharing.iter().position(|index| *index == measure));
+            for (line, samples) in samples[measure].chunks(layout.line_length()).enumerate() {
+                let [line_name, line_label] = [describe_point, describe_briefly].map(|name| name(&layout.line_keys, line as u64));
+                let (name, label, style, dashes) = match (has_lines, rank) {
+                    (false, _) => (name.clone(), measure_label.clone(), measure, None),
+                    (true, None) => (line_name, line_label, line, (!sharing.is_empty()).then_some(0)),
+                    (true, Some(_)) if mark == Mark::Line => (format!("{line_name}: {name}"), line_label, line, rank),
+                    (true, Some(rank)) => {
+                        let style = layout.line_count() * (rank + usize::from(sharing.len() < measures.len())) + line;
+                        (format!("{line_name}: {name}"), format!("{line_label}, {measure_label}"), style, None)
+                    }
+                };
+                let curve = Curve::new(name, style, mark, samples.iter().flatten().copied().collect());
+                curves.push(curve.with_legend(Some(label)).with_dashes(dashes));
+            }
+            if has_lines && rank.is_some() && mark == Mark::Line {
+                dash_entries.push(Curve::from(legend_entry(measure_label, Mark::Band)).with_dashes(rank));
+            }
+        }
+        curves.extend(dash_entries);
+        let x = match (&self.chart.x, &self.key_axis) {
+            (None, Some((axis, _))) => axis.clone(),
+            (shown, _) => measured_axis(shown.as_ref().unwrap_or(&measures[0]), None),
+        };
+        let mut plot = Plot::new(x, measured_axis(&measures[group[0]], Some(label)), curves);
+        let is_by_nodes = self.x.is_none() && layout.along.as_ref().is_some_and(|along| along.key == "nodes");
+        if is_by_nodes && matches!(&measures[..], [Shown::Measure(only)] if matches!(only.unit(), Unit::Count | Unit::Bytes)) {
+            fit_laws(&mut plot, has_lines);
+        }
+        plot
+    }
+
+    /// Draws the bound of an expectation: across the plot if it is the same at all points, and otherwise along each line.
+    fn add_bound(&self, plot: &mut Plot, expectation: &str, samples: &[Option<Sample>]) {
+        let layout = &self.chart.layout;
+        let bound_at = |point| Some(comparison(&finding(point, expectation)?.expectation)?.bound);
+        let bounds: Vec<Option<f64>> = self.verdicts.iter().map(bound_at).collect();
+        let name = if self.chart.bounds.len() == 1 { "bound".to_string() } else { format!("bound of {}", one_line(expectation)) };
+        let Some(&first) = bounds.iter().flatten().next() else { return };
+        if bounds.iter().all(|bound| *bound == Some(first)) {
+            return plot.bounds.push(Bound::new(name, first, false));
+        }
+        let length = layout.line_length();
+        for (line, (samples, bounds)) in samples.chunks(length).zip(bounds.chunks(length)).enumerate() {
+            let sample = |(sample, bound): (&Option<Sample>, &Option<f64>)| {
+                Some(Sample::from(Point { x: sample.as_ref()?.point.x, y: (*bound)?, interval: None }))
+            };
+            let line = describe_point(&layout.line_keys, line as u64);
+            let full_name = if line.is_empty() { name.clone() } else { format!("{line}, {name}") };
+            let curve = Curve::new(full_name, NEUTRAL, Mark::Formula, samples.iter().zip(bounds).filter_map(sample).collect());
+            plot.curves.push(curve.with_legend(Some(name.clone())));
+        }
+    }
+}
+
+fn measured_axis(shown: &Shown, label: Option<String>) -> PlotAxis {
+    let label = label.unwrap_or_else(|| shown.label());
+    let mut axis = PlotAxis::from(Axis::new(label, shown.unit().into(), Scale::Linear).including([0.0]));
+    (axis.per_second, axis.is_measured) = (shown.per_second(), true);
+    axis
+}
+
+/// Returns the label of the axis that the measures share, and the label of each for the legend.
+fn split_labels(measures: &[&Shown]) -> (String, Vec<String>) {
+    let (quantities, statistics): (Vec<String>, Vec<Option<String>>) =
+        measures.iter().map(|shown| shown.quantity_and_statistic()).unzip();
+    let is_distinct = |labels: &Vec<String>| (1..labels.len()).all(|index| !labels[..index].contains(&labels[index]));
+    let labels = Some(measures.iter().map(|shown| shown.label()).collect()).filter(is_distinct);
+    let labels: Vec<String> = labels.unwrap_or_else(|| measures.iter().map(|shown| shown.name()).collect());
+    if measures.len() == 1 {
+        return (labels[0].clone(), labels);
+    }
+    if quantities.iter().all(|quantity| *quantity == quantities[0]) {
+        return (quantities[0].clone(), statistics.into_iter().collect::<Option<_>>().filter(is_distinct).unwrap_or(labels));
+    }
+    let kind = match measures[0].unit() {
+        _ if measures[0].per_second().is_some() => "rate",
+        Unit::Seconds => "time",
+        Unit::Bytes => "size",
+        Unit::Ratio => "share",
+        Unit::Count => "number",
+    };
+    (kind.to_string(), labels)
+}
+
+/// Replaces each line of a cost by the number of nodes with the law that fits it, if there is one.
+fn fit_laws(plot: &mut Plot, has_lines: bool) {
+    let mut laws = Vec::new();
+    for curve in &mut plot.curves {
+        let points: Vec<Point> = curve.samples.iter().map(|sample| sample.point).collect();
+        let Some(law) = ScalingLaw::fit(&points) else { continue };
+        if !has_lines {
+            (curve.name, curve.legend) = ("measured".to_string(), Some("measured".to_string()));
+        }
+        let samples = law.curve(&points).into_iter().map(Sample::from).collect();
+        laws.push(Curve::new(format!("{}, fitted law", curve.name), curve.style, Mark::Formula, samples).with_legend(None));
+        curve.mark = Mark::Dots;
+        curve.legend.iter_mut().chain([&mut curve.name]).for_each(|name| *name += &format!(": {}", law.text()));
+    }
+    if !laws.is_empty() {
+        plot.y.axis.scale = Scale::Log;
+        plot.curves.push(legend_entry("fitted law", Mark::Formula).into());
+        plot.curves.extend(laws);
+    }
+}

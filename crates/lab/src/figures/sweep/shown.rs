@@ -1,0 +1,217 @@
+//! A value that a figure or a table shows at each point of a sweep, and its names: a measure, or the value that an expectation
+//! judges.
+
+use super::measure::{Estimate, FAILED, Read, SweepMeasure, without_spaces};
+use crate::expect::{Claim, Comparison, Expectation, Statistic, Subject};
+use crate::figures::{error_bar, labels};
+use crate::metrics::{self, Unit};
+use crate::report::escape::one_line;
+use crate::run::Unanswered;
+use crate::statistics::{Quantile, Support, share_interval};
+use crate::sweep::{Finding, Manifest, PointVerdict};
+
+#[derive(Clone, PartialEq, Debug)]
+pub(super) enum Shown {
+    Measure(Box<SweepMeasure>),
+    Expectation(Expectation),
+}
+
+/// The values of something shown.
+pub(super) struct Values {
+    /// One for each point; `None` if no run has a value.
+    pub(super) estimates: Vec<Option<Estimate>>,
+    pub(super) runs_without_value: u64,
+}
+
+impl Shown {
+    /// Parses a measure, or else one of `expectations`: its name, `expect.NAME`, or its left side.
+    pub(super) fn parse(manifest: &Manifest, flag: &str, text: &str, expectations: &[Expectation]) -> Result<Shown, String> {
+        let reason = match SweepMeasure::parse(manifest, text) {
+            Ok(measure) => return Ok(Shown::Measure(Box::new(measure))),
+            Err(reason) => reason,
+        };
+        let is_left_side = |expectation: &&Expectation| without_spaces(text) == without_spaces(left_side(&expectation.text));
+        if let Some(expectation) = find_expectation(expectations, text).or_else(|| expectations.iter().find(is_left_side)) {
+            return Ok(Shown::Expectation(expectation.clone()));
+        }
+        let names: Vec<_> = expectations.iter().map(|expectation| one_line(&expectation.name)).collect();
+        let hint = format!("\n{flag} also takes the name of an expectation: {}", names.join(", "));
+        Err(format!("{flag} {text}: {reason}{}", if names.is_empty() { "" } else { &hint }))
+    }
+
+    /// Parses a list. Commas within parentheses separate nothing.
+    pub(super) fn parse_list(
+        manifest: &Manifest,
+        flag: &str,
+        text: &str,
+        expectations: &[Expectation],
+    ) -> Result<Vec<Shown>, String> {
+        let mut depth = 0;
+        let is_list = find_expectation(expectations, text).is_none();
+        let items = text.split(|character| {
+            depth += i32::from(character == '(') - i32::from(character == ')');
+            is_list && depth == 0 && character == ','
+        });
+        let mut list = Vec::new();
+        for item in items.map(str::trim) {
+            if item.is_empty() {
+                return Err(format!("{flag} {text}: a measure is empty; write one such as op.latency or \"p99(op.latency)\""));
+            }
+            let shown = Shown::parse(manifest, flag, item, expectations)?;
+            if list.contains(&shown) {
+                return Err(format!("{flag} {item}: this measure appears twice"));
+            }
+            list.push(shown);
+        }
+        Ok(list)
+    }
+
+    /// The left side of an expectation, as a measure if it is one.
+    pub(super) fn of_subject(manifest: &Manifest, expectation: &Expectation) -> Shown {
+        let measure = SweepMeasure::parse(manifest, left_side(&expectation.text));
+        measure.map_or_else(|_| Shown::Expectation(expectation.clone()), |measure| Shown::Measure(Box::new(measure)))
+    }
+
+    /// Reads the values at `count` points, on which `verdicts` are the verdicts if it is not empty.
+    pub(super) fn values<E>(&self, count: usize, seeds: u64, verdicts: &[PointVerdict], read: Read<'_, E>) -> Result<Values, E> {
+        let mut runs_without_value = 0;
+        let mut estimates: Vec<Option<Estimate>> = match self {
+            Shown::Measure(measure) => {
+                let summaries = read(measure)?;
+                for summary in summaries.iter().filter(|_| measure.column.is_some()) {
+                    runs_without_value +=
+                        summary.runs - summary.metrics.iter().flatten().map(|metric| metric.values).sum::<u64>();
+                }
+                summaries.iter().map(|summary| measure.estimate(summary)).collect()
+            }
+            Shown::Expectation(expectation) => {
+                verdicts.iter().map(|point| judged_value(finding(point, &expectation.name)?, seeds)).collect()
+            }
+        };
+        estimates.resize(count, None);
+        Ok(Values { estimates, runs_without_value })
+    }
+
+    /// The metric whose values are shown. There is none for a share of the runs.
+    pub(super) fn metric(&self) -> Option<&str> {
+        match self {
+            Shown::Measure(measure) => Some(measure.metric()).filter(|metric| *metric != FAILED),
+            Shown::Expectation(expectation) => bounded_metric(expectation),
+        }
+    }
+
+    pub(super) fn unit(&self) -> Unit {
+        match self {
+            Shown::Measure(measure) => measure.unit(),
+            Shown::Expectation(expectation) => comparison(expectation).map_or(Unit::Ratio, |claim| claim.subject.unit()),
+        }
+    }
+
+    /// What is counted, if the values are per second.
+    pub(super) fn per_second(&self) -> Option<&'static str> {
+        self.metric().filter(|_| matches!(self.unit(), Unit::Count | Unit::Bytes)).and_then(labels::counted_per_second)
+    }
+
+    pub(super) fn omits_unanswered(&self) -> bool {
+        self.metric().is_some_and(Unanswered::affects)
+    }
+
+    /// The level of the intervals, in per cent.
+    pub(super) fn confidence_percent(&self) -> f64 {
+        let level = match self {
+            Shown::Expectation(expectation) => comparison(expectation).and_then(|claim| claim.confidence),
+            Shown::Measure(_) => None,
+        };
+        libm::round(level.unwrap_or(0.95) * 1e6) / 1e4
+    }
+
+    /// The exact name, such as `mean of op.latency_p99`.
+    pub(super) fn name(&self) -> String {
+        let expectation = match self {
+            Shown::Measure(measure) if measure.column.is_none() => return "the fraction of runs that fail alone".to_string(),
+            Shown::Measure(measure) => return format!("{} of {}", measure.statistic_name(), measure.metric()),
+            Shown::Expectation(expectation) => expectation,
+        };
+        let subject = left_side(&expectation.text).split_whitespace().collect::<Vec<_>>().join(" ");
+        match &expectation.claim {
+            Claim::Check(check) => format!("runs that violate {check}"),
+            Claim::Compare(Comparison { subject: Subject::EachRun(_), .. }) => format!("{subject} in the worst run"),
+            Claim::Compare(_) => subject,
+        }
+    }
+
+    /// The name in plain words, such as `99th percentile latency`.
+    pub(super) fn label(&self) -> String {
+        match (self, self.quantity_and_statistic()) {
+            (_, (quantity, None)) => quantity,
+            (Shown::Measure(measure), _)
+                if !matches!(measure.statistic, Statistic::Mean | Statistic::Quantile(Quantile::P50)) =>
+            {
+                format!("{} of {}", measure.statistic_name(), labels::metric_label(measure.metric()))
+            }
+            (_, (quantity, Some(statistic))) => format!("{statistic} {quantity}"),
+        }
+    }
+
+    /// Splits the label, as in (`latency`, `99th percentile`), so that an axis can have the part that several labels share.
+    pub(super) fn quantity_and_statistic(&self) -> (String, Option<String>) {
+        let measure = match self {
+            Shown::Measure(measure) => measure,
+            Shown::Expectation(expectation) => {
+                return match comparison(expectation).map(|claim| &claim.subject) {
+                    Some(Subject::Operations(quantile)) => {
+                        (labels::LATENCY.to_string(), labels::statistic_label(&quantile.to_string()))
+                    }
+                    _ => (self.name(), None),
+                };
+            }
+        };
+        let (metric, is_mean) = (measure.metric(), measure.statistic == Statistic::Mean);
+        match labels::latency_statistic(metric) {
+            Some(statistic) if is_mean => (labels::LATENCY.to_string(), Some(statistic)),
+            _ if is_mean && (metric == FAILED || self.per_second().is_some()) => (labels::metric_label(metric), None),
+            _ => (labels::metric_label(metric), Some(measure.statistic_name())),
+        }
+    }
+}
+
+/// Finds an expectation by its name or by `expect.NAME`.
+pub(super) fn find_expectation<'e>(expectations: &'e [Expectation], text: &str) -> Option<&'e Expectation> {
+    expectations.iter().find(|expectation| expectation.name == text || Some(&*expectation.name) == text.strip_prefix("expect."))
+}
+
+pub(super) fn finding<'v>(point: &'v PointVerdict, name: &str) -> Option<&'v Finding> {
+    point.findings.iter().find(|finding| finding.is_declared && finding.expectation.name == name)
+}
+
+pub(super) fn comparison(expectation: &Expectation) -> Option<&Comparison> {
+    match &expectation.claim {
+        Claim::Check(_) => None,
+        Claim::Compare(comparison) => Some(comparison),
+    }
+}
+
+/// The metric whose values an expectation bounds.
+pub(super) fn bounded_metric(expectation: &Expectation) -> Option<&str> {
+    comparison(expectation).filter(|claim| !matches!(claim.subject, Subject::Rate(_))).map(|claim| claim.subject.name())
+}
+
+/// The value of a check is the share of the runs that violate it.
+fn judged_value(Finding { expectation, verdict, .. }: &Finding, runs: u64) -> Option<Estimate> {
+    let Some(Comparison { subject, .. }) = comparison(expectation) else {
+        let interval = error_bar(share_interval(verdict.failed, runs, 0.95), Support::Share);
+        return Some(Estimate { value: verdict.failed as f64 / runs as f64, interval });
+    };
+    let support = metrics::support(subject.name(), subject.unit());
+    Some(Estimate { value: verdict.value?, interval: verdict.interval.and_then(|interval| error_bar(interval, support)) })
+}
+
+/// The text of an expectation before its comparator, such as `rate(convergence.time <= 3s)`.
+fn left_side(text: &str) -> &str {
+    let mut depth = 0;
+    let end = text.find(|character| {
+        depth += i32::from(character == '(') - i32::from(character == ')');
+        depth == 0 && matches!(character, '<' | '>' | '=')
+    });
+    text[..end.unwrap_or(text.len())].trim()
+}
