@@ -18,6 +18,7 @@ mod load;
 mod long_runs;
 mod models;
 mod outputs;
+mod paper;
 mod pictures;
 mod playground;
 mod plot;

@@ -22,6 +22,7 @@ pub(super) fn metric_label(name: &str) -> String {
         "op.delays" => "message delays per operation",
         "ops.throughput" => "throughput",
         "ops.goodput" => "goodput",
+        "ops.offered" => "offered load",
         "availability" => "operations answered",
         "availability.longest_gap" => "longest time without service",
         "availability.recovery" => "time until clients are served again",
@@ -42,16 +43,16 @@ pub(super) const LATENCY: &str = "latency";
 
 /// Names the statistic that a metric such as `op.latency_p99` takes of the latencies within a run.
 pub(super) fn latency_statistic(metric: &str) -> Option<String> {
-    let (family, statistic) = metric.split_once(".latency_")?;
-    ["op", "ops", "window"].contains(&family).then(|| statistic_label(statistic)).flatten()
+    match metric.strip_prefix("op.latency").or_else(|| metric.strip_prefix("window.latency"))? {
+        "" => Some("mean".to_string()),
+        suffix => statistic_label(suffix.strip_prefix('_')?),
+    }
 }
 
-/// Spells out `p50`, `p99`, `mean` or `max`.
+/// Spells out `p50`, `p99` or `max`.
 pub(super) fn statistic_label(statistic: &str) -> Option<String> {
     match statistic {
         "p50" => Some("median".to_string()),
-        "p999" => Some("99.9th percentile".to_string()),
-        "mean" => Some("mean".to_string()),
         "max" => Some("maximum".to_string()),
         _ => Some(format!("{}th percentile", statistic.strip_prefix('p').filter(|digits| digits.parse::<f64>().is_ok())?)),
     }
@@ -59,8 +60,7 @@ pub(super) fn statistic_label(statistic: &str) -> Option<String> {
 
 /// If a metric is a rate, returns what it counts, which is empty unless these are operations.
 pub(super) fn counted_per_second(metric: &str) -> Option<&'static str> {
-    let is_rate =
-        ["throughput", "goodput", "offered", "offered_rate", "per_sec", "per_second"].iter().any(|end| metric.ends_with(end));
+    let is_rate = ["throughput", "goodput", "offered", "per_sec", "per_second"].iter().any(|end| metric.ends_with(end));
     is_rate.then(|| if metric.starts_with("ops.") { "ops" } else { "" })
 }
 

@@ -170,10 +170,8 @@ impl SweepChart {
 
     /// If the figure shows a latency, names the points with a large share of unanswered operations.
     fn unanswered_note<E>(&self, read: Read<'_, E>) -> Result<String, E> {
-        if !self.y.iter().chain(&self.x).any(Shown::omits_unanswered) {
-            return Ok(String::new());
-        }
-        let points = self.points().iter().zip(unanswered_points(&self.manifest, read)?);
+        let Some(metric) = self.y.iter().chain(&self.x).find_map(Shown::latency_metric) else { return Ok(String::new()) };
+        let points = self.points().iter().zip(unanswered_points(&self.manifest, metric, read)?);
         let mut points: Vec<_> = points.filter_map(|(point, unanswered)| Some((*point, unanswered?))).collect();
         points.sort_by(|(_, one), (_, other)| other.share().total_cmp(&one.share()));
         let places = points

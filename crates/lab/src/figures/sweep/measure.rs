@@ -133,8 +133,12 @@ pub(super) fn overloaded_points<E>(manifest: &Manifest, read: Read<'_, E>) -> Re
     Ok(counts.into_iter().map(|count| is_overloaded(libm::round(count) as u64, manifest.seeds)).collect())
 }
 
-/// The unanswered operations at each point, if their share is large.
-pub(super) fn unanswered_points<E>(manifest: &Manifest, read: Read<'_, E>) -> Result<Vec<Option<Unanswered>>, E> {
+/// The operations at each point that the latencies of `metric` omit, if their share is large.
+pub(super) fn unanswered_points<E>(manifest: &Manifest, metric: &str, read: Read<'_, E>) -> Result<Vec<Option<Unanswered>>, E> {
+    if metric.starts_with("window.") {
+        let counts = totals(manifest, "window.unknown", read)?.into_iter().zip(totals(manifest, "window.answered", read)?);
+        return Ok(counts.map(|(unknown, answered)| Unanswered::from_totals([unknown, answered, 0.0])).collect());
+    }
     let [unknown, ok, refused] = Unanswered::METRICS.map(|metric| totals(manifest, metric, read));
     let totals = unknown?.into_iter().zip(ok?).zip(refused?);
     Ok(totals.map(|((unknown, ok), refused)| Unanswered::from_totals([unknown, ok, refused])).collect())

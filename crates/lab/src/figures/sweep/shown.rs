@@ -112,8 +112,9 @@ impl Shown {
         self.metric().filter(|_| matches!(self.unit(), Unit::Count | Unit::Bytes)).and_then(labels::counted_per_second)
     }
 
-    pub(super) fn omits_unanswered(&self) -> bool {
-        self.metric().is_some_and(Unanswered::affects)
+    /// The metric, if it times only the operations that were answered.
+    pub(super) fn latency_metric(&self) -> Option<&str> {
+        self.metric().filter(|metric| Unanswered::affects(metric))
     }
 
     /// The level of the intervals, in per cent.

@@ -13,9 +13,9 @@ use crate::sweep::{Manifest, PointSummary, PointVerdict, missing_evidence_note};
 
 /// More columns with intervals rarely fit beside each other.
 const DEFAULT_COLUMNS_MAX: usize = 3;
-/// The default measures if clients ran, and otherwise.
-const CLIENT_MEASURES: [&str; 3] = ["ops.goodput", "op.latency_p50", "op.latency_p99"];
-const REPLICA_MEASURES: [&str; 3] = ["convergence.time", "messages.total", "bytes.total"];
+/// The default measures if clients ran, and otherwise. The sweeps of earlier releases have no measurement window.
+const CLIENT_MEASURES: &[&str] = &["ops.goodput", "window.latency_p50", "window.latency_p99", "op.latency_p50", "op.latency_p99"];
+const REPLICA_MEASURES: &[&str] = &["convergence.time", "messages.total", "bytes.total"];
 
 /// The plan of a sweep's table.
 #[derive(Clone, PartialEq, Debug)]
@@ -72,8 +72,8 @@ impl SweepTable {
             columns.push(measure_column(&shown, &values.estimates));
             measures.push(shown);
         }
-        if measures.iter().any(Shown::omits_unanswered) {
-            let shares = unanswered_points(manifest, &mut read)?;
+        if let Some(metric) = measures.iter().find_map(Shown::latency_metric) {
+            let shares = unanswered_points(manifest, metric, &mut read)?;
             let shares = shares.iter().map(|share| share.map(|share| Text::quantity(&share.percentage())).unwrap_or_default());
             let column = Column::new("no answer", true, shares);
             if !column.is_empty() {
@@ -109,7 +109,7 @@ impl SweepTable {
         let bounded = self.expectations.iter().filter(|expectation| comparison(expectation).is_some());
         let mut measures: Vec<Shown> = Vec::new();
         for shown in bounded.map(|expectation| Shown::of_subject(&self.manifest, expectation)).chain(usual) {
-            if measures.iter().all(|listed| listed.name() != shown.name()) {
+            if measures.iter().all(|listed| listed.label() != shown.label()) {
                 measures.push(shown);
             }
         }
