@@ -64,7 +64,7 @@ fn assert_has(texts: &[String], expected: &[&str]) {
 fn curves_follow_the_varied_rate_and_show_the_numbers_of_the_summary() {
     let folder = with_sweep();
     let (texts, rows) = draw(&folder, &format!("out {CURVES}"), &[]);
-    assert_has(&texts, &["service 1 ms", "service 4 ms", "median", "99th percentile", "latency (ms)", "goodput (ops/s)"]);
+    assert_has(&texts, &["service 1 ms", "service 4 ms", "median", "99th percentile", "latency", "10 ms", "goodput (ops/s)"]);
     let summary = parse_csv(&folder.read("out/summary.csv"));
     let mut rows = rows.iter();
     for metric in ["op.latency_p50", "op.latency_p99"] {
@@ -106,7 +106,7 @@ fn users_choose_texts_units_ranges_and_bounds() {
     let own = ["--title", "", "--note", "", "--x-label", "Throughput (kops/s)", "--y-label", "Delay", "--y-range", "0..500ms"];
     let legend =
         ["--legend", "service 1 ms=Fast, new,service 4 ms=Slow", "--legend", "median=", "--legend", "overloaded=Saturated"];
-    let line = format!("out {CURVES} --bound SLO=30ms --bound fast --bound 150/s");
+    let line = format!("out {CURVES} --bound SLO=30ms --bound fast --bound 150/s --y-scale linear");
     let (texts, rows) = draw(&folder, &line, &[&own[..], &legend].concat());
     assert_eq!(texts[..6], ["Fast, new", "Slow", "99th percentile", "bound: 400 ms", "SLO: 30 ms", "bound: 150/s"]);
     assert_has(&texts, &["Delay (ms)", "500", "0.20"]);
@@ -176,7 +176,15 @@ fn constructed_sweep() -> Manifest {
 fn summaries(column: Option<usize>) -> Vec<PointSummary> {
     let metric = |mean: f64| {
         let interval = Interval { low: -0.5 * mean, high: 1.5 * mean };
-        Some(MetricSummary { values: 4, mean, interval, stddev: None, min: mean, max: mean, quantiles: [(mean, interval); 3] })
+        Some(MetricSummary {
+            values: 4,
+            mean,
+            interval,
+            stddev: None,
+            min: 0.0,
+            max: 2.0 * mean,
+            quantiles: [(mean, interval); 3],
+        })
     };
     let summary =
         |means: [f64; 4]| PointSummary { runs: 4, metrics: vec![metric(means[column.unwrap()])], ..PointSummary::default() };
@@ -205,7 +213,7 @@ fn overloaded_points_are_marked_and_intervals_stay_in_range() {
     assert_contains(&chart.note, &["growing backlog: 2 points"]);
 
     let table = SweepTable::new(&constructed_sweep(), &["availability".to_string()], &[]).unwrap().to_latex(&[], read).unwrap();
-    assert_contains(&table, &["200/s & 90.0", "[}0.0,\\,100.0]", "300/s\\rlap{$^\\dagger$} & 50.0", "$^\\dagger$ Overloaded"]);
+    assert_contains(&table, &["200/s &  & 90.0", "[}0.0,\\,100.0]", "300/s & $\\dagger$ & 50.0", "$\\dagger$ Overloaded"]);
 }
 
 #[test]
@@ -227,7 +235,7 @@ fn latex_samples() -> Vec<String> {
     assert_eq!(folder.run(&words(&format!("sweep {GRID} --out again --format latex"))).success(), summary);
     let table = |line: &str| hostile.run(&words(&format!("table {line} --format latex"))).success();
     let chosen = folder.run(&words("merge out --format latex --columns p95(op.latency),fast --columns hosts.busy_max")).success();
-    vec![table("table.toml"), table("raft-elections --seeds 2"), table("economics --quick --seeds 1"), summary, chosen]
+    vec![table("table.toml"), table("raft-elections --seeds 2"), table("ladder --quick --seeds 1"), summary, chosen]
 }
 
 #[test]
@@ -239,8 +247,15 @@ fn latex_escapes_text_and_typesets_units_and_intervals() {
             r"{*}[x]\_\textbackslash{} & 5 & ",
         ],
         &[r"\toprule", r"95~\% interval", r"430\,ms", r"{[}0"],
-        &[r"mechanism &", r"\$0."],
-        &["service & load &", "goodput (ops/s)", "median latency (ms)", r"4\,ms & 200/s &", "& held", r"\addlinespace"],
+        &[r"mechanism &", r"1.2\,ms", "Claim (wrong)"],
+        &[
+            "service & load &",
+            "goodput (ops/s)",
+            "median latency (ms)",
+            r"4\,ms & 200/s &",
+            "All expectations held",
+            r"\addlinespace",
+        ],
         &["95th percentile of op.latency; mean(", r"hosts.busy\_"],
     ];
     for (latex, parts) in latex_samples().iter().zip(expected) {

@@ -6,8 +6,11 @@ use crate::{Plot, Point, Sample, Scale, Unit};
 
 /// An axis grows by at most this factor to include overloaded points.
 const OVERLOAD_FACTOR_MAX: f64 = 2.0;
+const LOG_OVERLOAD_FACTOR_MAX: f64 = 10.0;
 /// If an overloaded point lies beyond an axis, the axis grows by this factor, so that the rise of the curve is visible.
 const HEADROOM_FACTOR: f64 = 1.2;
+/// Intervals extend a measured logarithmic axis by at most this factor below its values, because they may end close to 0.
+const LOG_INTERVAL_FACTOR_MAX: f64 = 2.0;
 
 pub(crate) struct PlotArea {
     pub(crate) left: i32,
@@ -22,19 +25,24 @@ pub(crate) struct PlotArea {
 /// Returns the values that the horizontal or the vertical axis must contain.
 pub(crate) fn axis_values(plot: &Plot, is_x: bool) -> Vec<f64> {
     let value = |sample: &Sample| if is_x { sample.point.x } else { sample.point.y };
+    let axis = if is_x { &plot.x } else { &plot.y };
+    let floor = match axis.is_measured && axis.axis.scale == Scale::Log {
+        true => plot.samples().map(value).filter(|value| *value > 0.0).fold(f64::INFINITY, f64::min) / LOG_INTERVAL_FACTOR_MAX,
+        false => f64::NEG_INFINITY,
+    };
     let with_interval = |sample: &Sample| {
         let interval = if is_x == plot.is_horizontal() { sample.point.interval } else { sample.x_interval.filter(|_| is_x) };
         let (low, high) = interval.unwrap_or((f64::NAN, f64::NAN));
-        [value(sample), low, high]
+        [value(sample), if low.is_finite() { low.max(floor) } else { low }, high]
     };
     let mut values: Vec<f64> = plot.samples().filter(|sample| !sample.is_overloaded).flat_map(with_interval).collect();
     // Under overload, waiting times and queues grow with the duration of the run, whereas rates and shares level off.
-    let axis = if is_x { &plot.x } else { &plot.y };
     let is_unlimited = axis.is_measured && axis.per_second.is_none() && axis.axis.unit != Unit::Share;
-    let may_cut = is_unlimited && axis.axis.scale == Scale::Linear && axis.limits[1].is_none();
+    let may_cut = is_unlimited && axis.limits[1].is_none();
+    let factor_max = if axis.axis.scale == Scale::Log { LOG_OVERLOAD_FACTOR_MAX } else { OVERLOAD_FACTOR_MAX };
     let largest = plot.samples().filter(|sample| !sample.is_overloaded).map(value).fold(0.0, f64::max);
     for sample in plot.samples().filter(|sample| sample.is_overloaded) {
-        let is_cut = may_cut && largest > 0.0 && value(sample) > largest * OVERLOAD_FACTOR_MAX;
+        let is_cut = may_cut && largest > 0.0 && value(sample) > largest * factor_max;
         values.push(if is_cut { largest * HEADROOM_FACTOR } else { value(sample) });
     }
     values.extend(plot.bounds.iter().filter(|bound| bound.is_vertical == is_x).map(|bound| bound.value));

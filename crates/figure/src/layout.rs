@@ -37,7 +37,10 @@ pub(crate) fn draw_chart(figure: &Chart) -> (Canvas, i32) {
     }
     y = draw_legend(&mut canvas, figure, y + 3 * POINT);
     for panel in &figure.plots {
-        y = panel::draw_panel(&mut canvas, panel, y + 2 * POINT) + 3 * POINT;
+        // The measures of a sweep share their horizontal axis, so their panels are aligned.
+        let aligned = figure.plots.iter().filter(|other| panel.y.is_measured && other.y.is_measured).chain([panel]);
+        let label_width = aligned.map(panel::label_width).max().unwrap_or(0);
+        y = panel::draw_panel(&mut canvas, panel, y + 2 * POINT, label_width) + 3 * POINT;
     }
     let corner = figure.corner_text.as_deref().unwrap_or_default();
     let corner_width = if corner.is_empty() { 0 } else { text::width(corner, NOTE_STYLE.size) + 6 * POINT };

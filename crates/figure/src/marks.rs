@@ -21,7 +21,7 @@ pub(crate) fn draw_data(canvas: &mut Canvas, area: &PlotArea, plot: &Plot) {
         }
     }
     let mut curves: Vec<(&Curve, i32)> = plot.curves.iter().zip(curve_shifts(plot)).collect();
-    curves.iter().for_each(|(curve, shift)| draw_intervals(canvas, area, curve, *shift));
+    curves.iter().for_each(|(curve, shift)| draw_intervals(canvas, area, curve, *shift, plot.x.is_measured));
     // A ring would hide the marker that it surrounds.
     curves.sort_by_key(|(curve, _)| curve.mark != Mark::Rings);
     curves.iter().for_each(|(curve, shift)| draw_curve(canvas, area, curve, *shift));
@@ -32,7 +32,7 @@ pub(crate) fn draw_data(canvas: &mut Canvas, area: &PlotArea, plot: &Plot) {
 fn curve_shifts(plot: &Plot) -> Vec<i32> {
     let count = plot.curves.len() as i32;
     let can_shift = |curve: &Curve| matches!(curve.mark, Mark::Line | Mark::Dots) && curve.dashes.is_none();
-    let is_exact = plot.x.is_measured || plot.bounds.iter().any(|bound| bound.is_vertical);
+    let is_exact = plot.x.is_measured || plot.x.limits != [None; 2] || plot.bounds.iter().any(|bound| bound.is_vertical);
     if plot.is_horizontal() || is_exact || count < 2 || !plot.curves.iter().all(can_shift) {
         return vec![0; plot.curves.len()];
     }
@@ -40,8 +40,9 @@ fn curve_shifts(plot: &Plot) -> Vec<i32> {
     (0..count).map(|index| (2 * index - (count - 1)) * step / 2).collect()
 }
 
-/// Draws the intervals of a curve, as a band or as error bars.
-fn draw_intervals(canvas: &mut Canvas, area: &PlotArea, curve: &Curve, shift: i32) {
+/// Draws the intervals of a curve, as a band or as error bars. Light bars are thin and have no caps, which suits bars in
+/// both directions.
+fn draw_intervals(canvas: &mut Canvas, area: &PlotArea, curve: &Curve, shift: i32, is_light: bool) {
     let colour = palette::colour(curve.style);
     let intervals = || curve.samples.iter().filter_map(|sample| Some((sample.point, sample.point.interval?)));
     if matches!(curve.mark, Mark::Band | Mark::Steps) && intervals().count() > 1 {
@@ -55,7 +56,9 @@ fn draw_intervals(canvas: &mut Canvas, area: &PlotArea, curve: &Curve, shift: i3
     }
     for sample in &curve.samples {
         for (interval, is_along_x) in [(sample.point.interval, area.is_horizontal), (sample.x_interval, true)] {
-            interval.into_iter().for_each(|ends| draw_error_bar(canvas, area, (sample.point, shift), ends, is_along_x, colour));
+            interval
+                .into_iter()
+                .for_each(|ends| draw_error_bar(canvas, area, (sample.point, shift), ends, is_along_x, (colour, is_light)));
         }
     }
 }
@@ -66,7 +69,7 @@ fn draw_error_bar(
     (point, shift): (Point, i32),
     (low, high): (f64, f64),
     is_along_x: bool,
-    colour: Colour,
+    (colour, is_light): (Colour, bool),
 ) {
     let centre = area.position_of(&point);
     // Each end is (position, direction from the centre, whether the interval ends there).
@@ -84,8 +87,8 @@ fn draw_error_bar(
     if area.nearest(centre) != centre || length < 4 * POINT {
         return;
     }
-    canvas.line(&ends.map(|(position, ..)| position), colour, POINT * 3 / 4, "");
-    for (position, direction, is_closed) in ends {
+    canvas.line(&ends.map(|(position, ..)| position), colour, if is_light { POINT / 2 } else { POINT * 3 / 4 }, "");
+    for (position, direction, is_closed) in ends.into_iter().filter(|(.., is_closed)| !(is_light && *is_closed)) {
         draw_cap(canvas, position, direction, if is_closed { 0 } else { 40 }, colour);
     }
 }

@@ -10,14 +10,25 @@ use crate::{Plot, Scale, text};
 
 const LANE_HEIGHT: i32 = 8 * POINT;
 
+fn vertical_axis(panel: &Plot) -> ScaledAxis {
+    let tick_count = if panel.y.axis.scale == Scale::Log { 8 } else { 5 };
+    ScaledAxis::new(&panel.y, axis_values(panel, false).into_iter(), tick_count)
+}
+
+/// The width of the widest label beside the vertical axis of a panel that is not horizontal.
+pub(crate) fn label_width(panel: &Plot) -> i32 {
+    let ticks = vertical_axis(panel).ticks;
+    let labels = ticks.iter().map(|tick| &tick.label).chain(panel.lanes.iter().map(|lane| &lane.name));
+    labels.map(|label| text::width(label, TEXT_STYLE.size)).max().unwrap_or(0)
+}
+
 /// Draws a panel below `top`, and returns the y coordinate of its bottom edge.
-pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Plot, mut top: i32) -> i32 {
+pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Plot, mut top: i32, label_width: i32) -> i32 {
     let is_horizontal = panel.is_horizontal();
     let width = canvas.width - 2 * MARGIN;
     let x_tick_count = (width / (38 * POINT)) as usize;
     let x = ScaledAxis::new(&panel.x, axis_values(panel, true).into_iter(), x_tick_count);
-    let y_tick_count = if panel.y.axis.scale == Scale::Log { 8 } else { 5 };
-    let y = ScaledAxis::new(&panel.y, axis_values(panel, false).into_iter(), y_tick_count);
+    let y = vertical_axis(panel);
     let wrap_name = |tick: &Tick| text::wrap(&tick.label, TEXT_STYLE.size, width * 42 / 100, 3);
     // The wrapped name of each category, if categories run down the vertical axis.
     let row_names: Vec<Vec<String>> = if is_horizontal { y.ticks.iter().map(wrap_name).collect() } else { Vec::new() };
@@ -36,19 +47,22 @@ pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Plot, mut top: i32) -> i32
     } else {
         5 * POINT
     };
-    let labels = y.ticks.iter().map(|tick| tick.label.as_str()).chain(panel.lanes.iter().map(|lane| lane.name.as_str()));
     // Renderers without Helvetica or Arial fall back to DejaVu Sans, which is about a seventh wider.
     let name_widths = row_names.iter().flatten().map(|line| text::width(line, TEXT_STYLE.size) * 8 / 7);
-    let label_width =
-        if is_horizontal { name_widths.max() } else { labels.map(|label| text::width(label, TEXT_STYLE.size)).max() };
-    let left = MARGIN + label_width.unwrap_or(0).min(width / 2) + if is_horizontal { 9 } else { 4 } * POINT;
+    let label_width = name_widths.max().unwrap_or(label_width);
+    let left = MARGIN + label_width.min(width / 2) + if is_horizontal { 9 } else { 4 } * POINT;
     // The last label of the horizontal axis is centred below its tick, so half of it may extend beyond the axis.
     let overhang =
         x.ticks.iter().filter(|tick| tick.position > 0.9).map(|tick| text::width(&tick.label, TEXT_STYLE.size) / 2).max();
     let right = canvas.width - MARGIN - if panel.x.has_names() { 0 } else { overhang.unwrap_or(0).min(width / 6) };
     let lanes_top = top;
     top += LANE_HEIGHT * panel.lanes.len() as i32 + if panel.lanes.is_empty() { 0 } else { 5 * POINT };
-    let height = if is_horizontal { total_row_height(panel, &row_names) } else { ((right - left) * 58 / 100).min(160 * POINT) };
+    let height_percent = if panel.x.is_measured { 72 } else { 58 };
+    let height = if is_horizontal {
+        total_row_height(panel, &row_names)
+    } else {
+        ((right - left) * height_percent / 100).min(160 * POINT)
+    };
     let area = PlotArea { left, right, top, bottom: top + height, x, y, is_horizontal };
     draw_lanes(canvas, panel, &area, lanes_top);
     draw_axes(canvas, &area, &row_names);

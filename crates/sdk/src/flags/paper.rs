@@ -63,7 +63,7 @@ pub(crate) struct SummaryFlags {
     /// Output format of the summary.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     pub(crate) format: SummaryFormat,
-    /// For --format latex: the measures or expectations to tabulate, such as "ops.goodput,p99(op.latency)". Default: three, starting
+    /// For --format latex: the measures or expectations to tabulate, such as "ops.goodput,p99(op.latency)". Default: up to three, starting
     /// with those that the scenario expects.
     #[arg(long, value_name = "MEASURES")]
     pub(crate) columns: Vec<String>,

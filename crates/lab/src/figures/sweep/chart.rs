@@ -115,13 +115,18 @@ impl SweepChart {
         mut read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
     ) -> Result<Chart, E> {
         let mut values = |shown: &Shown| shown.values(self.points().len(), self.manifest.seeds, verdicts, &mut read);
-        let x = self.x.as_ref().map(&mut values).transpose()?;
-        let y: Vec<Values> = self.y.iter().map(values).collect::<Result<_, E>>()?;
+        let mut x = self.x.as_ref().map(&mut values).transpose()?;
+        let mut y: Vec<Values> = self.y.iter().map(values).collect::<Result<_, E>>()?;
+        let mut has_constants = false;
+        // With several measures, these long bars would cover the curves.
+        if y.len() + x.iter().len() > 1 {
+            y.iter_mut().chain(&mut x).for_each(|values| has_constants |= values.drop_intervals_of_constants());
+        }
         let overloaded = overloaded_points(&self.manifest, &mut read)?;
         let key_axis = self.layout.along.as_ref().map(|key| key_axis(key, self.must_x_be_numeric));
         let drawing = Drawing { chart: self, key_axis, x: x.as_ref(), y: &y, overloaded: &overloaded, verdicts };
         let plots = drawing.plots();
-        let note = self.unanswered_note(&mut read)? + &self.note(&drawing) + &describe_verdicts(verdicts);
+        let note = self.unanswered_note(&mut read)? + &self.note(&drawing, has_constants) + &describe_verdicts(verdicts);
         Ok(Chart::new(format!("{} by {}", self.subject(), plots[0].x.axis.label), note, plots))
     }
 
@@ -142,17 +147,19 @@ impl SweepChart {
                 quantities.push(quantity);
             }
         }
-        labels::capitalise(&quantities.join(" and "))
+        labels::capitalise(&enumerate(quantities))
     }
 
-    fn note(&self, drawing: &Drawing<'_>) -> String {
-        let mut names = self.y.iter().map(Shown::name).collect::<Vec<_>>().join(" and ");
+    fn note(&self, drawing: &Drawing<'_>, has_constants: bool) -> String {
+        let mut names = enumerate(self.y.iter().map(Shown::name).collect());
         names.extend(self.x.iter().map(|x| format!(" against {}", x.name())));
         names.extend(self.x.as_ref().and(self.layout.along.as_ref()).map(|along| format!(", as {} grows", along.key)));
         let mut levels: Vec<String> = self.y.iter().chain(&self.x).map(|shown| shown.confidence_percent().to_string()).collect();
         levels.dedup();
         let (seeds, levels) = (format_seed_count(self.manifest.seeds), levels.join(" and "));
-        let mut note = format!("Scenario {}: {names}, {seeds} per point; bars: {levels} % intervals.", self.manifest.scenario);
+        let exception = if has_constants { ", unless all runs agree" } else { "" };
+        let mut note =
+            format!("Scenario {}: {names}, {seeds} per point; bars: {levels} % intervals{exception}.", self.manifest.scenario);
         let all_values = || drawing.y.iter().chain(drawing.x);
         if let Some(missing) = all_values().map(|values| values.runs_without_value).max().filter(|missing| *missing > 0) {
             let runs = self.manifest.seeds * self.points().len() as u64;
@@ -179,4 +186,10 @@ impl SweepChart {
             .map(|(point, share)| format!("{} at {}", share.percentage(), describe_point(&self.manifest.axes, *point)));
         Ok(latency::describe_omissions(&places.collect::<Vec<_>>()))
     }
+}
+
+/// Joins items as in `a, b and c`.
+fn enumerate(mut items: Vec<String>) -> String {
+    let last = items.pop().unwrap_or_default();
+    if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
 }

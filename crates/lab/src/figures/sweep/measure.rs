@@ -26,6 +26,14 @@ pub struct SweepMeasure {
 pub(super) struct Estimate {
     pub(super) value: f64,
     pub(super) interval: Option<(f64, f64)>,
+    /// Whether this is the mean of several equal values, not of a share. Its interval then depends only on their number.
+    pub(super) is_constant: bool,
+}
+
+impl Estimate {
+    pub(super) fn new(value: f64, interval: Option<(f64, f64)>) -> Estimate {
+        Estimate { value, interval, is_constant: false }
+    }
 }
 
 /// Summarises a measure at each point that is shown.
@@ -91,7 +99,7 @@ impl SweepMeasure {
     pub(super) fn estimate(&self, summary: &PointSummary) -> Option<Estimate> {
         if self.column.is_none() {
             let interval = error_bar(share_interval(summary.failed, summary.runs, 0.95), Support::Share);
-            return Some(Estimate { value: summary.failed as f64 / summary.runs as f64, interval });
+            return Some(Estimate::new(summary.failed as f64 / summary.runs as f64, interval));
         }
         let (metric, support) = (summary.metrics.first()?.as_ref()?, metrics::support(self.metric(), self.unit()));
         let (value, interval) = match self.statistic {
@@ -101,7 +109,9 @@ impl SweepMeasure {
             Statistic::StandardDeviation => (metric.stddev?, None),
             Statistic::Quantile(_) => (metric.quantiles[0].0, error_bar(metric.quantiles[0].1, support)),
         };
-        Some(Estimate { value, interval })
+        let is_constant =
+            self.statistic == Statistic::Mean && support != Support::Share && metric.values > 1 && metric.min == metric.max;
+        Some(Estimate { value, interval, is_constant })
     }
 
     pub(super) fn statistic_name(&self) -> String {

@@ -11,6 +11,9 @@ use crate::report::escape::one_line;
 use crate::sweep::PointVerdict;
 use quorate_figure::{Axis, Bound, Curve, Mark, NEUTRAL, Plot, PlotAxis, Point, Sample, Scale};
 
+/// Times that differ by more than this factor may get a logarithmic axis.
+const LINEAR_RATIO_MAX: f64 = 12.0;
+
 /// A planned figure with its values. The lists have one entry for each of its points, or are empty if nothing is known.
 pub(super) struct Drawing<'d> {
     pub(super) chart: &'d SweepChart,
@@ -138,6 +141,9 @@ impl Drawing<'_> {
             (shown, _) => measured_axis(shown.as_ref().unwrap_or(&measures[0]), None),
         };
         let mut plot = Plot::new(x, measured_axis(&measures[group[0]], Some(label)), curves);
+        if measures[group[0]].unit() == Unit::Seconds && (self.x.is_some() || self.overloaded.contains(&true)) {
+            plot.y.axis.scale = scale_near_saturation(&plot);
+        }
         let is_by_nodes = self.x.is_none() && layout.along.as_ref().is_some_and(|along| along.key == "nodes");
         if is_by_nodes && matches!(&measures[..], [Shown::Measure(only)] if matches!(only.unit(), Unit::Count | Unit::Bytes)) {
             fit_laws(&mut plot, has_lines);
@@ -166,6 +172,14 @@ impl Drawing<'_> {
             plot.curves.push(curve.with_legend(Some(name.clone())));
         }
     }
+}
+
+/// Times rise steeply even before a point counts as overloaded, which would flatten the other curves on a linear axis.
+fn scale_near_saturation(plot: &Plot) -> Scale {
+    let samples = || plot.curves.iter().flat_map(|curve| &curve.samples).filter(|sample| !sample.is_overloaded);
+    let (smallest, largest) =
+        samples().fold((f64::INFINITY, 0.0), |(low, high), sample| (sample.point.y.min(low), sample.point.y.max(high)));
+    if smallest > 0.0 && largest > LINEAR_RATIO_MAX * smallest { Scale::Log } else { Scale::Linear }
 }
 
 fn measured_axis(shown: &Shown, label: Option<String>) -> PlotAxis {

@@ -23,6 +23,14 @@ pub(super) struct Values {
     pub(super) runs_without_value: u64,
 }
 
+impl Values {
+    /// Removes the intervals of values that all runs share. Returns whether there were any.
+    pub(super) fn drop_intervals_of_constants(&mut self) -> bool {
+        let constants = self.estimates.iter_mut().flatten().filter(|estimate| estimate.is_constant);
+        constants.filter_map(|estimate| estimate.interval.take()).count() > 0
+    }
+}
+
 impl Shown {
     /// Parses a measure, or else one of `expectations`: its name, `expect.NAME`, or its left side.
     pub(super) fn parse(manifest: &Manifest, flag: &str, text: &str, expectations: &[Expectation]) -> Result<Shown, String> {
@@ -201,10 +209,10 @@ pub(super) fn bounded_metric(expectation: &Expectation) -> Option<&str> {
 fn judged_value(Finding { expectation, verdict, .. }: &Finding, runs: u64) -> Option<Estimate> {
     let Some(Comparison { subject, .. }) = comparison(expectation) else {
         let interval = error_bar(share_interval(verdict.failed, runs, 0.95), Support::Share);
-        return Some(Estimate { value: verdict.failed as f64 / runs as f64, interval });
+        return Some(Estimate::new(verdict.failed as f64 / runs as f64, interval));
     };
     let support = metrics::support(subject.name(), subject.unit());
-    Some(Estimate { value: verdict.value?, interval: verdict.interval.and_then(|interval| error_bar(interval, support)) })
+    Some(Estimate::new(verdict.value?, verdict.interval.and_then(|interval| error_bar(interval, support))))
 }
 
 /// The text of an expectation before its comparator, such as `rate(convergence.time <= 3s)`.

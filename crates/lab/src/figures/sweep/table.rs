@@ -2,18 +2,22 @@
 
 use super::keys::describe_value;
 use super::measure::{Estimate, Read, SweepMeasure, overloaded_points, totals, unanswered_points};
-use super::shown::{Shown, comparison};
-use super::verdicts::name_with_culprits;
+use super::shown::{Shown, Values, comparison};
+use super::verdicts::culprits;
 use crate::expect::{Expectation, VerdictStatus};
 use crate::figures::{format_seed_count, labels};
 use crate::metrics::Unit;
 use crate::report::latex::{Column, Document, Tabular, Text};
 use crate::report::text::numbers::{format_count, time_unit};
+use crate::run::Unanswered;
 use crate::sweep::{Manifest, PointSummary, PointVerdict, missing_evidence_note};
+use std::collections::BTreeSet;
 
 /// More columns with intervals rarely fit beside each other.
 const DEFAULT_COLUMNS_MAX: usize = 3;
-/// The default measures if clients ran, and otherwise. The sweeps of earlier releases have no measurement window.
+/// Runs with fewer operations have no meaningful throughput or percentiles.
+const LOAD_OPERATIONS_MIN: f64 = 10.0;
+/// The default measures under load, and otherwise. The sweeps of earlier releases have no measurement window.
 const CLIENT_MEASURES: &[&str] = &["ops.goodput", "window.latency_p50", "window.latency_p99", "op.latency_p50", "op.latency_p99"];
 const REPLICA_MEASURES: &[&str] = &["convergence.time", "messages.total", "bytes.total"];
 
@@ -49,75 +53,82 @@ impl SweepTable {
     ) -> Result<String, E> {
         let manifest = &self.manifest;
         let count = manifest.points() as usize;
-        let overloaded = overloaded_points(manifest, &mut read)?;
-        let (mut columns, mut notes) = (self.key_columns(&overloaded), Vec::new());
+        let is_default = self.chosen.is_empty();
+        let mut measures: Vec<(Shown, Values)> = Vec::new();
+        for shown in if is_default { self.default_measures(&mut read)? } else { self.chosen.clone() } {
+            let mut values = shown.values(count, manifest.seeds, verdicts, &mut read)?;
+            values.drop_intervals_of_constants();
+            if !is_default || (measures.len() < DEFAULT_COLUMNS_MAX && values.estimates.iter().any(Option::is_some)) {
+                measures.push((shown, values));
+            }
+        }
+        let unanswered = match measures.iter().find_map(|(shown, _)| shown.latency_metric()) {
+            Some(metric) => unanswered_points(manifest, metric, &mut read)?,
+            None => Vec::new(),
+        };
+        let marks = marks(&overloaded_points(manifest, &mut read)?, &unanswered, verdicts);
+        let signs =
+            |point: usize| marks.iter().filter(|mark| mark.points.contains(&point)).map(|mark| mark.sign).collect::<String>();
+        let mut columns = self.key_columns();
+        columns.extend((!marks.is_empty()).then(|| Column::new("", false, (0..count).map(|point| Text::plain(&signs(point))))));
         let key_count = columns.len();
-        let candidates = if self.chosen.is_empty() { self.default_measures(&mut read)? } else { self.chosen.clone() };
-        let mut measures = Vec::new();
-        for shown in candidates {
-            if self.chosen.is_empty() && measures.len() == DEFAULT_COLUMNS_MAX {
-                break;
-            }
-            let values = shown.values(count, manifest.seeds, verdicts, &mut read)?;
-            if self.chosen.is_empty() && values.estimates.iter().all(Option::is_none) {
-                continue;
-            }
+        columns.extend(measures.iter().map(|(shown, values)| measure_column(shown, &values.estimates)));
+        // A gap separates the values of the first key.
+        let group_length = manifest.axes.first().map_or(1, |axis| count / axis.values.len());
+        let headings = (0..count).step_by(group_length).filter(|_| group_length > 1).map(|row| (row, String::new())).collect();
+        let mut tabular = Tabular { title: None, columns, key_count, headings };
+        while is_default && measures.len() > 1 && !tabular.fits_page() {
+            measures.pop();
+            tabular.columns.pop();
+        }
+        let mut notes = self.describe_measures(&measures);
+        notes.extend(marks.iter().map(|mark| format!("{} {}", mark.sign, mark.meaning)));
+        let has_held = |point: &PointVerdict| point.verdict == VerdictStatus::Held && !point.findings.is_empty();
+        notes.extend((!verdicts.is_empty() && verdicts.iter().all(has_held)).then(|| "All expectations held.".to_string()));
+        notes.extend(missing_evidence_note(verdicts).map(str::to_string));
+        notes.extend((!manifest.set.is_empty()).then(|| format!("With {}.", manifest.set.join(", "))));
+        let caption = format!("Scenario {}, {} per row.", manifest.scenario, format_seed_count(manifest.seeds));
+        Ok(Document { name: manifest.scenario.clone(), caption, tabulars: vec![tabular], notes }.to_latex())
+    }
+
+    fn describe_measures(&self, measures: &[(Shown, Values)]) -> Vec<String> {
+        let names = measures.iter().map(|(shown, _)| shown.name()).collect::<Vec<_>>().join("; ");
+        let has_constants =
+            measures.iter().flat_map(|(_, values)| &values.estimates).flatten().any(|estimate| estimate.is_constant);
+        let exception = if has_constants { ", unless all runs agree" } else { "" };
+        let mut notes = vec![format!("Columns: {names}. Brackets hold 95 % confidence intervals{exception}.")];
+        for (shown, values) in measures {
             if values.runs_without_value > 0 {
-                let [missing, runs] = [values.runs_without_value, manifest.rows()].map(format_count);
+                let [missing, runs] = [values.runs_without_value, self.manifest.rows()].map(format_count);
                 notes.push(format!("{missing} of {runs} runs have no value for the {}.", shown.name()));
             }
             if shown.confidence_percent() != 95.0 {
                 notes.push(format!("The intervals of {} are at {} %.", shown.name(), shown.confidence_percent()));
             }
-            columns.push(measure_column(&shown, &values.estimates));
-            measures.push(shown);
         }
-        if let Some(metric) = measures.iter().find_map(Shown::latency_metric) {
-            let shares = unanswered_points(manifest, metric, &mut read)?;
-            let shares = shares.iter().map(|share| share.map(|share| Text::quantity(&share.percentage())).unwrap_or_default());
-            let column = Column::new("no answer", true, shares);
-            if !column.is_empty() {
-                columns.push(column);
-                notes.push("Latencies exclude operations with no answer, whose share is given where it is large.".to_string());
-            }
-        }
-        if verdicts.iter().any(|point| !point.findings.is_empty()) {
-            columns.push(Column::new("verdict", false, verdicts.iter().map(|point| Text::plain(point.verdict.name()))));
-            notes.extend(describe_culprits(verdicts));
-        }
-        notes.extend(
-            overloaded.contains(&true).then(|| "† Overloaded: the backlog grows in at least half of the runs.".to_string()),
-        );
-        notes.extend(missing_evidence_note(verdicts).map(str::to_string));
-        notes.extend((!manifest.set.is_empty()).then(|| format!("With {}.", manifest.set.join(", "))));
-        let names = measures.iter().map(Shown::name).collect::<Vec<_>>().join("; ");
-        let seeds = format_seed_count(manifest.seeds);
-        notes.insert(0, format!("Columns: {names}. Brackets hold 95 % confidence intervals."));
-        // A gap separates the values of the first key.
-        let group_length = manifest.axes.first().map_or(1, |axis| count / axis.values.len());
-        let headings = (0..count).step_by(group_length).filter(|_| group_length > 1).map(|row| (row, String::new())).collect();
-        let tabulars = vec![Tabular { title: None, columns, key_count, headings }];
-        let caption = format!("Scenario {}, {seeds} per row.", manifest.scenario);
-        Ok(Document { name: manifest.scenario.clone(), caption, tabulars, notes }.to_latex())
+        notes
     }
 
-    /// The values that the scenario's expectations bound, then the usual measures of other metrics.
+    /// The values that the scenario's expectations bound, then the usual measures, which keep their order even if they are expected.
     fn default_measures<E>(&self, read: Read<'_, E>) -> Result<Vec<Shown>, E> {
-        let has_clients = totals(&self.manifest, "messages.client", read)?.iter().any(|total| *total > 0.0);
-        let usual = if has_clients { CLIENT_MEASURES } else { REPLICA_MEASURES };
-        let usual = usual.iter().filter_map(|text| Shown::parse(&self.manifest, "", text, &[]).ok());
+        let has_load =
+            totals(&self.manifest, "ops.ok", read)?.iter().any(|ok| *ok >= LOAD_OPERATIONS_MIN * self.manifest.seeds as f64);
+        let usual = if has_load { CLIENT_MEASURES } else { REPLICA_MEASURES };
+        let usual: Vec<Shown> = usual.iter().filter_map(|text| Shown::parse(&self.manifest, "", text, &[]).ok()).collect();
         let bounded = self.expectations.iter().filter(|expectation| comparison(expectation).is_some());
         let mut measures: Vec<Shown> = Vec::new();
-        for shown in bounded.map(|expectation| Shown::of_subject(&self.manifest, expectation)).chain(usual) {
+        for shown in bounded.map(|expectation| Shown::of_subject(&self.manifest, expectation)).chain(usual.clone()) {
             if measures.iter().all(|listed| listed.label() != shown.label()) {
                 measures.push(shown);
             }
         }
+        let leading = measures.len().min(DEFAULT_COLUMNS_MAX);
+        measures[..leading].sort_by_key(|shown| usual.iter().position(|other| other.label() == shown.label()));
         Ok(measures)
     }
 
-    /// One column for each varied key, or one with the scenario's name. The last marks the overloaded points.
-    fn key_columns(&self, overloaded: &[bool]) -> Vec<Column> {
+    /// One column for each varied key, or one with the scenario's name.
+    fn key_columns(&self) -> Vec<Column> {
         let manifest = &self.manifest;
         let column = |(index, axis): (usize, &crate::sweep::Axis)| {
             let is_numeric = super::keys::amounts(axis).is_some();
@@ -131,21 +142,48 @@ impl SweepTable {
         if columns.is_empty() {
             columns.push(Column::new("scenario", false, [Text::plain(&manifest.scenario)]));
         }
-        let cells = columns.last_mut().into_iter().flat_map(|column| &mut column.cells);
-        for (cell, _) in cells.zip(overloaded).filter(|(_, is_overloaded)| **is_overloaded) {
-            *cell = std::mem::take(cell).then(&Text::dagger());
-        }
         columns
     }
 }
 
-/// Names the expectations and checks behind the verdicts that are not `held`.
-fn describe_culprits(verdicts: &[PointVerdict]) -> Option<String> {
-    let mut names: Vec<String> =
-        verdicts.iter().filter(|point| point.verdict != VerdictStatus::Held).map(name_with_culprits).collect();
-    names.sort();
-    names.dedup();
-    (!names.is_empty()).then(|| format!("Expectations and checks {}.", names.join("; ")))
+/// A sign beside some rows, which a note explains.
+struct Mark {
+    sign: char,
+    points: BTreeSet<usize>,
+    meaning: String,
+}
+
+/// Returns the marks that any point needs. Each list has an entry for every point, or is empty.
+fn marks(overloaded: &[bool], unanswered: &[Option<Unanswered>], verdicts: &[PointVerdict]) -> Vec<Mark> {
+    let mut shares: Vec<Unanswered> = unanswered.iter().flatten().copied().collect();
+    shares.sort_by(|one, other| one.share().total_cmp(&other.share()));
+    let mut extremes: Vec<String> = shares.first().into_iter().chain(shares.last()).map(|share| share.percentage()).collect();
+    extremes.dedup();
+    let verdict_mark = |sign: char, status: VerdictStatus| {
+        let points: BTreeSet<usize> = (0..verdicts.len()).filter(|point| verdicts[*point].verdict == status).collect();
+        let names: BTreeSet<&str> = points
+            .iter()
+            .flat_map(|point| culprits(&verdicts[*point]))
+            .map(|finding| finding.expectation.name.as_str())
+            .collect();
+        Mark { sign, points, meaning: format!("{}: {}.", labels::capitalise(status.name()), Vec::from_iter(names).join(", ")) }
+    };
+    let mut marks = vec![
+        Mark {
+            sign: '†',
+            points: (0..overloaded.len()).filter(|point| overloaded[*point]).collect(),
+            meaning: "Overloaded: the backlog grows in at least half of the runs.".to_string(),
+        },
+        Mark {
+            sign: '‡',
+            points: (0..unanswered.len()).filter(|point| unanswered[*point].is_some()).collect(),
+            meaning: format!("Latency excludes unanswered operations: {}.", extremes.join(" to ")),
+        },
+        verdict_mark('×', VerdictStatus::Failed),
+        verdict_mark('?', VerdictStatus::Undecided),
+    ];
+    marks.retain(|mark| !mark.points.is_empty());
+    marks
 }
 
 /// Typesets the values in one unit, which suits their median, each followed by its interval.

@@ -14,7 +14,7 @@ pub(super) fn culprits(point: &PointVerdict) -> impl Iterator<Item = &Finding> {
 }
 
 /// Names a verdict with its culprits, as in `failed: soon`.
-pub(super) fn name_with_culprits(point: &PointVerdict) -> String {
+fn name_with_culprits(point: &PointVerdict) -> String {
     let names: Vec<_> = culprits(point).map(|finding| one_line(&finding.expectation.name)).collect();
     format!("{}: {}", point.verdict.name(), names.join(" and "))
 }

@@ -70,6 +70,11 @@ impl Column {
 }
 
 impl Tabular {
+    /// Whether all columns fit side by side.
+    pub(crate) fn fits_page(&self) -> bool {
+        self.parts().len() == 1
+    }
+
     fn parts(&self) -> Vec<Part<'_>> {
         let with_widths = |(header_lines, text_width_max): (f64, f64)| -> Vec<(&Column, f64)> {
             self.columns.iter().map(|column| (column, column.width(header_lines, text_width_max))).collect()

@@ -7,14 +7,14 @@ const COMPOSED_LETTERS: &str = "ÀÁÂÃÄÅÆÇÈÉÊËÌÍÎÏÑÒÓÔÕÖØÙ
     ĀāĂăĆćČčĎďĒēĖėĚěĞğĪīİıĽľŁłŃńŇňŌōŐőŒœŘřŚśŞşŠšŢţŤťŪūŮůŰűŹźŻżŽž";
 
 #[rustfmt::skip]
-const SYMBOLS: [(char, &str); 39] = [
+const SYMBOLS: [(char, &str); 40] = [
     ('\\', r"\textbackslash{}"), ('~', r"\textasciitilde{}"), ('^', r"\textasciicircum{}"), ('|', r"\textbar{}"),
     ('<', "$<$"), ('>', "$>$"), ('`', "{`}"), ('\u{a0}', "~"), ('§', r"\S{}"), ('£', r"\pounds{}"), ('€', r"\texteuro{}"),
     ('–', "--"), ('—', "---"), ('‘', "{`}"), ('’', "'"), ('“', "{``}"), ('”', "''"), ('…', r"\dots{}"), ('−', "$-$"),
     ('×', r"$\times$"), ('·', r"$\cdot$"), ('±', r"$\pm$"), ('≤', r"$\leq$"), ('≥', r"$\geq$"), ('≠', r"$\neq$"),
     ('≈', r"$\approx$"), ('∞', r"$\infty$"), ('→', r"$\rightarrow$"), ('←', r"$\leftarrow$"), ('√', r"$\surd$"),
-    ('°', r"$^\circ$"), ('†', r"$^\dagger$"), ('²', "$^2$"), ('³', "$^3$"), ('µ', r"$\mu$"), ('Δ', r"$\Delta$"),
-    ('Θ', r"$\Theta$"), ('Σ', r"$\Sigma$"), ('Ω', r"$\Omega$"),
+    ('°', r"$^\circ$"), ('†', r"$\dagger$"), ('²', "$^2$"), ('³', "$^3$"), ('µ', r"$\mu$"), ('Δ', r"$\Delta$"),
+    ('Θ', r"$\Theta$"), ('Σ', r"$\Sigma$"), ('Ω', r"$\Omega$"), ('‡', r"$\ddagger$"),
 ];
 
 /// The names of the letters from α to ω. LaTeX has no command for omicron.
@@ -57,8 +57,12 @@ impl Text {
         escaped
     }
 
-    /// Typesets a number with an optional unit, such as `-1.5e-3`, `20us` or `97.4%`. Any other text is only escaped.
+    /// Typesets a number with an optional unit, such as `-1.5e-3`, `20us` or `97.4%`, before an optional remark in
+    /// parentheses. Any other text is only escaped.
     pub(crate) fn quantity(text: &str) -> Text {
+        if let Some((value, remark)) = text.split_once(" (") {
+            return Text::quantity(value).then(&Text::plain(&format!("\u{a0}({remark}")));
+        }
         let (sign, rest) = text.strip_prefix('-').map_or(("", text), |rest| ("−", rest));
         if rest == "infinite" {
             return Text::plain(&format!("{sign}∞"));
@@ -106,11 +110,6 @@ impl Text {
         Text { code: self.code + &other.code, width, word_width: width.min(self.word_width + other.word_width) }
     }
 
-    /// A raised dagger that does not move the text before it.
-    pub(crate) fn dagger() -> Text {
-        Text::code(r"\rlap{$^\dagger$}", 0.0)
-    }
-
     pub(crate) fn width_max(texts: &[Text]) -> f64 {
         texts.iter().map(|text| text.width).fold(0.0, f64::max)
     }
@@ -130,6 +129,7 @@ fn escape(character: char, previous: Option<char>) -> (String, f64) {
     if let Some((_, code)) = SYMBOLS.iter().find(|(symbol, _)| *symbol == character) {
         let width = match character {
             '\u{a0}' => 0.34,
+            '†' | '‡' => 0.47,
             '∞' | '—' | '→' | '←' | '…' => 1.2,
             _ => 0.82,
         };
