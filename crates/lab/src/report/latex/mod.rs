@@ -13,7 +13,7 @@ const COLUMN_GAP: f64 = 1.0;
 /// In a table that is too wide, columns of text wrap at this width.
 const WRAPPED_WIDTH: f64 = 12.0;
 /// The lines of one float, with its caption.
-const PAGE_LINES: usize = 46;
+const PAGE_LINES: usize = 44;
 
 /// A table with its caption and notes.
 pub(crate) struct Document {
@@ -103,7 +103,7 @@ fn total_width(columns: &[(&Column, f64)]) -> f64 {
 
 /// Estimates the lines of a text in a box. Lines end early, because words do not fill them.
 fn line_count(text: &Text, width: f64) -> usize {
-    if text.width <= width { 1 } else { libm::ceil(text.width / (width - text.word_width / 2.0).max(1.0)) as usize }
+    if text.width <= width { 1 } else { libm::ceil(text.width / (width - (text.word_width / 2.0).min(1.5)).max(1.0)) as usize }
 }
 
 /// Puts a text into a box with as many lines as it needs. `position` is `t` or `b`: the line that is level with its neighbours.
@@ -138,7 +138,8 @@ impl Part<'_> {
             match (heading, groups.last_mut().filter(|_| !self.tabular.headings.is_empty())) {
                 (Some(heading), _) if heading.is_empty() => groups.push(vec![(format!("{gap}{row}"), lines + 1)]),
                 (Some(heading), _) => {
-                    let boxed = paragraph(&heading, width, 't', "\\raggedright\\itshape");
+                    // A heading with a width would push all spare space into the last column.
+                    let boxed = format!("\\makebox[0pt][l]{{{}}}", paragraph(&heading, width, 't', "\\raggedright\\itshape"));
                     let line = format!("{gap}\\multicolumn{{{}}}{{@{{}}l@{{}}}}{{{boxed}}} \\\\\n", self.columns.len());
                     groups.push(vec![(line + &row, lines + line_count(&heading, width) + 1)]);
                 }

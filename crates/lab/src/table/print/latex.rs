@@ -97,6 +97,6 @@ fn order_text(order: GrowthOrder, before: &str, after: &str) -> Text {
         Some(exponent) => format!("n^{{{exponent}}}"),
         None => word.replace("log", "\\log"),
     });
-    let width = 0.5 * (before.len() + text.len() + after.len()) as f64 + 0.3;
+    let width = 0.44 * (before.len() + text.len() + after.len()) as f64 + 0.3;
     Text::math(&format!("{before}{}{after}", code.collect::<Vec<_>>().join(" ")), width)
 }
