@@ -20,6 +20,7 @@ mod long_runs;
 mod manual;
 mod models;
 mod outputs;
+mod paper;
 mod pictures;
 mod playground;
 mod plot;

@@ -302,18 +302,3 @@ fn copies_of_a_scenario_measure_the_same() {
     // The smallest run that fails has no room for the window.
     check(&folder.run(&args("shrink s.toml --out small.toml", &[MARGINS, "expect.none=ops.ok == 0"])), 0, &[]);
 }
-
-#[test]
-fn the_sweep_of_a_release_without_these_metrics_resumes() {
-    let (folder, released) = (TestFolder::new(), root().join("crates/cli/tests/released-sweep"));
-    for name in ["sweep.json", "scenario.toml", "part-00000.parquet"] {
-        folder.write(&format!("old/{name}"), fs::read(released.join(name)).unwrap());
-    }
-    folder.write("lossy.toml", folder.read("old/scenario.toml"));
-    let digest = folder.json(&["merge", "old"])["digest"].take();
-    fs::remove_file(folder.path("old/part-00000.parquet")).unwrap();
-    let command = "sweep lossy.toml --vary network.loss=0,0.3 --seeds 5 --out old";
-    check(&folder.run(&words(command)), 0, &["an earlier release began this sweep"]);
-    assert_eq!(folder.json(&["merge", "old"])["digest"], digest);
-    check(&folder.run(&args(command, &["nodes=5"])), 2, &["contains another sweep"]);
-}

@@ -20,9 +20,9 @@ pub(super) fn metric_label(name: &str) -> String {
         "op.latency_p99" => "99th percentile latency per run",
         "op.latency_max" => "maximum latency per run",
         "op.delays" => "message delays per operation",
-        "ops.throughput" => "operations per second",
-        "ops.goodput" => "goodput in operations per second",
-        "ops.offered" => "offered operations per second",
+        "ops.throughput" => "throughput",
+        "ops.goodput" => "goodput",
+        "ops.offered" => "offered load",
         "ops.unanswered" => "operations without an answer",
         "ops.overloaded" => "overloaded runs",
         "hosts.utilisation" => "utilisation of the busiest host",
@@ -44,6 +44,32 @@ pub(super) fn metric_label(name: &str) -> String {
         other => return other.to_string(),
     };
     label.to_string()
+}
+
+/// The label of an axis that shows statistics of the latencies within each run.
+pub(super) const LATENCY: &str = "latency";
+
+/// Names the statistic that a metric such as `op.latency_p99` takes of the latencies within a run.
+pub(super) fn latency_statistic(metric: &str) -> Option<String> {
+    match metric.strip_prefix("op.latency").or_else(|| metric.strip_prefix("window.latency"))? {
+        "" => Some("mean".to_string()),
+        suffix => statistic_label(suffix.strip_prefix('_')?),
+    }
+}
+
+/// Spells out `p50`, `p99` or `max`.
+pub(super) fn statistic_label(statistic: &str) -> Option<String> {
+    match statistic {
+        "p50" => Some("median".to_string()),
+        "max" => Some("maximum".to_string()),
+        _ => Some(format!("{}th percentile", statistic.strip_prefix('p').filter(|digits| digits.parse::<f64>().is_ok())?)),
+    }
+}
+
+/// If a metric is a rate, returns what it counts, which is empty unless these are operations.
+pub(super) fn counted_per_second(metric: &str) -> Option<&'static str> {
+    let is_rate = ["throughput", "goodput", "offered", "per_sec", "per_second"].iter().any(|end| metric.ends_with(end));
+    is_rate.then(|| if metric.starts_with("ops.") { "ops" } else { "" })
 }
 
 /// Returns the axis label for a scenario key. This is usually its last segment, such as `election min` for

@@ -2,6 +2,7 @@
 
 mod advise;
 mod others;
+mod paper;
 mod runs;
 mod search;
 
@@ -13,6 +14,7 @@ use clap::error::ErrorKind;
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum, value_parser};
 use clap_complete::Shell;
 pub(crate) use others::*;
+pub(crate) use paper::*;
 use quorate_harness::registry::Registry;
 pub(crate) use runs::*;
 pub(crate) use search::*;

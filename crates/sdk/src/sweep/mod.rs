@@ -19,6 +19,7 @@ mod part_rows;
 pub(crate) mod read;
 mod resume;
 pub(crate) mod scenario_copy;
+mod summary;
 mod work;
 
 use crate::command_line::{program, shell_quoted};
@@ -45,6 +46,7 @@ use work::WorkError;
 pub(crate) fn run_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Status, CliError> {
     let mut sweep = plan_sweep(registry, flags)?;
     let folder = Folder::new(&flags.out);
+    summary::check_flags(flags, &sweep)?;
     let pool = thread_pool(flags.threads)?;
     let earlier = Earlier::find(registry, &folder, &sweep)?;
     let manifest = earlier.as_ref().map_or(&sweep.manifest, |earlier| &earlier.manifest);
@@ -67,7 +69,7 @@ pub(crate) fn run_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Statu
     }
     run_with_progress(flags, &sweep, &folder, parts.clone(), &parts_to_run, &pool)?;
     match flags.shard {
-        None => print(&merge::merge_folder(registry, &flags.out)?.to_text(&flags.out))?,
+        None => return summary::merge_and_print(registry, &flags.summary, &flags.out),
         Some(Shard { number, of }) => {
             let rows: u64 = parts.clone().map(|part| partitioning.rows_of(part)).map(|rows| rows.end - rows.start).sum();
             let (part_count, total_parts) = (parts.end - parts.start, partitioning.parts());
