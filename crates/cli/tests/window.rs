@@ -1,8 +1,7 @@
 //! Tests the measurement window: its rates, utilisations and latencies, and the mark "overloaded".
 
-use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, items, root, words};
+use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, items, words};
 use serde_json::{Value, json};
-use std::fs;
 
 /// One server that takes 1 ms for each request, at half of its capacity.
 const SERVER: &str = r#"

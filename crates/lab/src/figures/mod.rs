@@ -24,13 +24,14 @@ pub use sweep::{
 
 use crate::metrics;
 use crate::report::text::numbers::count_with_noun;
+use crate::run::Overloaded;
 use crate::statistics::{Interval, Quantile, Support};
 use crate::table::{Cell, RowReport};
 use quorate_engine::outcome::Digest;
 use quorate_figure::{Mark, NEUTRAL, Panel, Point, Scale, Series};
 
 /// The metric that is 1 in a run whose backlog grows.
-const OVERLOADED_METRIC: &str = "ops.overloaded";
+const OVERLOADED_METRIC: &str = Overloaded::METRIC;
 
 impl From<metrics::Unit> for quorate_figure::Unit {
     fn from(unit: metrics::Unit) -> quorate_figure::Unit {
@@ -88,7 +89,7 @@ impl RowReport {
 }
 
 fn is_overloaded(overloaded_runs: u64, runs: u64) -> bool {
-    overloaded_runs > 0 && 2 * overloaded_runs >= runs
+    Overloaded::from_mean(overloaded_runs as f64 / runs as f64, runs).is_some_and(Overloaded::is_typical)
 }
 
 /// Combines the digests of several runs, in their order, like the digest that `quorate run --seeds` prints.

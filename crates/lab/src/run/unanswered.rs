@@ -49,13 +49,6 @@ impl Unanswered {
             .filter(|unanswered| unanswered.share() >= LARGE_SHARE)
     }
 
-    /// The indices of [`Unanswered::METRICS`] among the columns of a sweep.
-    pub(crate) fn columns(manifest: &Manifest) -> Option<[usize; 3]> {
-        let [unknown, ok, refused] =
-            Unanswered::METRICS.map(|name| manifest.columns.iter().position(|column| column.name == name));
-        Some([unknown?, ok?, refused?])
-    }
-
     /// Pools the operations of one point of a sweep. Returns `None` if the share is small.
     pub(crate) fn of_point(manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
         Unanswered::of_point_in(LatencyScope::Run, manifest, point)

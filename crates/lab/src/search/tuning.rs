@@ -6,6 +6,7 @@ use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
 use super::{Budget, SearchError, Simulator};
+use crate::expect::RunResults;
 use crate::expect::VerdictStatus;
 use crate::metrics::Unit;
 use crate::plan::Plan;
@@ -173,9 +174,9 @@ fn notes_on(winner: &Trial, measure: &Measure, value: f64, space: &Space) -> Vec
     if !value.is_finite() {
         notes.push("Some runs have no value of the measure, which counts as the worst case.".to_string());
     }
-    let unanswered = measure
-        .latency_scope()
-        .and_then(|scope| Unanswered::in_scope(scope, |name| winner.runs.iter().filter_map(|run| run.metric(name)).sum()));
+    let unanswered = measure.latency_scope().and_then(|scope| {
+        Unanswered::in_scope(scope, |name| winner.runs.iter().filter_map(|run| RunResults::metric(run, name)).sum())
+    });
     notes.extend(unanswered.map(|unanswered| format!("The latency {unanswered}.")));
     for (range, change) in space.ranges.iter().zip(&winner.setting) {
         if range.is_interval() && [0.0, 1.0].iter().any(|end| range.setting_at(*end) == *change) {
