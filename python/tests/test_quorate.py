@@ -50,9 +50,9 @@ class Run(unittest.TestCase):
 
 class Search(unittest.TestCase):
     def test_the_threshold_of_a_bound_is_found(self) -> None:
-        scenario = SCENARIO | {"expect": {"few": "messages.per_node_max <= 100"}}
-        found = quorate.search(scenario, largest={"protocol.gossip.fanout": "1..7"}, runs=200)
-        self.assertIn("verdict", found)
+        # The update takes one message to each other node.
+        scenario = SCENARIO | {"protocol": "best-effort-broadcast", "expect": {"few": "messages.total <= 6"}}
+        self.assertEqual(quorate.search(scenario, largest={"nodes": "2..20"}, runs=400)["bracket"], [7, 8])
 
 
 class Figures(unittest.TestCase):

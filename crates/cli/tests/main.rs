@@ -9,6 +9,7 @@ mod course;
 mod data_files;
 mod editing_traces;
 mod generated_crate;
+mod experiments;
 mod golden;
 mod history;
 mod history_jepsen;
