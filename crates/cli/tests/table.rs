@@ -95,7 +95,7 @@ fn the_json_document_has_all_keys() {
     let cell = &document["rows"][0]["cells"][0];
     assert_eq!(
         keys(cell),
-        "claimed closed_form measured interval verdict note unit tolerance failed_checks scenario set seeds first_seed digest"
+        "claimed closed_form measured interval verdict note overloaded unit tolerance failed_checks scenario set seeds first_seed digest"
     );
     assert_eq!((&cell["claimed"], &cell["closed_form"], &cell["unit"]), (&50.into(), &40.into(), &"".into()));
     assert_eq!((&cell["seeds"], &cell["first_seed"], &cell["scenario"]), (&3.into(), &1.into(), &"small/scenario.toml".into()));

@@ -35,7 +35,8 @@ fn every_subcommand_knows_the_options_and_metrics() {
     }
     let schema: Value = quorate::serde_json::from_str(&output_of("schema")).unwrap();
     let options = &schema["properties"]["protocol"]["anyOf"][1]["properties"]["load-balancer"]["properties"];
-    assert_eq!(options["two-choices"]["anyOf"][0]["anyOf"][0], json!({ "type": "number", "minimum": 0.0, "maximum": 1.0 }));
+    let definition = &options["two-choices"]["anyOf"][0]["$ref"].as_str().unwrap()[1..];
+    assert_eq!(schema.pointer(definition).unwrap()["anyOf"][0], json!({ "type": "number", "minimum": 0.0, "maximum": 1.0 }));
     assert_eq!(options["report-every"]["default"], json!({ "uniform": ["500ms", "1.5s"] }));
     assert!(schema["$defs"]["latency"]["properties"]["lognormal"].is_object());
 }

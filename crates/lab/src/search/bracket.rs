@@ -291,8 +291,8 @@ impl Search<'_> {
         };
         // A margin m is settled after about 2 × threshold / m² runs.
         let distance_within = |share: f64| sqrt(2.0 * self.threshold() / (share * self.runs_left as f64)) / slope;
-        let nearest = if other_gap > 1.2 * distance_within(0.35) { distance_within(0.35) } else { distance_within(0.7) };
-        let distance = nearest.clamp(gap * 0.6, gap * 0.75);
+        let nearest = if other_gap > 1.2 * distance_within(0.25) { distance_within(0.25) } else { distance_within(0.5) };
+        let distance = nearest.clamp(gap * 0.6, gap * 0.85);
         let target = estimate - side.sign() * distance;
         let is_near = |point: &&Point| (point.position - target).abs() <= 0.2 * distance;
         let known = self.open_points().filter(is_near).max_by_key(|point| point.total.runs);

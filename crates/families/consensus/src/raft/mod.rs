@@ -168,7 +168,6 @@ impl Declaration for RaftDeclaration {
         "raft/operator-swarm.toml",
         "raft/partial-partition.toml",
         "raft/regions.toml",
-        "costs/latency-throughput.toml",
         "raft/removed-leader.toml",
         "raft/restart-swarm.toml",
         "raft/lagging-swarm.toml",

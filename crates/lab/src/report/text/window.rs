@@ -12,7 +12,7 @@ const EMPTY_WINDOW: &str = "empty: the clients stopped too soon for the warm-up 
 
 impl RunReport<'_> {
     pub(super) fn window_facts(&self) -> Vec<(&'static str, String)> {
-        if !is_worth_showing(self.plan, |name| self.metric(name)) {
+        if !is_experiment_on_load(self.plan, |name| self.metric(name)) && self.metric("ops.overloaded") != Some(1.0) {
             return Vec::new();
         }
         let setup = self.plan.setup(self.seed);
@@ -41,8 +41,10 @@ impl RunReport<'_> {
 impl MultiRunReport<'_> {
     pub(super) fn window_facts(&self) -> Vec<(&'static str, String)> {
         let mean = |name: &str| self.summary_of(name).map(|summary| summary.mean);
-        if !is_worth_showing(self.plan, mean) {
-            return Vec::new();
+        let overload =
+            self.overloaded().map(|overloaded| ("Overloaded", format!("in {}, whose {CONSEQUENCE}", overloaded.counts())));
+        if !is_experiment_on_load(self.plan, mean) {
+            return overload.into_iter().collect();
         }
         if mean("ops.offered").is_none() {
             return vec![("Window", EMPTY_WINDOW.to_string())];
@@ -50,19 +52,17 @@ impl MultiRunReport<'_> {
         let mut text = format!("on average {}", describe_load(mean, Default::default()));
         text.extend(self.window_latencies().map(|latencies| format!("; latency {}", describe_pooled(&latencies))));
         text += &describe_unanswered(mean("ops.unanswered"), self.unanswered_in(LatencyScope::Window));
-        let overload =
-            self.overloaded().map(|overloaded| ("Overloaded", format!("in {}, whose {CONSEQUENCE}", overloaded.counts())));
         overload.into_iter().chain([("Window", text)]).collect()
     }
 }
 
-/// Whether the run is an experiment on load: it has a `[window]`, its clients keep a host or link busy, or it is overloaded.
-fn is_worth_showing(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> bool {
+/// Whether the scenario has a `[window]`, or its clients keep a host or link busy.
+fn is_experiment_on_load(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> bool {
     let is_positive = |name| value_of(name).is_some_and(|value| value > 0.0);
     let has_load = !plan.populations.is_empty()
         && plan.has_queues()
         && (is_positive("hosts.utilisation") || is_positive("links.utilisation"));
-    plan.window_margins().is_some() || has_load || is_positive("ops.overloaded")
+    plan.window_margins().is_some() || has_load
 }
 
 /// Whether a metric only repeats another one, because the scenario has no `[window]`.
