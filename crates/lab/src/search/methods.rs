@@ -28,7 +28,7 @@ pub enum Method {
 
 impl Method {
     /// The winner of `quorate table optimisers`.
-    pub const DEFAULT: Method = Method::Ants;
+    pub const DEFAULT: Method = Method::Swarm;
 
     /// Every method with its name.
     pub const ALL: &[(&str, Method)] = &[
