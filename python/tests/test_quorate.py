@@ -50,9 +50,9 @@ class Run(unittest.TestCase):
 
 class Search(unittest.TestCase):
     def test_the_threshold_of_a_bound_is_found(self) -> None:
-        # The update takes one message to each other node.
+        # The update takes a message to each other node, and an acknowledgement from it.
         scenario = SCENARIO | {"protocol": "best-effort-broadcast", "expect": {"few": "messages.total <= 6"}}
-        self.assertEqual(quorate.search(scenario, largest={"nodes": "2..20"}, runs=400)["bracket"], [7, 8])
+        self.assertEqual(quorate.search(scenario, largest={"nodes": "2..20"}, runs=400)["bracket"], [4, 5])
 
 
 class Figures(unittest.TestCase):
@@ -85,11 +85,11 @@ class Frames(unittest.TestCase):
         own = {
             "schema": 1,
             "name": "own",
-            "summary": "The baseline is silent",
+            "summary": "The only update is answered",
             "source": "its definition",
             "scenario": "built-in:gossip/push.toml",
             "seeds": 1,
-            "columns": [{"name": "local", "set": {"protocol": "local"}}],
-            "rows": [{"name": "messages", "measure": "messages.total", "claimed": 0}],
+            "columns": [{"name": "five", "set": {"nodes": 5}}],
+            "rows": [{"name": "answers", "measure": "ops.ok", "claimed": 1}],
         }
-        self.assertEqual(list(quorate.table(own)["measured"]), [0])
+        self.assertEqual(list(quorate.table(own)["measured"]), [1])
