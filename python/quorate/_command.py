@@ -63,6 +63,9 @@ def toml_text(value: Any) -> str:
         return "{ " + ", ".join(f"{toml_text(key)} = {toml_text(item)}" for key, item in value.items()) + " }"
     if isinstance(value, list):
         return "[" + ", ".join(map(toml_text, value)) + "]"
+    # A sweep stores every varied number as a float, and a key such as `nodes` takes only whole numbers.
+    if isinstance(value, float) and value.is_integer() and abs(value) < 2**53:
+        return str(int(value))
     return json.dumps(value, ensure_ascii=False)
 
 
