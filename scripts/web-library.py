@@ -50,8 +50,9 @@ def read_scenarios():
             text = path.read_text(encoding="utf-8")
             keys = tomllib.loads(text)
             name = f"{path.parent.name}/{path.stem}"
-            # The key is either the protocol's name, or a table with that name as its only key.
-            [protocol] = [keys["protocol"]] if isinstance(keys["protocol"], str) else keys["protocol"]
+            # The key is the protocol's name, a table with that name as its only key, or a table that names it in `use`.
+            choice = keys["protocol"]
+            protocol = choice if isinstance(choice, str) else choice.get("use") or next(iter(choice))
             described = {"name": name, "protocol": protocol, "summary": keys.get("summary", name), "teaches": keys.get("teaches")}
             yield described | {"suggestions": suggestions(text), "text": text}
 
