@@ -87,7 +87,8 @@ pub(crate) fn copy_permissions(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Fails unless a file can be created in the folder.
 pub(super) fn probe_folder(folder: &Path) -> io::Result<()> {
-    temporary_file(folder, TEMPORARY_PREFIX).map(drop)
+    // A kill cannot leave a file without a name behind. The second attempt words the error.
+    tempfile::tempfile_in(folder).map(drop).or_else(|_| temporary_file(folder, TEMPORARY_PREFIX).map(drop))
 }
 
 /// Creates a temporary file with the permissions of the user's umask. An error does not mention the temporary name.
