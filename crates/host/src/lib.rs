@@ -1,0 +1,106 @@
+//! Runs an unmodified program as a node. The caller owns time: it passes input to a [`Process`], lets it run for a short
+//! [`Slice`], and calls again when the slice says so. This crate knows no protocol and no simulator.
+//!
+//! Not a stable interface.
+
+#![warn(missing_docs)]
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes need real clocks and threads")]
+
+use std::ffi::OsString;
+use std::io;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+/// How to start one life of a node.
+#[derive(Clone, Debug)]
+pub struct Launch {
+    /// An absolute path.
+    pub program: PathBuf,
+    /// Without the name of the program.
+    pub arguments: Vec<OsString>,
+    /// The complete environment.
+    pub environment: Vec<(OsString, OsString)>,
+    /// The working directory, which exists.
+    pub folder: PathBuf,
+    /// Decides random bytes, process ids, addresses, the order of threads and how long they take.
+    pub seed: u64,
+    /// The real processor time that a thread may use without a system call before it counts as [`Next::Stuck`].
+    pub compute_limit: Duration,
+}
+
+/// A node's clocks, in ns since the run began.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Clocks {
+    /// Never decreases.
+    pub monotonic: u64,
+    /// May be negative, and may jump between two slices.
+    pub wall: i64,
+}
+
+/// What a process did in one call of [`Process::run`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Slice {
+    /// The bytes written to standard output, which need not be whole lines.
+    pub output: Vec<u8>,
+    /// The bytes written to standard error.
+    pub errors: Vec<u8>,
+    /// The monotonic time at which the slice ended. No clock reading of the program was later.
+    pub until: u64,
+    /// The number of bytes of input that the pipe has not taken yet.
+    pub backlog: usize,
+    /// When to run the process again.
+    pub next: Next,
+}
+
+/// The state of a process after a slice.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Next {
+    /// It has more to do at [`Slice::until`].
+    Busy,
+    /// It waits for input, or until this monotonic time.
+    Sleeps(u64),
+    /// It waits for input.
+    Waits,
+    /// The first process has ended, in words that follow its name: `exited with status 1`, `was killed by SIGSEGV`.
+    Ended(String),
+    /// A thread has exceeded [`Launch::compute_limit`].
+    Stuck,
+    /// The program needs something that cannot be simulated, in words that follow its name.
+    Unsupported(String),
+}
+
+/// A running program with all its threads and child processes. Dropping it kills them. It must stay on the thread that started it.
+pub trait Process {
+    /// Appends bytes to the program's standard input. Never blocks; the program sees them in the next slice.
+    fn write(&mut self, bytes: &[u8]);
+
+    /// Runs the program from `now`, which is not before the end of the previous slice.
+    ///
+    /// # Errors
+    /// If the machine failed. Faults of the program are reported in [`Slice::next`].
+    fn run(&mut self, now: Clocks) -> io::Result<Slice>;
+}
+
+/// Checks whether [`start_supervised`] works here. The answer is computed once.
+///
+/// # Errors
+/// Says why not, such as `this machine forbids ptrace`.
+pub fn check_supervisor() -> Result<(), String> {
+    Err("not written yet".to_string())
+}
+
+/// Starts a program in virtual time. It runs only within [`Process::run`].
+///
+/// # Errors
+/// If the program cannot be executed, with the error of `execve`, or if the machine failed.
+pub fn start_supervised(_launch: &Launch) -> io::Result<Box<dyn Process>> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// Starts a program that runs freely. [`Process::run`] waits until the real time since `origin` has reached the monotonic clock.
+///
+/// # Errors
+/// Like [`start_supervised`].
+pub fn start_in_real_time(_launch: &Launch, _origin: Instant) -> io::Result<Box<dyn Process>> {
+    Err(io::ErrorKind::Unsupported.into())
+}
