@@ -6,9 +6,15 @@
 #![warn(missing_docs)]
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes need real clocks and threads")]
 
+mod ending;
+mod real_time;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_pointer_width = "64")), path = "unsupported.rs")]
+mod supervisor;
+
 use std::ffi::OsString;
 use std::io;
 use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 /// How to start one life of a node.
@@ -86,21 +92,22 @@ pub trait Process {
 /// # Errors
 /// Says why not, such as `this machine forbids ptrace`.
 pub fn check_supervisor() -> Result<(), String> {
-    Err("not written yet".to_string())
+    static ANSWER: OnceLock<Result<(), String>> = OnceLock::new();
+    ANSWER.get_or_init(supervisor::check).clone()
 }
 
 /// Starts a program in virtual time. It runs only within [`Process::run`].
 ///
 /// # Errors
 /// If the program cannot be executed, with the error of `execve`, or if the machine failed.
-pub fn start_supervised(_launch: &Launch) -> io::Result<Box<dyn Process>> {
-    Err(io::ErrorKind::Unsupported.into())
+pub fn start_supervised(launch: &Launch) -> io::Result<Box<dyn Process>> {
+    supervisor::start(launch)
 }
 
 /// Starts a program that runs freely. [`Process::run`] waits until the real time since `origin` has reached the monotonic clock.
 ///
 /// # Errors
 /// Like [`start_supervised`].
-pub fn start_in_real_time(_launch: &Launch, _origin: Instant) -> io::Result<Box<dyn Process>> {
-    Err(io::ErrorKind::Unsupported.into())
+pub fn start_in_real_time(launch: &Launch, origin: Instant) -> io::Result<Box<dyn Process>> {
+    real_time::start(launch, origin)
 }

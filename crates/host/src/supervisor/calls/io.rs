@@ -1,0 +1,222 @@
+//! Reading, writing, closing and locking.
+
+use libc::*;
+
+use super::{Answer, SUCCESS, wait_for_change};
+use crate::supervisor::Errno;
+use crate::supervisor::clock::Base;
+use crate::supervisor::descriptors::{Channels, Descriptor, Kind};
+use crate::supervisor::node::Node;
+use crate::supervisor::streams::{PIPE_CAPACITY, Stream};
+use crate::supervisor::task::{Outcome, Wait};
+use crate::supervisor::tracee::Unit;
+use crate::supervisor::vdso::SCRATCH;
+
+/// One call moves at most so many bytes, and reports a partial transfer beyond.
+pub(super) const TRANSFER_SIZE_MAX: usize = 32 << 20;
+const OUTPUT_BYTES_PER_NS: u64 = 4;
+
+/// The address and size of each buffer of a call, cut to a total size.
+fn buffers(node: &Node, thread: usize, mut room: usize) -> Result<Vec<(u64, usize)>, Errno> {
+    let (tracee, [_, address, count, ..]) = node.call(thread);
+    let buffers = match node.threads[thread].number() {
+        SYS_read | SYS_write => vec![[address, count]],
+        SYS_readv | SYS_writev if count > UIO_MAXIOV as u64 => return Err(Errno(EINVAL)),
+        SYS_readv | SYS_writev => tracee.read_all(address, count as usize)?,
+        SYS_pwrite64 | SYS_pwritev => return Err(Errno(ESPIPE)),
+        _ => return Err(Errno(ENOTSOCK)),
+    };
+    let cut = |[address, size]: [u64; 2]| {
+        let size = room.min(size as usize);
+        room -= size;
+        (size > 0).then_some((address, size))
+    };
+    Ok(buffers.into_iter().filter_map(cut).collect())
+}
+
+fn total(buffers: &[(u64, usize)]) -> usize {
+    buffers.iter().map(|&(_, size)| size).sum()
+}
+
+pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
+    let (tracee, [number, ..]) = node.call(thread);
+    let descriptor = node.descriptor(thread, number)?;
+    match descriptor.kind {
+        Kind::Standard(Stream::Input) if node.streams.input.is_empty() => match total(&buffers(node, thread, 1)?) {
+            0 => SUCCESS,
+            _ if descriptor.blocks() => wait_for_change(Channels::INPUT),
+            _ => Err(Errno(EAGAIN)),
+        },
+        Kind::Standard(Stream::Input) => {
+            let buffers = buffers(node, thread, node.streams.input.len().min(PIPE_CAPACITY))?;
+            for &(address, size) in &buffers {
+                let bytes: Vec<u8> = node.streams.input.range(..size).copied().collect();
+                tracee.write_all(address, &bytes)?;
+                node.streams.input.drain(..size);
+            }
+            // A real pipe would now take more of the backlog, which is a new edge for epoll.
+            node.streams.arrived = true;
+            node.changed |= Channels::INPUT;
+            node.threads[thread].spins = 0;
+            Ok(Outcome::Return(total(&buffers) as i64))
+        }
+        Kind::Standard(_) => Err(Errno(EBADF)),
+        Kind::Random => {
+            let buffers = buffers(node, thread, TRANSFER_SIZE_MAX)?;
+            for &(address, size) in &buffers {
+                tracee.write_all(address, &node.entropy.bytes(size))?;
+            }
+            node.threads[thread].spins = 0;
+            Ok(Outcome::Return(total(&buffers) as i64))
+        }
+        Kind::File { .. } => {
+            node.threads[thread].spins = 0;
+            Ok(Outcome::Execute)
+        }
+        Kind::Socket | Kind::Channel => transfer(node, thread, descriptor, SO_RCVTIMEO),
+    }
+}
+
+pub(super) fn write(node: &mut Node, thread: usize) -> Answer {
+    let (tracee, [number, ..]) = node.call(thread);
+    let descriptor = node.descriptor(thread, number)?;
+    node.threads[thread].spins = 0;
+    match descriptor.kind {
+        Kind::Standard(Stream::Input) => Err(Errno(EBADF)),
+        Kind::Standard(stream) => {
+            let buffers = buffers(node, thread, TRANSFER_SIZE_MAX)?;
+            let sink = if stream == Stream::Output { &mut node.streams.output } else { &mut node.streams.errors };
+            for &(address, size) in &buffers {
+                sink.extend(tracee.read_all::<u8>(address, size)?);
+            }
+            // The time that this takes bounds the output of a slice.
+            node.clock.now += total(&buffers) as u64 / OUTPUT_BYTES_PER_NS;
+            Ok(Outcome::Return(total(&buffers) as i64))
+        }
+        Kind::Random => Ok(Outcome::Execute),
+        Kind::File { inode } => {
+            node.files.note_write(inode, node.clock.read(Base::Wall));
+            Ok(Outcome::Execute)
+        }
+        Kind::Socket | Kind::Channel => transfer(node, thread, descriptor, SO_SNDTIMEO),
+    }
+}
+
+/// Moves bytes through a pipe or socket within the node. A blocking call is tried without blocking.
+fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, timeout_option: c_int) -> Answer {
+    let (tracee, mut arguments) = node.call(thread);
+    let (call, number) = (node.threads[thread].number(), arguments[0]);
+    let flags = match call {
+        SYS_recvfrom | SYS_sendto => arguments[3] as c_int,
+        SYS_recvmsg | SYS_sendmsg => arguments[2] as c_int,
+        _ => 0,
+    };
+    if call == SYS_sendto && arguments[4] != 0 || call == SYS_sendmsg && tracee.read::<u64>(arguments[1])? != 0 {
+        return Err(Errno(EACCES));
+    }
+    if !descriptor.blocks() || flags & MSG_DONTWAIT != 0 {
+        node.changed |= descriptor.channels;
+        return Ok(Outcome::Execute);
+    }
+    let completes = matches!(call, SYS_write | SYS_sendto) || call == SYS_recvfrom && flags & MSG_WAITALL != 0;
+    let done = node.threads[thread].written;
+    if completes {
+        (arguments[1], arguments[2]) = (arguments[1] + done, arguments[2] - done);
+    }
+    node.inject(thread, SYS_fcntl, &[number, F_SETFL as u64, (descriptor.flags | O_NONBLOCK) as u64])?;
+    let result = node.inject(thread, call, &arguments);
+    node.inject(thread, SYS_fcntl, &[number, F_SETFL as u64, descriptor.flags as u64])?;
+    match result {
+        Ok(size) => {
+            node.changed |= descriptor.channels;
+            node.threads[thread].spins = 0;
+            if !completes || size == 0 || size as u64 == arguments[2] {
+                return Ok(Outcome::Return(done as i64 + size));
+            }
+            node.threads[thread].written += size as u64;
+        }
+        Err(Errno(EAGAIN)) => {}
+        Err(_) if done > 0 => return Ok(Outcome::Return(done as i64)),
+        Err(error) => return Err(error),
+    }
+    let mut timeout = 0;
+    if descriptor.kind == Kind::Socket {
+        tracee.write(SCRATCH + 16, 16_u32)?;
+        node.inject(thread, SYS_getsockopt, &[number, SOL_SOCKET as u64, timeout_option as u64, SCRATCH, SCRATCH + 16])?;
+        timeout = tracee.read_time(SCRATCH, Unit::Micros)?;
+    }
+    Ok(Outcome::Block(Wait::Change(descriptor.channels), (timeout > 0).then(|| node.clock.after(timeout))))
+}
+
+pub(super) fn close(node: &mut Node, thread: usize) -> Answer {
+    let (_, [first, second, flags, ..]) = node.call(thread);
+    let closed = match node.threads[thread].number() {
+        SYS_close => first as u32..=first as u32,
+        SYS_close_range if flags as c_uint & CLOSE_RANGE_CLOEXEC != 0 => return Ok(Outcome::Execute),
+        SYS_close_range => first as u32..=second as u32,
+        _ => second as u32..=second as u32,
+    };
+    let is_file = closed.start() == closed.end()
+        && !matches!(
+            node.descriptor(thread, (*closed.start()).into()),
+            Ok(Descriptor { kind: Kind::Standard(_) | Kind::Socket | Kind::Channel, .. })
+        );
+    if is_file {
+        node.task(thread).descriptors.remove(&(*closed.start() as i32));
+        node.changed |= Channels::LOCKS;
+    } else {
+        node.task(thread).timers.retain(|timer| !timer.descriptor().is_some_and(|number| closed.contains(&number)));
+        node.forget_descriptors();
+    }
+    Ok(Outcome::Execute)
+}
+
+/// The commands of `fcntl` and `ioctl` that the filter stops.
+pub(super) fn control(node: &mut Node, thread: usize) -> Answer {
+    let (tracee, [number, command, argument, ..]) = node.call(thread);
+    match (node.threads[thread].number(), command as c_int) {
+        (SYS_ioctl, command) if command == FIONREAD as c_int => {
+            if node.descriptor(thread, number)?.kind == Kind::Standard(Stream::Input) {
+                return tracee.write(argument, node.streams.input.len().min(PIPE_CAPACITY) as i32).and(SUCCESS);
+            }
+        }
+        (SYS_fcntl, F_SETLKW) => return try_lock(node, thread, &[number, F_SETLK as u64, argument]),
+        (SYS_fcntl, F_OFD_SETLKW) => return try_lock(node, thread, &[number, F_OFD_SETLK as u64, argument]),
+        (SYS_fcntl, F_SETLK | F_OFD_SETLK) => node.changed |= Channels::LOCKS,
+        _ => node.forget_descriptors(),
+    }
+    Ok(Outcome::Execute)
+}
+
+pub(super) fn lock(node: &mut Node, thread: usize) -> Answer {
+    let (_, [number, operation, ..]) = node.call(thread);
+    if operation as c_int & LOCK_NB == 0 {
+        return try_lock(node, thread, &[number, operation | LOCK_NB as u64]);
+    }
+    node.changed |= Channels::LOCKS;
+    Ok(Outcome::Execute)
+}
+
+fn try_lock(node: &mut Node, thread: usize, arguments: &[u64]) -> Answer {
+    match node.inject(thread, node.threads[thread].number(), arguments) {
+        Err(Errno(EAGAIN | EACCES)) => wait_for_change(Channels::LOCKS),
+        result => {
+            node.changed |= Channels::LOCKS;
+            result.map(Outcome::Return)
+        }
+    }
+}
+
+/// The network guard. A program can have Unix sockets, but cannot name or connect them, so only `socketpair` is of use.
+pub(super) fn socket(node: &mut Node, thread: usize) -> Answer {
+    let (_, [family, ..]) = node.call(thread);
+    match node.threads[thread].number() {
+        SYS_socket if family as c_int == AF_UNIX => Ok(Outcome::Execute),
+        SYS_socket => Err(Errno(EAFNOSUPPORT)),
+        SYS_shutdown => {
+            node.changed |= Channels::SOCKETS;
+            Ok(Outcome::Execute)
+        }
+        _ => Err(Errno(EACCES)),
+    }
+}

@@ -1,0 +1,110 @@
+//! The machine that a program sees: two processors and 8 GiB, without load.
+
+use libc::*;
+
+use super::io::TRANSFER_SIZE_MAX;
+use super::time::JIFFY_NS;
+use super::{Answer, SUCCESS};
+use crate::supervisor::clock::{Base, EPOCH, SECOND, UPTIME};
+use crate::supervisor::node::Node;
+use crate::supervisor::task::Outcome;
+use crate::supervisor::vdso::PAGE_SIZE;
+
+const MEMORY_KIB: u64 = 8 << 20;
+const FREE_MEMORY_KIB: u64 = 6 << 20;
+const RESIDENT_KIB: u64 = 16 << 10;
+
+pub(super) fn query(node: &mut Node, thread: usize) -> Answer {
+    let (tracee, [first, second, third, ..]) = node.call(thread);
+    match node.threads[thread].number() {
+        SYS_getrandom => {
+            let bytes = node.entropy.bytes(TRANSFER_SIZE_MAX.min(second as usize));
+            tracee.write_all(first, &bytes).map(|()| Outcome::Return(bytes.len() as i64))
+        }
+        SYS_sysinfo => {
+            let uptime = (node.clock.read(Base::Monotonic) / SECOND) as u64;
+            let (processes, memory_unit) = (1, 1024);
+            tracee
+                .write(first, [uptime, 0, 0, 0, MEMORY_KIB, FREE_MEMORY_KIB, 0, 0, 0, 0, processes, 0, 0, memory_unit])
+                .and(SUCCESS)
+        }
+        SYS_getcpu => tracee.write(first, 0_u32).and(tracee.write(second, 0_u32)).and(SUCCESS),
+        SYS_sched_getaffinity => tracee.write(third, 0b11_u64).map(|()| Outcome::Return(8)),
+        SYS_sched_getparam => tracee.write(second, 0_u32).and(SUCCESS),
+        // The kernel returns 20 minus the nice value.
+        SYS_getpriority => Ok(Outcome::Return(20)),
+        _ => {
+            // `mincore` tells whether a range is mapped. Whether it is resident depends on the load.
+            node.inject(thread, SYS_mincore, &[first, second, third])?;
+            tracee.write_all(third, &vec![1_u8; second.div_ceil(PAGE_SIZE) as usize]).and(SUCCESS)
+        }
+    }
+}
+
+/// What a program finds at a path in `/proc` or `/sys`.
+pub(super) enum View {
+    Real,
+    Hidden,
+    Text(String),
+}
+
+pub(super) fn view(node: &mut Node, thread: usize, path: &str) -> View {
+    let parts: Vec<&str> = path.split('/').filter(|part| !matches!(*part, "" | ".")).collect();
+    let (id, parent) = (node.threads[thread].process, node.task(thread).parent);
+    let threads = node.threads.iter().filter(|thread| thread.process == id).count();
+    let (uptime, busy) = (node.clock.read(Base::Monotonic) / JIFFY_NS, node.clock.read(Base::Busy) / JIFFY_NS);
+    let is_own = |name: &str| matches!(name, "self" | "thread-self") || name == id.to_string();
+    View::Text(match parts[..] {
+        [
+            "proc",
+            "self" | "thread-self",
+            "fd" | "exe" | "cwd" | "root" | "cmdline" | "environ" | "comm" | "maps" | "limits",
+            ..,
+        ]
+        | ["proc", "version" | "filesystems"]
+        | ["proc", "sys", "vm", _]
+        | ["proc", "sys", "kernel", "osrelease" | "ostype" | "hostname" | "ngroups_max" | "cap_last_cap"]
+        | ["sys", "kernel", "mm", "transparent_hugepage", _] => return View::Real,
+        ["proc", name, "stat"] if is_own(name) => {
+            let (start, pages) = (UPTIME / JIFFY_NS, RESIDENT_KIB / 4);
+            let stack = node.threads[thread].tracee.describe("stat").rsplit(' ').nth(24).unwrap_or("0").to_string();
+            let memory = format!("{} {pages} {} 0 0 {stack}", RESIDENT_KIB << 10, u64::MAX);
+            format!(
+                "{id} (node) R {parent} {id} {id} 0 -1 0 0 0 0 0 {busy} 0 0 0 20 0 {threads} 0 {start} {memory}{}\n",
+                " 0".repeat(24)
+            )
+        }
+        ["proc", name, "statm"] if is_own(name) => format!("{0} {0} 0 0 0 0 0\n", RESIDENT_KIB / 4),
+        ["proc", name, "status"] if is_own(name) => {
+            let memory = ["VmPeak", "VmSize", "VmHWM", "VmRSS"].map(|key| format!("{key}:\t{RESIDENT_KIB} kB\n")).concat();
+            format!("Name:\tnode\nState:\tR (running)\nTgid:\t{id}\nPid:\t{id}\nPPid:\t{parent}\n{memory}Threads:\t{threads}\n")
+        }
+        ["proc", "stat"] => {
+            let line = |name: &str, count: i64| format!("{name} 0 0 0 {} 0 0 0 0 0 0\n", count * uptime);
+            format!("{}{}{}btime {}\n", line("cpu ", 2), line("cpu0", 1), line("cpu1", 1), (EPOCH - UPTIME) / SECOND)
+        }
+        ["proc", "meminfo"] => {
+            let free = [("MemTotal", MEMORY_KIB), ("MemFree", FREE_MEMORY_KIB), ("MemAvailable", FREE_MEMORY_KIB)];
+            let unused = ["Buffers", "Cached", "SwapTotal", "SwapFree"].map(|key| (key, 0));
+            free.iter().chain(&unused).map(|(key, size)| format!("{key}: {size} kB\n")).collect()
+        }
+        ["proc", "cpuinfo"] => {
+            [0, 1].map(|index| format!("processor\t: {index}\nmodel name\t: virtual\ncpu MHz\t\t: 1000.000\n\n")).concat()
+        }
+        ["proc", "uptime"] => format!("{0}.{1:02} {0}.{1:02}\n", uptime / 100, uptime % 100),
+        ["proc", "loadavg"] => format!("0.00 0.00 0.00 1/{threads} {}\n", node.last_id),
+        ["proc", "sys", "kernel", "random", "uuid"] => uuid(&node.entropy.bytes(16)),
+        ["proc", "sys", "kernel", "random", "boot_id"] => uuid(&node.first_id.to_le_bytes().repeat(4)),
+        ["sys", "devices", "system", "cpu", "online" | "possible" | "present"] => "0-1\n".to_string(),
+        ["proc" | "sys", ..] => return View::Hidden,
+        // Java shares a file of counters with its tools, and tidies up the files of other processes.
+        ["tmp", name, ..] if name.starts_with("hsperfdata_") => return View::Hidden,
+        _ => return View::Real,
+    })
+}
+
+/// A UUID of version 4.
+fn uuid(bytes: &[u8]) -> String {
+    let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("{}-{}-4{}-a{}-{}\n", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
+}

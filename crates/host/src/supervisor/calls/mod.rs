@@ -1,0 +1,119 @@
+//! What each stopped system call does. A handler takes the index of the calling thread.
+//!
+//! A handler that blocks on [`Wait::Change`] is called again until it succeeds, so it must have no effect before it blocks.
+
+mod files;
+mod futex;
+mod identity;
+mod io;
+mod machine;
+mod poll;
+mod time;
+mod timers;
+
+use libc::*;
+
+pub(super) use self::files::Files;
+pub(super) use self::timers::Timer;
+use super::Errno;
+use super::descriptors::Channels;
+use super::node::Node;
+use super::task::{Outcome, State, Wait};
+
+type Answer = Result<Outcome, Errno>;
+
+const SUCCESS: Answer = Ok(Outcome::Return(0));
+
+pub(super) fn handle(node: &mut Node, thread: usize) -> Outcome {
+    let number = node.threads[thread].number();
+    if may_spin(number) && matches!(node.threads[thread].state, State::Calling) {
+        // A stop costs far more real time than a reading in the vDSO.
+        node.threads[thread].spins += 8;
+    }
+    dispatch(node, thread, number).unwrap_or_else(|Errno(error)| Outcome::Return((-error).into()))
+}
+
+fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
+    match number {
+        SYS_futex => futex::futex(node, thread),
+
+        SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg | SYS_accept | SYS_accept4 => io::read(node, thread),
+        SYS_write | SYS_writev | SYS_pwrite64 | SYS_pwritev | SYS_sendto | SYS_sendmsg => io::write(node, thread),
+        SYS_close | SYS_dup2 | SYS_dup3 | SYS_close_range => io::close(node, thread),
+        SYS_fcntl | SYS_ioctl => io::control(node, thread),
+        SYS_flock => io::lock(node, thread),
+        SYS_socket | SYS_bind | SYS_connect | SYS_shutdown => io::socket(node, thread),
+
+        SYS_poll | SYS_ppoll => poll::poll(node, thread),
+        SYS_select | SYS_pselect6 => poll::select(node, thread),
+        SYS_epoll_wait | SYS_epoll_pwait | SYS_epoll_pwait2 => poll::epoll_wait(node, thread),
+        SYS_epoll_ctl => {
+            node.forget_descriptors();
+            Ok(Outcome::Execute)
+        }
+        SYS_pause | SYS_rt_sigsuspend => poll::suspend(node, thread),
+        SYS_rt_sigtimedwait => poll::wait_for_signal(node, thread),
+
+        SYS_clock_gettime | SYS_clock_getres | SYS_gettimeofday | SYS_time | SYS_times | SYS_getrusage => {
+            time::read(node, thread)
+        }
+        SYS_nanosleep | SYS_clock_nanosleep => time::sleep(node, thread),
+        SYS_sched_yield => time::give_way(node, thread),
+        SYS_fsync | SYS_fdatasync | SYS_sync | SYS_syncfs | SYS_sync_file_range | SYS_msync => time::sync(node, thread),
+        SYS_alarm | SYS_setitimer | SYS_getitimer => timers::interval_timer(node, thread),
+        SYS_timer_create | SYS_timerfd_create => timers::create(node, thread),
+        SYS_timer_settime | SYS_timerfd_settime => timers::set(node, thread),
+        SYS_timer_gettime | SYS_timerfd_gettime | SYS_timer_getoverrun | SYS_timer_delete => timers::query(node, thread),
+
+        SYS_open | SYS_openat | SYS_creat => files::open(node, thread),
+        SYS_stat | SYS_lstat | SYS_fstat | SYS_newfstatat => files::status(node, thread),
+        SYS_statfs | SYS_fstatfs => files::file_system(node, thread),
+
+        SYS_clone | SYS_fork | SYS_vfork | SYS_execve | SYS_execveat | SYS_exit_group => Ok(Outcome::Execute),
+        SYS_exit => identity::exit(node, thread),
+        SYS_wait4 | SYS_waitid => identity::wait(node, thread),
+        SYS_kill | SYS_tkill | SYS_tgkill | SYS_rt_sigqueueinfo | SYS_rt_tgsigqueueinfo => identity::kill(node, thread),
+        SYS_getpid | SYS_gettid | SYS_getppid | SYS_set_tid_address => identity::own_id(node, thread),
+        SYS_getpgrp | SYS_getpgid | SYS_getsid | SYS_setpgid | SYS_setsid => identity::group(node, thread),
+        SYS_prlimit64 => identity::limit(node, thread),
+
+        SYS_getrandom | SYS_sysinfo | SYS_getcpu | SYS_sched_getaffinity | SYS_sched_getparam | SYS_getpriority | SYS_mincore => {
+            machine::query(node, thread)
+        }
+        SYS_sched_setaffinity | SYS_sched_setscheduler | SYS_sched_getscheduler | SYS_sched_setparam | SYS_setpriority => SUCCESS,
+
+        SYS_clock_settime | SYS_settimeofday | SYS_adjtimex | SYS_clock_adjtime | SYS_ptrace => Err(Errno(EPERM)),
+        // These move bytes past the supervisor. Callers fall back to `read` and `write`.
+        SYS_sendfile | SYS_splice | SYS_tee | SYS_vmsplice => Err(Errno(EINVAL)),
+        // Runtimes take the others for an older kernel: clone3, statx, rseq, io_uring, pidfd_open, inotify and so on.
+        _ => Err(Errno(ENOSYS)),
+    }
+}
+
+/// The result of a call whose deadline has passed.
+pub(super) fn time_out(node: &mut Node, thread: usize, wait: Wait) -> i64 {
+    match (wait, node.threads[thread].number()) {
+        (Wait::Futex { .. }, _) => (-ETIMEDOUT).into(),
+        (_, SYS_select | SYS_pselect6) => poll::time_out_select(node, thread),
+        (Wait::Change(_), _) if node.threads[thread].written > 0 => node.threads[thread].written as i64,
+        (Wait::Change(_), number) if number == SYS_rt_sigtimedwait || !polls(number) => (-EAGAIN).into(),
+        _ => 0,
+    }
+}
+
+/// Whether the call waits for any of several events. A signal handler never restarts such a call.
+pub(super) fn polls(number: c_long) -> bool {
+    matches!(number, SYS_poll | SYS_ppoll | SYS_select | SYS_pselect6 | SYS_rt_sigtimedwait)
+        || matches!(number, SYS_epoll_wait | SYS_epoll_pwait | SYS_epoll_pwait2)
+}
+
+/// Whether busy loops use the call to wait for something.
+pub(super) fn may_spin(number: c_long) -> bool {
+    polls(number)
+        || matches!(number, SYS_clock_gettime | SYS_gettimeofday | SYS_time | SYS_sched_yield | SYS_futex | SYS_wait4)
+        || matches!(number, SYS_nanosleep | SYS_clock_nanosleep | SYS_read | SYS_ioctl)
+}
+
+fn wait_for_change(channels: Channels) -> Answer {
+    Ok(Outcome::Block(Wait::Change(channels), None))
+}

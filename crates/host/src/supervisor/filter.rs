@@ -1,0 +1,70 @@
+//! The seccomp filter, which decides which system calls stop.
+
+use libc::*;
+
+/// A call with this value as its sixth argument does not stop. The supervisor's own calls carry it.
+pub(super) const PASS: u64 = 0x7175_6f72_6174_6521;
+
+const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+
+/// These calls never wait for another thread, and their results depend only on the program and its files.
+#[rustfmt::skip]
+const HARMLESS: &[c_long] = &[
+    SYS_mmap, SYS_munmap, SYS_mprotect, SYS_madvise, SYS_brk, SYS_mremap, SYS_mlock, SYS_munlock, SYS_mlockall, SYS_munlockall,
+    SYS_rt_sigprocmask, SYS_rt_sigaction, SYS_rt_sigreturn, SYS_rt_sigpending, SYS_sigaltstack, SYS_signalfd, SYS_signalfd4,
+    SYS_lseek, SYS_pread64, SYS_preadv, SYS_access, SYS_faccessat, SYS_faccessat2, SYS_getcwd, SYS_chdir, SYS_fchdir,
+    SYS_readlink, SYS_readlinkat, SYS_getdents, SYS_getdents64, SYS_fadvise64, SYS_readahead, SYS_umask,
+    SYS_mkdir, SYS_mkdirat, SYS_rmdir, SYS_unlink, SYS_unlinkat, SYS_rename, SYS_renameat, SYS_renameat2, SYS_link, SYS_linkat,
+    SYS_symlink, SYS_symlinkat, SYS_mknod, SYS_mknodat, SYS_truncate, SYS_ftruncate, SYS_fallocate,
+    SYS_chmod, SYS_fchmod, SYS_fchmodat, SYS_chown, SYS_fchown, SYS_lchown, SYS_fchownat, SYS_utime, SYS_utimes, SYS_utimensat,
+    SYS_getxattr, SYS_lgetxattr, SYS_fgetxattr, SYS_listxattr, SYS_llistxattr, SYS_flistxattr,
+    SYS_dup, SYS_pipe, SYS_pipe2, SYS_eventfd, SYS_eventfd2, SYS_epoll_create, SYS_epoll_create1, SYS_memfd_create,
+    SYS_socketpair, SYS_getsockname, SYS_getpeername, SYS_getsockopt, SYS_setsockopt, SYS_listen,
+    SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getresuid, SYS_getresgid, SYS_getgroups, SYS_capget,
+    SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid, SYS_setgroups,
+    SYS_getrlimit, SYS_setrlimit, SYS_arch_prctl, SYS_prctl, SYS_set_robust_list, SYS_membarrier, SYS_uname,
+    SYS_sched_get_priority_max, SYS_sched_get_priority_min, SYS_pkey_alloc, SYS_pkey_free, SYS_pkey_mprotect,
+];
+
+/// These calls stop only if their second argument is in the list.
+const COMMANDS: [(c_long, &[u32]); 2] = [
+    (SYS_fcntl, &[F_SETFL as u32, F_SETLK as u32, F_SETLKW as u32, F_OFD_SETLK as u32, F_OFD_SETLKW as u32]),
+    (SYS_ioctl, &[FIONBIO as u32, FIONREAD as u32]),
+];
+
+pub(super) fn program() -> Vec<sock_filter> {
+    let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
+    let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
+    let skip = |k: u32, if_equal: usize, otherwise: usize| sock_filter {
+        code: (BPF_JMP | BPF_JEQ | BPF_K) as u16,
+        jt: if_equal as u8,
+        jf: otherwise as u8,
+        k,
+    };
+    let allow = statement(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
+    let stop = statement(BPF_RET | BPF_K, SECCOMP_RET_TRACE);
+    let argument = |index: usize| std::mem::offset_of!(seccomp_data, args) + 8 * index;
+
+    // A 32-bit call has other numbers. It kills the process with SIGSYS.
+    let mut code = vec![
+        load(std::mem::offset_of!(seccomp_data, arch)),
+        skip(AUDIT_ARCH_X86_64, 1, 0),
+        statement(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS),
+        load(std::mem::offset_of!(seccomp_data, nr)),
+    ];
+    for (index, &number) in HARMLESS.iter().enumerate() {
+        let rest = HARMLESS.len() - 1 - index;
+        code.push(skip(number as u32, rest, usize::from(rest == 0)));
+    }
+    code.push(allow);
+    let stop_unless_passed =
+        [load(argument(5)), skip(PASS as u32, 0, 3), load(argument(5) + 4), skip((PASS >> 32) as u32, 0, 1), allow, stop];
+    for (number, commands) in COMMANDS {
+        code.extend([skip(number as u32, 0, commands.len() + 2 + stop_unless_passed.len()), load(argument(1))]);
+        code.extend(commands.iter().enumerate().map(|(index, &command)| skip(command, commands.len() - index, 0)));
+        code.push(allow);
+        code.extend(stop_unless_passed);
+    }
+    code.extend(stop_unless_passed);
+    code
+}

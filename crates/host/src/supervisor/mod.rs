@@ -1,0 +1,45 @@
+//! Runs a program in virtual time, on Linux for x86-64.
+//!
+//! A seccomp [`filter`] stops each system call that could block or observe the machine, and ptrace reports the stop. At most
+//! one thread of a [`node`] runs at a time, and all others stay in their stops. [`calls`] then answers the call, lets the kernel
+//! execute it, or leaves the thread stopped until a virtual event. No thread ever sleeps in the kernel.
+
+#![allow(non_upper_case_globals, reason = "patterns use the names that libc gives to system calls")]
+
+mod calls;
+mod clock;
+mod descriptors;
+mod exec;
+mod filter;
+mod lifecycle;
+mod node;
+mod probe;
+mod random;
+mod resume;
+mod scheduler;
+mod signals;
+mod spawn;
+mod streams;
+mod task;
+mod tracee;
+mod vdso;
+mod watchdog;
+
+use std::io;
+
+pub(crate) use probe::check;
+
+use crate::{Launch, Process};
+
+pub(crate) fn start(launch: &Launch) -> io::Result<Box<dyn Process>> {
+    Ok(Box::new(node::Node::start(launch)?))
+}
+
+/// The error number of a system call.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Errno(i32);
+
+/// Turns the -1 of a C function into its error.
+fn checked<T: PartialEq + From<i8>>(result: T) -> io::Result<T> {
+    if result == T::from(-1) { Err(io::Error::last_os_error()) } else { Ok(result) }
+}

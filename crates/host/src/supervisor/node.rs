@@ -1,0 +1,248 @@
+//! The state of a supervised program, and the loop that runs it for a slice.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::os::fd::AsRawFd;
+
+use libc::*;
+
+use super::calls::{self, Files};
+use super::clock::Clock;
+use super::descriptors::Channels;
+use super::random::Random;
+use super::scheduler::Scheduler;
+use super::streams::{PIPE_CAPACITY, Streams};
+use super::task::{Id, Outcome, State, Task, Thread, Wait};
+use super::tracee::{self, Stop, Tracee};
+use super::vdso::Vdso;
+use super::watchdog::Watch;
+use super::{Errno, spawn};
+use crate::{Clocks, Launch, Next, Process, Slice};
+
+const SLICE_NS: u64 = 50_000;
+/// A deadline further away than this, about 70 years, stands for "never".
+const FOREVER_NS: i64 = i64::MAX / 4;
+
+pub(super) struct Node {
+    /// In the order of their creation. Functions name a thread by its index, which is valid until a thread ends.
+    pub(super) threads: Vec<Thread>,
+    pub(super) tasks: BTreeMap<Id, Task>,
+    /// The real id of the first process, and of the process group that holds all others.
+    pub(super) group: pid_t,
+    pub(super) first_id: Id,
+    pub(super) last_id: Id,
+    pub(super) clock: Clock,
+    pub(super) scheduler: Scheduler,
+    /// The random bytes that the program gets.
+    pub(super) entropy: Random,
+    pub(super) streams: Streams,
+    pub(super) files: Files,
+    pub(super) vdso: Vdso,
+    pub(super) watch: Watch,
+    /// What may have changed since the waiting threads last tried their calls.
+    pub(super) changed: Channels,
+    /// Orders the waiters of a futex.
+    pub(super) tickets: u64,
+    /// Processes that have been sent SIGKILL in this step.
+    pub(super) killed: Vec<Id>,
+    pub(super) end: Option<Next>,
+    /// Whether the real processes are gone, after which `group` may name something else.
+    reaped: bool,
+    /// Whether to mix a line for each system call into standard error.
+    logs_calls: bool,
+}
+
+impl Node {
+    pub(super) fn start(launch: &Launch) -> io::Result<Node> {
+        spawn::prepare_supervisor();
+        let mut random = Random::new(launch.seed);
+        let id = random.within(10_000_000..90_000_000) as Id;
+        let (streams, ends) = Streams::new()?;
+        let (vdso, files) = (Vdso::new()?, Files::new(&launch.folder));
+        let pid = spawn::spawn(launch, ends.each_ref().map(AsRawFd::as_raw_fd))?;
+        let mut node = Node {
+            threads: Vec::new(),
+            tasks: BTreeMap::from([(id, Task::new(pid, id - 1, id))]),
+            group: pid,
+            first_id: id,
+            last_id: id,
+            clock: Clock::default(),
+            scheduler: Scheduler::new(random.split()),
+            entropy: random.split(),
+            streams,
+            files,
+            vdso,
+            watch: Watch::new(),
+            changed: Channels::NONE,
+            tickets: 0,
+            killed: Vec::new(),
+            end: None,
+            reaped: false,
+            logs_calls: std::env::var_os("QUORATE_LOG_CALLS").is_some(),
+        };
+        node.watch.register(pid, launch.compute_limit)?;
+        let (first, stop) = tracee::wait(pid, 0)?;
+        if stop != Stop::Signal(SIGTRAP) {
+            node.reaped = matches!(stop, Stop::Gone(_));
+            return Err(io::Error::other(format!("the program did not start under ptrace ({stop:?})")));
+        }
+        first.set_options()?;
+        first.set_signal_mask(0);
+        node.threads.push(Thread::new(id, id, first));
+        node.prepare_program(0);
+        Ok(node)
+    }
+
+    pub(super) fn task(&mut self, thread: usize) -> &mut Task {
+        let process = self.threads[thread].process;
+        self.tasks.get_mut(&process).unwrap_or_else(|| panic!("a thread has outlived process {process}"))
+    }
+
+    pub(super) fn call(&self, thread: usize) -> (Tracee, [u64; 6]) {
+        (self.threads[thread].tracee, self.threads[thread].arguments())
+    }
+
+    /// Ends the node. The error is for the caller to pass on.
+    pub(super) fn unsupported(&mut self, words: impl Into<String>) -> Errno {
+        self.end.get_or_insert(Next::Unsupported(words.into()));
+        Errno(ENOSYS)
+    }
+
+    fn run_until(&mut self, limit: u64) -> io::Result<Next> {
+        loop {
+            self.fire_timers();
+            self.wake_threads();
+            if let Some(end) = &self.end {
+                return Ok(self.watch.verdict().unwrap_or_else(|| end.clone()));
+            }
+            let now = self.clock.now;
+            if now >= limit && self.threads.iter().any(|thread| thread.is_ready() && thread.stalled_until <= now) {
+                return Ok(Next::Busy);
+            }
+            match self.scheduler.pick(&self.threads, self.clock.now) {
+                Some(thread) => self.step(thread)?,
+                None => return Ok(self.next_deadline().map_or(Next::Waits, Next::Sleeps)),
+            }
+        }
+    }
+
+    fn step(&mut self, thread: usize) -> io::Result<()> {
+        if let State::Returning(result) = self.threads[thread].state {
+            return self.resume(thread, Some(result));
+        }
+        self.clock.now += self.scheduler.call_ns();
+        let outcome = calls::handle(self, thread);
+        self.log(thread, outcome);
+        match outcome {
+            _ if self.end.is_some() => {}
+            Outcome::Execute => self.resume(thread, None)?,
+            Outcome::Return(result) => self.threads[thread].state = State::Returning(result),
+            Outcome::Block(wait, deadline) => {
+                self.threads[thread].state = State::Blocked(wait, deadline);
+                if deadline.is_none_or(|deadline| self.clock.left(deadline) > 0) {
+                    self.threads[thread].spins = 0;
+                }
+            }
+        }
+        self.bury_killed()
+    }
+
+    /// Ends each wait whose event, signal or deadline has come.
+    fn wake_threads(&mut self) {
+        loop {
+            let changed = std::mem::take(&mut self.changed);
+            for thread in 0..self.threads.len() {
+                if let State::Blocked(Wait::Change(channels), deadline) = self.threads[thread].state
+                    && (channels.meets(changed) || changed == Channels::ALL)
+                {
+                    self.threads[thread].state = match calls::handle(self, thread) {
+                        Outcome::Execute => State::Calling,
+                        Outcome::Return(result) => State::Returning(result),
+                        Outcome::Block(wait, _) => State::Blocked(wait, deadline),
+                    };
+                }
+            }
+            if self.changed == Channels::NONE || self.end.is_some() {
+                break;
+            }
+        }
+        for thread in 0..self.threads.len() {
+            if self.threads[thread].signalled {
+                self.interrupt(thread);
+            }
+            if let State::Blocked(wait, Some(deadline)) = self.threads[thread].state
+                && self.clock.left(deadline) <= 0
+            {
+                self.threads[thread].state = State::Returning(calls::time_out(self, thread, wait));
+            }
+        }
+    }
+
+    fn next_deadline(&self) -> Option<u64> {
+        let threads = self.threads.iter().filter_map(|thread| match thread.state {
+            State::Blocked(_, deadline) => Some(self.clock.left(deadline?)),
+            State::Calling | State::Returning(_) => Some((thread.stalled_until - self.clock.now) as i64),
+        });
+        let timers = self.tasks.values().flat_map(|task| &task.timers).filter_map(|timer| Some(self.clock.left(timer.deadline?)));
+        threads.chain(timers).min().filter(|&left| left < FOREVER_NS).map(|left| self.clock.now + left.max(1) as u64)
+    }
+
+    fn log(&mut self, thread: usize, outcome: Outcome) {
+        if self.logs_calls {
+            let thread = &self.threads[thread];
+            let [first, second, third, ..] = thread.arguments();
+            let outcome = match outcome {
+                Outcome::Execute => "executes".to_string(),
+                Outcome::Return(result) => format!("returns {result}"),
+                Outcome::Block(..) => "blocks".to_string(),
+            };
+            let (now, index, number) = (self.clock.now, thread.id - self.first_id, thread.number());
+            let line = format!("[{now} ns] thread {index}: call {number}({first:#x}, {second:#x}, {third:#x}) {outcome}\n");
+            self.streams.errors.extend(line.bytes());
+        }
+    }
+
+    fn kill_all(&mut self) {
+        self.watch.cancel();
+        if !std::mem::replace(&mut self.reaped, true) {
+            tracee::send_signal(-self.group, SIGKILL);
+            while tracee::wait(-self.group, 0).is_ok() {}
+        }
+    }
+}
+
+impl Process for Node {
+    fn write(&mut self, bytes: &[u8]) {
+        self.streams.input.extend(bytes);
+        self.streams.arrived = true;
+        self.changed |= Channels::INPUT;
+        for thread in self.threads.iter_mut().filter(|thread| Scheduler::spin_pause_ns(thread.spins) > 0) {
+            thread.stalled_until = 0;
+        }
+    }
+
+    fn run(&mut self, now: Clocks) -> io::Result<Slice> {
+        self.clock.set(now);
+        let next = match &self.end {
+            Some(end) if self.reaped => end.clone(),
+            _ => self.run_until(self.clock.now + SLICE_NS)?,
+        };
+        if self.end.is_some() {
+            self.end = Some(next.clone());
+            self.kill_all();
+        }
+        Ok(Slice {
+            output: std::mem::take(&mut self.streams.output),
+            errors: std::mem::take(&mut self.streams.errors),
+            until: self.clock.now,
+            backlog: self.streams.input.len().saturating_sub(PIPE_CAPACITY),
+            next,
+        })
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        self.kill_all();
+    }
+}

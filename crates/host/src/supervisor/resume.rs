@@ -1,0 +1,158 @@
+//! Lets one thread run: the program's own code until its next stop, or one system call that the supervisor injects.
+
+use std::io;
+
+use libc::*;
+
+use super::clock::Base;
+use super::node::Node;
+use super::scheduler::Scheduler;
+use super::task::State;
+use super::tracee::{self, Registers, Stop};
+use super::vdso::{self, Readings};
+use super::{Errno, calls, filter, signals};
+use crate::Next;
+
+/// The clock readings between two stops.
+const READINGS_MAX: u64 = 64;
+
+impl Node {
+    /// Continues a thread with the result of its call, or lets the kernel execute the call.
+    pub(super) fn resume(&mut self, thread: usize, result: Option<i64>) -> io::Result<()> {
+        let stopped = &mut self.threads[thread];
+        let tracee = stopped.tracee;
+        match result {
+            Some(result) => tracee.set_registers(&Registers { rax: result as u64, orig_rax: u64::MAX, ..stopped.registers }),
+            None if stopped.clobbered => tracee.set_registers(&stopped.registers),
+            None => {}
+        }
+        (stopped.clobbered, stopped.written) = (false, 0);
+        let executed = result.is_none().then(|| stopped.number());
+        let (now, tick) = (self.clock.now, self.scheduler.reading_ns());
+        let (wall_offset, monotonic_offset) = (self.clock.offset(Base::Wall), self.clock.offset(Base::Monotonic));
+        self.vdso.set_readings(Readings { now, tick, budget: READINGS_MAX, wall_offset, monotonic_offset });
+
+        self.watch.running(Some(tracee));
+        let mut signal = 0;
+        let stop = loop {
+            tracee.resume(signal);
+            match self.wait_for(thread, matches!(executed, Some(SYS_execve | SYS_execveat)))? {
+                Stop::Signal(SIGSEGV) if self.emulate_instruction(thread) => break None,
+                Stop::Signal(number) => signal = self.deliver(thread, number),
+                stop => break Some(stop),
+            }
+        };
+        self.watch.running(None);
+
+        let readings = READINGS_MAX.saturating_sub(self.vdso.readings().budget);
+        self.clock.now += readings * tick;
+        self.threads[thread].spins += readings;
+        match stop {
+            Some(Stop::Call) => self.arrive_at_call(thread),
+            Some(Stop::Created) => self.adopt_child(thread)?,
+            Some(Stop::Executed) => self.replace_program(thread),
+            Some(Stop::Gone(status)) if executed == Some(SYS_exit) && WIFEXITED(status) => self.bury_thread(thread, status)?,
+            Some(Stop::Gone(status)) => self.bury_process(self.threads[thread].process, Some((tracee, status)))?,
+            Some(Stop::Signal(_)) | None => {}
+        }
+        Ok(())
+    }
+
+    fn arrive_at_call(&mut self, thread: usize) {
+        let has_rivals = self.threads.len() > 1;
+        let thread = &mut self.threads[thread];
+        thread.registers = thread.tracee.registers();
+        thread.state = State::Calling;
+        let mut pause = if calls::may_spin(thread.number()) { Scheduler::spin_pause_ns(thread.spins) } else { 0 };
+        if has_rivals {
+            pause += self.scheduler.stall_ns(matches!(thread.number(), SYS_write | SYS_writev | SYS_pwrite64));
+        }
+        thread.stalled_until = self.clock.now + pause;
+    }
+
+    fn wait_for(&self, thread: usize, executes: bool) -> io::Result<Stop> {
+        let thread = &self.threads[thread];
+        let leads = thread.id == thread.process;
+        let alone = self.threads.iter().all(|other| other.process != thread.process || other.id == thread.id);
+        if alone && leads || !leads && !executes {
+            return Ok(tracee::wait(thread.tracee.0, __WNOTHREAD)?.1);
+        }
+        // The kernel reports the end of a main thread, or an `execve`, only after we have reaped the other threads.
+        loop {
+            let (tracee, stop) = tracee::wait(-self.group, __WNOTHREAD)?;
+            if tracee == thread.tracee || stop == Stop::Executed {
+                return Ok(stop);
+            }
+        }
+    }
+
+    /// Answers `rdtsc` and `rdtscp`, which fault. The counter runs at 1 GHz.
+    fn emulate_instruction(&mut self, thread: usize) -> bool {
+        let stopped = &mut self.threads[thread];
+        if stopped.tracee.signal_info()[signals::CODE] != SI_KERNEL {
+            return false;
+        }
+        let mut registers = stopped.tracee.registers();
+        match stopped.tracee.read::<[u8; 3]>(registers.rip) {
+            Ok([0x0f, 0x31, _]) => registers.rip += 2,
+            Ok([0x0f, 0x01, 0xf9]) => (registers.rip, registers.rcx) = (registers.rip + 3, 0),
+            _ => return false,
+        }
+        let readings = self.vdso.readings();
+        self.clock.now += readings.tick;
+        let counter = readings.now + readings.tick + readings.monotonic_offset as u64;
+        registers.rdx = counter >> 32;
+        stopped.registers = registers;
+        stopped.state = State::Returning((counter & 0xffff_ffff) as i64);
+        stopped.spins += 1;
+        stopped.stalled_until = self.clock.now + Scheduler::spin_pause_ns(stopped.spins);
+        true
+    }
+
+    /// Makes a stopped thread execute a system call that cannot block. The program notices nothing.
+    pub(super) fn inject(&mut self, thread: usize, number: c_long, arguments: &[u64]) -> Result<i64, Errno> {
+        self.inject_at(vdso::STUB, thread, number, arguments)
+    }
+
+    pub(super) fn inject_at(&mut self, stub: u64, thread: usize, number: c_long, arguments: &[u64]) -> Result<i64, Errno> {
+        if self.end.is_some() {
+            return Err(Errno(ESRCH));
+        }
+        let mut all = [0, 0, 0, 0, 0, filter::PASS];
+        all[..arguments.len()].copy_from_slice(arguments);
+        let [rdi, rsi, rdx, r10, r8, r9] = all;
+        let stopped = &mut self.threads[thread];
+        let (tracee, rbx) = (stopped.tracee, number as u64);
+        tracee.set_registers(&Registers { rip: stub, orig_rax: u64::MAX, rbx, rdi, rsi, rdx, r10, r8, r9, ..stopped.registers });
+        stopped.clobbered = true;
+
+        self.watch.running(Some(tracee));
+        let (mut signal, mut mask) = (0, None);
+        let result = loop {
+            tracee.resume(std::mem::take(&mut signal));
+            match self.wait_for(thread, false) {
+                Ok(Stop::Call) => match tracee.registers() {
+                    registers if registers.orig_rax == vdso::STUB_DONE => break registers.r9 as i64,
+                    _ => {}
+                },
+                // No handler may run on top of the stub. The kernel queues a signal again if it is blocked by now.
+                Ok(Stop::Signal(number)) if tracee.signal_info()[signals::CODE] <= 0 || number != SIGSEGV => {
+                    mask.get_or_insert_with(|| tracee.signal_mask());
+                    tracee.set_signal_mask(!0);
+                    signal = if number == SIGSTOP { 0 } else { number };
+                }
+                Ok(Stop::Signal(_)) => break -i64::from(self.unsupported("has unmapped the vDSO").0),
+                _ => {
+                    self.end = Some(Next::Ended("was killed by SIGKILL".to_string()));
+                    break -i64::from(ESRCH);
+                }
+            }
+        };
+        self.watch.running(None);
+        if let Some(mask) = mask {
+            tracee.set_signal_mask(mask);
+            self.threads[thread].signalled = true;
+        }
+        if (-4095..0).contains(&result) { Err(Errno(-result as i32)) } else { Ok(result) }
+    }
+}

@@ -1,0 +1,162 @@
+//! Signals are real, but their target is stopped, so they arrive at a known point. The supervisor only has to end the target's
+//! virtual wait, and to hide real ids.
+
+use libc::*;
+
+use super::descriptors::Channels;
+use super::node::Node;
+use super::task::{Id, State, Wait};
+use super::tracee::{self, SignalInfo, Unit, numbers};
+use super::vdso::SCRATCH;
+
+// Indices in a `SignalInfo`.
+pub(super) const NUMBER: usize = 0;
+pub(super) const CODE: usize = 2;
+pub(super) const SENDER: usize = 4;
+pub(super) const VALUE: usize = 6;
+const CHILD_TIMES: std::ops::Range<usize> = 8..12;
+
+const fn bit(signal: c_int) -> u64 {
+    1 << (signal - 1)
+}
+
+const IGNORED_BY_DEFAULT: u64 = bit(SIGCHLD) | bit(SIGURG) | bit(SIGWINCH) | bit(SIGCONT);
+const STOPPING: u64 = bit(SIGSTOP) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
+const FIRST_REAL_TIME_SIGNAL: c_int = 32;
+
+pub(super) fn info(signal: c_int, code: c_int, sender: Id, value: u64) -> SignalInfo {
+    let mut info = [0; 32];
+    (info[NUMBER], info[CODE], info[SENDER]) = (signal, code, sender);
+    (info[VALUE], info[VALUE + 1]) = (value as i32, (value >> 32) as i32);
+    info
+}
+
+impl Node {
+    /// Sends a signal to one thread of a process, or to the first that does not block it.
+    pub(super) fn send(&mut self, process: Id, thread: Option<Id>, info: SignalInfo) {
+        let signal = info[NUMBER];
+        let Some(task) = self.tasks.get_mut(&process).filter(|task| !task.zombie && signal != 0) else { return };
+        if signal == SIGSTOP {
+            self.unsupported("stops a process with SIGSTOP");
+            return;
+        }
+        if signal == SIGKILL {
+            tracee::send_signal(task.pid, signal);
+            return self.killed.push(process);
+        }
+        if signal < FIRST_REAL_TIME_SIGNAL {
+            task.signal_infos.retain(|earlier| earlier[NUMBER] != signal);
+        }
+        task.signal_infos.push(info);
+        let mut live = self.threads.iter().filter(|other| other.process == process && !other.has_exited());
+        match live.find(|other| thread.map_or_else(|| other.tracee.signal_mask() & bit(signal) == 0, |id| id == other.id)) {
+            Some(target) => {
+                let target = target.id;
+                for other in self.threads.iter_mut().filter(|other| other.id == target) {
+                    other.tracee.send_signal(task.pid, signal);
+                    other.signalled = true;
+                }
+            }
+            None => {
+                tracee::send_signal(task.pid, signal);
+                self.threads.iter_mut().filter(|other| other.process == process).for_each(|other| other.signalled = true);
+            }
+        }
+        self.changed |= Channels::SIGNALS;
+    }
+
+    /// Called before the delivery of a signal. Returns the signal to deliver, or 0.
+    pub(super) fn deliver(&mut self, thread: usize, signal: c_int) -> c_int {
+        let tracee = self.threads[thread].tracee;
+        if bit(signal) & STOPPING != 0 && numbers(&tracee.describe("status"), "SigCgt:", 16).all(|set| set & bit(signal) == 0) {
+            return 0;
+        }
+        let real = tracee.signal_info();
+        let shown = self.disguise(thread, real);
+        if shown != real {
+            tracee.set_signal_info(&shown);
+        }
+        signal
+    }
+
+    pub(super) fn disguise(&mut self, thread: usize, mut info: SignalInfo) -> SignalInfo {
+        if info[CODE] > 0 && info[NUMBER] != SIGCHLD {
+            return info;
+        }
+        let sent = &mut self.task(thread).signal_infos;
+        if let Some(index) = sent.iter().position(|sent| sent[NUMBER] == info[NUMBER] && info[CODE] <= 0) {
+            return sent.remove(index);
+        }
+        let sender = self.tasks.iter().find(|(_, task)| task.pid == info[SENDER]);
+        info[SENDER] = sender.map_or(self.threads[thread].process, |(&id, _)| id);
+        info[CHILD_TIMES].fill(0);
+        info
+    }
+
+    /// The mask that a call installs while it waits.
+    pub(super) fn temporary_mask(&self, thread: usize) -> Option<u64> {
+        let (tracee, arguments) = self.call(thread);
+        let address = match self.threads[thread].number() {
+            SYS_rt_sigsuspend => arguments[0],
+            SYS_ppoll => arguments[3],
+            SYS_epoll_pwait | SYS_epoll_pwait2 => arguments[4],
+            SYS_pselect6 if arguments[5] != 0 => tracee.read(arguments[5]).ok()?,
+            _ => 0,
+        };
+        if address == 0 { None } else { tracee.read(address).ok() }
+    }
+
+    /// The pending signal that would end a wait of the thread.
+    pub(super) fn interrupting_signal(&self, thread: usize, mask: Option<u64>) -> Option<c_int> {
+        let status = self.threads[thread].tracee.describe("status");
+        let set = |key| numbers(&status, key, 16).next().unwrap_or(0);
+        let ignored = set("SigIgn:") | (IGNORED_BY_DEFAULT | STOPPING) & !set("SigCgt:");
+        let pending = (set("SigPnd:") | set("ShdPnd:")) & !mask.unwrap_or_else(|| set("SigBlk:")) & !ignored;
+        (pending != 0).then(|| pending.trailing_zeros() as c_int + 1)
+    }
+
+    /// Ends the wait of a thread if a signal is pending for it, as the kernel would.
+    pub(super) fn interrupt(&mut self, thread: usize) {
+        let State::Blocked(wait @ (Wait::Sleep | Wait::Futex { .. } | Wait::Change(_)), deadline) = self.threads[thread].state
+        else {
+            return;
+        };
+        let mask = self.temporary_mask(thread);
+        let signal = self.interrupting_signal(thread, mask);
+        self.threads[thread].signalled = false;
+        let Some(signal) = signal else { return };
+        let (tracee, [_, second, _, fourth, ..]) = self.call(thread);
+        let number = self.threads[thread].number();
+        let left = deadline.map_or(0, |deadline| self.clock.left(deadline).max(0));
+        let _ = match number {
+            SYS_nanosleep => tracee.write_time(second, left, Unit::Nanos),
+            SYS_clock_nanosleep if second == 0 => tracee.write_time(fourth, left, Unit::Nanos),
+            _ => Ok(()),
+        };
+        let restartable = wait != Wait::Sleep && deadline.is_none() && !super::calls::polls(number);
+        self.threads[thread].state = if mask.is_some() {
+            // The handler must run under the temporary mask, so the kernel has to execute the call.
+            State::Calling
+        } else if self.threads[thread].written > 0 {
+            State::Returning(self.threads[thread].written as i64)
+        } else if restartable && self.restarts_calls(thread, signal) {
+            const SYSCALL_INSTRUCTION_SIZE: u64 = 2;
+            self.threads[thread].registers.rip -= SYSCALL_INSTRUCTION_SIZE;
+            State::Returning(number)
+        } else {
+            State::Returning((-EINTR).into())
+        };
+        // Any thread that runs earlier would take a signal that is pending for the whole process.
+        let (id, process) = (self.threads[thread].id, self.threads[thread].process);
+        self.scheduler.run_next(id);
+        if signal == SIGCHLD {
+            self.threads.iter_mut().filter(|other| other.process == process).for_each(|other| other.signalled = false);
+        }
+    }
+
+    fn restarts_calls(&mut self, thread: usize, signal: c_int) -> bool {
+        let action = self.inject(thread, SYS_rt_sigaction, &[signal as u64, 0, SCRATCH, 8]);
+        let action = action.and_then(|_| self.threads[thread].tracee.read::<[u64; 2]>(SCRATCH));
+        action.is_ok_and(|[_, flags]| flags & SA_RESTART as u64 != 0)
+    }
+}

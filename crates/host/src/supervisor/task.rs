@@ -1,0 +1,133 @@
+//! The threads and processes of a node.
+
+use std::collections::BTreeMap;
+
+use libc::{c_long, pid_t};
+
+use super::calls::Timer;
+use super::clock::Deadline;
+use super::descriptors::{Channels, Descriptor};
+use super::tracee::{Registers, SignalInfo, Tracee};
+
+/// A process id or thread id as the program sees it. It is above every real id, so the kernel rejects it.
+pub(super) type Id = i32;
+
+/// How a system call goes on.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Outcome {
+    /// The kernel executes it.
+    Execute,
+    Return(i64),
+    Block(Wait, Option<Deadline>),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum State {
+    /// Stopped at a call that has not been looked at.
+    Calling,
+    /// Can go on with this result.
+    Returning(i64),
+    Blocked(Wait, Option<Deadline>),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Wait {
+    /// Only the deadline or a signal ends the wait.
+    Sleep,
+    /// Like a sleep, but no signal interrupts it.
+    Disk,
+    Futex {
+        key: FutexKey,
+        bits: u32,
+        ticket: u64,
+    },
+    /// The call is tried again when one of these channels may have changed.
+    Change(Channels),
+    /// Until this child executes a program or ends.
+    Vfork(Id),
+    /// A main thread that exits before the others stays stopped, because the kernel would not report its end.
+    Siblings,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum FutexKey {
+    Private { process: Id, address: u64 },
+    Shared { inode: u64, offset: u64 },
+}
+
+pub(super) struct Thread {
+    pub(super) id: Id,
+    pub(super) process: Id,
+    pub(super) tracee: Tracee,
+    /// As of the stop that the program caused.
+    pub(super) registers: Registers,
+    /// Whether an injected call has changed the real registers since.
+    pub(super) clobbered: bool,
+    pub(super) state: State,
+    /// The scheduler does not run the thread before this time.
+    pub(super) stalled_until: u64,
+    /// The calls and clock readings since the thread last blocked or did something useful.
+    pub(super) spins: u64,
+    /// Whether a signal may be pending that nobody has looked at.
+    pub(super) signalled: bool,
+    /// The bytes that a blocked write has written so far.
+    pub(super) written: u64,
+    /// The word that the kernel clears when the thread exits.
+    pub(super) clear_address: u64,
+}
+
+impl Thread {
+    pub(super) fn new(id: Id, process: Id, tracee: Tracee) -> Thread {
+        Thread {
+            id,
+            process,
+            tracee,
+            registers: tracee.registers(),
+            clobbered: false,
+            state: State::Returning(0),
+            stalled_until: 0,
+            spins: 0,
+            signalled: false,
+            written: 0,
+            clear_address: 0,
+        }
+    }
+
+    pub(super) fn number(&self) -> c_long {
+        self.registers.orig_rax as c_long
+    }
+
+    pub(super) fn arguments(&self) -> [u64; 6] {
+        let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = self.registers;
+        [rdi, rsi, rdx, r10, r8, r9]
+    }
+
+    pub(super) fn has_exited(&self) -> bool {
+        matches!(self.state, State::Blocked(Wait::Siblings, _))
+    }
+
+    pub(super) fn is_ready(&self) -> bool {
+        matches!(self.state, State::Calling | State::Returning(_))
+    }
+}
+
+/// A thread group.
+pub(super) struct Task {
+    pub(super) pid: pid_t,
+    pub(super) parent: Id,
+    /// Process groups are virtual. All real processes of a node stay in one group.
+    pub(super) group: Id,
+    /// Whether it has ended and waits for its parent.
+    pub(super) zombie: bool,
+    /// A cache.
+    pub(super) descriptors: BTreeMap<i32, Descriptor>,
+    pub(super) timers: Vec<Timer>,
+    /// What the program shall learn about the pending signals that the supervisor has sent.
+    pub(super) signal_infos: Vec<SignalInfo>,
+}
+
+impl Task {
+    pub(super) fn new(pid: pid_t, parent: Id, group: Id) -> Task {
+        Task { pid, parent, group, zombie: false, descriptors: BTreeMap::new(), timers: Vec::new(), signal_infos: Vec::new() }
+    }
+}

@@ -1,0 +1,18 @@
+//! Stands in for the supervisor on systems where it does not exist.
+
+use std::env::consts::{ARCH, OS};
+use std::io;
+
+use crate::{Launch, Process};
+
+fn reason() -> String {
+    format!("virtual time needs Linux on x86-64, and this is {OS} on {ARCH}")
+}
+
+pub(crate) fn check() -> Result<(), String> {
+    Err(reason())
+}
+
+pub(crate) fn start(_launch: &Launch) -> io::Result<Box<dyn Process>> {
+    Err(io::Error::new(io::ErrorKind::Unsupported, reason()))
+}
