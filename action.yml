@@ -8,6 +8,9 @@ inputs:
   seeds:
     description: Number of seeds for each file, by default what the file sets under [ci].
     default: ""
+  allow-programs:
+    description: Set to true to let the scenarios start the programs that they name. Build those in an earlier step.
+    default: "false"
   junit:
     description: Also write a JUnit report to this file.
     default: ""
@@ -117,6 +120,7 @@ runs:
         COMMAND: ${{ steps.source.outputs.command }}
         FILES: ${{ inputs.files }}
         SEEDS: ${{ inputs.seeds }}
+        ALLOW_PROGRAMS: ${{ inputs.allow-programs }}
         JUNIT: ${{ inputs.junit }}
         SUMMARY: ${{ inputs.summary }}
         REPORT: ${{ inputs.report }}
@@ -126,6 +130,7 @@ runs:
             [ -z "$file" ] || arguments+=("$file")
         done <<< "$FILES"
         [ -z "$SEEDS" ] || arguments+=(--seeds "$SEEDS")
+        [ "${ALLOW_PROGRAMS:-}" != true ] || arguments+=(--allow-programs)
         [ -z "$JUNIT" ] || arguments+=(--junit "$JUNIT")
         [ -z "$SUMMARY" ] || arguments+=(--summary "$SUMMARY")
         [ -z "$REPORT" ] || arguments+=(--report "$REPORT")

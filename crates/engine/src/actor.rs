@@ -174,6 +174,27 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         Self::observed_value(request, response)
     }
 
+    // The following items serve actors that stand for a real program. They have no effect on the type-erased engine.
+
+    /// Whether the first violation ends the run.
+    #[doc(hidden)]
+    const STOPS_AT_VIOLATION: bool = false;
+
+    #[doc(hidden)]
+    fn timer_role(_timer: Self::Timer) -> TimerRole {
+        TimerRole::Event
+    }
+
+    /// Completes a request from what its client knows at the moment of invocation.
+    #[doc(hidden)]
+    fn prepare_request(_options: &Self::Options, _client: u32, _request: &mut Self::Request) {}
+
+    /// Whether the response says that the operation may or may not take effect. The client then stops waiting.
+    #[doc(hidden)]
+    fn is_indefinite(_response: &Self::Response) -> bool {
+        false
+    }
+
     // The names of `request_targets`, `on_replies` and `observed_value` in version 0.1. The default bodies are here so that an
     // actor can override either name.
 
@@ -191,6 +212,19 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     fn told(_request: &Self::Request, _response: &Self::Response) -> Option<(u32, u64)> {
         None
     }
+}
+
+/// What the firing of a timer means for causal chains and traces.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum TimerRole {
+    /// The timer starts a new causal chain, and traces show it.
+    Event,
+    /// The timer starts a new causal chain, but traces omit it.
+    Silent,
+    /// The timer's handler continues the handler that armed it. An actor may have one such timer.
+    Continuation,
 }
 
 /// A client's next step after a response.
@@ -222,6 +256,13 @@ pub trait Message: Wire + Clone + Eq + Hash + Debug + 'static {
     /// calls this method, because the network has no keys.
     fn forge_signed(&self, choice: u64, _forger: &Forger<'_>) -> Option<Self> {
         self.forge(choice)
+    }
+
+    /// For a message that a node sends to itself: the delay, if the message really travels to or from a service outside the
+    /// cluster. It then counts as a message over the default link, but no fault of the network affects it.
+    #[doc(hidden)]
+    fn outside_delay(&self) -> Option<crate::time::Nanos> {
+        None
     }
 }
 

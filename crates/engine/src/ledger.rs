@@ -306,6 +306,15 @@ impl Ledger {
         &self.kinds
     }
 
+    /// Replaces the first kinds of the protocol, and drops its others. For a protocol that learns its kinds during the run.
+    #[doc(hidden)]
+    pub fn replace_kinds(&mut self, kinds: &[MessageKind]) {
+        let (row_length, dropped) = (self.kinds.len(), kinds.len()..self.kinds.len() - CLIENT_KINDS.len());
+        let kept = self.counts.iter().enumerate().filter(|(index, _)| !dropped.contains(&(index % row_length)));
+        self.counts = kept.map(|(_, counts)| *counts).collect();
+        self.kinds = [kinds, &CLIENT_KINDS].concat();
+    }
+
     /// The counts of all messages between replicas: the protocol's cost of coordination. Excludes clients and loopback.
     pub fn between_replicas(&self) -> MessageCounts {
         self.by_kind().filter(|(kind, _)| kind.role != MessagePurpose::Client).map(|(_, counts)| counts).sum()

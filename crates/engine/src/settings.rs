@@ -7,7 +7,7 @@ use crate::meter::{MeteredPeriod, WindowMargins};
 use crate::roles::Roles;
 use crate::setup::{Network, Setup};
 use crate::wire::ValueSize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Further settings of a run. The default changes nothing.
@@ -44,6 +44,9 @@ pub struct Settings {
     pub contacts: Option<NodeSet>,
     /// Exceptions from [`crate::setup::HostGroup::service`].
     pub services_by_kind: Vec<KindService>,
+    /// The numbers of the open-loop populations whose clients send one operation at a time. Each arrival goes to a random idle
+    /// client. While all are busy, the arrivals pause.
+    pub one_at_a_time: BTreeSet<u32>,
 }
 
 /// How a group of hosts serves one kind of message.

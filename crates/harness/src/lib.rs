@@ -15,6 +15,8 @@ mod family;
 mod footprint;
 pub mod hash_ring;
 pub mod history;
+#[doc(hidden)]
+pub mod hosted;
 pub mod journal;
 pub mod judge;
 pub mod links;

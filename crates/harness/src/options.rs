@@ -234,6 +234,22 @@ impl Values {
         }
     }
 
+    /// Returns the value of a text option.
+    pub fn text(&self, name: &str) -> String {
+        match self.get(name) {
+            Some(OptionValue::Text(value)) => value,
+            other => panic!("option {name} must be a text, found {other:?}"),
+        }
+    }
+
+    /// Returns the value of an option that is a list of strings.
+    pub fn words(&self, name: &str) -> Vec<String> {
+        match self.get(name) {
+            Some(OptionValue::Words(value)) => value,
+            other => panic!("option {name} must be a list of strings, found {other:?}"),
+        }
+    }
+
     /// Returns the values of two duration options that form a range, in ns.
     ///
     /// # Errors

@@ -248,7 +248,8 @@ fn setup_with<'a>(job: &Job<'a>, added: &[Field]) -> Cow<'a, Setup> {
 type ToRequest<R> = Box<dyn Fn(u64, &ClientOperation) -> Result<R, String>>;
 
 /// Rejects operations that the protocol does not support before the run starts.
-fn build_workload<R: 'static>(job: &Job<'_>, to_request: ToRequest<R>) -> Result<Workload<R>, JobError> {
+#[doc(hidden)]
+pub fn build_workload<R: 'static>(job: &Job<'_>, to_request: ToRequest<R>) -> Result<Workload<R>, JobError> {
     let mut planned = Vec::with_capacity(job.workload.len());
     for (index, scheduled) in job.workload.iter().enumerate() {
         let request = to_request(index as u64, &scheduled.ask).map_err(|reason| JobError::Workload(index, reason))?;
@@ -358,7 +359,8 @@ fn check_digests(report: &Report) -> Check {
 }
 
 /// The verdict of the monitor on one property, with the first violation as evidence.
-fn check_property(property: &'static str, report: &Report) -> Check {
+#[doc(hidden)]
+pub fn check_property(property: &'static str, report: &Report) -> Check {
     let mut violations = report.outcome.violations.iter().filter(|violation| violation.broken.property == property);
     let verdict = match violations.next() {
         None => Verdict::Ok,

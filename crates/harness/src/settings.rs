@@ -23,7 +23,8 @@ pub fn check_first_leader(job: &Job<'_>, count: u32, role: &str) -> Result<(), O
     }
 }
 
-pub(crate) fn check(job: &Job<'_>, protocol: &str, leader_refusal: Option<&str>, counts_values: bool) -> Result<(), OptionError> {
+#[doc(hidden)]
+pub fn check(job: &Job<'_>, protocol: &str, leader_refusal: Option<&str>, counts_values: bool) -> Result<(), OptionError> {
     let settings = job.setup.settings();
     if let (Some(_), Some(reason)) = (settings.first_leader, leader_refusal) {
         let message = format!("{protocol} cannot place its first leader, because {reason}; remove this key");

@@ -1,6 +1,7 @@
 //! Builds the shell commands that reports suggest to the user.
 
 use crate::library;
+use crate::programs::permission_flag;
 use quorate_figure::wrap;
 use quorate_lab::report::escape;
 use std::path::Path;
@@ -40,9 +41,17 @@ pub(crate) fn replay_command(file: &Path, sets: &[String], seed: u64) -> String 
     command_words("run", file, sets, seed).join(" ")
 }
 
+/// Builds the words that apply a subcommand to a scenario.
+pub(crate) fn command_start(subcommand: &str, file: &Path) -> Vec<String> {
+    let for_file =
+        || [format!("{} {subcommand} {}", program(), file_argument(file))].into_iter().chain(permission_flag()).collect();
+    crate::test_program::command_start(subcommand, file).unwrap_or_else(for_file)
+}
+
 /// Builds the words of a subcommand for one seed. A flag and its value form one word, so that wrapping keeps them together.
 pub(crate) fn command_words(subcommand: &str, file: &Path, sets: &[String], seed: u64) -> Vec<String> {
-    let mut words = vec![format!("{} {subcommand} {}", program(), file_argument(file)), format!("--seed {seed}")];
+    let mut words = command_start(subcommand, file);
+    words.push(format!("--seed {seed}"));
     words.extend(sets.iter().map(|set| format!("--set {}", shell_quoted(set))));
     words
 }

@@ -33,12 +33,14 @@ mod manual;
 mod memory;
 mod new;
 mod new_crate;
+mod new_program;
 mod output;
 mod panics;
 mod parallel;
 mod planted;
 mod playground;
 mod plot;
+mod programs;
 mod reference;
 mod replay;
 mod report;
@@ -54,6 +56,7 @@ mod subject;
 mod sweep;
 mod table;
 mod tables;
+mod test_program;
 mod trace;
 mod validate;
 mod version;
@@ -80,6 +83,7 @@ pub fn builtin() -> Registry {
 
 /// Runs the command line of this process with the protocols in `registry`, and returns the exit status.
 pub fn command(registry: Registry) -> ExitCode {
+    let registry = programs::register(registry);
     // A panic is a bug in quorate or in a protocol, not a verdict on the scenario. Its message is already on standard error.
     catch_unwind(AssertUnwindSafe(|| run_command(&registry))).unwrap_or_else(|_| {
         CliError::System("this is a bug in quorate; please report it with the command line and the scenario".to_string()).report()
@@ -98,6 +102,7 @@ fn run_command(registry: &Registry) -> ExitCode {
     let result = match &command {
         Command::Run(flags) => run::run_scenario(registry, flags),
         Command::Check(flags) => check::check_scenarios(registry, flags),
+        Command::Test(flags) => test_program::test_program(registry, flags),
         Command::Report(flags) => report::write_report(registry, flags),
         Command::Trace(flags) => trace::write_trace(registry, flags),
         Command::Replay(flags) => replay::replay_schedule(registry, flags),

@@ -1,10 +1,12 @@
-//! `quorate new`: writes a commented scenario, or a crate with an example protocol.
+//! `quorate new`: writes a commented scenario, a node to test, or a crate with an example protocol.
 
-use crate::command_line::{file_argument, program};
+use crate::command_line::{file_argument, program, shell_quoted};
 use crate::files::write_new_file;
 use crate::flags::NewFlags;
 use crate::new_crate::new_crate;
+use crate::new_program::new_program;
 use crate::output::{CliError, Status, print, print_to_stderr};
+use quorate_harness::hosted::is_hosted;
 use quorate_harness::registry::Registry;
 use quorate_lab::describe::{Template, template};
 use std::path::{Path, absolute};
@@ -14,7 +16,17 @@ pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<St
     if flags.is_crate {
         return new_crate(registry, &flags.name).map(|()| Status::Held);
     }
+    if let Some(language) = flags.language {
+        return new_program(&flags.name, language).map(|()| Status::Held);
+    }
     let protocol = flags.protocol.as_ref().and_then(|name| registry.find(name)).expect("clap accepts only registered protocols");
+    if is_hosted(protocol) {
+        let command = format!("{} new {} --language python", program(), shell_quoted(&flags.name));
+        return Err(CliError::Input(format!(
+            "that scenario needs a program; write one with {command}, or see {} test --help",
+            program()
+        )));
+    }
     let schema = flags.out.as_deref().and_then(schema_path);
     let text = template(&Template { registry, name: &flags.name, protocol, schema: schema.as_deref() })
         .map_err(|errors| CliError::Input(errors.problems.first().map_or_else(String::new, ToString::to_string)))?;

@@ -21,15 +21,7 @@ const EXAMPLE_NAME: &str = "flooding";
 
 /// Creates the crate in a new folder called `name`.
 pub(crate) fn new_crate(registry: &Registry, name: &str) -> Result<(), CliError> {
-    if !name.chars().all(|letter| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-') {
-        return Err(CliError::Input(format!("{name:?} is not a valid crate name; use a-z, 0-9 and -, such as my-protocol")));
-    }
-    if !name.starts_with(|first: char| first.is_ascii_lowercase()) {
-        let example = format!("my-{}", name.trim_start_matches('-'));
-        return Err(CliError::Input(format!(
-            "{name:?} is not a valid crate name; it must begin with a letter, such as {example}"
-        )));
-    }
+    check_name(name, "crate")?;
     if registry.find(name).is_some() {
         return Err(CliError::Input(format!("a protocol named {name} already exists; choose another name")));
     }
@@ -46,6 +38,20 @@ pub(crate) fn new_crate(registry: &Registry, name: &str) -> Result<(), CliError>
         print_to_stderr(&format!("warning: {name}/Cargo.toml: {}\n", dependency.warning.join("\n  ")));
     }
     print_to_stderr(&format!("wrote {name}/; test it with: cd {name} && cargo test\n"));
+    Ok(())
+}
+
+/// `noun` says what the name is for.
+pub(crate) fn check_name(name: &str, noun: &str) -> Result<(), CliError> {
+    if !name.chars().all(|letter| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-') {
+        return Err(CliError::Input(format!("{name:?} is not a valid {noun} name; use a-z, 0-9 and -, such as my-protocol")));
+    }
+    if !name.starts_with(|first: char| first.is_ascii_lowercase()) {
+        let example = format!("my-{}", name.trim_start_matches('-'));
+        return Err(CliError::Input(format!(
+            "{name:?} is not a valid {noun} name; it must begin with a letter, such as {example}"
+        )));
+    }
     Ok(())
 }
 

@@ -10,6 +10,7 @@ use quorate_lab::run::simulate;
 
 pub(crate) fn replay_schedule(registry: &Registry, flags: &ReplayFlags) -> Result<Status, CliError> {
     let plan = scenario_file::load(registry, &flags.file, &[])?;
+    crate::programs::require_repetition(&plan, "replay")?;
     let file = flags.file.display();
     let Some(recorded) = plan.schedule.digest else {
         let hint = "record one with quorate run FILE --seed N --record OUT";

@@ -1,37 +1,44 @@
 //! `quorate run`: runs one seed, or many on all cores. Results are processed in the order of their seeds, so they do not depend
 //! on the number of threads.
 
+use crate::check::write_junit;
 use crate::command_line::{replay_command, wrap_command};
 use crate::files::write_file;
 use crate::flags::{Format, RunFlags};
-use crate::output::{CliError, Status, json_text, print, uses_colour};
+use crate::layout::append_wrapped;
+use crate::output::{CliError, Status, json_text, print, print_to_stderr, uses_colour};
 use crate::parallel::stream_jobs;
 use crate::planted;
 use crate::playground;
+use crate::programs;
 use crate::reproduction::Reproduction;
 use crate::result_folder::NewResult;
 use crate::scenario_file;
 use crate::spill;
 use crate::version::with_commit;
 use quorate_check::history::write;
-use quorate_engine::Time;
-use quorate_engine::trace::TraceSelection;
+use quorate_engine::outcome::Digest;
+use quorate_harness::hosted;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Registry;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::{StoppingRule, VerdictStatus};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
 use quorate_lab::run::{
-    ReportDetail, RunFailure, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate, trace_seed,
+    ReportDetail, RunFailure, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate, summarise,
 };
 use quorate_lab::schedule::{ScheduleScope, write_out};
 use quorate_lab::text::SOURCE_BYTES_MAX;
-use quorate_trace::divergence::first_difference;
+use serde_json::Value;
 use std::path::Path;
 
 pub(crate) fn run_scenario(registry: &Registry, flags: &RunFlags) -> Result<Status, CliError> {
     let plan = scenario_file::load(registry, &flags.file, &flags.set)?;
     let first_seed = flags.seed.unwrap_or(plan.seed);
+    for (flag, _) in [("--twice", flags.twice), ("--record", flags.record.is_some())].iter().filter(|(_, is_set)| *is_set) {
+        programs::require_repetition(&plan, flag)?;
+    }
     if flags.out.is_some() {
         // An invalid scenario must not leave an empty folder behind.
         check_with_protocol(&plan).map_err(|failure| run_error(&flags.file, &flags.set, first_seed, &failure))?;
@@ -47,7 +54,12 @@ pub(crate) fn run_scenario(registry: &Registry, flags: &RunFlags) -> Result<Stat
 /// Runs one seed, writes its files, and prints the report.
 fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style, out: Option<NewResult>) -> Result<Status, CliError> {
     let report = run_seed(flags, plan, seed, ReportDetail::Evidence)?;
-    let document = json_text(&with_commit(report.to_json()));
+    let failure = (report.verdict == VerdictStatus::Failed).then_some((seed, report.outcome.digest));
+    let (document, doubt) = confirmed_document(plan, report.to_json(), failure);
+    if let Some(path) = &flags.junit {
+        let summary = summarise(plan, &[report.brief()], StoppingRule::FixedSample);
+        write_junit(path, flags, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
+    }
     if let Some(out) = out {
         out.finish_one(&document, history_text(&report).as_deref())?;
     }
@@ -60,18 +72,37 @@ fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style, out: Option<N
         true => report.to_text(style, &run_command(flags, &reproduction).join(" ")) + &link(),
         false => report.to_summary(style) + &next_steps(flags, plan, report.verdict, &reproduction) + &link(),
     };
-    print_report(flags, plan, &document, text, report.verdict)
+    print_report(flags, plan, &document, text, report.verdict).inspect(|_| warn(doubt))
+}
+
+/// Formats the JSON report. If the failing run, given by seed and digest, is one of a program that does not repeat, the report
+/// says so, and the same words are returned.
+fn confirmed_document(plan: &Plan, mut report: Value, failure: Option<(u64, Digest)>) -> (String, Option<String>) {
+    let doubt = failure.and_then(|(seed, digest)| programs::confirm_failure(plan, seed, digest));
+    if let Some(doubt) = &doubt {
+        report["does_not_repeat"] = doubt.as_str().into();
+    }
+    (json_text(&with_commit(report)), doubt)
+}
+
+fn warn(doubt: Option<String>) {
+    let mut text = String::new();
+    doubt.iter().for_each(|doubt| append_wrapped(&mut text, "warning: ", doubt));
+    print_to_stderr(&text);
 }
 
 /// Writes the run as a schedule (a scenario with all random choices recorded), after verifying that it reproduces the digest.
 fn write_schedule(flags: &RunFlags, plan: &Plan, report: &RunReport<'_>, path: &Path) -> Result<(), CliError> {
     let to_cli_error = |failure| run_error(&flags.file, &flags.set, report.seed, &failure);
-    let schedule = write_out(plan, report.seed, ScheduleScope::Run).map_err(to_cli_error)?;
+    let mut schedule = write_out(plan, report.seed, ScheduleScope::Run).map_err(to_cli_error)?;
     if simulate(&schedule, schedule.seed).map_err(to_cli_error)?.digest != report.outcome.digest {
         return Err(CliError::System(format!(
             "seed {} has faults that a schedule cannot express, so --record wrote nothing; replay it with --seed instead",
             report.seed
         )));
+    }
+    if let Some(folder) = programs::folder_seen_from(plan, path) {
+        schedule.options.set_value(hosted::FOLDER, OptionValue::Text(folder));
     }
     let text = plan_to_toml(&schedule);
     if text.len() > SOURCE_BYTES_MAX {
@@ -116,17 +147,20 @@ fn run_many(
         results.add_run(result).map_err(spill::error)
     })?;
     let summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
-    let document = json_text(&with_commit(summary.to_json()));
+    let reproduction = Reproduction::of_report(&summary);
+    let digest_of = |seed| results.digest_of(seed).map_err(spill::error);
+    let failure = (summary.verdict == VerdictStatus::Failed).then_some((reproduction.seed, digest_of(reproduction.seed)?));
+    let (document, doubt) = confirmed_document(plan, summary.to_json(), failure);
     if let Some(out) = out {
         out.finish_many(&document)?;
     }
-    let reproduction = Reproduction::of_report(&summary);
+    flags.junit.iter().try_for_each(|path| write_junit(path, flags, &summary, &digest_of, doubt.as_deref()))?;
     let text = || match flags.full {
         true => summary.to_text(style, |_| run_command(flags, &reproduction).join(" ")),
         false => summary.to_summary(style) + &next_steps(flags, plan, summary.verdict, &reproduction),
     };
     let text_with_link = || text() + &playground::link_line(flags, plan, first_seed, summary.digest);
-    print_report(flags, plan, &document, text_with_link, summary.verdict)
+    print_report(flags, plan, &document, text_with_link, summary.verdict).inspect(|_| warn(doubt))
 }
 
 /// Prints a report in the requested format, and returns the exit status.
@@ -149,11 +183,13 @@ fn next_steps(flags: &RunFlags, plan: &Plan, verdict: VerdictStatus, runs: &Repr
     const LABEL_WIDTH: usize = 13;
     let with = |words: Vec<String>, flag: &str| [words, vec![flag.to_string()]].concat();
     let mut steps = match verdict {
-        VerdictStatus::Failed => vec![("Replay", run_command(flags, runs)), ("Details", vec!["add --full".to_string()])],
+        VerdictStatus::Failed if programs::repeats(plan) => {
+            vec![("Replay", run_command(flags, runs)), ("Details", vec!["add --full".to_string()])]
+        }
         _ => vec![("Details", with(run_command(flags, runs), "--full"))],
     };
     // These commands read the scenario again, and standard input can be read only once.
-    if flags.file != Path::new("-") {
+    if flags.file != Path::new("-") && programs::repeats(plan) {
         // They have no --verify, but an expectation on the check has the same effect.
         let needs_verified = flags.verify
             && plan.protocol.checks.iter().any(|check| check.name == "verified")
@@ -207,23 +243,15 @@ fn run_seed<'p>(flags: &RunFlags, plan: &'p Plan, seed: u64, detail: ReportDetai
     Ok(report)
 }
 
-/// Traces the seed twice and describes the first event that differs, to help locate the nondeterminism.
+/// Describes the first event that differs, to help locate the nondeterminism.
 fn describe_divergence(plan: &Plan, seed: u64) -> String {
-    let mut from = Time::ZERO;
-    loop {
-        let selection = TraceSelection { from, ..TraceSelection::default() };
-        let traces = [(), ()].map(|()| trace_seed(plan, seed, selection.clone()).map(|(_, trace)| trace));
-        let [Ok(first), Ok(second)] = traces else { return String::new() };
-        if let Some((at, difference)) = first_difference(&first, &second) {
-            return format!(
-                ". The first difference is at {at}: {difference}. An actor must take time and random choices only from its context, and must not depend on the iteration order of hash maps"
-            );
-        }
-        // The trace was truncated at its size limit. Continue from its last event.
-        match first.events.last().filter(|last| first.omitted_events > 0 && last.at > from) {
-            Some(last) => from = last.at,
-            None => return ": this is a bug in quorate; please report it with the scenario".to_string(),
-        }
+    match (programs::describe_difference(plan, seed), plan.is_hosted()) {
+        (Some(difference), true) => format!(". {difference}. {}", programs::REMEDY),
+        (Some(difference), false) => format!(
+            ". {difference}. An actor must take time and random choices only from its context, and must not depend on the iteration order of hash maps"
+        ),
+        (None, true) => format!(". {}", programs::REMEDY),
+        (None, false) => ": this is a bug in quorate; please report it with the scenario".to_string(),
     }
 }
 

@@ -5,7 +5,9 @@ use crate::library;
 use crate::memory;
 use crate::output::{CliError, print_to_stderr};
 use crate::run::classify_failure;
+use crate::{programs, test_program};
 use flate2::read::MultiGzDecoder;
+use quorate_harness::hosted;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, check_with_protocol};
@@ -108,7 +110,22 @@ pub(crate) fn parse_with_files<'p>(
         }
         parse_and_warn(registry, &texts, overrides)
     });
-    let plan = plan.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts)))?;
+    let mut plan = match plan {
+        Ok(plan) => plan,
+        Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
+    };
+    if plan.is_hosted() {
+        let key_of = |option: &str| format!("protocol.{}.{option}", plan.protocol.name);
+        let (command_key, folder_key) = (key_of(hosted::COMMAND), key_of(hosted::FOLDER));
+        let base = match overrides.iter().rfind(|set| [&command_key, &folder_key].iter().any(|key| set.key.trim() == *key)) {
+            Some(set) => override_folder(&set.value),
+            None => path.parent().unwrap_or(Path::new("")),
+        };
+        if let Err(message) = programs::prepare(&mut plan, base) {
+            let failure = RunFailure { path: command_key, message, is_panic: false };
+            return Err(texts.locate(overrides, &failure).unwrap_or(CliError::Input(failure.message)));
+        }
+    }
     memory::check_nodes(registry, &plan)?;
     Ok(plan)
 }
@@ -156,6 +173,9 @@ pub(crate) fn locate_failure(path: &Path, sets: &[String], failure: &RunFailure)
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, CliError> {
+    if let Some(text) = test_program::scenario_at(path) {
+        return Ok(text.into());
+    }
     protect_input(path)?;
     if path == Path::new("-") {
         let mut bytes = Vec::new();

@@ -1,14 +1,15 @@
 //! `quorate shrink`: reduces a failing run to a small scenario. Also writes a diagram of the reduced run, and its story: a few
 //! sentences that describe the events that led to the failure.
 
-use crate::command_line::{command_words, file_argument, program, shell_quoted, wrap_command};
+use crate::command_line::{command_start, command_words, file_argument, shell_quoted, wrap_command};
 use crate::files::{diagram_beside, write_file};
 use crate::flags::{Format, ShrinkFlags};
 use crate::layout::append_wrapped;
 use crate::library;
 use crate::output::{CliError, Status, print, print_json, print_to_stderr};
 use crate::panics::hide_caught_panics;
-use crate::parallel::thread_pool;
+use crate::parallel::{progress_bar, thread_pool};
+use crate::programs;
 use crate::reproduction::property_flag;
 use crate::run::run_error;
 use crate::scenario_file;
@@ -19,7 +20,7 @@ use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::{self, one_line};
 use quorate_lab::run::trace_seed;
-use quorate_lab::shrink::{Reduction, Request, first_failure, reduce};
+use quorate_lab::shrink::{HOSTED_RUNS_MAX, RUNS_MAX, Reduction, Request, first_failure, reduce};
 use quorate_lab::text::Override;
 use quorate_trace::diagram;
 use quorate_trace::story::{Sentence, narrate};
@@ -32,11 +33,14 @@ const SUGGESTED_SEEDS: u32 = 20;
 
 pub(crate) fn shrink_run(registry: &Registry, flags: &ShrinkFlags) -> Result<Status, CliError> {
     let (plan, texts) = scenario_file::load_with_texts(registry, &flags.file, &flags.set)?;
+    programs::require_repetition(&plan, "shrink")?;
+    let runs_max = flags.runs.unwrap_or(if plan.is_hosted() { HOSTED_RUNS_MAX } else { RUNS_MAX });
+    let program_folder = flags.out.as_deref().and_then(|out| programs::folder_seen_from(&plan, out));
     let overrides = scenario_file::overrides(&flags.set)?;
     let holds_with = flags.holds_with.iter().map(|set| parse_holds_with(set)).collect::<Result<Vec<_>, _>>()?;
     let mut request = Request::default();
-    (request.property, request.runs_max, request.source) = (flags.property.as_deref(), flags.runs, Some(texts.source()));
-    (request.overrides, request.holds_with) = (&overrides, &holds_with);
+    (request.property, request.runs_max, request.source) = (flags.property.as_deref(), runs_max, Some(texts.source()));
+    (request.overrides, request.holds_with, request.program_folder) = (&overrides, &holds_with, program_folder.as_deref());
     if !holds_with.is_empty() {
         scenario_file::parse_and_check(registry, texts.clone(), &flags.file, &request.overrides_that_hold(), |_| Path::new(""))?;
     }
@@ -62,7 +66,7 @@ pub(crate) fn shrink_run(registry: &Registry, flags: &ShrinkFlags) -> Result<Sta
             print(&format!("{}\n\n{}\n{steps}", headline(&reduction), format_story(&story, "")))?;
         }
     }
-    print_to_stderr(&notes(flags, &reduction, seed));
+    print_to_stderr(&notes(flags, &reduction, seed, runs_max));
     Ok(Status::Held)
 }
 
@@ -74,10 +78,13 @@ fn parse_holds_with(set: &str) -> Result<Override, CliError> {
 /// Shrinks the failing seeds in order, until one shrinks well. Returns the best result and the seed that it came from.
 fn shrink_seeds(flags: &ShrinkFlags, plan: &Plan, request: &Request<'_>) -> Result<(u64, Reduction), CliError> {
     let pool = thread_pool(flags.threads)?;
+    let progress = progress_bar(request.runs_max.saturating_mul(flags.seeds.into()), "runs at most");
     // The search is parallel but returns the lowest matching index, so the result does not depend on the number of threads.
     let find_first = |count: u64, test: &(dyn Fn(u64) -> bool + Sync)| {
         let indices = (0..count as usize).into_par_iter().by_exponential_blocks();
-        pool.install(|| indices.map(|index| index as u64).find_first(|index| test(*index)))
+        let found = pool.install(|| indices.map(|index| index as u64).find_first(|index| test(*index)));
+        progress.inc(found.map_or(count, |index| index + 1));
+        found
     };
     let first_seed = flags.seed.unwrap_or(plan.seed);
     let last_seed = first_seed.saturating_add(u64::from(flags.seeds) - 1);
@@ -113,7 +120,7 @@ fn is_good(reduction: &Reduction) -> bool {
 /// Lists the files that were written, and the commands that use them.
 fn next_steps(reduction: &Reduction, out: &Path, is_first_failure: bool) -> String {
     const LABEL_WIDTH: usize = 13;
-    let command = |subcommand: &str| vec![format!("{} {subcommand} {}", program(), file_argument(out))];
+    let command = |subcommand: &str| command_start(subcommand, out);
     let mut steps = vec![("Scenario", command("run"))];
     steps.extend(reduction.holds_with.first().map(|sets| ("Holds", [command("run"), set_flags(sets)].concat())));
     steps.push(("Diagram", vec![one_line(&out.with_extension("svg").display().to_string()).into_owned()]));
@@ -129,13 +136,13 @@ fn set_flags(sets: &[String]) -> Vec<String> {
 }
 
 /// Formats the reasons to distrust the result. After a seed that shrank badly, suggests a command that tries others.
-fn notes(flags: &ShrinkFlags, reduction: &Reduction, seed: u64) -> String {
+fn notes(flags: &ShrinkFlags, reduction: &Reduction, seed: u64, runs_max: u64) -> String {
     let mut text = String::new();
     reduction.notes.iter().for_each(|note| append_wrapped(&mut text, "note: ", note));
     if reduction.is_small() {
         return text;
     }
-    let budget = if reduction.shrunk.runs >= flags.runs { " The budget of runs is spent; --runs raises it." } else { "" };
+    let budget = if reduction.shrunk.runs >= runs_max { " The budget of runs is spent; --runs raises it." } else { "" };
     let subject = if flags.seeds > 1 { format!("the best of {} seeds, {seed},", flags.seeds) } else { format!("seed {seed}") };
     append_wrapped(&mut text, "note: ", &format!("{subject} shrank badly: {} remain.{budget}", size(reduction)));
     if flags.seeds == 1 && flags.file != Path::new("-") {
@@ -143,7 +150,7 @@ fn notes(flags: &ShrinkFlags, reduction: &Reduction, seed: u64) -> String {
         words.push(format!("--seeds {SUGGESTED_SEEDS}"));
         words.extend(flags.property.as_deref().map(property_flag));
         words.extend(flags.holds_with.iter().map(|set| format!("--holds-with {}", shell_quoted(set))));
-        words.extend((flags.runs != Request::default().runs_max).then(|| format!("--runs {}", flags.runs)));
+        words.extend(flags.runs.map(|runs| format!("--runs {runs}")));
         words.extend(flags.out.iter().map(|out| format!("--out {}", file_argument(out))));
         text += &format!("      To try other failing seeds:\n      {}\n", wrap_command(&words, 6));
     }

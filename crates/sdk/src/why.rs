@@ -15,6 +15,7 @@ use serde_json::Value;
 
 pub(crate) fn explain_failure(registry: &Registry, flags: &WhyFlags) -> Result<Status, CliError> {
     let plan = scenario_file::load(registry, &flags.file, &flags.set)?;
+    crate::programs::require_repetition(&plan, "why")?;
     let seed = flags.seed.unwrap_or(plan.seed);
     let experiment = LeaveOneOut::new(&plan, seed, flags.property.as_deref(), flags.seeds.into())
         .map_err(|failure| run_error(&flags.file, &flags.set, seed, &failure))?;

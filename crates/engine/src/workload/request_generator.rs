@@ -75,6 +75,11 @@ impl RequestGenerator {
         self.interval_sampler.sample(self.workload_key.draw(ARRIVALS_CLIENT, sequence)).max(1)
     }
 
+    /// Which of `idle_count` clients sends arrival `sequence`.
+    pub(crate) fn choose_client(&self, sequence: u32, idle_count: usize) -> usize {
+        Draw(lane(self.workload_key.draw(ARRIVALS_CLIENT, sequence), NODE_LANE)).below(idle_count as u64) as usize
+    }
+
     /// Generates the client's operation `sequence`. `last_seen` returns the value that the client last observed for a key. `lock`
     /// is the (key, token) of the lock that the client last requested as `owner`; the token is 0 if unknown.
     pub(crate) fn next_operation(

@@ -3,7 +3,7 @@
 use super::World;
 use super::operations::ReplyBody;
 use super::triggers::NodeAction;
-use crate::actor::{Actor, Fact, Timer};
+use crate::actor::{Actor, Fact, Timer, TimerRole};
 use crate::context::Effect;
 use crate::hint::cold_path;
 use crate::id::{NodeId, OpId, UpdateId};
@@ -47,7 +47,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     index = self.apply_sends(id, depth, index);
                     continue;
                 }
-                Effect::SetTimer(timer, low, high) => self.set_timer(id, timer, low, high),
+                Effect::SetTimer(timer, low, high) => self.set_timer(id, depth, timer, low, high),
                 Effect::AddCause(operation) => depth = depth.max(self.operations.outcomes[operation.index()].depth),
                 _ => self.apply_other_effect(id, depth, index),
             }
@@ -92,7 +92,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             [Effect::SetTimer(timer, low, high)] => {
                 self.forget_effects();
-                self.set_timer(id, timer, low, high);
+                self.set_timer(id, depth, timer, low, high);
             }
             _ => self.apply_effects(id, depth),
         }
@@ -156,7 +156,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Arms a timer with a random delay from `low` to `high` ns on the node's own clock.
     #[inline(always)]
-    fn set_timer(&mut self, id: NodeId, timer: A::Timer, low: Nanos, high: Nanos) {
+    fn set_timer(&mut self, id: NodeId, depth: u16, timer: A::Timer, low: Nanos, high: Nanos) {
+        if A::timer_role(timer) == TimerRole::Continuation {
+            self.suspend_handler(id, depth);
+        }
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         // Exploration tries every order of the armed timers, so it needs no random delay.
@@ -207,6 +210,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let is_first_of_property = || self.violations.iter().rev().all(|kept| kept.broken.property != violation.property);
         if self.violations.len() < VIOLATIONS_KEPT_MAX || is_first_of_property() {
             self.violations.push(Violation { at: self.now, node: id, broken: violation });
+        }
+        if A::STOPS_AT_VIOLATION {
+            self.timeline.end_run();
         }
     }
 

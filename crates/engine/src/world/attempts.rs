@@ -38,6 +38,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.record_invocation(self.now, event_number);
         let client = outcome.client;
+        A::prepare_request(&self.options, client, &mut self.operations.exchanges[operation.index()].0);
         self.operations.begin(operation, population);
         if let Some(timeout) = timeout {
             self.schedule_client_event(client, timeout, Event::Timeout(operation));
@@ -109,6 +110,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         match body {
             // Ignore replies to earlier rounds.
             _ if open_operation.round != round => {}
+            ReplyBody::Response(response) if A::is_indefinite(&response) => {
+                self.close_operation(operation, OperationStatus::Unknown)
+            }
             ReplyBody::Response(response) => {
                 open_operation.responses.retain(|(node, _)| *node != from);
                 open_operation.responses.push((from, response));

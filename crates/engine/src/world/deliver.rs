@@ -3,8 +3,9 @@
 //! event. A *trigger* is a condition, such as the receipt of a message, that starts a fault.
 
 use super::hosts::{Envelope, WorkItem};
+use super::send::counted_class;
 use super::{Deferred, NodeStatus, World};
-use crate::actor::{Actor, Message, Timer};
+use crate::actor::{Actor, Message, Timer, TimerRole};
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::queue::{Entry, Key};
@@ -16,6 +17,11 @@ use crate::wire::Wire;
 /// These constants are hashed into a node's event digest, to distinguish timers and requests from other events.
 const TIMER_MARK: u64 = 1 << 56;
 const REQUEST_MARK: u64 = 3 << 56;
+
+/// The trace keeps the cause of a continuation like that of a delayed send, whose numbers count up from 0.
+fn continuation_number(node: NodeId) -> u64 {
+    u64::MAX - u64::from(node.0)
+}
 
 impl<A: Actor, O: Observer> World<A, O, TimedSchedule<A::Message>> {
     /// Forbids [`World::deliver_directly`] if hosts, triggers, a trace or the recording for a replay must see each delivery.
@@ -107,7 +113,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     pub(super) fn drop_message(&mut self, envelope: &Envelope<A::Message>, to: NodeId, cause: DropCause) {
         self.recorder.record(|trace| trace.add_loss(self.now, to, envelope.key.into(), cause));
-        self.observer.on_drop(envelope.message.kind(), envelope.class, cause);
+        self.observer.on_drop(envelope.message.kind(), counted_class(envelope.class, &envelope.message), cause);
     }
 
     /// Drops a message because a partition began while it was in flight.
@@ -158,14 +164,29 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Runs a timer's handler. A timer starts a new causal chain, at depth 0.
+    /// Runs a timer's handler. A timer starts a new causal chain, at depth 0, unless it is a continuation.
     #[inline(always)]
     pub(crate) fn fire_timer(&mut self, id: NodeId, timer: u8) {
         let node = &mut self.nodes[id.index()];
         self.observer.on_event(&mut node.observer_state, self.now.0, TIMER_MARK | u64::from(timer));
-        self.recorder.record(|trace| trace.add_timer(self.now, id, timer));
+        let (index, timer) = (timer, A::Timer::from_index(usize::from(timer)));
+        let mut depth = 0;
+        match A::timer_role(timer) {
+            TimerRole::Event => self.recorder.record(|trace| trace.add_timer(self.now, id, index)),
+            TimerRole::Silent => {}
+            TimerRole::Continuation => {
+                depth = self.continuation_depths.remove(&id).unwrap_or(0);
+                self.recorder.record(|trace| trace.resume_send(self.now, id, continuation_number(id)));
+            }
+        }
         self.events += 1;
-        self.run_handler(id, 0, |actor, ctx| actor.timer(ctx, A::Timer::from_index(usize::from(timer))));
+        self.run_handler(id, depth, |actor, ctx| actor.timer(ctx, timer));
+    }
+
+    /// Remembers the cause of the running handler for the node's continuation.
+    pub(super) fn suspend_handler(&mut self, id: NodeId, depth: u16) {
+        self.continuation_depths.insert(id, depth);
+        self.recorder.record(|trace| trace.suspend_send(self.now, id, continuation_number(id)));
     }
 
     /// Handles the events that the main loop does not dispatch itself.

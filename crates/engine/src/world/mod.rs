@@ -146,6 +146,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) disks: DiskStates<A::Record>,
     /// The events that wait for each paused node, in order of arrival.
     deferred: BTreeMap<NodeId, Vec<Deferred<A::Message>>>,
+    /// The causal depth of the handler that armed each node's [continuation](crate::actor::TimerRole::Continuation).
+    continuation_depths: BTreeMap<NodeId, u16>,
     /// The effects that the running handler has pushed and that have not been applied yet.
     effects: Vec<Effect<A>>,
     /// The node whose effects are being applied.
@@ -299,6 +301,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             clocks: clocks::build_clocks(setup, clock_key),
             disks: DiskStates::new(setup, streams.stream(Purpose::Disk)),
             deferred: BTreeMap::new(),
+            continuation_depths: BTreeMap::new(),
             effects: Vec::with_capacity(8),
             handling_node: NodeId(0),
             multicast_recipients: Vec::new(),
@@ -451,6 +454,7 @@ impl<A: Actor, O: Observer> Node<A, O> {
     /// Counts and hashes a message that the node receives.
     #[inline(always)]
     fn count_delivery(&mut self, observer: &mut O, key: Key, class: LinkClass, depth: u16, message: &A::Message) {
+        let class = send::counted_class(class, message);
         observer.on_delivery(&mut self.observer_state, message.kind(), class, key, depth, || message.wire_digest());
         self.received = self.received.wrapping_add(u32::from(class != LinkClass::LOCAL));
     }

@@ -25,6 +25,16 @@ pub(crate) struct PopulationState {
     operations_left: Option<u64>,
     /// The token bucket of the retry budget, in fixed point: one retry costs 2^64.
     retry_tokens: u128,
+    /// `None` unless the clients send [one operation at a time](crate::setup::Settings::one_at_a_time).
+    pool: Option<ClientPool>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct ClientPool {
+    /// The clients without an open operation.
+    idle: Vec<u32>,
+    /// Whether an arrival waits for a client. No further arrival is scheduled meanwhile.
+    is_stalled: bool,
 }
 
 /// The capacity of the token bucket, which starts full: 10 retries.
@@ -49,8 +59,15 @@ impl PopulationState {
     }
 
     /// The part of the state that exploration compares.
-    pub(crate) fn search_state(&self) -> (u32, u128) {
-        (self.arrival_count, self.retry_tokens)
+    pub(crate) fn search_state(&self) -> (u32, u128, Option<&ClientPool>) {
+        (self.arrival_count, self.retry_tokens, self.pool.as_ref())
+    }
+
+    /// The client that sends an operation which is due at `client`; `None` if the operation has to wait for an idle client.
+    fn take_client(&mut self, client: u32) -> Option<u32> {
+        let Some(pool) = &mut self.pool else { return Some(client) };
+        pool.is_stalled = pool.idle.is_empty();
+        (!pool.is_stalled).then(|| pool.idle.swap_remove(self.generator.choose_client(self.arrival_count, pool.idle.len())))
     }
 }
 
@@ -79,7 +96,10 @@ pub(super) fn build_populations<R>(
         );
         let generator = RequestGenerator::new(population, streams, setup.nodes).with_contacts(setup.settings().contacts.as_ref());
         let operations_left = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
+        let is_pooled = matches!(population.load_model, LoadModel::Open { .. })
+            && setup.settings().one_at_a_time.contains(&population.number);
         states.push(PopulationState {
+            pool: is_pooled.then(|| ClientPool { idle: (first_client..clients.len() as u32).collect(), is_stalled: false }),
             generator,
             first_client,
             arrival_count: 0,
@@ -125,8 +145,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.schedule_operation_start(population, client, wait);
     }
 
-    /// In a closed loop, schedules the client's next operation after its think time.
+    /// In a closed loop, schedules the client's next operation after its think time. In a pool, makes the client idle.
     pub(super) fn schedule_next_operation(&mut self, population: u32, client: u32) {
+        if let Some(pool) = &mut self.populations[population as usize].pool {
+            pool.idle.push(client);
+            if std::mem::take(&mut pool.is_stalled) {
+                // Without this nanosecond, a list of the same operations could start the next before the last has ended.
+                self.schedule_operation_start(population, client, 1);
+            }
+        }
         let state = &self.populations[population as usize];
         if let LoadModel::Closed { .. } = state.generator.population.load_model {
             let think_time =
@@ -150,6 +177,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     pub(super) fn start_next_operation(&mut self, client: u32) {
         self.scheduled_operation_count -= 1;
+        let Some(client) = self.populations[self.clients[client as usize].population as usize].take_client(client) else {
+            return;
+        };
         let Client { population, operations_started: operation_number, preferred_replica, .. } = self.clients[client as usize];
         self.clients[client as usize].operations_started += 1;
         let state = &mut self.populations[population as usize];

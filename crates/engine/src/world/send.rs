@@ -26,6 +26,12 @@ pub(super) struct LinkArrival {
     departure: Departure,
 }
 
+/// The class under which the ledger counts a message that travels over a link of `class`.
+#[inline(always)]
+pub(super) fn counted_class(class: LinkClass, message: &impl Message) -> LinkClass {
+    if message.outside_delay().is_some() { LinkClass::FIRST } else { class }
+}
+
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Sends a replica's message. `depth` is the length of the causal chain of messages that ends with this one.
     #[inline(always)]
@@ -40,14 +46,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Sends a loopback message, which is free, immediate and never lost.
+    /// Sends a loopback message, which is never lost. It is free and immediate, unless it has an [`Message::outside_delay`].
     fn send_loopback(&mut self, id: NodeId, depth: u16, message: A::Message) {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         let bytes = || self.links.value_size.wire_len(&message);
-        self.observer.on_send(&mut node.observer_state, message.kind(), LinkClass::LOCAL, bytes, Some(0));
-        let key = Key::new(self.now.0, node.rank, sequence);
-        self.recorder.record(|trace| trace.add_message(self.now, (id, id), key.into(), Ok(self.now), &message));
+        let (class, delay) = (counted_class(LinkClass::LOCAL, &message), message.outside_delay().unwrap_or(0));
+        self.observer.on_send(&mut node.observer_state, message.kind(), class, bytes, Some(delay));
+        node.sent = node.sent.wrapping_add(u32::from(class != LinkClass::LOCAL));
+        let arrival = self.now + delay;
+        let key = Key::new(arrival.0, node.rank, sequence);
+        self.recorder.record(|trace| trace.add_message(self.now, (id, id), key.into(), Ok(arrival), &message));
         self.schedule.push_message(key, id, depth, LinkClass::LOCAL, message);
     }
 

@@ -1,5 +1,5 @@
-//! All types of option, including floats and distributions. [`FieldKind`], [`Default`] and [`Value`] are exhaustive and lack
-//! those two, so code that handles any option uses [`OptionType`] and [`OptionValue`].
+//! All types of option, including floats, distributions and texts. [`FieldKind`], [`Default`] and [`Value`] are exhaustive and lack
+//! those, so code that handles any option uses [`OptionType`] and [`OptionValue`].
 //!
 //! A [`Field`] of a newer type pairs a kind with a default of another type, which no other field does. Only this file knows how:
 //!
@@ -7,6 +7,8 @@
 //! |---|---|---|
 //! | float | `Integer`, with the bits of the bounds | `Duration`, with the bits of the default |
 //! | distribution | `Duration` | `Choice`, with a name and parameters: `uniform 1000 5000` |
+//! | text | `Choice`, without choices | `Choice`, with the text |
+//! | words | `Flag` | `Choice`, with the words between spaces |
 
 use super::{Choice, Default, Field, FieldKind, Value};
 use quorate_engine::latency::{Distribution, RandomDuration};
@@ -24,6 +26,10 @@ pub enum OptionType {
     Float(f64, f64),
     /// A distribution of durations, written like a latency.
     Distribution,
+    /// Any string.
+    Text,
+    /// A list of strings.
+    Words,
 }
 
 /// The validated value of an option of any type.
@@ -35,6 +41,8 @@ pub enum OptionValue {
     /// Never NaN.
     Float(f64),
     Distribution(RandomDuration),
+    Text(String),
+    Words(Vec<String>),
 }
 
 impl Eq for OptionValue {}
@@ -60,11 +68,23 @@ impl Field {
         Field { name, kind: FieldKind::Duration(0, Nanos::MAX), default: Default::Choice(default), doc }
     }
 
+    /// Declares an option that accepts any string.
+    pub const fn text(name: &'static str, default: &'static str, doc: &'static str) -> Field {
+        Field { name, kind: FieldKind::Choice(&[]), default: Default::Choice(default), doc }
+    }
+
+    /// Declares an option that accepts a list of strings. Spaces separate those of the default.
+    pub const fn words(name: &'static str, default: &'static str, doc: &'static str) -> Field {
+        Field { name, kind: FieldKind::Flag, default: Default::Choice(default), doc }
+    }
+
     /// The allowed values. Unlike [`Field::kind`], this is also valid for floats and distributions.
     pub fn option_type(&self) -> OptionType {
         match (self.kind, self.default) {
             (FieldKind::Integer(low, high), Default::Duration(_)) => OptionType::Float(f64::from_bits(low), f64::from_bits(high)),
             (FieldKind::Duration(..), Default::Choice(_)) => OptionType::Distribution,
+            (FieldKind::Choice([]), _) => OptionType::Text,
+            (FieldKind::Flag, Default::Choice(_)) => OptionType::Words,
             (FieldKind::Integer(low, high), _) => OptionType::Integer(low, high),
             (FieldKind::Duration(low, high), _) => OptionType::Duration(low, high),
             (FieldKind::Choice(choices), _) => OptionType::Choice(choices),
@@ -83,6 +103,8 @@ impl Field {
                 };
                 OptionValue::Distribution(distribution.into())
             }
+            (FieldKind::Choice([]), Default::Choice(text)) => OptionValue::Text(text.to_string()),
+            (FieldKind::Flag, Default::Choice(text)) => OptionValue::Words(text.split_whitespace().map(String::from).collect()),
             (_, default) => OptionValue::Basic(default.value()),
         }
     }

@@ -354,6 +354,8 @@ fn option_schema(field: &Field) -> Value {
             "anyOf": [{ "type": "number", "minimum": low.max(f64::MIN), "maximum": high.min(f64::MAX) }, { "$ref": "#/$defs/expression" }],
         }),
         OptionType::Distribution => latency_schema(),
+        OptionType::Text => json!({ "type": "string" }),
+        OptionType::Words => json!({ "anyOf": [{ "type": "string" }, { "type": "array", "items": { "type": "string" } }] }),
         other => unreachable!("scenarios have no syntax for {other:?}"),
     };
     let random_choice = json!({

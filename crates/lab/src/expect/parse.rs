@@ -25,6 +25,7 @@ use crate::statistics::{LatencyScope, Quantile};
 use crate::text::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::actor::MessagePurpose;
+use quorate_harness::hosted;
 use quorate_harness::registry::MetricInfo;
 
 pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, ExpressionError> {
@@ -253,10 +254,10 @@ fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Resul
             "kind" => {
                 let kinds = scope.protocol.kinds.iter().filter(|kind| kind.role != MessagePurpose::Client);
                 let names: Vec<&str> = kinds.map(|kind| kind.name).collect();
-                filter.kind.replace(parse_filter_value(key.text, cursor, &names)?).is_some()
+                filter.kind.replace(parse_filter_value(key.text, cursor, &names, hosted::is_hosted(scope.protocol))?).is_some()
             }
             "role" => {
-                let name = parse_filter_value(key.text, cursor, &ROLES.map(MessagePurpose::name))?;
+                let name = parse_filter_value(key.text, cursor, &ROLES.map(MessagePurpose::name), false)?;
                 let role = ROLES.into_iter().find(|role| role.name() == name);
                 std::mem::replace(&mut filter.role, role).is_some()
             }
@@ -280,8 +281,13 @@ fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Resul
 const ROLES: [MessagePurpose; 4] =
     [MessagePurpose::Protocol, MessagePurpose::Heartbeat, MessagePurpose::Retry, MessagePurpose::Recovery];
 
-/// Parses the `= VALUE` that follows the key of a filter. The value must be one of `names`.
-fn parse_filter_value(key: &str, cursor: &mut Cursor<'_, '_>, names: &[&'static str]) -> Result<&'static str, ExpressionError> {
+/// Parses the `= VALUE` that follows the key of a filter. The value must be one of `names`, unless the list `is_open`.
+fn parse_filter_value(
+    key: &str,
+    cursor: &mut Cursor<'_, '_>,
+    names: &[&'static str],
+    is_open: bool,
+) -> Result<&'static str, ExpressionError> {
     cursor.expect("=")?;
     let token = cursor.take();
     // The tokenizer reads hyphens in an unknown name as minus signs. Rejoin the pieces for the error message.
@@ -291,6 +297,9 @@ fn parse_filter_value(key: &str, cursor: &mut Cursor<'_, '_>, names: &[&'static 
         let rest = cursor.take();
         typed += &format!("{}{}", hyphen.text, rest.text);
         span.end = rest.span.end;
+    }
+    if is_open && typed.starts_with(char::is_alphabetic) {
+        return Ok(hosted::intern(&typed));
     }
     let token = Token { kind: token.kind, text: &typed, span };
     names.iter().copied().find(|name| *name == token.text).ok_or_else(|| {

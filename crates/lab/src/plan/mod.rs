@@ -169,6 +169,11 @@ pub struct Ci {
 }
 
 impl Plan {
+    /// Whether the nodes are real programs, which makes each run thousands of times as expensive.
+    pub fn is_hosted(&self) -> bool {
+        quorate_harness::hosted::is_hosted(&self.protocol)
+    }
+
     /// Makes every run measure `metric` if it is a filtered message count or a rate of events. Ignores other metrics and duplicates.
     pub(crate) fn add_message_count(&mut self, metric: &MetricRef) {
         if (matches!(metric.of, MetricSource::Messages(_)) || metric.is_event_rate()) && !self.slices.contains(metric) {

@@ -7,13 +7,14 @@ use crate::text::schema::words::{REPLICA_CHOICES, keyword_for};
 use crate::units::{Rate, format_rate};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
+use quorate_engine::setup::Settings;
 use quorate_engine::time::{Nanos, format_duration};
 use quorate_engine::workload::{
     AdminCommand, Backoff, ClientOperation, KeyDistribution, ListedOperation, LoadModel, OperationMix, Population, RetryPolicy,
 };
 use serde_json::{Value, json};
 
-pub(super) fn population_json(entry: &PopulationEntry) -> Value {
+pub(super) fn population_json(entry: &PopulationEntry, settings: &Settings) -> Value {
     let population = &entry.population;
     let table = JsonTable::default()
         .with_some("name", entry.name.as_deref())
@@ -22,7 +23,8 @@ pub(super) fn population_json(entry: &PopulationEntry) -> Value {
         .with("homes", nodes_json(&population.homes));
     let table = match &population.load_model {
         LoadModel::Listed { operations } => table.with("sends", operations.iter().map(listed_operation_json).collect::<Vec<_>>()),
-        load_model => with_generator_keys(table, population, load_model),
+        load_model => with_generator_keys(table, population, load_model)
+            .with_some("one-at-a-time", settings.one_at_a_time.contains(&population.number).then_some(true)),
     };
     table
         .with_some("timeout", population.timeout.map(format_duration))

@@ -150,6 +150,8 @@ pub(crate) fn option_json(value: &OptionValue) -> Value {
         OptionValue::Basic(options::Value::Flag(flag)) => (*flag).into(),
         OptionValue::Float(number) => (*number).into(),
         OptionValue::Distribution(duration) => random_duration_json(duration),
+        OptionValue::Text(text) => text.as_str().into(),
+        OptionValue::Words(words) => words.as_slice().into(),
         other => unreachable!("scenarios have no syntax for {other:?}"),
     }
 }
@@ -246,7 +248,7 @@ fn workload_json(plan: &Plan) -> JsonTable {
         .with_items("changes", entries_of_kind(|operation| matches!(operation, ClientOperation::Administer(_))))
         .with_some("trace", plan.trace.as_ref().map(|entry| entry.written.as_str()))
         .with_some("contacts", plan.links.settings().contacts.as_ref().map(nodes_json))
-        .with_items("clients", plan.populations.iter().map(clients::population_json))
+        .with_items("clients", plan.populations.iter().map(|entry| clients::population_json(entry, plan.links.settings())))
 }
 
 /// Serializes an entry of `[workload]`. Most of the keys depend on the kind of operation.

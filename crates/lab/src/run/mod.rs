@@ -54,7 +54,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::trace::{Trace, TraceSelection};
 pub use quorate_harness::registry::ReportDetail;
 use quorate_harness::registry::{Check, ClientOperation, Job, JobError, Report};
-use quorate_harness::settings;
+use quorate_harness::{hosted, settings};
 use std::borrow::Cow;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -124,7 +124,7 @@ pub struct RunFailure {
     pub path: String,
     /// What is wrong.
     pub message: String,
-    /// Whether the protocol panicked.
+    /// Whether the protocol panicked, or the machine could not run a program.
     pub is_panic: bool,
 }
 
@@ -427,6 +427,9 @@ fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
     match error {
         JobError::Options(error) if ["variant", settings::FIRST_LEADER, settings::VALUE_SIZE].contains(&error.field) => {
             RunFailure::new(error.field, error.message)
+        }
+        JobError::Options(error) if error.field == hosted::MACHINE => {
+            RunFailure { is_panic: true, ..RunFailure::new("", error.message) }
         }
         JobError::Options(error) if error.field == "roles" && plan.options.get("roles").is_none() => {
             RunFailure::new(if plan.links.settings().roles.is_empty() { "nodes" } else { "roles" }, error.message)

@@ -54,6 +54,10 @@ pub(super) fn verdict(remedy: &str, state: &str) -> Verdict {
 
 /// Makes each violation undecided that a longer run does not confirm. Undecided checks that hold in that run get the same advice.
 pub(super) fn withdraw_premature_violations(plan: &Plan, job: &Job<'_>, report: &mut Report) {
+    // The checks of programs judge only reads that came late enough.
+    if plan.is_hosted() {
+        return;
+    }
     let Report { outcome, checks, .. } = report;
     let mut suspects: Vec<&mut Check> = checks.iter_mut().filter(|check| may_hold_later(check, job, outcome)).collect();
     let (duration, mut quiet) = (job.setup.duration, job.setup.duration);

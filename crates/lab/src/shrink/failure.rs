@@ -113,13 +113,18 @@ impl Failure {
             extra_time: plan.duration.clamp(SECOND, 60 * SECOND),
             late_answers: 0,
         };
-        if failure.depends_on_end
+        if failure.may_be_cut_off(plan)
             && let Ok(longer) = run(&failure.lengthened(plan), seed)
         {
             failure.is_cut_off = failure.symptom_in(&longer) == Symptom::Holds;
             failure.late_answers = unanswered(&report).saturating_sub(unanswered(&longer));
         }
         Ok(failure)
+    }
+
+    /// Whether more time at the end could undo the failure. The checks of programs judge only reads that came late enough.
+    fn may_be_cut_off(&self, plan: &Plan) -> bool {
+        self.depends_on_end && (self.is_bound || !plan.is_hosted())
     }
 
     /// The same run with more time at its end, in which no further operation or fault is planned.
@@ -138,7 +143,7 @@ impl Failure {
     /// With `needs_all_answers`, a run is also too short if its end cuts off more operations than that of the original run.
     pub(super) fn recurrence_in(&self, report: &RunReport<'_>, needs_all_answers: bool) -> Recurrence {
         let recurrence = self.compare(report);
-        if recurrence != Recurrence::Fails || !self.depends_on_end || self.is_cut_off {
+        if recurrence != Recurrence::Fails || !self.may_be_cut_off(report.plan) || self.is_cut_off {
             return recurrence;
         }
         match run(&self.lengthened(report.plan), report.seed) {

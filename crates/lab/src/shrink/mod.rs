@@ -40,6 +40,12 @@ pub use trials::{FindFirst, find_in_order};
 /// The default limit on the number of runs that shrinking may use.
 pub const RUNS_MAX: u64 = 20_000;
 
+/// A limit that suits runs of real programs, which take tenths of a second each.
+pub const HOSTED_RUNS_MAX: u64 = 1_000;
+
+/// How many seeds to try for a candidate of a real program, once its own seed removes nothing more.
+const HOSTED_SEEDS: u64 = 4;
+
 /// How many times to search random excerpts of the run for a smaller failure.
 const SAMPLING_ROUNDS: u64 = 3;
 
@@ -60,11 +66,13 @@ pub struct Request<'a> {
     pub overrides: &'a [Override],
     /// Further overrides with which the run holds, and with which the result must hold too.
     pub holds_with: &'a [Override],
+    /// For a real program: its option `folder` as the text of the result must have it, if that text is stored elsewhere.
+    pub program_folder: Option<&'a str>,
 }
 
 impl Default for Request<'_> {
     fn default() -> Self {
-        Request { property: None, runs_max: RUNS_MAX, source: None, overrides: &[], holds_with: &[] }
+        Request { property: None, runs_max: RUNS_MAX, source: None, overrides: &[], holds_with: &[], program_folder: None }
     }
 }
 
@@ -157,13 +165,24 @@ pub fn shrink_with(
 /// Fails in the same cases as [`shrink`], and if the property does not hold with [`Request::holds_with`].
 pub fn reduce(plan: &Plan, seed: u64, request: &Request<'_>, find_first: &FindFirst<'_>) -> Result<Reduction, RunFailure> {
     let (cause, start) = Cause::find(plan, seed, request)?;
-    Ok(Reduction::new(search(plan, &start, &cause, request.runs_max, find_first), &cause))
+    Ok(Reduction::new(search(plan, &start, &cause, request.runs_max, find_first), &cause, request.program_folder))
 }
 
 /// Runs the passes on `start`, which has the same run as `original`.
 fn search(original: &Plan, start: &Plan, cause: &Cause, runs_max: u64, find_first: &FindFirst<'_>) -> Shrunk {
     let mut shrinker = Shrinker::new(start.clone(), cause, runs_max, find_first);
     shrinker.cut_to_violation();
+    if start.is_hosted() {
+        shrinker.reduce(1);
+        shrinker.reduce(HOSTED_SEEDS);
+        if !cause.failure.is_bound {
+            shrinker.script_message_fates(1);
+        }
+        while shrinker.simplify(1) {
+            shrinker.reduce(1);
+        }
+        return shrinker.finish();
+    }
     // Start with few seeds per candidate, because most entries are irrelevant and easy to remove.
     let mut seed_count = if cause.failure.is_bound { SEEDS_FOR_BOUND } else { 8 };
     shrinker.reduce(seed_count);

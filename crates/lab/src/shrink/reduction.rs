@@ -7,6 +7,7 @@ use crate::expect::VerdictStatus;
 use crate::plan::Plan;
 use crate::schedule::{ScheduleScope, parse_json_scenario, write_out};
 use quorate_engine::time::format_duration;
+use quorate_harness::hosted;
 use serde_json::Value;
 
 /// A run with more faults, operations or nodes than these is too large to follow.
@@ -35,7 +36,7 @@ pub struct Reduction {
 }
 
 impl Reduction {
-    pub(super) fn new(shrunk: Shrunk, cause: &Cause) -> Reduction {
+    pub(super) fn new(shrunk: Shrunk, cause: &Cause, program_folder: Option<&str>) -> Reduction {
         let plan = &shrunk.plan;
         let mut scenario = cause.scenario(plan);
         // Parameters matter only through the values that use them, so unused ones are removed.
@@ -44,7 +45,12 @@ impl Reduction {
             let plans = [parse_json_scenario(plan, scenario).ok()].into_iter().chain(changed);
             plans.map(|plan| plan.map(|plan| Plan { parameters: Vec::new(), ..plan })).collect::<Vec<_>>()
         };
-        let text = concise::to_toml(&mut scenario, meaning);
+        let mut text = concise::to_toml(&mut scenario, meaning);
+        if let Some(folder) = program_folder {
+            let mut moved = scenario.clone();
+            moved["protocol"][plan.protocol.name][hosted::FOLDER] = folder.into();
+            text = concise::to_toml(&mut moved, meaning);
+        }
         let holds = |changed: Plan| run(&changed, plan.seed).is_ok_and(|report| report.verdict == VerdictStatus::Held);
         let controls = cause.controls.iter().filter(|(control, _)| control.apply(plan, &scenario).is_some_and(holds));
         let mut holds_with: Vec<Vec<String>> = controls.filter_map(|(control, _)| control.to_overrides(&scenario)).collect();

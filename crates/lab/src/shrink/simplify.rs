@@ -87,8 +87,9 @@ impl Shrinker<'_> {
     /// Tries default options, simpler clients and rounder times. Returns whether any change was kept.
     pub(super) fn simplify(&mut self, seed_count: u64) -> bool {
         let (cause, mut has_changed) = (self.cause, false);
-        // Any option could be the cause of a missed bound, unless the cause is known.
-        for field in self.plan.protocol.0.options.iter().filter(|_| !cause.is_guessed) {
+        // Any option could be the cause of a missed bound, unless the cause is known. Those of a program say what is tested.
+        let keeps_options = cause.is_guessed || self.plan.is_hosted();
+        for field in self.plan.protocol.0.options.iter().filter(|_| !keeps_options) {
             has_changed |= self.try_change(seed_count, |plan| plan.options.set_value(field.name, field.default_value()));
         }
         has_changed |= self.try_change(seed_count, |plan| {

@@ -59,6 +59,24 @@ pub(super) fn parse_clients(
     entries
 }
 
+/// The numbers of the populations that set `one-at-a-time`. `entries` is the result of [`parse_clients`].
+pub(super) fn parse_one_at_a_time(
+    workload: &SpannedValue<'_>,
+    entries: &[PopulationEntry],
+    problems: &mut Problems,
+) -> BTreeSet<u32> {
+    let parse = |flag: &SpannedValue<'_>, population: &Population| match (flag.boolean()?, &population.load_model) {
+        (false, _) => Ok(None),
+        (true, LoadModel::Open { .. }) if population.operations.is_none() => Ok(Some(population.number)),
+        (true, LoadModel::Open { .. }) => Err(flag.problem("cannot be combined with \"operations\"; write \"until\" instead")),
+        (true, _) => Err(flag.problem("has an effect only with \"rate\" or \"every\"; remove this key")),
+    };
+    let values = workload.list_at("clients");
+    // An invalid entry is missing from `entries`, and has been reported.
+    let pairs = values.iter().zip(entries).filter(|_| values.len() == entries.len());
+    pairs.filter_map(|(value, entry)| problems.optional(value, "one-at-a-time", |flag| parse(flag, &entry.population))?).collect()
+}
+
 /// Parses one population. `used_numbers` holds the identifiers ([`Population::number`]) of the earlier entries.
 fn parse_entry(
     value: &SpannedValue<'_>,

@@ -13,6 +13,7 @@ use crate::units::quoted;
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::setup::{HostGroup, KindService, OverflowPolicy, Settings};
+use quorate_harness::hosted;
 
 pub(crate) const SERVICE_BY_KIND: &str = "service-by-kind";
 
@@ -60,7 +61,8 @@ fn parse_kind_services(table: &SpannedValue<'_>, nodes: &NodeSet, cluster: &Clus
     let Some(protocol) = cluster.protocol else { return Err(table.problem("the kinds of message need a valid protocol")) };
     let kinds: Vec<&'static str> = protocol.kinds.iter().map(|kind| kind.name).chain([KindService::CLIENT_REQUEST]).collect();
     let parse_entry = |(name, value): (&str, SpannedValue<'_>)| {
-        let Some(kind) = kinds.iter().copied().find(|kind| *kind == name) else {
+        let own_kind = hosted::is_hosted(protocol).then(|| hosted::intern(name));
+        let Some(kind) = own_kind.or(kinds.iter().copied().find(|kind| *kind == name)) else {
             return Err(cluster.unknown_name_problem(&value, "message", name, &kinds).with_names("kinds of message", &kinds));
         };
         let service = match value.text() {

@@ -74,10 +74,12 @@ pub use unused::unused_settings;
 pub(crate) use written::scenario_as_written;
 
 use crate::arithmetic::Parameters;
+use crate::expect::Expectation;
 use crate::plan::Plan;
 use crate::report::escape::one_line;
 pub(crate) use crate::suggest::did_you_mean;
 use error::{ParseResult, Problems};
+use quorate_engine::workload::Access;
 use quorate_harness::registry::Registry;
 use spanned_value::{SpannedValue, ValueContext};
 use std::cell::RefCell;
@@ -213,10 +215,24 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
         format!("{}{line}: warning: {section}.{}: {message}", source.name, one_line(key))
     };
     let expectations = plan.expectations.iter();
-    let never_failing =
-        expectations.filter_map(|expectation| Some(warning("expect", &expectation.name, expectation.never_fails()?)));
+    let never_failing = expectations.filter_map(|expectation| {
+        Some(warning("expect", &expectation.name, expectation.never_fails().or_else(|| sparse_reads(plan, expectation))?))
+    });
     let unlinked = plan.network.unlinked_warning(plan.nodes).map(|message| warning("network", "topology", message));
     never_failing.chain(unlinked).chain(unused_settings(plan, source, overrides, &[])).collect()
+}
+
+/// Warns of a bound on the convergence of a program whose nodes are not read repeatedly after the updates.
+fn sparse_reads(plan: &Plan, expectation: &Expectation) -> Option<String> {
+    let is_convergence = expectation.claim.metric().is_some_and(|metric| metric.name.starts_with("convergence."));
+    let mut planned_reads = plan.asks.iter().filter(|entry| entry.ask.access() == Access::Read);
+    let has_readers = plan.populations.iter().any(|entry| entry.population.mix.updates == 0);
+    let is_sparse = !has_readers && planned_reads.clone().count() < 2 && planned_reads.all(|entry| entry.count == 1);
+    (plan.is_hosted() && is_convergence && is_sparse).then(|| {
+        "a program's convergence is seen only by reads; let [workload.reads] start with the last update, and repeat: count = 101, \
+         every = \"100ms\""
+            .to_string()
+    })
 }
 
 /// Returns the line on which the file sets `section.key`, or `None` if the key is unset or comes from an override.

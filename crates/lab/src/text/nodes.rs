@@ -14,6 +14,7 @@ use crate::units::quoted;
 use quorate_engine::fault::TargetSelector;
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::{FactKind, Roles};
+use quorate_harness::hosted;
 use quorate_harness::registry::Protocol;
 
 /// The scenario's node count, regions and protocol. Parsers use these to validate node sets and the names of facts and message
@@ -90,6 +91,9 @@ impl Cluster<'_> {
     }
 
     pub(crate) fn parse_message_kind(&self, value: &SpannedValue<'_>) -> ParseResult<&'static str> {
+        if self.protocol.is_some_and(hosted::is_hosted) {
+            return value.text().map(hosted::intern);
+        }
         let kinds = self.protocol.map_or(&[][..], |protocol| protocol.kinds);
         self.parse_name(value, "message", &kinds.iter().map(|kind| kind.name).collect::<Vec<_>>())
     }

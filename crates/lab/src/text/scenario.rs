@@ -1,5 +1,6 @@
 //! Builds a [`Plan`] from a scenario: parses the top-level keys, then each section in dependency order.
 
+use super::clients::parse_one_at_a_time;
 use super::clocks::parse_clock_group;
 use super::disks::parse_disk_group;
 use super::error::{ParseResult, Problems};
@@ -63,6 +64,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let Workload { planned_operations, editing_session, populations, contacts } =
         parse_workload(root.get("workload"), &cluster, duration, client_rtt, problems);
     settings.contacts = contacts;
+    settings.one_at_a_time =
+        root.get("workload").map(|section| parse_one_at_a_time(&section, &populations, problems)).unwrap_or_default();
     let context = faults::FaultContext { cluster: &cluster, hosts: &hosts, disks: &disks, duration };
     let parsed_faults = faults::parse_faults(root, context, problems);
     let has_clients = !planned_operations.is_empty() || editing_session.is_some() || !populations.is_empty();

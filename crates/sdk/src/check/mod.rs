@@ -9,15 +9,17 @@ pub(crate) mod scenario_run;
 pub(crate) mod scenario_test;
 
 use crate::files::{create_folder, refuse_foreign, write_file};
-use crate::flags::{CheckFlags, Format};
+use crate::flags::{CheckFlags, Format, RunFlags};
 use crate::output::{CliError, Status, print, print_json};
 use crate::parallel::{run_jobs, run_until_error};
+use crate::programs::confirm_failure;
 use crate::report::{self, ScenarioSource};
 use crate::reproduction::Reproduction;
 use crate::run::{classify_failure, run_error};
 use crate::scenario_file::{self, SourceTexts};
 use crate::spill;
 use crate::validate::scenario_files;
+use quorate_engine::outcome::Digest;
 use quorate_harness::registry::Registry;
 use quorate_lab::expect::{Claim, VerdictStatus};
 use quorate_lab::plan::Plan;
@@ -155,42 +157,86 @@ fn load_plan(registry: &Registry, file: &Path, sets: &[String]) -> Result<Plan, 
     }
 }
 
-/// Runs a scenario until its expectations are decided, and attaches the source line and replay commands to each case.
+/// Runs a scenario until its expectations are decided.
 fn check_file<'p>(flags: &CheckFlags, file: &Path, plan: &'p Plan) -> Result<(CheckedFile, MultiRunReport<'p>), CliError> {
     let seed_budget = u64::from(flags.seeds.unwrap_or(plan.ci.seeds));
     let seeds = if flags.all { Seeds::All(seed_budget) } else { Seeds::UntilDecided(seed_budget) };
     let run_error = |seed, failure: &RunFailure| run_error(file, &flags.set, seed, failure);
     let (report, runs) = run_seeds(plan, seeds, file, &run_error)?;
+    let digest_of = |seed| runs.digest_of(seed).map_err(spill::error);
+    let mut checked = describe_file(file, &flags.set, &report, seed_budget, &digest_of)?;
+    let mut failed = checked.cases.iter().filter(|checked| checked.case.standing == VerdictStatus::Failed);
+    if let Some(seed) = failed.find_map(|checked| checked.case.seed) {
+        checked.add_doubt(confirm_failure(plan, seed, digest_of(seed)?).as_deref());
+    }
+    Ok((checked, report))
+}
+
+/// Looks up the digest of a seed that has run.
+type DigestOf<'a> = &'a dyn Fn(u64) -> Result<Digest, CliError>;
+
+/// Writes the verdicts of `quorate test` as JUnit XML. `doubt` says that the program does not repeat.
+pub(crate) fn write_junit(
+    path: &Path,
+    flags: &RunFlags,
+    report: &MultiRunReport<'_>,
+    digest_of: DigestOf<'_>,
+    doubt: Option<&str>,
+) -> Result<(), CliError> {
+    let mut checked = describe_file(&flags.file, &flags.set, report, report.seeds, digest_of)?;
+    checked.add_doubt(doubt);
+    // The scenario has no file, and so no lines.
+    checked.file = report.plan.name.clone().into();
+    checked.cases.iter_mut().for_each(|checked| checked.line = None);
+    write_file(path, &junit::report(&[checked])?)
+}
+
+impl CheckedFile {
+    /// Adds a remark to what was observed in each failed case.
+    fn add_doubt(&mut self, doubt: Option<&str>) {
+        for checked in self.cases.iter_mut().filter(|checked| checked.case.standing == VerdictStatus::Failed) {
+            checked.case.observed.extend(doubt.map(|doubt| format!("\n{doubt}")));
+        }
+    }
+}
+
+/// Attaches the source line and replay commands to each case.
+fn describe_file(
+    file: &Path,
+    sets: &[String],
+    report: &MultiRunReport<'_>,
+    seed_budget: u64,
+    digest_of: DigestOf<'_>,
+) -> Result<CheckedFile, CliError> {
     let source = SourceTexts::read(file)?;
-    let overrides = scenario_file::overrides(&flags.set)?;
+    let overrides = scenario_file::overrides(sets)?;
     let add_replay = |case: Case| {
-        let reproduction = Reproduction::of_case(&report, &case);
+        let reproduction = Reproduction::of_case(report, &case);
         let describe_failure = |seed| {
-            runs.digest_of(seed).map_err(spill::error).map(|digest| Failure {
+            digest_of(seed).map(|digest| Failure {
                 seed,
                 digest: digest.to_string(),
-                replay: reproduction.command("run", file, &flags.set).join(" "),
+                replay: reproduction.command("run", file, sets).join(" "),
                 shrink: reproduction
-                    .shrink_command(file, &flags.set)
+                    .shrink_command(file, sets)
                     .filter(|_| case.standing == VerdictStatus::Failed)
                     .map(|words| words.join(" ")),
             })
         };
         let failure = case.seed.map(describe_failure).transpose()?;
         let line = case.expectation.as_ref().and_then(|name| line_of(&source.source(), &overrides, "expect", name));
-        Ok(CheckedCase { missed: count_missed_runs(&report, &case), case, failure, line })
+        Ok(CheckedCase { missed: count_missed_runs(report, &case), case, failure, line })
     };
-    let checked = CheckedFile {
+    Ok(CheckedFile {
         file: file.to_path_buf(),
-        variant: plan.variant,
+        variant: report.plan.variant,
         verdict: report.verdict,
         seeds: report.seeds,
         seed_budget,
         first_seed: report.first_seed,
         digest: report.digest.to_string(),
         cases: report.cases().into_iter().map(add_replay).collect::<Result<_, CliError>>()?,
-    };
-    Ok((checked, report))
+    })
 }
 
 /// Counts the runs that miss the bound of a case that did not hold. The evidence of a check already has that number.
@@ -234,7 +280,9 @@ pub(crate) fn run_seeds<'p>(
     let mut runs = spill::accumulator(plan);
     let mut next_index = 0;
     while !stopping.is_decided() {
-        let block = next_index..seed_budget.min(next_index + SEEDS_PER_BLOCK);
+        // A run of a real program is too expensive to discard many.
+        let block_size = if plan.is_hosted() { 2 * rayon::current_num_threads() as u64 } else { SEEDS_PER_BLOCK };
+        let block = next_index..seed_budget.min(next_index + block_size);
         next_index = block.end;
         let run = |index: u64| {
             let seed = plan.seed + index;

@@ -5,6 +5,7 @@ use super::{CheckedFile, VerdictCounts, check_file, load_plans, print};
 use crate::flags::{CheckFlags, Format};
 use crate::output::CliError;
 use crate::parallel::run_until_error;
+use crate::programs::{self, Permission};
 use crate::run::run_error;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_lab::expect::VerdictStatus;
@@ -58,6 +59,13 @@ impl ScenarioTest {
     #[track_caller]
     pub fn with(mut self, protocol: &'static Protocol) -> ScenarioTest {
         self.registry = self.registry.and(slice::from_ref(protocol));
+        self
+    }
+
+    /// Lets this scenario, and all others of this process, start the programs that they name, as `--allow-programs` does.
+    pub fn allow_programs(mut self) -> ScenarioTest {
+        programs::set_permission(Permission::Granted);
+        self.registry = programs::register(self.registry);
         self
     }
 

@@ -33,6 +33,7 @@ fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
             ("--junit", flags.junit.as_ref(), Markup),
             ("--summary", flags.summary.as_ref(), Data),
         ],
+        Command::Test(flags) => vec![("--out", flags.out.as_ref(), Folder), ("--junit", flags.junit.as_ref(), Markup)],
         Command::Report(flags) => vec![("--out", Some(&flags.out), Markup)],
         Command::Trace(flags) => vec![("--out", flags.out.as_ref(), Data)],
         Command::Shrink(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
@@ -77,7 +78,7 @@ pub(crate) fn reserve_outputs(command: &Command) -> Result<(), CliError> {
             (_, Kind::Folder) => return Err(io_error(ErrorKind::NotADirectory.into())),
             (Target::Stored(file), _) => {
                 check_file(path, &file, planned_folder.as_deref()).map_err(io_error)?;
-                let is_run = matches!(command, Command::Run(_));
+                let is_run = matches!(command, Command::Run(_) | Command::Test(_));
                 refuse_part_of_result(&label, &file, planned_folder.as_deref().filter(|_| is_run))?;
                 refuse_other_content(&label, &file, kind)?;
             }

@@ -5,9 +5,11 @@ mod others;
 mod paper;
 mod runs;
 mod search;
+mod test;
 
 use crate::command_line::shell_quoted;
 use crate::output::set_colour_mode;
+use crate::programs::{Permission, set_permission};
 pub(crate) use advise::*;
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
@@ -19,6 +21,7 @@ use quorate_harness::registry::Registry;
 pub(crate) use runs::*;
 pub(crate) use search::*;
 use std::path::PathBuf;
+pub(crate) use test::*;
 
 /// Deterministic simulator of distributed systems. Measures what coordination costs and which guarantees survive faults.
 #[derive(Parser)]
@@ -29,6 +32,9 @@ struct Flags {
     /// Stop with a message if the command needs more memory than this, such as 8GB. Default: 80 % of the machine's memory.
     #[arg(long, global = true, display_order = 900, value_name = "SIZE", value_parser = quorate_lab::units::parse_bytes)]
     memory_limit: Option<u64>,
+    /// Let scenarios start the programs that they name, with your rights. Use it only for files that you trust.
+    #[arg(long, global = true, display_order = 901)]
+    allow_programs: bool,
 }
 
 /// Builds the clap command, with the registry's protocols as the valid values of `new --protocol`.
@@ -37,13 +43,22 @@ pub(crate) fn command(registry: &Registry) -> clap::Command {
     Flags::command().mut_subcommand("new", |new| new.mut_arg("protocol", |protocol| protocol.value_parser(protocol_names)))
 }
 
-/// Parses the command line of this process, and applies `--color` and `--memory-limit`.
+/// Parses the command line of this process, and applies `--color`, `--memory-limit` and `--allow-programs`.
 pub(crate) fn parse(registry: &Registry) -> Result<Command, clap::Error> {
     let matches = command(registry).try_get_matches().map_err(explain_unquoted_range)?;
     let colour = matches.subcommand().and_then(|(_, flags)| flags.try_get_one("color").ok().flatten());
     set_colour_mode(colour.copied().unwrap_or(Colour::Never));
-    let flags = Flags::from_arg_matches(&matches)?;
+    let mut flags = Flags::from_arg_matches(&matches)?;
     crate::memory::enforce_limit(flags.memory_limit);
+    if let (Command::Test(test), Some((_, matches))) = (&mut flags.command, matches.subcommand()) {
+        test.words = test::given_words(matches);
+    }
+    match &flags.command {
+        Command::Validate(_) | Command::Show(_) | Command::Merge(_) | Command::Diff(_) => set_permission(Permission::Unneeded),
+        Command::Test(test) => set_permission(if test.show { Permission::Unneeded } else { Permission::Granted }),
+        _ if flags.allow_programs => set_permission(Permission::Granted),
+        _ => {}
+    }
     Ok(flags.command)
 }
 
@@ -83,6 +98,11 @@ pub(crate) enum Command {
         Each scenario runs until every expectation is decided, up to the number of seeds in its [ci] table. In GitHub Actions, the \
         command also writes the job summary and annotations. More: docs/ci.md")]
     Check(CheckFlags),
+    /// Test your own program, in any language, that speaks Maelstrom's protocol. Takes the flags of maelstrom test.
+    #[command(arg = colour_flag("colors"), after_help = "Example: quorate test -w broadcast --bin ./node --node-count 5 --time-limit 20 --rate 10 --nemesis partition\n\n\
+        The program runs unchanged in simulated time, and a seed repeats its run. This is no sandbox: test only programs that you \
+        trust. More: docs/programs.md")]
+    Test(Box<TestFlags>),
     /// Write an HTML report on a scenario, result, sweep or table, with verdicts, figures, costs and a diagram of a failing run.
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate report raft/majority-partition --out report.html\n\n\
         The page is a single file and loads nothing from the network. quorate check --report DIR writes one for each failing scenario.")]
@@ -137,9 +157,9 @@ pub(crate) enum Command {
     /// Print a scenario with its defaults filled in. The output is an equivalent scenario file.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate show gossip/push --source > mine.toml")]
     Show(ShowFlags),
-    /// Generate a commented scenario for a protocol, or a Rust crate for writing your own protocol.
+    /// Generate a commented scenario for a protocol, a small node in one of four languages, or a Rust crate for your own protocol.
     #[command(after_help = "Example: quorate new my-first --protocol gossip > my-first.toml\n\n\
-        Generate a crate: quorate new spread --crate. How to write a protocol: docs/protocols.md")]
+        Generate a node: quorate new spread --language python. Generate a crate: quorate new spread --crate. How to write a protocol: docs/protocols.md")]
     New(NewFlags),
     /// Explain a protocol, fault, metric, check, table or scenario key.
     #[command(after_help = "Example: quorate describe partition\n\n\

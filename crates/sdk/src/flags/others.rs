@@ -54,14 +54,25 @@ pub(crate) struct NewFlags {
     #[arg(value_name = "NAME")]
     pub(crate) name: String,
     /// Protocol to simulate (see quorate list protocols).
-    #[arg(long, value_name = "P", hide_possible_values = true, required_unless_present = "crate", conflicts_with = "crate")]
+    #[arg(long, value_name = "P", hide_possible_values = true, required_unless_present_any = ["crate", "language"], conflicts_with = "crate")]
     pub(crate) protocol: Option<String>,
     /// Create a Rust crate for your own protocol instead: a folder NAME with an example protocol, a scenario and tests.
     #[arg(long = "crate", id = "crate", conflicts_with = "out")]
     pub(crate) is_crate: bool,
+    /// Create a program to test instead: a folder NAME with a small node in this language, and a scenario.
+    #[arg(long, value_enum, conflicts_with_all = ["protocol", "crate", "out"])]
+    pub(crate) language: Option<Language>,
     /// New file to write to. Existing files are not overwritten. Default: standard output.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) out: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Language {
+    Python,
+    Go,
+    Javascript,
+    Rust,
 }
 
 #[derive(Args)]

@@ -45,6 +45,9 @@ pub(crate) struct RunFlags {
     /// Also print a link that opens the run in the playground hosted at this URL. Default: the value of QUORATE_PLAYGROUND.
     #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
     pub(crate) playground: Option<String>,
+    /// The flag of `quorate test`.
+    #[arg(skip)]
+    pub(crate) junit: Option<PathBuf>,
 }
 
 impl RunFlags {
@@ -63,6 +66,7 @@ impl RunFlags {
             verify: false,
             twice: false,
             playground: None,
+            junit: None,
         }
     }
 }
@@ -131,9 +135,9 @@ pub(crate) struct ShrinkFlags {
     /// Shrink the failing ones among N consecutive seeds until one shrinks well, and keep the smallest result.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: u32,
-    /// Maximum number of runs to spend on shrinking each seed.
-    #[arg(long, value_name = "N", default_value_t = quorate_lab::shrink::RUNS_MAX)]
-    pub(crate) runs: u64,
+    /// Maximum number of runs to spend on shrinking each seed. Default: 20000, or 1000 for a real program.
+    #[arg(long, value_name = "N")]
+    pub(crate) runs: Option<u64>,
     /// Write the scenario to this file, and its diagram next to it. Default: print the scenario.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) out: Option<PathBuf>,

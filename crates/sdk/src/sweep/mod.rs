@@ -310,15 +310,19 @@ fn scenario_argument(manifest: &Manifest) -> String {
 }
 
 pub(crate) fn replay_command(manifest: &Manifest, point: u64, seed: u64) -> String {
-    let line = format!("{} run {} --seed {seed}", program(), scenario_argument(manifest));
+    let line = format!("{} run {}{} --seed {seed}", program(), scenario_argument(manifest), permission());
     all_set_args(manifest, point).iter().fold(line, |line, set| line + " --set " + &shell_quoted(set))
 }
 
 /// The command that runs the missing parts of a sweep.
 pub(crate) fn resume_command(manifest: &Manifest, folder: &Path) -> String {
-    let mut line = format!("{} sweep {}", program(), scenario_argument(manifest));
+    let mut line = format!("{} sweep {}{}", program(), scenario_argument(manifest), permission());
     manifest.axes.iter().for_each(|axis| line += &format!(" --vary {}", shell_quoted(&axis.text())));
     line += &format!(" --seeds {} --seed {}", manifest.seeds, manifest.first_seed);
     manifest.set.iter().for_each(|set| line += &format!(" --set {}", shell_quoted(set)));
     line + &format!(" --out {}", shell_quoted(&folder.display().to_string()))
+}
+
+fn permission() -> String {
+    crate::programs::permission_flag().map(|flag| format!(" {flag}")).unwrap_or_default()
 }

@@ -46,10 +46,13 @@ pub(super) fn key_metrics(plan: &Plan, shown_elsewhere: &[&str], value_of: impl 
             value_of(name).filter(|value| value.is_finite() && *value != 0.0 && !(unit == Unit::Ratio && *value == 1.0))?;
         (!shown_elsewhere.contains(&name)).then(|| KeyMetric { name: name.to_string(), unit, value })
     };
+    // The report of a program has its messages per operation, by another definition, and its own metrics in sentences.
+    let informative_metric =
+        |name: &str, unit| informative_metric(name, unit).filter(|_| !plan.is_hosted() || name != "messages.per_op");
     let referenced: Vec<&MetricRef> = plan.expectations.iter().filter_map(|expectation| expectation.claim.metric()).collect();
     let is_referenced = |name: &str| referenced.iter().any(|metric| *metric.name == *name);
 
-    let declared_metrics = plan.protocol.metrics.iter();
+    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.is_hosted());
     let mut protocol_metrics: Vec<KeyMetric> =
         declared_metrics.filter_map(|metric| informative_metric(metric.name, Unit::of_metric(metric))).collect();
     let (mut unreferenced_counts, mut unreferenced_means) = (0, 0);

@@ -5,6 +5,7 @@ mod availability;
 mod cost;
 pub(crate) mod curve;
 mod faults;
+mod hosted;
 mod key_metrics;
 pub(crate) mod layout;
 mod multi_run;

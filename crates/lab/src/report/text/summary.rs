@@ -3,7 +3,7 @@
 
 use super::key_metrics::{KeyMetric, grid, key_metrics};
 use super::layout::{Style, WIDTH, paragraph, table, wrap_after};
-use super::{curve, describe_held, describe_held_counts, faults, headline, numbers, verdict_mark};
+use super::{curve, describe_held, describe_held_counts, faults, headline, hosted, numbers, verdict_mark};
 use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, RunResults, Subject, VerdictStatus};
 use crate::plan::Plan;
 use crate::report::access::OperationCounts;
@@ -85,6 +85,7 @@ impl RunReport<'_> {
         if counts.total > 1 || counts.ok < counts.total {
             facts.push(("Operations", super::availability::operation_counts(&counts)));
         }
+        facts.extend(hosted::facts(self.plan, |name| self.metric(name)));
         facts.extend(self.unanswered().filter(|_| counts.ok + counts.refused > 0).map(latency_fact));
         facts.extend(self.window_facts());
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
@@ -138,6 +139,9 @@ impl RunReport<'_> {
                 states => format!("{never}: {live_replicas} ended in {states} different states"),
             });
         };
+        if self.plan.is_hosted() {
+            return Some(format!("reads show that {live_replicas} agreed at most {} after the last update", format_nanos(time)));
+        }
         let mut text = format!("{live_replicas} agreed {} after the last update", format_nanos(time));
         if let (Some(after_heal), Some(healed_at)) =
             (convergence.after_heal, convergence.last_heal.filter(|healed_at| *healed_at > last_update))
@@ -207,6 +211,7 @@ impl MultiRunReport<'_> {
             let bound = format!("failure probability below {percent}% each (95% confidence)");
             facts.push(("Checks", format!("{never_failed_count} never failed: {bound}")));
         }
+        facts.extend(hosted::facts(self.plan, |name| self.summary_of(name).map(|summary| summary.p50)));
         facts.extend(self.operations.as_ref().and(self.unanswered()).map(latency_fact));
         facts.extend(self.window_facts());
         let metrics = key_metrics(self.plan, &[], |name| self.summary_of(name).map(|summary| summary.p50));
@@ -370,7 +375,8 @@ fn truncate_at_word(text: &str, chars_max: usize) -> String {
 fn describe_protocol(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
     let nodes = count_with_noun(plan.nodes.into(), "node");
-    format!("{}{variant}, {nodes}, {} simulated", plan.protocol.name, format_duration(plan.duration))
+    let name = if plan.is_hosted() { hosted::describe_program(plan) } else { plan.protocol.name.to_string() };
+    format!("{name}{variant}, {nodes}, {} simulated", format_duration(plan.duration))
 }
 
 /// Names a node and the region in which it starts.

@@ -89,6 +89,8 @@ const CLIENTS: &[Key] = &[
         "Open loop: total rate of all clients. Operations arrive as a Poisson process, without waiting for responses."),
     latency_key("every", "Open loop: time between operations, across all clients. Clients do not wait for responses."),
     latency_key("think", "Closed loop: time that each client waits after an operation ends, before it sends the next."),
+    key("one-at-a-time", types::FLAG,
+        "With `rate` or `every`: whether each operation goes to a random idle client, and arrivals pause while there is none. Default: no."),
     key("sends", types::table("[{ at = \"1s\", to = 0, update = 1 }]"),
         "Operations to send at given times, whether or not earlier ones are complete. Excludes `mix`, `keys`, `ask`, `at`, `until` and `operations`.")
     .tables(SENDS),

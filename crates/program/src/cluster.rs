@@ -1,0 +1,196 @@
+//! What the nodes of one run share. Processes can be neither cloned nor compared, so they live here and not in the actors.
+
+use crate::command::Command;
+use crate::node::Life;
+use crate::options::{Options, invalid};
+use crate::services::Services;
+use crate::workloads::Clients;
+use quorate_engine::fault::{Fault, TriggerEvent};
+use quorate_engine::latency::RandomDuration;
+use quorate_engine::random::{Purpose, RandomStreams};
+use quorate_engine::setup::Setup;
+use quorate_engine::{MessageKind, NodeId};
+use quorate_harness::hosted::{self, COMMAND, MACHINE};
+use quorate_harness::options::OptionError;
+use quorate_host::{Launch, Process};
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeSet;
+use std::io::{self, ErrorKind};
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+use std::time::Instant;
+use tempfile::TempDir;
+
+pub(crate) struct Shared {
+    pub(crate) options: Options,
+    pub(crate) seed: u64,
+    pub(crate) is_traced: bool,
+    /// The delay to and from a service: that of the network's default link.
+    pub(crate) service_latency: RandomDuration,
+    /// Whether a fault may erase a node's folder.
+    pub(crate) has_wipes: bool,
+    /// The kinds that the engine counts under. The names of most are not known yet.
+    pub(crate) kind_slots: &'static [MessageKind],
+    pub(crate) state: RefCell<State>,
+    /// Empty until a node starts. Follows `state`, so that the processes end before their folders are removed.
+    site: OnceCell<Result<Site, OptionError>>,
+}
+
+/// What the processes of a run need of the machine.
+struct Site {
+    command: Command,
+    /// The real time at which the run began.
+    origin: Instant,
+    folders: TempDir,
+}
+
+pub(crate) struct State {
+    /// For each node, its process while it is up.
+    pub(crate) lives: Vec<Option<Life>>,
+    pub(crate) clients: Clients,
+    pub(crate) services: Services,
+    pub(crate) kinds: Kinds,
+    /// The number of lines that all nodes have been given.
+    pub(crate) input_count: u64,
+    /// The reason why the run has no result, other than a fault of the program.
+    pub(crate) error: Option<OptionError>,
+}
+
+impl Shared {
+    pub(crate) fn new(options: Options, clients: Clients, setup: &Setup, is_traced: bool) -> Shared {
+        let kinds = Kinds::named_in(setup);
+        Shared {
+            seed: setup.seed,
+            is_traced,
+            service_latency: setup.network.links[0].latency.clone().into(),
+            has_wipes: setup
+                .faults
+                .iter()
+                .any(|planned| matches!(planned.fault, Fault::Wipe(_) | Fault::Leave(_) | Fault::Join(_))),
+            kind_slots: kinds.slots(),
+            state: RefCell::new(State {
+                lives: (0..setup.nodes).map(|_| None).collect(),
+                clients,
+                services: Services::default(),
+                kinds,
+                input_count: 0,
+                error: None,
+            }),
+            options,
+            site: OnceCell::new(),
+        }
+    }
+
+    fn site(&self) -> Result<&Site, OptionError> {
+        let create = || {
+            let Options { command, folder, environment, .. } = &self.options;
+            let command = Command::resolve(command, folder, environment).map_err(|reason| invalid(COMMAND, reason))?;
+            let folders = tempfile::Builder::new().prefix("quorate-nodes-").tempdir();
+            let folders = folders.map_err(|error| invalid(MACHINE, format!("cannot create a folder for the nodes: {error}")))?;
+            Ok(Site { command, origin: Instant::now(), folders })
+        };
+        self.site.get_or_init(create).as_ref().map_err(OptionError::clone)
+    }
+
+    pub(crate) fn name(&self, node: NodeId) -> &str {
+        &self.options.node_names[node.index()]
+    }
+
+    fn folder(&self, node: NodeId) -> Result<PathBuf, OptionError> {
+        Ok(self.site()?.folders.path().join(node.to_string()))
+    }
+
+    pub(crate) fn erase_folder(&self, node: NodeId) -> Result<(), OptionError> {
+        match std::fs::remove_dir_all(self.folder(node)?) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(machine_error(node, &error)),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn start_process(&self, node: NodeId, restarts: u32) -> Result<Box<dyn Process>, OptionError> {
+        let Site { command, origin, .. } = self.site()?;
+        let launch = Launch {
+            program: command.program.clone(),
+            arguments: command.arguments.clone(),
+            environment: command.environment.clone(),
+            folder: self.folder(node)?,
+            // No other draw of this stream uses a lane.
+            seed: RandomStreams::from_seed(self.seed).stream(Purpose::Actor).draw_lane(node.0, restarts, u32::MAX),
+            compute_limit: self.options.compute_limit,
+        };
+        std::fs::create_dir_all(&launch.folder).map_err(|error| machine_error(node, &error))?;
+        let process = match self.options.is_real_time {
+            true => quorate_host::start_in_real_time(&launch, *origin),
+            false => quorate_host::start_supervised(&launch),
+        };
+        const ENOEXEC: i32 = 8;
+        let cannot_start = |reason: &str| invalid(COMMAND, format!("cannot start {}: {reason}", self.options.command[0]));
+        process.map_err(|error| match error.kind() {
+            ErrorKind::NotFound => {
+                cannot_start("the interpreter that it names is missing; check its #! line, and that its lines end in LF")
+            }
+            ErrorKind::PermissionDenied | ErrorKind::InvalidInput => cannot_start(&error.to_string()),
+            _ if cfg!(unix) && error.raw_os_error() == Some(ENOEXEC) => {
+                cannot_start("it is no program for this machine; a script needs a first line such as #!/usr/bin/env python3")
+            }
+            _ => machine_error(node, &error),
+        })
+    }
+}
+
+pub(crate) fn machine_error(node: NodeId, error: &io::Error) -> OptionError {
+    invalid(MACHINE, format!("cannot run the process of {node}: {error}"))
+}
+
+/// The kinds of message of a run: the values of `type`, in the order in which they first occur.
+pub(crate) struct Kinds(Vec<MessageKind>);
+
+/// Further kinds are counted together.
+const KINDS_MAX: usize = 64;
+const NAME_LENGTH_MAX: usize = 40;
+
+impl Kinds {
+    /// Starts with the kinds that triggers and service times name, because the engine looks them up before the run.
+    fn named_in(setup: &Setup) -> Kinds {
+        let triggering = setup.faults.iter().filter_map(|fault| match fault.trigger.as_ref()?.event {
+            TriggerEvent::Sent(name) | TriggerEvent::Received(name) => Some(name),
+            _ => None,
+        });
+        let served = setup.settings().services_by_kind.iter().map(|service| service.kind);
+        let names: BTreeSet<&str> =
+            triggering.chain(served).filter(|name| *name != quorate_engine::setup::KindService::CLIENT_REQUEST).collect();
+        Kinds(names.into_iter().map(MessageKind::protocol).collect())
+    }
+
+    /// The known kinds, followed by unnamed ones. Each distinct list is stored once.
+    fn slots(&self) -> &'static [MessageKind] {
+        static LISTS: Mutex<Vec<&[MessageKind]>> = Mutex::new(Vec::new());
+        let slots = [&self.0[..], &[MessageKind::protocol(""); KINDS_MAX]].concat();
+        let mut lists = LISTS.lock().unwrap_or_else(PoisonError::into_inner);
+        let index = lists.iter().position(|list| *list == slots).unwrap_or_else(|| {
+            lists.push(slots.leak());
+            lists.len() - 1
+        });
+        lists[index]
+    }
+
+    /// The index of a `type`. Its name in reports has only plain characters.
+    pub(crate) fn index_of(&mut self, body_type: Option<&str>) -> usize {
+        let plain =
+            |character: char| if character.is_ascii_alphanumeric() || "-.:".contains(character) { character } else { '_' };
+        let name: String =
+            body_type.filter(|name| !name.is_empty()).unwrap_or("untyped").chars().take(NAME_LENGTH_MAX).map(plain).collect();
+        match self.0.iter().position(|kind| kind.name == name) {
+            Some(index) => index,
+            None if self.0.len() + 1 >= KINDS_MAX && name != "other" => self.index_of(Some("other")),
+            None => {
+                self.0.push(MessageKind::protocol(hosted::intern(&name)));
+                self.0.len() - 1
+            }
+        }
+    }
+
+    pub(crate) fn all(&self) -> &[MessageKind] {
+        &self.0
+    }
+}

@@ -1,0 +1,118 @@
+//! Turns the option `command` into absolute paths and an environment that does not depend on the user's terminal.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::path::{Path, PathBuf, absolute};
+use std::sync::{Mutex, PoisonError};
+
+pub(crate) struct Command {
+    pub(crate) program: PathBuf,
+    pub(crate) arguments: Vec<OsString>,
+    pub(crate) environment: Vec<(OsString, OsString)>,
+}
+
+/// Runtimes need these to find their libraries. A name that ends in `_` is a prefix.
+#[rustfmt::skip]
+const PASSED_VARIABLES: &[&str] = &[
+    "PATH", "HOME", "LD_LIBRARY_PATH", "DYLD_", "SYSTEMROOT", "PYTHONPATH", "PYTHONHOME", "PYTHONUNBUFFERED", "VIRTUAL_ENV", "PYENV_",
+    "NODE_PATH", "NODE_OPTIONS", "JAVA_HOME", "CLASSPATH", "GEM_HOME", "GEM_PATH", "RUBYLIB", "RBENV_", "ASDF_", "DOTNET_ROOT",
+];
+
+/// These differ between two terminals, and occur in almost every program by chance.
+const SESSION_VARIABLES: &[&str] = &[
+    "PWD",
+    "OLDPWD",
+    "SHLVL",
+    "SHELL",
+    "TERM",
+    "COLORTERM",
+    "COLUMNS",
+    "LINES",
+    "USER",
+    "LOGNAME",
+    "DISPLAY",
+    "HOSTNAME",
+    "LC_",
+];
+
+/// Python would otherwise write caches in one run and read them in the next. Temporary files belong in the node's own folder.
+const FIXED_VARIABLES: [(&str, &str); 4] =
+    [("LANG", "C.UTF-8"), ("TZ", "UTC"), ("TMPDIR", "."), ("PYTHONDONTWRITEBYTECODE", "1")];
+
+/// Larger files are not searched for the names of variables.
+const SEARCHED_BYTES_MAX: u64 = 64 << 20;
+
+impl Command {
+    /// `words` must not be empty.
+    pub(crate) fn resolve(words: &[String], folder: &str, variables: &[String]) -> Result<Command, String> {
+        let program = locate(&words[0], Path::new(folder))?;
+        let file_of = |word: &String| Some(Path::new(folder).join(word)).filter(|path| !word.is_empty() && path.exists());
+        let to_argument =
+            |word: &String| file_of(word).and_then(|path| absolute(path).ok()).map_or_else(|| word.into(), OsString::from);
+        let files: Vec<PathBuf> = words.iter().filter_map(file_of).collect();
+        Ok(Command {
+            program,
+            arguments: words[1..].iter().map(to_argument).collect(),
+            environment: environment(files, variables),
+        })
+    }
+}
+
+/// Finds a program in `folder` or, if its name has no slash, on the `PATH`.
+///
+/// # Errors
+/// Says what is wrong and what to do.
+pub fn locate(name: &str, folder: &Path) -> Result<PathBuf, String> {
+    let local = folder.join(name);
+    let search_path = std::env::var_os("PATH").filter(|_| !name.contains('/')).unwrap_or_default();
+    let installed = std::env::split_paths(&search_path).filter(|folder| folder.is_absolute()).map(|folder| folder.join(name));
+    let shown = local.strip_prefix(".").unwrap_or(&local).display();
+    match [local.clone()].into_iter().chain(installed).find(|path| is_executable(path)) {
+        Some(path) => absolute(&path).map_err(|error| format!("cannot find {name}: {error}")),
+        None if local.is_dir() => Err(format!("{shown} is a folder; name the program in it")),
+        None if local.exists() => {
+            Err(format!("{shown} is not executable; run chmod +x on it, or name its interpreter before it"))
+        }
+        None if name.contains('/') => Err(format!("there is no file {shown}; build the program first, or correct its path")),
+        None => Err(format!("there is no file {shown}, and no program {name:?} on the PATH")),
+    }
+}
+
+fn is_executable(path: &Path) -> bool {
+    #[cfg(unix)]
+    let has_permission = |metadata: &std::fs::Metadata| std::os::unix::fs::MetadataExt::mode(metadata) & 0o111 != 0;
+    #[cfg(not(unix))]
+    let has_permission = |_: &std::fs::Metadata| true;
+    path.metadata().is_ok_and(|metadata| metadata.is_file() && has_permission(&metadata))
+}
+
+fn environment(files: Vec<PathBuf>, variables: &[String]) -> Vec<(OsString, OsString)> {
+    let mentioned = mentioned_variables(files);
+    let is_passed = |name: &str| is_among(name, PASSED_VARIABLES) || mentioned.contains(name);
+    let mut environment: BTreeMap<OsString, OsString> =
+        std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_passed)).collect();
+    environment.extend(FIXED_VARIABLES.map(|(name, value)| (name.into(), value.into())));
+    environment.extend(variables.iter().filter_map(|entry| match entry.split_once('=') {
+        Some((name, value)) => Some((name.into(), value.into())),
+        None => Some((entry.into(), std::env::var_os(entry)?)),
+    }));
+    environment.into_iter().collect()
+}
+
+fn is_among(name: &str, names: &[&str]) -> bool {
+    names.iter().any(|other| name == *other || other.ends_with('_') && name.starts_with(other))
+}
+
+/// The variables of this process whose names occur in the files. Many programs take their settings that way, and would otherwise
+/// fall back to their defaults unnoticed.
+fn mentioned_variables(files: Vec<PathBuf>) -> BTreeSet<String> {
+    static BY_FILES: Mutex<BTreeMap<Vec<PathBuf>, BTreeSet<String>>> = Mutex::new(BTreeMap::new());
+    let search = |files: &Vec<PathBuf>| {
+        let is_small = |path: &&PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.len() <= SEARCHED_BYTES_MAX);
+        let contents: Vec<Vec<u8>> = files.iter().filter(is_small).filter_map(|path| std::fs::read(path).ok()).collect();
+        let occurs = |name: &String| contents.iter().any(|bytes| memchr::memmem::find(bytes, name.as_bytes()).is_some());
+        let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+        names.filter(|name| name.len() > 2 && !is_among(name, SESSION_VARIABLES)).filter(occurs).collect()
+    };
+    BY_FILES.lock().unwrap_or_else(PoisonError::into_inner).entry(files).or_insert_with_key(search).clone()
+}

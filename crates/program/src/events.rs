@@ -1,0 +1,128 @@
+//! The messages, timers and facts of the actor that stands for a program.
+
+use crate::cluster::Shared;
+use crate::node::Node;
+use crate::services::Service;
+use quorate_engine::{Fact, Message, MessageKind, Monitor, Nanos, NodeId, PropertyViolation, Sink, Timer, TimerSlot, Wire};
+use quorate_harness::registry::CheckInfo;
+use std::fmt;
+use std::rc::Rc;
+
+/// A message between nodes, or between a node and a service.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Packet {
+    /// The index of the body's `type` among those of the run.
+    pub(crate) kind: usize,
+    /// The sender as a JSON string.
+    pub(crate) source: Rc<str>,
+    pub(crate) body: Rc<str>,
+    pub(crate) route: Route,
+}
+
+/// The engine has no node for a service. The asking node sends both the request and the response to itself, with a delay.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Route {
+    ToPeer,
+    ToItself(Nanos),
+    ToService(Service, Nanos),
+    FromService(Service, Nanos),
+}
+
+impl Message for Packet {
+    /// [`crate::cluster::Kinds`] has the kinds of a run.
+    const KINDS: &'static [MessageKind] = &[];
+
+    fn kind(&self) -> usize {
+        self.kind
+    }
+
+    fn outside_delay(&self) -> Option<Nanos> {
+        match self.route {
+            Route::ToPeer => None,
+            Route::ToItself(delay) | Route::ToService(_, delay) | Route::FromService(_, delay) => Some(delay),
+        }
+    }
+}
+
+/// A message has the size of its body.
+impl Wire for Packet {
+    fn encode(&self, sink: &mut impl Sink) {
+        sink.bytes(self.body.as_bytes());
+    }
+}
+
+impl fmt::Debug for Packet {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.body)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum NodeTimer {
+    /// The process goes on with what its last input began.
+    Continue,
+    /// The process has slept, and acts on its own.
+    Wake,
+    InitDeadline,
+}
+
+impl Timer for NodeTimer {
+    type Slots = [TimerSlot; 3];
+
+    fn index(self) -> usize {
+        self as usize
+    }
+
+    fn from_index(index: usize) -> NodeTimer {
+        [NodeTimer::Continue, NodeTimer::Wake, NodeTimer::InitDeadline][index]
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum NodeFact {
+    /// A line of standard error. Reported only in a traced run.
+    Logged(String),
+    /// Something that a story should tell, in words that follow the node's name.
+    Noted(String),
+    /// The program has broken a rule of [`CONDUCT`].
+    Broke(PropertyViolation),
+}
+
+impl Fact for NodeFact {
+    fn story(&self) -> Option<&'static str> {
+        Some(if matches!(self, NodeFact::Noted(_)) { "{0}" } else { "" })
+    }
+
+    fn is_kept(&self) -> bool {
+        false
+    }
+}
+
+pub(crate) const WELL_FORMED: CheckInfo = CheckInfo::new(
+    "well-formed",
+    "every line of standard output is a message, and every reply has the form that its request asks for",
+);
+pub(crate) const INITIALISES: CheckInfo =
+    CheckInfo::new("initialises", "every node answers init, and topology, within 10 s of its start");
+pub(crate) const KEEPS_RUNNING: CheckInfo = CheckInfo::new("keeps-running", "no program ends by itself");
+pub(crate) const YIELDS: CheckInfo =
+    CheckInfo::new("yields", "no thread computes for longer than compute-limit without a system call");
+pub(crate) const NO_FLOOD: CheckInfo =
+    CheckInfo::new("no-flood", "no node writes more than lines-per-second, or falls far behind with its input");
+
+/// The rules for every program. The first violation ends the run.
+pub(crate) const CONDUCT: [&str; 5] = [WELL_FORMED.name, INITIALISES.name, KEEPS_RUNNING.name, YIELDS.name, NO_FLOOD.name];
+
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub(crate) struct ConductMonitor;
+
+impl Monitor<Node> for ConductMonitor {
+    const PROPERTIES: &'static [&'static str] = &CONDUCT;
+
+    fn fact(&mut self, _: &Rc<Shared>, _: NodeId, fact: &NodeFact) -> Result<(), PropertyViolation> {
+        match fact {
+            NodeFact::Broke(violation) => Err(violation.clone()),
+            NodeFact::Logged(_) | NodeFact::Noted(_) => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! The checks that need final reads. A read is final if it starts at least `settle` after the last update and the last fault, while
+//! no partition or pause is in force. A scenario without such a read is undecided, so shrinking cannot turn a loss into a late copy.
+
+use super::Run;
+use quorate_check::Verdict;
+use quorate_check::checks::Check;
+use quorate_check::history::{Call, History, Operation};
+use quorate_engine::Time;
+use quorate_engine::fault::Fault;
+use quorate_engine::time::{MILLISECOND, format_duration};
+
+pub(super) fn is_read(operation: &Operation) -> bool {
+    matches!(operation.call, Call::Read | Call::Poll)
+}
+
+impl Run<'_> {
+    pub(super) fn last_update(&self) -> Option<Time> {
+        self.history.operations.iter().rfind(|operation| !is_read(operation)).and_then(|update| self.outcome_of(update).invoked())
+    }
+
+    /// The time from which reads are final. The error says why there is none.
+    fn settled_at(&self) -> Result<Time, String> {
+        let records = &self.outcome.strikes;
+        let count = |is_selected: fn(&Fault) -> bool, amount: fn(&quorate_engine::outcome::FaultRecord) -> u64| -> u64 {
+            records.iter().filter(|record| is_selected(&record.planned.fault)).map(amount).sum()
+        };
+        let begun = count(|fault| matches!(fault, Fault::Partition(..)), |record| record.touched.min(record.times.into()));
+        if begun > count(|fault| matches!(fault, Fault::Heal(_)), |record| record.touched) {
+            return Err("a partition lasts until the end, so no read is final; let it end".to_string());
+        }
+        let last_of = |is_selected: fn(&Fault) -> bool| {
+            let selected = records.iter().filter(|record| is_selected(&record.planned.fault));
+            selected.filter_map(|record| Some(record.instants.last()?.0)).max()
+        };
+        if last_of(|fault| matches!(fault, Fault::Pause(_)))
+            > last_of(|fault| matches!(fault, Fault::Resume(_) | Fault::Crash(..)))
+        {
+            return Err("a pause lasts until the end, so no read is final; let it end".to_string());
+        }
+        Ok(last_of(|_| true).max(self.last_update()).unwrap_or(Time::ZERO) + self.options.settle)
+    }
+
+    /// The final reads that were answered. The error says why they do not suffice.
+    fn final_reads(&self) -> Result<(Vec<&Operation>, Option<String>), String> {
+        let settled_at = self.settled_at()?;
+        let is_final = |read: &&Operation| is_read(read) && self.outcome_of(read).invoked() >= Some(settled_at);
+        let (answered, failed): (Vec<&Operation>, Vec<&Operation>) =
+            self.history.operations.iter().filter(is_final).partition(|read| read.is_ok());
+        let node_of = |read: &&Operation| self.outcome_of(read).to;
+        let silent = failed
+            .iter()
+            .map(node_of)
+            .find(|node| self.is_up[node.index()] && !answered.iter().any(|read| node_of(read) == *node));
+        let doubt = silent.map(|node| format!("{} is up, but answered no final read", self.options.node_names[node.index()]));
+        if answered.is_empty() {
+            let (at, settle) =
+                (format_duration(settled_at.0.next_multiple_of(100 * MILLISECOND)), format_duration(self.options.settle));
+            return Err(doubt.unwrap_or_else(|| {
+                format!(
+                    "no read starts {settle} after the last update and fault, so none is final; add [workload.reads] with \
+                     from = \"all\" and at = \"{at}\" or later, within the duration, or lower the option settle"
+                )
+            }));
+        }
+        Ok((answered, doubt))
+    }
+
+    /// Applies `check` to the updates and the final reads.
+    pub(super) fn judge_final_reads(&self, check: &Check) -> Verdict {
+        if self.history.operations.is_empty() {
+            return Verdict::Ok;
+        }
+        let (reads, doubt) = match self.final_reads() {
+            Ok(found) => found,
+            Err(reason) => return Verdict::Unknown(reason),
+        };
+        let updates = self.history.operations.iter().filter(|operation| !is_read(operation));
+        let History { model, init, time, names, .. } = self.history;
+        let operations = updates.chain(reads).cloned().collect();
+        let history =
+            History { model: *model, init: init.clone(), source: String::new(), time: *time, operations, names: names.clone() };
+        match (self.judge(check, &history), doubt) {
+            (Verdict::Ok, Some(doubt)) => Verdict::Unknown(doubt),
+            (verdict, _) => verdict,
+        }
+    }
+
+    /// A message that no poll returned is lost if a final search missed it too.
+    pub(super) fn judge_logs(&self, check: &Check) -> Verdict {
+        let is_search =
+            |read: &&Operation| self.calls[read.id as usize].0.poll.as_ref().is_some_and(|poll| poll.session.is_none());
+        match (self.judge(check, self.history), self.final_reads()) {
+            (Verdict::Unknown(reason), final_reads) if reason.starts_with("unseen: ") => {
+                let unseen = reason["unseen: ".len()..].split("; a message may be").next().unwrap_or_default();
+                match final_reads {
+                    Ok((reads, None)) if reads.iter().any(is_search) => {
+                        Verdict::Violation(format!("lost: {unseen}; the final reads asked for them"))
+                    }
+                    Ok((_, None)) => {
+                        Verdict::Unknown(format!("{unseen}; only [workload.reads] searches all logs, so end with those"))
+                    }
+                    Ok((_, Some(doubt))) | Err(doubt) => Verdict::Unknown(format!("{unseen}; {doubt}")),
+                }
+            }
+            (verdict, _) => verdict,
+        }
+    }
+}

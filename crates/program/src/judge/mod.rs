@@ -1,0 +1,168 @@
+//! Checks the history of a finished run, and measures what Maelstrom reports.
+
+mod convergence;
+mod final_reads;
+mod stability;
+
+use crate::options::Options;
+use crate::workloads::{Request, Response};
+use quorate_check::Verdict;
+use quorate_check::budget::Budget;
+use quorate_check::checks::{Check as HistoryCheck, find_check};
+use quorate_check::history::{Call, History, Operation};
+use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
+use quorate_engine::time::format_duration;
+use quorate_harness::registry::{Check, CheckInfo, MetricInfo};
+use std::collections::BTreeMap;
+
+const SUCCEEDS: CheckInfo = CheckInfo::new("succeeds", "each kind of request succeeds at least once");
+const ECHO: CheckInfo = CheckInfo::new("echo", "for echo: each reply repeats its request");
+const UNIQUE: CheckInfo = CheckInfo::new("unique", "for unique-ids: no id is generated twice");
+const NOTHING_LOST: CheckInfo = CheckInfo::new(
+    "nothing-lost",
+    "for broadcast and g-set: each final read has all acknowledged values, and none that was never sent",
+);
+const FINAL_READS: CheckInfo = CheckInfo::new(
+    "final-reads",
+    "for counters: each final read is the acknowledged sum, plus some additions with an unknown outcome",
+);
+const LINEARIZABLE: CheckInfo = CheckInfo::new("linearizable", "for lin-kv: each key is linearizable");
+const ISOLATION: CheckInfo = CheckInfo::new("isolation", "for transactions: the history has each of the consistency-models");
+const LOG: CheckInfo =
+    CheckInfo::new("log", "for kafka: no acknowledged message is lost, and consumers neither skip nor go back");
+
+pub(crate) const CHECKS: [CheckInfo; 8] = [SUCCEEDS, ECHO, UNIQUE, NOTHING_LOST, FINAL_READS, LINEARIZABLE, ISOLATION, LOG];
+
+const SERVER_MESSAGES: MetricInfo = MetricInfo::count(
+    "per_op.server_messages",
+    "Messages between nodes and to and from services, per requested operation: Maelstrom's msgs-per-op of servers",
+);
+const ALL_MESSAGES: MetricInfo =
+    MetricInfo::count("per_op.all_messages", "The same with the messages of clients: Maelstrom's msgs-per-op of all");
+
+pub(crate) const METRICS: [MetricInfo; 6] =
+    quorate_harness::registry::concat_arrays([SERVER_MESSAGES, ALL_MESSAGES], stability::METRICS);
+
+/// A kind of request that failed this often is broken. Fewer attempts may all have met a fault.
+const ATTEMPTS_FOR_VIOLATION: usize = 10;
+const SEARCH_STEPS_MAX: u64 = 200_000_000;
+const MEMORY_BYTES_MAX: u64 = 1 << 30;
+/// How many operations of the evidence to describe.
+const DESCRIBED_MAX: usize = 3;
+
+/// A finished run. Operations have the same index in `calls` and in the outcome, which is their id in the history.
+pub(crate) struct Run<'a> {
+    pub(crate) options: &'a Options,
+    pub(crate) outcome: &'a Outcome,
+    pub(crate) calls: &'a [(Request, Option<Response>)],
+    pub(crate) history: &'a History,
+    /// Whether each node is up at the end.
+    pub(crate) is_up: &'a [bool],
+}
+
+/// The check of a workload.
+fn check_of(workload: &str) -> CheckInfo {
+    match workload {
+        "echo" => ECHO,
+        "unique-ids" => UNIQUE,
+        "broadcast" | "g-set" => NOTHING_LOST,
+        "g-counter" | "pn-counter" => FINAL_READS,
+        "lin-kv" => LINEARIZABLE,
+        "kafka" => LOG,
+        _ => ISOLATION,
+    }
+}
+
+/// The checks of a run that the program's misconduct has ended.
+pub(crate) fn unjudged_checks(workload: &str) -> [Check; 2] {
+    [SUCCEEDS, check_of(workload)]
+        .map(|check| Check { name: check.name, verdict: Verdict::NotJudged("the run ended early".into()) })
+}
+
+/// Gives each session of a consumer of `kafka` a process of its own, because only its polls continue each other.
+pub(crate) fn separate_sessions(history: &mut History, calls: &[(Request, Option<Response>)]) {
+    let first_free = history.operations.iter().map(|operation| operation.process + 1).max().unwrap_or(0);
+    let mut processes = BTreeMap::new();
+    for operation in history.operations.iter_mut().filter(|operation| operation.call == Call::Poll) {
+        let session = calls[operation.id as usize].0.poll.as_ref().and_then(|poll| poll.session).ok_or(operation.id);
+        let next = first_free + processes.len() as i64;
+        operation.process = *processes.entry(session).or_insert(next);
+    }
+}
+
+impl Run<'_> {
+    pub(crate) fn checks(&self) -> [Check; 2] {
+        let name = check_of(self.options.workload).name;
+        let verdict = match find_check(name) {
+            None => self.judge_isolation(),
+            Some(check) if name == LOG.name => self.judge_logs(check),
+            Some(check) if [NOTHING_LOST.name, FINAL_READS.name].contains(&name) => self.judge_final_reads(check),
+            Some(check) => self.judge(check, self.history),
+        };
+        [Check { name: SUCCEEDS.name, verdict: self.judge_successes() }, Check { name, verdict }]
+    }
+
+    /// `client_messages` is the number of requests and replies.
+    pub(crate) fn metrics(&self, client_messages: u64) -> Vec<(&'static str, f64)> {
+        let (servers, operations) = (self.outcome.ledger.between_replicas().sent, self.history.operations.len());
+        let per_operation = [(SERVER_MESSAGES.name, servers), (ALL_MESSAGES.name, servers + client_messages)];
+        let per_operation = per_operation.into_iter().filter(|_| operations > 0);
+        per_operation
+            .map(|(name, count)| (name, count as f64 / operations as f64))
+            .chain(stability::metrics(self.history))
+            .collect()
+    }
+
+    fn outcome_of(&self, operation: &Operation) -> &OperationOutcome {
+        &self.outcome.operations[operation.id as usize]
+    }
+
+    /// Runs a check, and says where and when the operations of its evidence ran.
+    fn judge(&self, check: &HistoryCheck, history: &History) -> Verdict {
+        let judgement = (check.judge)(history, &mut Budget::new(SEARCH_STEPS_MAX, MEMORY_BYTES_MAX));
+        let Verdict::Violation(evidence) = judgement.verdict else { return judgement.verdict };
+        let ids = judgement.facts.get("operations").and_then(|ids| ids.as_array()).filter(|ids| ids.len() <= DESCRIBED_MAX);
+        let describe = |id: usize| {
+            let (outcome, request) = (&self.outcome.operations[id], &self.calls[id].0);
+            let (node, at) =
+                (&self.options.node_names[outcome.to.index()], format_duration(outcome.invoked()?.0 / 1_000 * 1_000));
+            Some(format!(
+                "operation {id} is {} at {node}, sent at {at}",
+                if request.poll.is_some() { "poll" } else { request.kind() }
+            ))
+        };
+        let described: Vec<String> = ids.into_iter().flatten().filter_map(|id| describe(id.as_u64()? as usize)).collect();
+        Verdict::Violation(if described.is_empty() { evidence } else { format!("{evidence}\n{}", described.join("; ")) })
+    }
+
+    fn judge_isolation(&self) -> Verdict {
+        let mut verdict = Verdict::Ok;
+        for check in &self.options.isolation_checks {
+            match self.judge(check, self.history) {
+                Verdict::Violation(evidence) => return Verdict::Violation(format!("not {}: {evidence}", check.name)),
+                Verdict::Unknown(reason) => verdict = Verdict::Unknown(format!("{}: {reason}", check.name)),
+                _ => {}
+            }
+        }
+        verdict
+    }
+
+    fn judge_successes(&self) -> Verdict {
+        let mut statuses: BTreeMap<&str, Vec<OperationStatus>> = BTreeMap::new();
+        for operation in &self.history.operations {
+            let request = &self.calls[operation.id as usize].0;
+            let kind = if request.poll.is_some() { "poll" } else { request.kind() };
+            statuses.entry(kind).or_default().push(self.outcome_of(operation).status);
+        }
+        let failing = statuses.iter().filter(|(_, statuses)| !statuses.contains(&OperationStatus::Ok));
+        let Some((kind, statuses)) = failing.max_by_key(|(_, statuses)| statuses.len()) else { return Verdict::Ok };
+        let refused = statuses.iter().filter(|status| **status == OperationStatus::Refused).count();
+        let evidence = format!(
+            "no {kind} succeeded: of {}, {refused} got a definite error, and {} an indefinite one or no reply; reply with {kind}_ok, \
+             and flush standard output",
+            statuses.len(),
+            statuses.len() - refused
+        );
+        if statuses.len() >= ATTEMPTS_FOR_VIOLATION { Verdict::Violation(evidence) } else { Verdict::Unknown(evidence) }
+    }
+}

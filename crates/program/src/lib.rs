@@ -1,0 +1,27 @@
+//! The protocol `program`, whose nodes are real programs that speak the protocol of Maelstrom (Kingsbury, jepsen-io/maelstrom): one
+//! JSON message per line on standard input and output.
+//!
+//! `node` is the actor that stands for a process of `quorate-host`. `workloads` has the clients' requests and the checks, and
+//! `services` the stores that nodes may use.
+//!
+//! Not a stable interface.
+
+mod cluster;
+mod command;
+mod envelope;
+mod events;
+mod judge;
+mod logging;
+mod node;
+mod options;
+mod output;
+mod run;
+mod services;
+mod topology;
+mod workloads;
+
+pub use command::locate;
+pub use logging::{Logging, log_to_stderr};
+pub use options::{TOPOLOGIES, WORKLOADS};
+pub use quorate_host::check_supervisor;
+pub use run::{PROTOCOLS, allow_programs};

@@ -1,0 +1,37 @@
+//! Copies what nodes write and read to the standard error of this process, while they run.
+
+use quorate_check::visible::one_line;
+use std::io::Write;
+use std::sync::atomic::{AtomicU8, Ordering};
+
+/// What to copy.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Logging {
+    /// The nodes' standard error.
+    Errors = 1,
+    /// The messages that nodes send.
+    Sends = 2,
+    /// The messages that nodes receive.
+    Receipts = 4,
+}
+
+static ENABLED: AtomicU8 = AtomicU8::new(0);
+
+/// Selects what all later runs copy.
+pub fn log_to_stderr(selection: &[Logging]) {
+    ENABLED.store(selection.iter().fold(0, |bits, logging| bits | *logging as u8), Ordering::Relaxed);
+}
+
+/// `at` is the node's monotonic clock.
+pub(crate) fn log(logging: Logging, seed: u64, at: u64, node_name: &str, line: &str) {
+    if ENABLED.load(Ordering::Relaxed) & logging as u8 != 0 {
+        let verb = match logging {
+            Logging::Errors => "logs",
+            Logging::Sends => "sends",
+            Logging::Receipts => "receives",
+        };
+        let text = format!("seed {seed} {:.6}s {node_name} {verb} {}\n", at as f64 / 1e9, one_line(line.trim_end()));
+        // A closed standard error must not change the run.
+        drop(std::io::stderr().write_all(text.as_bytes()));
+    }
+}

@@ -1,0 +1,270 @@
+//! The actor that stands for a process. It passes messages and requests to standard input, and lets the process run in slices of
+//! some microseconds. What a slice writes takes effect at the slice's end, so no message arrives before a time that its sender read.
+
+mod messages;
+
+use crate::cluster::{Shared, State, machine_error};
+use crate::events::{ConductMonitor, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, NodeTimer, Packet, YIELDS};
+use crate::logging::{Logging, log};
+use crate::options::invalid;
+use crate::output::{Output, Stream};
+use crate::workloads::{Request, Response};
+use quorate_engine::actor::TimerRole;
+use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND, format_duration};
+use quorate_engine::{Actor, ClientStep, Context, MessageKind, NodeId, OpId, PropertyViolation};
+use quorate_harness::hosted::COMMAND;
+use quorate_harness::options::OptionError;
+use quorate_harness::registry::CheckInfo;
+use quorate_host::{Clocks, Next, Process, Slice};
+use std::rc::Rc;
+
+/// Nodes start at different times within this range, as on real machines. Many programs seed their generators from the clock.
+const START_DELAY: (Nanos, Nanos) = (MICROSECOND, MILLISECOND);
+const INIT_TIMEOUT: Nanos = 10 * SECOND;
+/// What a process does within this time of an input counts as caused by that input.
+const REACTION_TIME: Nanos = 5 * MILLISECOND;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Node;
+
+/// A node from its start to its crash.
+#[derive(Default)]
+pub(crate) struct Life {
+    /// `None` during the start delay.
+    process: Option<Box<dyn Process>>,
+    /// The last slice, until its end has come.
+    slice: Option<Slice>,
+    output: Output,
+    /// The request of the set-up that the node has to answer next, with its `msg_id`. `None` once the node is ready.
+    awaited: Option<(&'static str, u64)>,
+    /// The input that waits until the node is ready.
+    held: Vec<messages::Input>,
+    /// Whether the node has sent to a peer or a service. It may need their answers to become ready.
+    has_sent: bool,
+    has_asked_peer: bool,
+    has_work: bool,
+    /// The monotonic time and the text of the last line of input.
+    last_input: (u64, String),
+    init_deadline: u64,
+}
+
+/// Why a run ends early.
+enum Stop {
+    Violation(CheckInfo, String),
+    Error(OptionError),
+}
+
+/// The parts of the run that a handler works with.
+struct Handler<'h, 'c> {
+    ctx: &'h mut Context<'c, Node>,
+    shared: &'h Shared,
+    state: &'h mut State,
+    life: &'h mut Life,
+    /// The node's monotonic clock.
+    now: u64,
+}
+
+/// Runs `handle`, and then lets the process go on.
+fn handle(ctx: &mut Context<'_, Node>, handle: impl FnOnce(&mut Handler<'_, '_>) -> Result<(), Stop>) {
+    let (shared, node, now) = (&**ctx.options(), ctx.node(), ctx.monotonic_clock());
+    let state = &mut *shared.state.borrow_mut();
+    let mut life = state.lives[node.index()].take().unwrap_or_default();
+    let mut handler = Handler { ctx, shared, state, life: &mut life, now };
+    let (property, evidence) = match handle(&mut handler).and_then(|()| handler.advance()) {
+        Ok(()) => return state.lives[node.index()] = Some(life),
+        Err(Stop::Violation(check, words)) => (check.name, format!("{} {words}", shared.name(node))),
+        // A violation is the actor's only way to end the run. The error replaces the report.
+        Err(Stop::Error(error)) => (KEEPS_RUNNING.name, state.error.get_or_insert(error).message.clone()),
+    };
+    ctx.fact(NodeFact::Broke(PropertyViolation { property, evidence }));
+}
+
+impl Actor for Node {
+    type Options = Rc<Shared>;
+    type Message = Packet;
+    type Timer = NodeTimer;
+    /// Marks a disk as used, so that a restart can tell whether a fault has erased it.
+    type Record = ();
+    type Fact = NodeFact;
+    type Request = Request;
+    type Response = Response;
+    type Monitor = ConductMonitor;
+
+    const STOPS_AT_VIOLATION: bool = true;
+
+    /// The engine also calls this at a crash, which thus kills the process.
+    fn new(node: NodeId, _: u32, shared: &Rc<Shared>) -> Node {
+        shared.state.borrow_mut().lives[node.index()] = None;
+        Node
+    }
+
+    fn recover(&mut self, ctx: &mut Context<'_, Node>, records: &[()]) {
+        handle(ctx, |handler| {
+            if handler.shared.has_wipes && records.is_empty() {
+                if handler.ctx.restarts() > 0 {
+                    handler.shared.erase_folder(handler.ctx.node()).map_err(Stop::Error)?;
+                }
+                handler.ctx.append(());
+                handler.ctx.sync();
+            }
+            handler.ctx.set_timer_within(NodeTimer::Wake, START_DELAY.0, START_DELAY.1);
+            Ok(())
+        });
+    }
+
+    fn message(&mut self, ctx: &mut Context<'_, Node>, _: NodeId, packet: Packet) {
+        handle(ctx, |handler| {
+            handler.receive(packet);
+            Ok(())
+        });
+    }
+
+    fn request(&mut self, ctx: &mut Context<'_, Node>, operation: OpId, request: Request) {
+        handle(ctx, |handler| {
+            handler.receive_request(operation, request);
+            Ok(())
+        });
+    }
+
+    fn timer(&mut self, ctx: &mut Context<'_, Node>, timer: NodeTimer) {
+        handle(ctx, |handler| match timer {
+            NodeTimer::InitDeadline => handler.check_init(),
+            _ if handler.life.process.is_none() => handler.start(),
+            _ => {
+                handler.life.has_work |= handler.life.slice.is_none();
+                Ok(())
+            }
+        });
+    }
+
+    fn on_replies(shared: &Rc<Shared>, request: &Request, replies: &[(NodeId, Response)]) -> ClientStep<Node> {
+        shared.state.borrow_mut().clients.next_step(request, &replies[replies.len() - 1].1)
+    }
+
+    fn observed_value(request: &Request, response: &Response) -> Option<(u32, u64)> {
+        crate::workloads::observed_value(request, response)
+    }
+
+    fn message_kinds(shared: &Rc<Shared>) -> &'static [MessageKind] {
+        shared.kind_slots
+    }
+
+    fn timer_role(timer: NodeTimer) -> TimerRole {
+        if timer == NodeTimer::Continue { TimerRole::Continuation } else { TimerRole::Silent }
+    }
+
+    fn prepare_request(shared: &Rc<Shared>, client: u32, request: &mut Request) {
+        shared.state.borrow_mut().clients.prepare(client, request);
+    }
+
+    fn is_indefinite(response: &Response) -> bool {
+        *response == Response::Indefinite
+    }
+}
+
+impl Handler<'_, '_> {
+    fn start(&mut self) -> Result<(), Stop> {
+        self.life.process = Some(self.shared.start_process(self.ctx.node(), self.ctx.restarts()).map_err(Stop::Error)?);
+        self.send_init();
+        // After a restart, the node may have to wait for peers that are down.
+        if self.ctx.restarts() == 0 {
+            self.set_init_deadline();
+        }
+        Ok(())
+    }
+
+    fn set_init_deadline(&mut self) {
+        self.life.init_deadline = self.now + INIT_TIMEOUT;
+        self.ctx.set_timer(NodeTimer::InitDeadline, INIT_TIMEOUT);
+    }
+
+    fn check_init(&mut self) -> Result<(), Stop> {
+        let Some((request, _)) = self.life.awaited.filter(|_| !self.life.has_asked_peer) else { return Ok(()) };
+        // The timer is late if the node was paused.
+        if self.now > self.life.init_deadline + MICROSECOND {
+            self.set_init_deadline();
+            return Ok(());
+        }
+        let remedy = match self.life.output.unfinished_message() {
+            Some(text) => format!("it wrote {text} without a newline; end each message with one"),
+            None => format!("reply with {request}_ok, and flush standard output after each message"),
+        };
+        let (timeout, errors) = (format_duration(INIT_TIMEOUT), self.life.output.quote_errors());
+        Err(Stop::Violation(INITIALISES, format!("did not answer {request} within {timeout}; {remedy}{errors}")))
+    }
+
+    /// Emits the output of a slice that has ended, runs the process if it has work, and arms the timer for its next step.
+    fn advance(&mut self) -> Result<(), Stop> {
+        loop {
+            if let Some(slice) = self.life.slice.take() {
+                if slice.until > self.now {
+                    self.wake_at(slice.until);
+                    self.life.slice = Some(slice);
+                    return Ok(());
+                }
+                self.finish_slice(slice)?;
+            }
+            let Some(process) = self.life.process.as_mut().filter(|_| self.life.has_work) else { return Ok(()) };
+            self.life.has_work = false;
+            let slice = process.run(Clocks { monotonic: self.now, wall: self.ctx.wall_clock() });
+            self.life.slice = Some(slice.map_err(|error| Stop::Error(machine_error(self.ctx.node(), &error)))?);
+        }
+    }
+
+    fn wake_at(&mut self, time: u64) {
+        let is_reaction = time <= self.life.last_input.0 + REACTION_TIME || time < self.now + MILLISECOND;
+        let (armed, other) =
+            if is_reaction { (NodeTimer::Continue, NodeTimer::Wake) } else { (NodeTimer::Wake, NodeTimer::Continue) };
+        self.ctx.cancel_timer(other);
+        self.ctx.set_timer(armed, time - self.now);
+    }
+
+    fn finish_slice(&mut self, slice: Slice) -> Result<(), Stop> {
+        let (shared, name) = (self.shared, self.shared.name(self.ctx.node()));
+        self.life.output.start_slice(self.now, slice.backlog);
+        let errors = self.life.output.add(Stream::Errors, &slice.errors);
+        let messages = self.life.output.add(Stream::Messages, &slice.output);
+        if let Some(flood) = self.life.output.flood(shared.options.lines_per_second_max) {
+            let last = messages.last().or(errors.last()).map(|line| format!("\nthe last: {}", crate::envelope::excerpt(line)));
+            let remedy = "look for a loop without a sleep, or for messages that nodes pass on forever";
+            return Err(Stop::Violation(NO_FLOOD, format!("{flood}; {remedy}{}", last.unwrap_or_default())));
+        }
+        for line in errors {
+            log(Logging::Errors, shared.seed, self.now, name, &line);
+            if shared.is_traced {
+                self.ctx.fact(NodeFact::Logged(line));
+            }
+        }
+        for line in messages {
+            log(Logging::Sends, shared.seed, self.now, name, &line);
+            self.emit(&line)?;
+        }
+        match slice.next {
+            Next::Ended(how) => {
+                return Err(self.violation(KEEPS_RUNNING, &format!("{how}; a node must run until its input ends")));
+            }
+            Next::Stuck => {
+                let limit = format_duration(shared.options.compute_limit.as_nanos() as u64);
+                let remedy =
+                    "a loop that waits must sleep or block, because other threads run only at such calls; or raise compute-limit";
+                return Err(self.violation(YIELDS, &format!("computed for {limit} without a system call; {remedy}")));
+            }
+            Next::Unsupported(words) => {
+                return Err(Stop::Error(invalid(
+                    COMMAND,
+                    format!("{name} {words}; --real-time or real-time = true runs it freely"),
+                )));
+            }
+            Next::Sleeps(time) if time > self.now => self.wake_at(time),
+            Next::Sleeps(_) | Next::Busy => self.life.has_work = true,
+            Next::Waits => [NodeTimer::Continue, NodeTimer::Wake].into_iter().for_each(|timer| self.ctx.cancel_timer(timer)),
+        }
+        Ok(())
+    }
+
+    /// Adds what the node last read and logged to the evidence.
+    fn violation(&self, check: CheckInfo, words: &str) -> Stop {
+        let input = crate::envelope::excerpt(self.life.last_input.1.trim_end());
+        Stop::Violation(check, format!("{words}\nits last input: {input}{}", self.life.output.quote_errors()))
+    }
+}

@@ -1,0 +1,154 @@
+//! Translates between the engine's messages, requests and replies, and the lines that a process reads and writes.
+
+use super::{Handler, Stop};
+use crate::envelope::{Address, Envelope, excerpt, field_value, input_line};
+use crate::events::{NodeFact, Packet, Route, WELL_FORMED};
+use crate::logging::{Logging, log};
+use crate::services::Service;
+use crate::topology;
+use crate::workloads::{Reply, Request, Response, check_reply};
+use quorate_engine::OpId;
+use serde_json::{Value, json};
+use std::rc::Rc;
+
+/// A message for standard input. Both parts are JSON.
+pub(super) struct Input {
+    source: Rc<str>,
+    body: Rc<str>,
+    is_from_client: bool,
+}
+
+impl Input {
+    fn from_client(client: u32, mut body: Value, message_id: u64) -> Input {
+        body["msg_id"] = message_id.into();
+        Input { source: format!("\"c{client}\"").into(), body: body.to_string().into(), is_from_client: true }
+    }
+}
+
+impl Handler<'_, '_> {
+    pub(super) fn send_init(&mut self) {
+        let (name, names) = (self.shared.name(self.ctx.node()), &self.shared.options.node_names);
+        self.send_setup_request("init", json!({ "type": "init", "node_id": name, "node_ids": names }));
+    }
+
+    fn send_setup_request(&mut self, kind: &'static str, body: Value) {
+        let client = self.state.clients.setup_client(self.ctx.node());
+        let message_id = self.state.clients.next_message_id(client);
+        self.life.awaited = Some((kind, message_id));
+        self.write(&Input::from_client(client, body, message_id));
+    }
+
+    pub(super) fn receive_request(&mut self, operation: OpId, request: Request) {
+        let (client, body) = (request.client, request.body.clone());
+        let message_id = self.state.clients.register(operation, request);
+        self.life.held.push(Input::from_client(client, body, message_id));
+        self.release_input();
+    }
+
+    pub(super) fn receive(&mut self, packet: Packet) {
+        if let Route::ToService(service, _) = packet.route {
+            return self.serve(service, &packet.body);
+        }
+        self.life.held.push(Input { source: packet.source, body: packet.body, is_from_client: false });
+        self.release_input();
+    }
+
+    /// Writes the input that the node is ready for. A handler of `init` that runs in a thread of its own must not see a message first.
+    fn release_input(&mut self) {
+        let is_ready = self.life.process.is_some() && self.life.awaited.is_none();
+        for input in std::mem::take(&mut self.life.held) {
+            if is_ready || self.life.has_sent && !input.is_from_client { self.write(&input) } else { self.life.held.push(input) }
+        }
+    }
+
+    fn write(&mut self, input: &Input) {
+        let name = self.shared.name(self.ctx.node());
+        let line = input_line(self.state.input_count, &input.source, name, &input.body);
+        self.state.input_count += 1;
+        log(Logging::Receipts, self.shared.seed, self.now, name, &line);
+        self.life.process.as_mut().expect("input is held until the process has started").write(line.as_bytes());
+        (self.life.has_work, self.life.last_input) = (true, (self.now, line));
+    }
+
+    fn serve(&mut self, service: Service, body: &str) {
+        let (node, fields) = (self.ctx.node(), serde_json::from_str(body).expect("the body was parsed when it was sent"));
+        let served = self.state.services.serve(service, node, &fields, &mut |bound| self.ctx.choose(bound));
+        if let Some(staleness) = served.staleness {
+            self.ctx.fact(NodeFact::Noted(format!("gets a stale answer from {}, where {staleness}", service.name())));
+        }
+        let packet = Packet {
+            kind: self.state.kinds.index_of(Some(served.kind)),
+            source: format!("\"{}\"", service.name()).into(),
+            body: served.body.into(),
+            route: Route::FromService(service, self.ctx.draw(&self.shared.service_latency)),
+        };
+        self.ctx.send(node, packet);
+    }
+
+    /// Acts on a line of standard output.
+    pub(super) fn emit(&mut self, line: &str) -> Result<(), Stop> {
+        let malformed = |problem: String| Stop::Violation(WELL_FORMED, format!("{problem}\nthe line: {}", excerpt(line)));
+        let envelope = Envelope::parse(line, &self.shared.options.node_names);
+        let envelope = envelope.map_err(|problem| malformed(format!("wrote a line that {problem}")))?;
+        let node = self.ctx.node();
+        let (to, route) = match envelope.destination {
+            Address::Client(client) => return self.answer(client, &envelope).map_err(malformed),
+            Address::Service(service) => (node, Route::ToService(service, self.ctx.draw(&self.shared.service_latency))),
+            Address::Node(to) if to == node => (node, Route::ToItself(self.ctx.draw(&self.shared.service_latency))),
+            Address::Node(to) => (to, Route::ToPeer),
+        };
+        let kind = self.state.kinds.index_of(field_value(&envelope.fields, "type").as_str());
+        self.ctx.send(to, Packet { kind, source: envelope.source.into(), body: envelope.body.into(), route });
+        self.life.has_asked_peer |= route == Route::ToPeer;
+        if !std::mem::replace(&mut self.life.has_sent, true) {
+            self.release_input();
+        }
+        Ok(())
+    }
+
+    /// Handles a message to a client. The error follows the node's name.
+    fn answer(&mut self, client: u32, envelope: &Envelope<'_>) -> Result<(), String> {
+        let in_reply_to = field_value(&envelope.fields, "in_reply_to").as_u64();
+        let setup = self.life.awaited.filter(|_| client == self.state.clients.setup_client(self.ctx.node()));
+        if let Some((kind, _)) = setup.filter(|(_, message_id)| Some(*message_id) == in_reply_to) {
+            return self.finish_setup_request(kind, envelope);
+        }
+        let Some((operation, request)) = in_reply_to.and_then(|message_id| self.state.clients.take_request(client, message_id))
+        else {
+            // Clients ignore second replies and chatter. A reply that names no request is a mistake, though.
+            let is_reply = field_value(&envelope.fields, "type").as_str().is_some_and(|kind| kind.ends_with("_ok"));
+            let is_issued = in_reply_to.is_some_and(|message_id| self.state.clients.has_issued(client, message_id));
+            return match is_reply && !is_issued {
+                true => Err(format!(
+                    "replied to no request of c{client}; copy the request's msg_id to in_reply_to, and its src to dest"
+                )),
+                false => Ok(()),
+            };
+        };
+        match self.state.clients.read_reply(&request, envelope)? {
+            Reply::Answer(response) => self.ctx.reply(operation, response),
+            Reply::Error { is_definite, text } => {
+                self.ctx.fact(NodeFact::Noted(format!("answers operation {} with {text}", operation.0)));
+                if is_definite { self.ctx.refuse(operation) } else { self.ctx.reply(operation, Response::Indefinite) }
+            }
+        }
+        Ok(())
+    }
+
+    fn finish_setup_request(&mut self, kind: &'static str, envelope: &Envelope<'_>) -> Result<(), String> {
+        if let Some((_, error)) = check_reply(kind, None, envelope)? {
+            return Err(format!(
+                "answered {kind} with {error}; reply with {kind}_ok, or choose the workload that the program implements"
+            ));
+        }
+        self.life.awaited = None;
+        self.state.clients.message_count += 1;
+        let options = &self.shared.options;
+        if kind == "init" && options.workload == "broadcast" {
+            let neighbours = topology::suggest(options.topology, &options.node_names);
+            self.send_setup_request("topology", json!({ "type": "topology", "topology": neighbours }));
+        }
+        self.release_input();
+        Ok(())
+    }
+}

@@ -1,0 +1,152 @@
+//! The keys of `[protocol.program]`.
+
+use quorate_check::checks::{ALIASES, Check, find_check};
+use quorate_check::history::Model;
+use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
+use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME, WORKLOAD};
+use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError};
+use quorate_harness::registry::Job;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+const fn choice(name: &'static str, doc: &'static str) -> Choice {
+    Choice { name, doc }
+}
+
+/// The workloads, under Maelstrom's names.
+pub const WORKLOADS: &[Choice] = &[
+    choice("echo", "Each reply repeats its request."),
+    choice("unique-ids", "No id is generated twice."),
+    choice("broadcast", "Every acknowledged message reaches every node."),
+    choice("g-set", "A set that only grows, and loses no acknowledged element."),
+    choice("g-counter", "A counter that only grows, and ends with the acknowledged sum."),
+    choice("pn-counter", "The same, with negative additions too."),
+    choice("lin-kv", "Linearizable registers with read, write and compare-and-set."),
+    choice("txn-list-append", "Transactions that read and append to lists."),
+    choice("txn-rw-register", "Transactions that read and write registers."),
+    choice("kafka", "Logs with offsets, whose consumers neither skip nor repeat a message."),
+];
+
+/// The neighbours that the workload `broadcast` can suggest.
+pub const TOPOLOGIES: &[Choice] = &[
+    choice("grid", "A square grid: up to four neighbours."),
+    choice("line", "A line: up to two neighbours."),
+    choice("total", "All other nodes."),
+    choice("tree", "The same as tree2."),
+    choice("tree2", "A tree with two children per node."),
+    choice("tree3", "A tree with three children per node."),
+    choice("tree4", "A tree with four children per node."),
+];
+
+const fn one_of(name: &'static str, choices: &'static [Choice], default: &'static str, doc: &'static str) -> Field {
+    Field { name, kind: FieldKind::Choice(choices), default: Default::Choice(default), doc }
+}
+
+const fn duration(name: &'static str, low: Nanos, default: Nanos, doc: &'static str) -> Field {
+    Field { name, kind: FieldKind::Duration(low, 3_600 * SECOND), default: Default::Duration(default), doc }
+}
+
+#[rustfmt::skip]
+pub(crate) const FIELDS: &[Field] = &[
+    Field::words(COMMAND, "", "The program and its arguments. Words that name a file in `folder` become absolute paths."),
+    Field::text(FOLDER, ".", "Where the files of `command` are, relative to the scenario. Each node runs in an empty folder of its own."),
+    Field::words("environment", "", "Further environment variables: \"NAME=value\", or \"NAME\" to pass on that of quorate."),
+    one_of(WORKLOAD, WORKLOADS, "lin-kv", "What clients ask, and what is checked."),
+    one_of("topology", TOPOLOGIES, "grid", "The neighbours that `broadcast` suggests to the nodes. The network has its own topology."),
+    Field::words("consistency-models", "strict-serializable", "The isolation levels that transactions must have."),
+    Field::integer("max-writes-per-key", 1, u32::MAX as u64, 16, "After this many writes, clients replace a register, list or log by a new one."),
+    duration("settle", 0, 10 * SECOND,
+        "A read is final, and must show all acknowledged updates, if it starts this long after the last update and the last fault."),
+    Field::words("node-names", "", "What the programs call the nodes, instead of n0, n1 and so on."),
+    duration("compute-limit", 100 * MILLISECOND, 5 * SECOND, "Real processor time that a thread may use without a system call."),
+    Field::integer("lines-per-second", 1, u32::MAX as u64, 50_000, "Lines that a node may write in one simulated second, to both streams."),
+    Field::flag(REAL_TIME, false, "Whether the programs run freely, in real time. Such a run does not repeat."),
+];
+
+/// The validated options of a run.
+pub(crate) struct Options {
+    pub(crate) command: Vec<String>,
+    pub(crate) folder: String,
+    pub(crate) environment: Vec<String>,
+    pub(crate) workload: &'static str,
+    pub(crate) topology: &'static str,
+    pub(crate) isolation_checks: Vec<&'static Check>,
+    pub(crate) writes_per_key_max: u64,
+    pub(crate) settle: Nanos,
+    /// One name for each node.
+    pub(crate) node_names: Vec<String>,
+    pub(crate) compute_limit: Duration,
+    pub(crate) lines_per_second_max: u64,
+    pub(crate) is_real_time: bool,
+}
+
+/// Each node is a process with several descriptors, and its threads run one at a time.
+const NODES_MAX: u32 = 500;
+
+impl Options {
+    pub(crate) fn of_job(job: &Job<'_>) -> Result<Options, OptionError> {
+        let values = job.options;
+        let command = values.words(COMMAND);
+        if command.first().is_none_or(String::is_empty) {
+            return Err(invalid(COMMAND, "no program is named; write command = [\"./node\"] or [\"python3\", \"node.py\"]"));
+        }
+        if job.setup.nodes > NODES_MAX {
+            return Err(invalid(
+                COMMAND,
+                format!("{} processes are too many; write at most nodes = {NODES_MAX}", job.setup.nodes),
+            ));
+        }
+        let environment = values.words("environment");
+        if let Some(entry) = environment.iter().find(|entry| entry.is_empty() || entry.starts_with('=') || entry.contains('\0')) {
+            return Err(invalid("environment", format!("{entry:?} is no variable; write \"NAME=value\" or \"NAME\"")));
+        }
+        Ok(Options {
+            command,
+            folder: values.text(FOLDER),
+            environment,
+            workload: values.choice(WORKLOAD),
+            topology: values.choice("topology"),
+            isolation_checks: isolation_checks(&values.words("consistency-models"))?,
+            writes_per_key_max: values.integer("max-writes-per-key"),
+            settle: values.duration("settle"),
+            node_names: node_names(values.words("node-names"), job.setup.nodes)?,
+            compute_limit: Duration::from_nanos(values.duration("compute-limit")),
+            lines_per_second_max: values.integer("lines-per-second"),
+            is_real_time: values.flag(REAL_TIME),
+        })
+    }
+}
+
+pub(crate) fn invalid(field: &'static str, message: impl Into<String>) -> OptionError {
+    OptionError { field, message: message.into() }
+}
+
+fn isolation_checks(names: &[String]) -> Result<Vec<&'static Check>, OptionError> {
+    let is_level = |check: &&Check| check.models == quorate_check::isolation::MODELS && check.models.contains(&Model::RwRegister);
+    let unknown = |problem: String| {
+        let levels: Vec<&str> = quorate_check::checks::CHECKS.iter().filter(is_level).map(|check| check.name).collect();
+        invalid("consistency-models", format!("{problem}; write some of: {}", levels.join(", ")))
+    };
+    let find = |name: &String| {
+        let check = ALIASES.iter().find(|alias| alias.name == name).map_or(name.as_str(), |alias| alias.check);
+        find_check(check).filter(is_level).ok_or_else(|| unknown(format!("{name:?} is not an isolation level")))
+    };
+    if names.is_empty() { Err(unknown("the list is empty".to_string())) } else { names.iter().map(find).collect() }
+}
+
+/// Surplus names are dropped, so that shrinking can remove nodes.
+fn node_names(mut names: Vec<String>, count: u32) -> Result<Vec<String>, OptionError> {
+    if names.is_empty() {
+        return Ok((0..count).map(|node| format!("n{node}")).collect());
+    }
+    if names.len() < count as usize {
+        return Err(invalid("node-names", format!("{} names are too few for {count} nodes", names.len())));
+    }
+    names.truncate(count as usize);
+    let mut seen = BTreeSet::new();
+    let is_taken = |name: &&String| crate::envelope::reserved_address(name).is_some() || !seen.insert(name.to_string());
+    match names.iter().find(is_taken) {
+        Some(name) => Err(invalid("node-names", format!("{name:?} is already the name of a node, a client or a service"))),
+        None => Ok(names),
+    }
+}

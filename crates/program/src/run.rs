@@ -1,0 +1,164 @@
+//! The entry of the registry: validates a job, simulates it, and builds its report.
+
+use crate::cluster::Shared;
+use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, WELL_FORMED, YIELDS};
+use crate::judge::{self, separate_sessions, unjudged_checks};
+use crate::node::Node;
+use crate::options::{FIELDS, Options, invalid};
+use crate::workloads::{self, Clients, Request, history_adapter};
+use quorate_engine::fault::Fault;
+use quorate_engine::ledger::CLIENT_KINDS;
+use quorate_engine::setup::{Setup, StopCondition, Workload};
+use quorate_engine::simulate::{self, Run};
+use quorate_engine::trace::{Trace, TraceEventKind, TraceSelection};
+use quorate_harness::history::{describe_operations, history};
+use quorate_harness::hosted::{self, COMMAND, REAL_TIME, WORKLOAD};
+use quorate_harness::options::OptionError;
+use quorate_harness::registry::{CheckInfo, Job, JobError, Protocol, Report, ReportDetail, concat_arrays};
+use quorate_harness::run::{RunView, build_workload, check_property};
+use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+const NAME: &str = "program";
+const CHECKS: [CheckInfo; 13] = concat_arrays([WELL_FORMED, INITIALISES, KEEPS_RUNNING, YIELDS, NO_FLOOD], judge::CHECKS);
+const NOT_COPYABLE: JobError = JobError::Unexplorable("a process cannot be copied");
+
+/// The protocol `program`.
+pub static PROTOCOLS: [Protocol; 1] = [Protocol {
+    name: NAME,
+    family: hosted::FAMILY,
+    summary: "Your own program, in any language, that speaks Maelstrom's protocol on standard input and output",
+    source: "Kingsbury, Maelstrom: a workbench for writing toy implementations of distributed systems",
+    catalogue: &[],
+    options: FIELDS,
+    variants: &[],
+    checks: &CHECKS,
+    kinds: &[],
+    records: true,
+    facts: &[],
+    metrics: &judge::METRICS,
+    scenarios: &[],
+    run,
+    explore: |_, _| Err(NOT_COPYABLE),
+    replay: |_| Err(NOT_COPYABLE),
+    trace,
+    laws: None,
+}];
+
+static IS_ALLOWED: AtomicBool = AtomicBool::new(false);
+
+/// Lets all later runs of this process start programs. Until then, they fail.
+pub fn allow_programs() {
+    IS_ALLOWED.store(true, Ordering::Relaxed);
+}
+
+fn run(job: &Job<'_>) -> Result<Report, JobError> {
+    let (shared, workload) = prepare(job, false)?;
+    let run = simulate::simulate::<Node>(job.setup, &shared, workload).map_err(JobError::Run)?;
+    report(job, &shared, run)
+}
+
+fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
+    let (shared, workload) = prepare(job, true)?;
+    let describe = |calls: &[_]| describe_operations(&history_adapter(shared.options.workload), calls);
+    let (run, mut trace) = simulate::trace::<Node>(job.setup, &shared, workload, selection, describe).map_err(JobError::Run)?;
+    let report = report(job, &shared, run)?;
+    // The kinds of clients follow those of the nodes, of which the unused ones are gone.
+    let (slot_count, kinds) = (shared.kind_slots.len() as u16, report.outcome.ledger.kinds());
+    for event in &mut trace.events {
+        if let TraceEventKind::Send { kind, .. } | TraceEventKind::Receive { kind, .. } = &mut event.kind
+            && *kind >= slot_count
+        {
+            *kind = *kind - slot_count + (kinds.len() - CLIENT_KINDS.len()) as u16;
+        }
+    }
+    trace.kinds = kinds.to_vec();
+    Ok((report, trace))
+}
+
+fn prepare(job: &Job<'_>, is_traced: bool) -> Result<(Rc<Shared>, Workload<Request>), JobError> {
+    let options = Options::of_job(job).map_err(JobError::Options)?;
+    refuse_settings(job, &options).map_err(JobError::Options)?;
+    let name = options.workload;
+    let workload = build_workload(job, Box::new(move |number, operation| workloads::request(name, number, operation)))?;
+    // A run that only validates the scenario ends before any node starts.
+    let starts_programs = job.setup.duration > 1;
+    if starts_programs && !IS_ALLOWED.load(Ordering::Relaxed) {
+        return Err(JobError::Options(invalid(
+            COMMAND,
+            "this scenario starts a program; if you trust it, pass --allow-programs",
+        )));
+    }
+    let clients = Clients::new(&options, job);
+    let shared = Shared::new(options, clients, job.setup, is_traced);
+    Ok((Rc::new(shared), workload))
+}
+
+/// Refuses what would have no effect on a program, or would make its checks wrong.
+fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> {
+    quorate_harness::settings::check(job, NAME, Some("it knows no leaders"), false)?;
+    let Setup { faults, disks, clocks, populations, until, .. } = job.setup;
+    let has_fault = |is_selected: fn(&Fault) -> bool| faults.iter().any(|planned| is_selected(&planned.fault));
+    if !disks.is_empty() || has_fault(|fault| matches!(fault, Fault::SlowDisk(..) | Fault::FullDisk(_) | Fault::Corrupt(..))) {
+        return Err(invalid(
+            COMMAND,
+            "a program's folder is a real one; remove [disks], and the faults of disks other than wipe",
+        ));
+    }
+    if options.is_real_time && (!clocks.is_empty() || has_fault(|fault| matches!(fault, Fault::ClockJump(..) | Fault::Drift(..))))
+    {
+        return Err(invalid(
+            REAL_TIME,
+            "in real time, programs read the machine's clocks; remove [clocks] and the faults of clocks",
+        ));
+    }
+    if *until == StopCondition::Converged {
+        return Err(invalid(WORKLOAD, "a program's convergence is known only after the run; remove until = \"converged\""));
+    }
+    let is_idempotent = ["echo", "unique-ids", "broadcast", "g-set"].contains(&options.workload);
+    if !is_idempotent && populations.iter().any(|population| population.retries.is_some()) {
+        return Err(invalid(
+            WORKLOAD,
+            "a node cannot tell a retry from a new request of this workload; remove the clients' retries",
+        ));
+    }
+    Ok(())
+}
+
+fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, JobError> {
+    let Run { mut outcome, replicas, answers: calls, facts, depths, monitor } = run;
+    let state = &mut *shared.state.borrow_mut();
+    state.lives.clear();
+    if let Some(error) = state.error.take() {
+        return Err(JobError::Options(error));
+    }
+    outcome.ledger.replace_kinds(state.kinds.all());
+    let view = RunView {
+        byzantine_nodes: &[],
+        job,
+        options: shared,
+        replicas: &replicas,
+        client_calls: &calls,
+        facts: &facts,
+        causal_depths: &depths,
+        monitor: &monitor,
+    };
+    let options = &shared.options;
+    let mut history = history(&history_adapter(options.workload), &view, &outcome.operations);
+    separate_sessions(&mut history, &calls);
+    let is_up: Vec<bool> = replicas.iter().map(Option::is_some).collect();
+    let run = judge::Run { options, outcome: &outcome, calls: &calls, history: &history, is_up: &is_up };
+    let (checks, metrics, convergence) = match outcome.violations.is_empty() {
+        true => (run.checks(), run.metrics(state.clients.message_count), run.convergence(job.setup.round)),
+        false => (unjudged_checks(options.workload), Vec::new(), None),
+    };
+    outcome.convergence.replicated = false;
+    outcome.messages_to_convergence = None;
+    if let Some(convergence) = convergence {
+        outcome.convergence = convergence;
+    }
+    let history = (job.keep >= ReportDetail::History).then_some(history);
+    let mut report = Report { outcome, checks: Vec::new(), metrics, evidence: serde_json::Value::Null, history };
+    report.checks = CONDUCT.iter().map(|name| check_property(name, &report)).chain(checks).collect();
+    Ok(report)
+}

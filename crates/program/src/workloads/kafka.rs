@@ -1,0 +1,142 @@
+//! The consumers of the workload `kafka`. A generated read takes up to three rounds: it lists the committed offsets if the client
+//! has new keys, polls, and commits what it has polled. A planned read searches for the messages that no poll has returned yet.
+
+use super::{Request, Response};
+use crate::node::Node;
+use quorate_engine::ClientStep;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+type Offsets = BTreeMap<String, i64>;
+
+/// A message that a poll returned.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Polled {
+    pub(crate) key: String,
+    pub(crate) offset: i64,
+    pub(crate) message: Value,
+}
+
+impl fmt::Debug for Polled {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} at offset {} of {}", self.message, self.offset, self.key)
+    }
+}
+
+/// The progress of a read.
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
+pub(crate) struct Poll {
+    /// The polls of a session follow each other, and each starts where the previous one ended. `None` for a search.
+    pub(crate) session: Option<u32>,
+    /// Where to poll. A key without an offset starts at its committed one.
+    offsets: BTreeMap<String, Option<i64>>,
+    messages: Vec<Polled>,
+}
+
+#[derive(Default)]
+struct Consumer {
+    session: u32,
+    /// The next offset of each key that the client follows.
+    offsets: Offsets,
+    /// Whether a read has begun, but has not been answered.
+    is_polling: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Consumers {
+    by_client: BTreeMap<u32, Consumer>,
+    session_count: u32,
+    /// The (key, offset) of the messages that were acknowledged or polled.
+    acknowledged: BTreeSet<(String, i64)>,
+    polled: BTreeSet<(String, i64)>,
+}
+
+impl Poll {
+    fn request(&self) -> Value {
+        json!({ "type": "poll", "offsets": self.offsets })
+    }
+}
+
+impl Consumers {
+    /// Starts a read of `keys`. The client forgets its other keys, which get no more messages.
+    pub(super) fn start_poll(&mut self, client: u32, keys: BTreeSet<String>) -> (Value, Poll) {
+        let consumer = self.by_client.entry(client).or_default();
+        if consumer.session == 0 || consumer.is_polling {
+            self.session_count += 1;
+            *consumer = Consumer { session: self.session_count, ..Consumer::default() };
+        }
+        consumer.is_polling = true;
+        let offsets = keys.iter().map(|key| (key.clone(), consumer.offsets.get(key).copied())).collect();
+        let poll = Poll { session: Some(consumer.session), offsets, messages: Vec::new() };
+        let has_new_keys = poll.offsets.values().any(Option::is_none);
+        (if has_new_keys { json!({ "type": "list_committed_offsets", "keys": keys }) } else { poll.request() }, poll)
+    }
+
+    /// Starts a read of all logs with messages that no poll has returned, or else of `keys` from the beginning.
+    pub(super) fn start_search(&self, keys: BTreeSet<String>) -> (Value, Poll) {
+        let mut offsets = BTreeMap::new();
+        for (key, offset) in self.acknowledged.difference(&self.polled) {
+            offsets.entry(key.clone()).or_insert(Some(*offset));
+        }
+        if offsets.is_empty() {
+            offsets = keys.into_iter().map(|key| (key, Some(0))).collect();
+        }
+        let poll = Poll { offsets, ..Poll::default() };
+        (poll.request(), poll)
+    }
+
+    /// `request` is that of the current round.
+    pub(super) fn next_step(&mut self, request: &Request, response: &Response) -> ClientStep<Node> {
+        let Some(mut poll) = request.poll.clone() else {
+            let sent = request.body["key"].as_str().map(String::from).zip(response.field("offset").as_i64());
+            self.acknowledged.extend(sent);
+            return ClientStep::Answer(response.clone());
+        };
+        let body = match request.kind() {
+            "list_committed_offsets" => {
+                let committed = response.field("offsets");
+                poll.offsets.iter_mut().for_each(|(key, offset)| *offset = offset.or(committed[key].as_i64()).or(Some(0)));
+                Some(poll.request())
+            }
+            "poll" => self.add_messages(&mut poll, &response.field("msgs")),
+            _ => None,
+        };
+        match body {
+            Some(body) => ClientStep::Next(Request { body, poll: Some(poll), ..request.clone() }),
+            None => ClientStep::Answer(self.finish(request.client, poll)),
+        }
+    }
+
+    /// Advances the offsets, and returns the next request if the read needs one.
+    fn add_messages(&self, poll: &mut Poll, logs: &Value) -> Option<Value> {
+        let mut highest = Offsets::new();
+        for (key, pairs) in logs.as_object().into_iter().flatten().filter(|(key, _)| poll.offsets.contains_key(*key)) {
+            for pair in pairs.as_array().into_iter().flatten() {
+                let offset = pair[0].as_i64().expect("the form of the reply was checked");
+                highest.entry(key.clone()).and_modify(|highest| *highest = offset.max(*highest)).or_insert(offset);
+                poll.messages.push(Polled { key: key.clone(), offset, message: pair[1].clone() });
+            }
+        }
+        let is_search = poll.session.is_none();
+        poll.offsets.retain(|key, offset| {
+            let next = highest.get(key).map(|highest| highest.saturating_add(1)).filter(|next| Some(*next) > *offset);
+            *offset = next.or(*offset);
+            let has_more = |next: i64| self.acknowledged.range((key.clone(), next)..=(key.clone(), i64::MAX)).next().is_some();
+            !is_search || next.is_some_and(has_more)
+        });
+        match is_search {
+            true => (!poll.offsets.is_empty()).then(|| poll.request()),
+            false => (!highest.is_empty()).then(|| json!({ "type": "commit_offsets", "offsets": highest })),
+        }
+    }
+
+    fn finish(&mut self, client: u32, poll: Poll) -> Response {
+        self.polled.extend(poll.messages.iter().map(|polled| (polled.key.clone(), polled.offset)));
+        if let Some(consumer) = self.by_client.get_mut(&client).filter(|consumer| Some(consumer.session) == poll.session) {
+            consumer.offsets = poll.offsets.into_iter().filter_map(|(key, offset)| Some((key, offset?))).collect();
+            consumer.is_polling = false;
+        }
+        Response::Polled(poll.messages)
+    }
+}

@@ -1,0 +1,319 @@
+//! The clients of Maelstrom's workloads: they turn a scenario's operations into requests, and read the replies.
+
+mod history;
+mod kafka;
+mod replies;
+
+use crate::envelope::{Envelope, field_value};
+use crate::node::Node;
+use crate::options::Options;
+pub(crate) use history::history_adapter;
+pub(crate) use kafka::{Consumers, Polled};
+use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel};
+use quorate_engine::{ClientStep, NodeId, OpId, Sink, Wire};
+use quorate_harness::registry::Job;
+pub(crate) use replies::check_reply;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::rc::Rc;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Request {
+    operation: ClientOperation,
+    number: u64,
+    /// The following fields are set when the client invokes the operation.
+    pub(crate) client: u32,
+    /// Without `msg_id`.
+    pub(crate) body: Value,
+    /// For a read of `kafka`.
+    pub(crate) poll: Option<kafka::Poll>,
+}
+
+impl Request {
+    /// The `type` of the body.
+    pub(crate) fn kind(&self) -> &str {
+        self.body["type"].as_str().unwrap_or_default()
+    }
+
+    pub(crate) fn is_read(&self) -> bool {
+        matches!(self.operation, ClientOperation::Read { .. })
+    }
+}
+
+impl Wire for Request {
+    fn encode(&self, sink: &mut impl Sink) {
+        sink.bytes(self.body.to_string().as_bytes());
+    }
+}
+
+impl fmt::Debug for Request {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}", self.body)
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) enum Response {
+    /// A body of the right form, as the node wrote it.
+    Body(Rc<str>),
+    /// A read of `lin-kv` found no value.
+    Absent,
+    /// A compare-and-set found another value, or none.
+    Mismatch,
+    /// The result of all rounds of a read of `kafka`.
+    Polled(Vec<Polled>),
+    /// The operation may or may not take effect.
+    Indefinite,
+}
+
+impl Response {
+    /// A field of the body, or null.
+    pub(crate) fn field(&self, key: &str) -> Value {
+        let Response::Body(body) = self else { return Value::Null };
+        field_value(&serde_json::from_str(body).expect("the body was parsed when it was sent"), key)
+    }
+}
+
+impl Wire for Response {
+    fn encode(&self, sink: &mut impl Sink) {
+        match self {
+            Response::Body(body) => sink.bytes(body.as_bytes()),
+            other => sink.bytes(format!("{other:?}").as_bytes()),
+        }
+    }
+}
+
+impl fmt::Debug for Response {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Response::Body(body) => formatter.write_str(body),
+            Response::Absent => formatter.write_str("error 20 (key-does-not-exist)"),
+            Response::Mismatch => formatter.write_str("error 20 or 22 (precondition-failed)"),
+            Response::Polled(messages) => messages.fmt(formatter),
+            Response::Indefinite => formatter.write_str("an indefinite error"),
+        }
+    }
+}
+
+/// What a node's reply means for its operation.
+pub(crate) enum Reply {
+    Answer(Response),
+    /// `text` is the code with its name and the node's explanation.
+    Error {
+        is_definite: bool,
+        text: String,
+    },
+}
+
+/// Generated updates add these amounts in turn. A list of operations stores no amounts, so they cannot be random.
+const GROWING_DELTAS: &[i64] = &[1, 2, 3, 4, 0];
+const SIGNED_DELTAS: &[i64] = &[1, -2, 3, -4, 2, -5, 4, -1, 0, -3];
+
+/// Converts an operation into a request that [`Clients::prepare`] completes.
+pub(crate) fn request(workload: &str, number: u64, operation: &ClientOperation) -> Result<Request, String> {
+    use ClientOperation::{CompareAndSet, Read, Remove, Transaction, Update};
+    let is_access = |operation: &ClientOperation| matches!(operation, Read { .. } | Update { .. });
+    let is_supported = match (workload, operation) {
+        ("g-counter", Update { amount, .. }) => *amount >= 0,
+        ("pn-counter", Remove { .. }) | ("lin-kv", CompareAndSet { .. }) => true,
+        ("txn-list-append" | "txn-rw-register", Transaction(parts)) => parts.iter().all(is_access),
+        _ => is_access(operation),
+    };
+    let supported = match workload {
+        "g-counter" => "reads, and updates with an amount of at least 0",
+        "pn-counter" => "reads, updates and removes",
+        "lin-kv" => "reads, updates and cas",
+        "txn-list-append" | "txn-rw-register" => "reads, updates and transactions",
+        _ => "reads and updates",
+    };
+    let request = Request { operation: operation.clone(), number, client: 0, body: Value::Null, poll: None };
+    is_supported.then_some(request).ok_or_else(|| format!("the workload {workload} has only {supported}"))
+}
+
+/// The key and the value that a client of `lin-kv` has learned, for its next compare-and-set.
+pub(crate) fn observed_value(request: &Request, response: &Response) -> Option<(u32, u64)> {
+    match (&request.operation, response) {
+        (ClientOperation::Read { key }, _) => Some((*key, response.field("value").as_u64()?)),
+        (ClientOperation::Update { key, .. }, _) => Some((*key, request.body["value"].as_u64()?)),
+        (ClientOperation::CompareAndSet { key, .. }, Response::Body(_)) => Some((*key, request.body["to"].as_u64()?)),
+        _ => None,
+    }
+}
+
+/// The state of all clients of a run.
+pub(crate) struct Clients {
+    workload: &'static str,
+    client_count: u32,
+    /// Operations with lower numbers are planned, and the others generated.
+    planned_count: u64,
+    /// The last `msg_id` of each client.
+    message_ids: BTreeMap<u32, u64>,
+    /// The requests without a reply, by client and `msg_id`.
+    open: BTreeMap<(u32, u64), (OpId, Request)>,
+    /// The number of requests and replies so far, including those of the set-up.
+    pub(crate) message_count: u64,
+    update_count: u64,
+    keys: Keys,
+    consumers: Consumers,
+}
+
+/// Maps the keys of a scenario to those of the requests. A key is replaced after some writes, so that values stay small.
+struct Keys {
+    /// The number of writes to each key of the scenario.
+    write_counts: BTreeMap<u32, u64>,
+    writes_per_key_max: u64,
+    /// Above all keys of the scenario.
+    stride: u64,
+}
+
+impl Keys {
+    /// The key of the latest write.
+    fn current(&self, key: u32) -> u64 {
+        let earlier_writes = self.write_counts.get(&key).map_or(0, |count| count - 1);
+        u64::from(key) + earlier_writes / self.writes_per_key_max * self.stride
+    }
+
+    /// Returns the key of the next write, and a value that is unique for it, counted from 1.
+    fn write(&mut self, key: u32) -> (u64, u64) {
+        let count = self.write_counts.entry(key).or_default();
+        *count += 1;
+        let value = (*count - 1) % self.writes_per_key_max + 1;
+        (self.current(key), value)
+    }
+}
+
+/// A power of ten above all keys, so that a recorded or shrunk run mostly has the same.
+fn stride(job: &Job<'_>) -> u64 {
+    fn highest(operation: &ClientOperation) -> u32 {
+        match operation {
+            ClientOperation::Read { key } | ClientOperation::Update { key, .. } | ClientOperation::CompareAndSet { key, .. } => {
+                *key
+            }
+            ClientOperation::Transaction(parts) => parts.iter().map(highest).max().unwrap_or(0),
+            _ => 0,
+        }
+    }
+    let generated = job.setup.populations.iter().map(|population| match (&population.load_model, &population.keys) {
+        (LoadModel::Listed { operations }, _) => operations.iter().map(|listed| highest(&listed.operation)).max().unwrap_or(0),
+        (_, KeyDistribution::Uniform { keys }) => keys - 1,
+        (_, KeyDistribution::Zipf(zipf)) => zipf.keys() - 1,
+    });
+    let highest = generated.chain(job.workload.iter().map(|planned| highest(&planned.ask))).max().unwrap_or(0);
+    10u64.pow(highest.max(99).ilog10() + 1)
+}
+
+impl Clients {
+    pub(crate) fn new(options: &Options, job: &Job<'_>) -> Clients {
+        Clients {
+            workload: options.workload,
+            client_count: job.setup.clients + job.setup.populations.iter().map(|population| population.clients).sum::<u32>(),
+            planned_count: job.workload.len() as u64,
+            message_ids: BTreeMap::new(),
+            open: BTreeMap::new(),
+            message_count: 0,
+            update_count: 0,
+            keys: Keys { write_counts: BTreeMap::new(), writes_per_key_max: options.writes_per_key_max, stride: stride(job) },
+            consumers: Consumers::default(),
+        }
+    }
+
+    /// The client that sends `init` and `topology` to a node.
+    pub(crate) fn setup_client(&self, node: NodeId) -> u32 {
+        self.client_count + node.0
+    }
+
+    pub(crate) fn next_message_id(&mut self, client: u32) -> u64 {
+        self.message_count += 1;
+        let message_id = self.message_ids.entry(client).or_default();
+        *message_id += 1;
+        *message_id
+    }
+
+    pub(crate) fn has_issued(&self, client: u32, message_id: u64) -> bool {
+        self.message_ids.get(&client).is_some_and(|last| (1..=*last).contains(&message_id))
+    }
+
+    /// Notes that a request has reached a node, and returns its `msg_id`.
+    pub(crate) fn register(&mut self, operation: OpId, request: Request) -> u64 {
+        let message_id = self.next_message_id(request.client);
+        self.open.insert((request.client, message_id), (operation, request));
+        message_id
+    }
+
+    pub(crate) fn take_request(&mut self, client: u32, message_id: u64) -> Option<(OpId, Request)> {
+        self.open.remove(&(client, message_id))
+    }
+
+    pub(crate) fn prepare(&mut self, client: u32, request: &mut Request) {
+        use ClientOperation::{CompareAndSet, Read, Remove, Transaction, Update};
+        let (number, is_planned, value) = (request.number, request.number < self.planned_count, self.update_count);
+        self.update_count += u64::from(!request.is_read());
+        let in_turn = |deltas: &[i64]| deltas[value as usize % deltas.len()];
+        request.client = client;
+        request.body = match (self.workload, &request.operation) {
+            ("echo", _) => json!({ "type": "echo", "echo": format!("Please echo {number}") }),
+            ("unique-ids", _) => json!({ "type": "generate" }),
+            ("txn-list-append" | "txn-rw-register", Transaction(parts)) => self.transaction(parts),
+            ("txn-list-append" | "txn-rw-register", access) => self.transaction(std::slice::from_ref(access)),
+            ("lin-kv", Read { key }) => json!({ "type": "read", "key": self.keys.current(*key) }),
+            ("lin-kv", Update { key, .. }) => json!({ "type": "write", "key": self.keys.write(*key).0, "value": value + 1 }),
+            ("lin-kv", CompareAndSet { key, expected }) => {
+                json!({ "type": "cas", "key": self.keys.write(*key).0, "from": expected.unwrap_or(0), "to": value + 1 })
+            }
+            ("kafka", Update { key, .. }) => {
+                let (key, message) = self.keys.write(*key);
+                json!({ "type": "send", "key": key.to_string(), "msg": message })
+            }
+            ("kafka", Read { key }) => {
+                let keys = self.keys.write_counts.keys().chain([key]).map(|key| self.keys.current(*key).to_string()).collect();
+                let (body, poll) =
+                    if is_planned { self.consumers.start_search(keys) } else { self.consumers.start_poll(client, keys) };
+                request.poll = Some(poll);
+                body
+            }
+            (_, Read { .. }) => json!({ "type": "read" }),
+            ("broadcast", _) => json!({ "type": "broadcast", "message": value }),
+            ("g-set", _) => json!({ "type": "add", "element": value }),
+            (_, Update { amount, .. }) if is_planned => json!({ "type": "add", "delta": amount }),
+            (_, Remove { amount, .. }) => json!({ "type": "add", "delta": -amount }),
+            ("g-counter", _) => json!({ "type": "add", "delta": in_turn(GROWING_DELTAS) }),
+            _ => json!({ "type": "add", "delta": in_turn(SIGNED_DELTAS) }),
+        };
+    }
+
+    fn transaction(&mut self, parts: &[ClientOperation]) -> Value {
+        let write = if self.workload == "txn-list-append" { "append" } else { "w" };
+        let access = |part: &ClientOperation| match *part {
+            ClientOperation::Read { key } => json!(["r", self.keys.current(key), null]),
+            ClientOperation::Update { key, .. } => {
+                let (key, value) = self.keys.write(key);
+                json!([write, key, value])
+            }
+            _ => unreachable!("`request` accepts only reads and updates in a transaction"),
+        };
+        json!({ "type": "txn", "txn": parts.iter().map(access).collect::<Value>() })
+    }
+
+    /// The error follows the node's name.
+    pub(crate) fn read_reply(&mut self, request: &Request, envelope: &Envelope<'_>) -> Result<Reply, String> {
+        self.message_count += 1;
+        let field = replies::result_field(self.workload, request.kind());
+        Ok(
+            match (
+                check_reply(request.kind(), field.map(|field| (field, &request.body)), envelope)?,
+                self.workload,
+                request.kind(),
+            ) {
+                (None, ..) => Reply::Answer(Response::Body(envelope.body.into())),
+                (Some((20, _)), "lin-kv", "read") => Reply::Answer(Response::Absent),
+                (Some((20 | 22, _)), "lin-kv", "cas") => Reply::Answer(Response::Mismatch),
+                (Some((code, text)), ..) => Reply::Error { is_definite: replies::is_definite(code), text },
+            },
+        )
+    }
+
+    pub(crate) fn next_step(&mut self, request: &Request, response: &Response) -> ClientStep<Node> {
+        if self.workload == "kafka" { self.consumers.next_step(request, response) } else { ClientStep::Answer(response.clone()) }
+    }
+}

@@ -1,0 +1,135 @@
+//! What every command must do for a scenario whose nodes are real programs: ask for permission, find the program's files, fall back
+//! to real time, and confirm that a failure repeats.
+
+use crate::files::protect_input;
+use crate::output::CliError;
+use crate::scenario_file::warn_once;
+use quorate_engine::Time;
+use quorate_engine::outcome::Digest;
+use quorate_engine::trace::TraceSelection;
+use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME};
+use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::registry::Registry;
+use quorate_lab::plan::Plan;
+use quorate_lab::run::{simulate, trace_seed};
+use quorate_program::{PROTOCOLS, check_supervisor, locate, log_to_stderr};
+use quorate_trace::divergence::first_difference;
+use std::path::{Component, Path, PathBuf};
+use std::sync::OnceLock;
+
+/// What the command of this process may do with programs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Permission {
+    /// The command runs no scenario, so it needs neither permission nor the program.
+    Unneeded,
+    Granted,
+}
+
+static PERMISSION: OnceLock<Permission> = OnceLock::new();
+
+pub(crate) fn set_permission(permission: Permission) {
+    if *PERMISSION.get_or_init(|| permission) == Permission::Granted {
+        quorate_program::allow_programs();
+    }
+}
+
+/// The flag that suggested commands need, if this command had it.
+pub(crate) fn permission_flag() -> Option<String> {
+    (PERMISSION.get() == Some(&Permission::Granted)).then(|| "--allow-programs".to_string())
+}
+
+/// Adds the protocol `program`, unless the user has a protocol of that name.
+pub(crate) fn register(registry: Registry) -> Registry {
+    if registry.find(PROTOCOLS[0].name).is_some() { registry } else { registry.and(&PROTOCOLS) }
+}
+
+/// Makes the plan's `folder` relative to the working directory instead of `base`, and checks that the program can start. The error
+/// concerns the option `command`.
+pub(crate) fn prepare(plan: &mut Plan, base: &Path) -> Result<(), String> {
+    match PERMISSION.get() {
+        Some(Permission::Unneeded) => return Ok(()),
+        Some(Permission::Granted) => {}
+        None => return Err("this scenario starts a program; if you trust it, pass --allow-programs".to_string()),
+    }
+    let folder: PathBuf = base.join(plan.options.text(FOLDER)).components().filter(|part| *part != Component::CurDir).collect();
+    let command = plan.options.words(COMMAND);
+    command.first().map(|name| locate(name, &folder)).transpose()?;
+    let mut files = command.iter().map(|word| folder.join(word)).filter(|path| path.is_file());
+    files.try_for_each(|file| protect_input(&file)).map_err(|error| error.reason().to_string())?;
+    plan.options.set_value(FOLDER, OptionValue::Text(folder_text(&folder)));
+    if !plan.options.flag(REAL_TIME)
+        && let Err(reason) = check_supervisor()
+    {
+        warn_once(&[format!("warning: {reason}, so the program runs in real time, and the run will not repeat")]);
+        plan.options.set(REAL_TIME, Value::Flag(true));
+    }
+    Ok(())
+}
+
+fn folder_text(folder: &Path) -> String {
+    if folder.as_os_str().is_empty() { ".".to_string() } else { folder.to_string_lossy().into_owned() }
+}
+
+/// The option `folder` for a copy of the plan that is stored as `file`. `None` for other protocols.
+pub(crate) fn folder_seen_from(plan: &Plan, file: &Path) -> Option<String> {
+    let folder =
+        PathBuf::from(plan.is_hosted().then(|| plan.options.text(FOLDER)).filter(|folder| Path::new(folder).is_relative())?);
+    let base =
+        file.parent().filter(|parent| !parent.as_os_str().is_empty() && !file.starts_with("/dev")).unwrap_or(Path::new("."));
+    let (folder, base) = (folder.canonicalize().ok()?, base.canonicalize().ok()?);
+    let shared = folder.components().zip(base.components()).take_while(|(one, other)| one == other).count();
+    let upwards = base.components().skip(shared).map(|_| Component::ParentDir);
+    Some(folder_text(&upwards.chain(folder.components().skip(shared)).collect::<PathBuf>()))
+}
+
+fn is_real_time(plan: &Plan) -> bool {
+    plan.is_hosted() && plan.options.flag(REAL_TIME)
+}
+
+/// Fails if the plan runs in real time. `user` is the command or flag that runs a seed more than once.
+pub(crate) fn require_repetition(plan: &Plan, user: &str) -> Result<(), CliError> {
+    match is_real_time(plan) {
+        true => Err(CliError::Input(format!(
+            "{user} needs runs that repeat, and those in real time do not; use Linux on x86-64, without --real-time or real-time = true"
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// Whether commands that run a seed again can be suggested.
+pub(crate) fn repeats(plan: &Plan) -> bool {
+    !is_real_time(plan)
+}
+
+/// Runs a program's failing seed again. If the digest differs, says so, with the first difference that further runs show.
+pub(crate) fn confirm_failure(plan: &Plan, seed: u64, digest: Digest) -> Option<String> {
+    const ATTEMPTS: usize = 3;
+    if !plan.is_hosted() || is_real_time(plan) {
+        return None;
+    }
+    log_to_stderr(&[]);
+    if simulate(plan, seed).is_ok_and(|outcome| outcome.digest == digest) {
+        return None;
+    }
+    let difference = (0..ATTEMPTS).find_map(|_| describe_difference(plan, seed));
+    let difference = difference.unwrap_or_else(|| format!("{} further runs did not differ in pairs", 2 * ATTEMPTS));
+    Some(format!("the program does not repeat: seed {seed} gave another run the second time. {difference}. {REMEDY}"))
+}
+
+pub(crate) const REMEDY: &str =
+    "Look for what a seed cannot decide: files outside the node's folder, /proc, or the instruction RDRAND";
+
+/// Traces the seed twice, and describes the first event that differs.
+pub(crate) fn describe_difference(plan: &Plan, seed: u64) -> Option<String> {
+    let mut from = Time::ZERO;
+    loop {
+        let selection = TraceSelection { from, ..TraceSelection::default() };
+        let [first, second] = [(), ()].map(|()| trace_seed(plan, seed, selection.clone()).ok().map(|(_, trace)| trace));
+        let (first, second) = first.zip(second)?;
+        if let Some((at, difference)) = first_difference(&first, &second) {
+            return Some(format!("The first difference is at {at}: {difference}"));
+        }
+        // The trace was truncated at its size limit. Continue from its last event.
+        from = first.events.last().filter(|last| first.omitted_events > 0 && last.at > from)?.at;
+    }
+}

@@ -1,0 +1,206 @@
+//! Writes the flags of `quorate test` as a scenario, with Maelstrom's defaults and phases.
+
+use super::challenges;
+use crate::flags::{Concurrency, LatencyKind, NemesisKind, ProgramTest};
+use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND, format_duration};
+use serde_json::Value;
+
+/// Maelstrom's latency of 0 is that of real pipes. Without any, nodes that answer each other would never let time pass.
+const LATENCY_MIN: Nanos = 100 * MICROSECOND;
+/// The time between the end of the requests and the final reads. It equals the default of the option `settle`.
+const SETTLE: Nanos = 10 * SECOND;
+const READ_INTERVAL: Nanos = 100 * MILLISECOND;
+
+/// A test with its defaults filled in.
+struct Test {
+    flags: ProgramTest,
+    workload: String,
+    node_count: u32,
+    /// How long clients wait for a reply.
+    timeout: Nanos,
+    /// The time from the end of the requests to the end of the run.
+    tail: Nanos,
+}
+
+/// Returns the scenario as TOML, and warnings about flags without effect.
+pub(super) fn scenario_text(flags: &ProgramTest, seed: Option<u64>) -> (String, Vec<String>) {
+    let mut flags = flags.clone();
+    let limits = challenges::apply(&mut flags);
+    if flags.node_count.is_some() {
+        flags.nodes.clear();
+    }
+    let workload = flags.workload.clone().unwrap_or_else(|| "lin-kv".to_string());
+    let node_count = flags.node_count.unwrap_or(if flags.nodes.is_empty() { 5 } else { flags.nodes.len() as u32 });
+    let timeout = if workload == "lin-kv" { SECOND.max(flags.latency.unwrap_or(0).saturating_mul(10)) } else { 5 * SECOND };
+    let mut test = Test { flags, workload, node_count, timeout, tail: timeout };
+    test.tail += if test.has_final_reads() { SETTLE } else { 0 };
+    let sections =
+        [test.header(seed), test.protocol(), test.network(), test.clients(), test.reads(), test.nemesis(), test.expect(limits)];
+    (sections.into_iter().flatten().collect::<Vec<_>>().join("\n"), test.warnings())
+}
+
+fn duration(nanos: Nanos) -> String {
+    format!("\"{}\"", format_duration(nanos))
+}
+
+/// JSON's strings are valid in TOML.
+fn list(words: &[String]) -> String {
+    format!("[{}]", words.iter().map(|word| Value::from(word.as_str()).to_string()).collect::<Vec<_>>().join(", "))
+}
+
+impl Test {
+    fn has_convergent_state(&self) -> bool {
+        ["broadcast", "g-set", "g-counter", "pn-counter"].contains(&self.workload.as_str())
+    }
+
+    fn has_final_reads(&self) -> bool {
+        self.has_convergent_state() || self.workload == "kafka"
+    }
+
+    fn has_transactions(&self) -> bool {
+        self.workload.starts_with("txn-")
+    }
+
+    fn has_keys(&self) -> bool {
+        self.has_transactions() || self.workload == "kafka" || self.workload == "lin-kv"
+    }
+
+    fn header(&self, seed: Option<u64>) -> Option<String> {
+        let name = self.flags.challenge.as_ref().map_or_else(|| self.workload.clone(), |name| format!("challenge-{name}"));
+        let seed = seed.map(|seed| format!("seed = {seed}\n")).unwrap_or_default();
+        let (tail, limit) = (format_duration(self.tail), duration(self.flags.time_limit.unwrap_or(60 * SECOND)));
+        Some(format!(
+            "schema = 1\nname = \"{name}\"\n{seed}duration = \"limit + {tail}\"\nnodes = \"n\"\n\n\
+             [parameters]\nn = {}\nlimit = {limit} # requests and faults end at this time\n",
+            self.node_count
+        ))
+    }
+
+    fn protocol(&self) -> Option<String> {
+        let flags = &self.flags;
+        let command = [std::slice::from_ref(&flags.bin), &flags.leading_arguments, &flags.arguments].concat();
+        let trimmed = |words: &[String]| list(&words.iter().map(|word| word.trim().to_string()).collect::<Vec<_>>());
+        let options = [
+            Some(format!("command = {}", list(&command))),
+            Some(format!("workload = \"{}\"", self.workload)),
+            flags.topology.as_ref().map(|name| format!("topology = \"{name}\"")),
+            (!flags.consistency_models.is_empty())
+                .then(|| format!("consistency-models = {}", trimmed(&flags.consistency_models))),
+            flags.max_writes_per_key.map(|count| format!("max-writes-per-key = {count}")),
+            (!flags.nodes.is_empty()).then(|| format!("node-names = {}", trimmed(&flags.nodes))),
+            (!flags.env.is_empty()).then(|| format!("environment = {}", list(&flags.env))),
+            flags.real_time.then(|| "real-time = true".to_string()),
+        ];
+        Some(format!("[protocol.program]\n{}\n", options.into_iter().flatten().collect::<Vec<_>>().join("\n")))
+    }
+
+    fn network(&self) -> Option<String> {
+        let mean = self.flags.latency.filter(|mean| *mean > 0).unwrap_or(LATENCY_MIN);
+        let latency = match self.flags.latency_dist.unwrap_or(LatencyKind::Constant) {
+            LatencyKind::Constant => duration(mean),
+            LatencyKind::Uniform => format!("{{ uniform = [\"0s\", {}] }}", duration(mean.saturating_mul(2))),
+            LatencyKind::Exponential => format!("{{ exponential = {{ mean = {} }} }}", duration(mean)),
+        };
+        Some(format!("[network]\nlatency = {latency}\n"))
+    }
+
+    fn clients(&self) -> Option<String> {
+        let flags = &self.flags;
+        let rate = Some(flags.rate.unwrap_or(5.0)).filter(|rate| *rate > 0.0)?;
+        let count = match flags.concurrency.unwrap_or(Concurrency::PerNode(1)) {
+            Concurrency::Clients(count) => count.to_string(),
+            Concurrency::PerNode(1) => "\"n\"".to_string(),
+            Concurrency::PerNode(count) => format!("\"{count} * n\""),
+        };
+        let mix = match self.workload.as_str() {
+            "echo" | "unique-ids" => "updates = 1".to_string(),
+            "lin-kv" => "reads = 3, updates = 1, cas = 2".to_string(),
+            _ if self.has_transactions() => format!("transactions = 1, length = [1, {}]", flags.max_txn_length.unwrap_or(4)),
+            _ => "reads = 1, updates = 1".to_string(),
+        };
+        let keys = match flags.key_count {
+            count if self.has_transactions() => format!("keys = {{ count = {}, zipf = 1 }}\n", count.unwrap_or(10)),
+            count if self.has_keys() => format!("keys = {}\n", count.unwrap_or(3)),
+            _ => String::new(),
+        };
+        Some(format!(
+            "[[workload.clients]]\ncount = {count}\nrate = \"{rate}/s\"\none-at-a-time = true\nuntil = \"limit\"\nmix = {{ {mix} }}\n\
+             {keys}timeout = {}\n",
+            duration(self.timeout)
+        ))
+    }
+
+    fn reads(&self) -> Option<String> {
+        let (settle, interval) = (format_duration(SETTLE), duration(READ_INTERVAL));
+        let repetition = format!("at = \"limit\"\ncount = {}\nevery = {interval}", SETTLE / READ_INTERVAL + 1);
+        let times = match (self.flags.converges_within, self.has_convergent_state()) {
+            (Some(_), true) => repetition,
+            (None, true) => {
+                format!(
+                    "at = \"limit + {settle}\"\n# To measure convergence.time, write instead: {}",
+                    repetition.replace('\n', ", ")
+                )
+            }
+            (_, false) => format!("at = \"limit + {settle}\""),
+        };
+        self.has_final_reads()
+            .then(|| format!("[workload.reads]\nfrom = \"all\"\n{times}\ntimeout = {}\n", duration(self.timeout)))
+    }
+
+    fn nemesis(&self) -> Option<String> {
+        let interval = self.flags.nemesis_interval.unwrap_or(10 * SECOND);
+        let times =
+            |low: Nanos, mean: Nanos| format!("{{ uniform = [{}, {}] }}", duration(low), duration(mean.saturating_mul(2)));
+        let (every, lasts) = (times(0, interval), times(MILLISECOND, interval));
+        // A fault of all nodes at once is rarer than that of one.
+        let one_or_all = |name: &str| {
+            let rarely = times(0, interval.saturating_mul(3));
+            format!(
+                "{name} = [\n    {{ every = {every}, lasts = {lasts} }},\n    {{ every = {rarely}, lasts = {lasts}, count = \"all\" }},\n]\n"
+            )
+        };
+        let ring = if self.node_count > 3 { ", \"ring-of-majorities\"" } else { "" };
+        let partition = format!("partition = {{ every = {every}, lasts = {lasts}, ways = [\"isolate\", \"halves\"{ring}] }}\n");
+        let patterns = [
+            (NemesisKind::Partition, if self.node_count > 1 { partition } else { String::new() }),
+            (NemesisKind::Kill, one_or_all("crash")),
+            (NemesisKind::Pause, one_or_all("pause")),
+        ];
+        let lines: String =
+            patterns.into_iter().filter(|(kind, _)| self.flags.nemesis.contains(kind)).map(|(_, lines)| lines).collect();
+        (!lines.is_empty()).then(|| format!("[nemesis]\nquiet = {}\n{lines}", duration(self.tail)))
+    }
+
+    fn expect(&self, limits: &[(&str, &str)]) -> Option<String> {
+        let availability = self
+            .flags
+            .availability
+            .filter(|share| *share > 0.0)
+            .map(|share| format!("available = \"availability >= {share}\"\n"));
+        let bound = self.flags.converges_within.filter(|_| self.has_convergent_state());
+        let convergence = bound.map(|bound| format!("agreement = \"convergence.time <= {}\"\n", format_duration(bound)));
+        let limits = limits.iter().map(|(name, condition)| format!("{name} = \"{condition}\"\n"));
+        let lines: String = availability.into_iter().chain(convergence).chain(limits).collect();
+        (!lines.is_empty()).then(|| format!("[expect]\n{lines}"))
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let flags = &self.flags;
+        let workload = format!("on the workload {}", self.workload);
+        let unused = [
+            ("--topology", flags.topology.is_some() && self.workload != "broadcast", workload.as_str()),
+            ("--consistency-models", !flags.consistency_models.is_empty() && !self.has_transactions(), &workload),
+            ("--max-txn-length", flags.max_txn_length.is_some() && !self.has_transactions(), &workload),
+            ("--key-count", flags.key_count.is_some() && !self.has_keys(), &workload),
+            ("--max-writes-per-key", flags.max_writes_per_key.is_some() && !self.has_keys(), &workload),
+            ("--converges-within", flags.converges_within.is_some() && !self.has_convergent_state(), &workload),
+            ("--nemesis-interval", flags.nemesis_interval.is_some() && flags.nemesis.is_empty(), "without --nemesis"),
+            ("--nemesis partition", flags.nemesis.contains(&NemesisKind::Partition) && self.node_count == 1, "on a single node"),
+        ];
+        unused
+            .iter()
+            .filter(|(_, is_unused, _)| *is_unused)
+            .map(|(flag, _, place)| format!("warning: {flag} has no effect {place}"))
+            .collect()
+    }
+}
