@@ -229,9 +229,31 @@ pub struct Trace {
     pub faults: Vec<(Time, Fault)>,
     pub operations: Vec<TracedOperation>,
     details: Rc<EventDetails>,
+    program_names: Option<ProgramNames>,
+}
+
+/// The names in a trace of real programs.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Debug)]
+pub struct ProgramNames {
+    /// One name for each id below [`Trace::nodes`].
+    pub names: Vec<String>,
+    /// How many of the last ids are services outside the cluster, which no fault affects.
+    pub service_count: u32,
 }
 
 impl Trace {
+    /// `None` unless the nodes are real programs, whose messages are JSON.
+    #[doc(hidden)]
+    pub fn program_names(&self) -> Option<&ProgramNames> {
+        self.program_names.as_ref()
+    }
+
+    #[doc(hidden)]
+    pub fn set_program_names(&mut self, names: ProgramNames) {
+        self.program_names = Some(names);
+    }
+
     /// Sets the names of the timers. Needed after a type-erased run, whose actor knows its timers only by index.
     pub(crate) fn with_timer_names<T: crate::Timer>(mut self) -> Trace {
         Rc::get_mut(&mut self.details).expect("a fresh trace has no clones").timers = LazyTexts::of_timers::<T>();

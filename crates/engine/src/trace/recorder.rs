@@ -421,6 +421,7 @@ impl<A: Actor> Recording<A> {
             initial_states: self.initial_states,
             faults: self.faults,
             operations: operations.collect(),
+            program_names: None,
             details: Rc::new(EventDetails {
                 messages: LazyTexts::new(self.messages),
                 client_messages: LazyTexts::new(self.client_messages),
