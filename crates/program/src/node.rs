@@ -4,6 +4,7 @@
 mod messages;
 
 use crate::cluster::{Shared, State, machine_error};
+use crate::envelope::excerpt;
 use crate::events::{ConductMonitor, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, NodeTimer, Packet, YIELDS};
 use crate::logging::{Logging, log};
 use crate::options::invalid;
@@ -189,8 +190,7 @@ impl Handler<'_, '_> {
             Some(text) => format!("it wrote {text} without a newline; end each message with one"),
             None => format!("reply with {request}_ok, and flush standard output after each message"),
         };
-        let (timeout, errors) = (format_duration(INIT_TIMEOUT), self.life.output.quote_errors());
-        Err(Stop::Violation(INITIALISES, format!("did not answer {request} within {timeout}; {remedy}{errors}")))
+        Err(self.violation(INITIALISES, &format!("did not answer {request} within {}; {remedy}", format_duration(INIT_TIMEOUT))))
     }
 
     /// Emits the output of a slice that has ended, runs the process if it has work, and arms the timer for its next step.
@@ -225,7 +225,7 @@ impl Handler<'_, '_> {
         let errors = self.life.output.add(Stream::Errors, &slice.errors);
         let messages = self.life.output.add(Stream::Messages, &slice.output);
         if let Some(flood) = self.life.output.flood(shared.options.lines_per_second_max) {
-            let last = messages.last().or(errors.last()).map(|line| format!("\nthe last: {}", crate::envelope::excerpt(line)));
+            let last = messages.last().or(errors.last()).map(|line| format!(".\nThe last line:\n  {}", excerpt(line)));
             let remedy = "look for a loop without a sleep, or for messages that nodes pass on forever";
             return Err(Stop::Violation(NO_FLOOD, format!("{flood}; {remedy}{}", last.unwrap_or_default())));
         }
@@ -264,7 +264,8 @@ impl Handler<'_, '_> {
 
     /// Adds what the node last read and logged to the evidence.
     fn violation(&self, check: CheckInfo, words: &str) -> Stop {
-        let input = crate::envelope::excerpt(self.life.last_input.1.trim_end());
-        Stop::Violation(check, format!("{words}\nits last input: {input}{}", self.life.output.quote_errors()))
+        let (input, errors) = (excerpt(self.life.last_input.1.trim_end()), self.life.output.quote_errors());
+        let caption = if errors.is_empty() { "Its last input" } else { "Its last input, and the end of its standard error" };
+        Stop::Violation(check, format!("{words}.\n{caption}:\n  {input}{errors}"))
     }
 }

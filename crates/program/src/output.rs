@@ -11,7 +11,7 @@ const BYTES_MAX: usize = 256 << 20;
 const BACKLOG_MIN: usize = 1 << 20;
 
 /// How many lines of standard error to keep for the evidence of a failure.
-const RECENT_LINES_MAX: usize = 8;
+const RECENT_LINES_MAX: usize = 7;
 
 #[derive(Default)]
 pub(crate) struct Output {
@@ -81,7 +81,6 @@ impl Output {
     pub(crate) fn quote_errors(&self) -> String {
         let unfinished = excerpt(&String::from_utf8_lossy(&self.unfinished[Stream::Errors as usize]));
         let lines = self.recent_errors.iter().chain([&unfinished]).filter(|line| !line.trim().is_empty());
-        let quoted: String = lines.map(|line| format!("\n  | {line}")).collect();
-        if quoted.is_empty() { quoted } else { format!("\nits standard error ends with:{quoted}") }
+        lines.map(|line| format!("\n  | {line}")).collect()
     }
 }

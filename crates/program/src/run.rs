@@ -2,10 +2,11 @@
 
 use crate::cluster::Shared;
 use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, WELL_FORMED, YIELDS};
-use crate::judge::{self, separate_sessions, unjudged_checks};
+use crate::judge::{self, format_time, separate_sessions, unjudged_checks};
 use crate::node::Node;
 use crate::options::{FIELDS, Options, invalid};
 use crate::workloads::{self, Clients, Request, history_adapter};
+use quorate_check::Verdict;
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::CLIENT_KINDS;
 use quorate_engine::setup::{Setup, StopCondition, Workload};
@@ -14,8 +15,8 @@ use quorate_engine::trace::{Trace, TraceEventKind, TraceSelection};
 use quorate_harness::history::{describe_operations, history};
 use quorate_harness::hosted::{self, COMMAND, REAL_TIME, WORKLOAD};
 use quorate_harness::options::OptionError;
-use quorate_harness::registry::{CheckInfo, Job, JobError, Protocol, Report, ReportDetail, concat_arrays};
-use quorate_harness::run::{RunView, build_workload, check_property};
+use quorate_harness::registry::{Check, CheckInfo, Job, JobError, Protocol, Report, ReportDetail, concat_arrays};
+use quorate_harness::run::{RunView, build_workload};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -157,8 +158,15 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
     if let Some(convergence) = convergence {
         outcome.convergence = convergence;
     }
+    // The first violation has ended the run.
+    let violation = outcome.violations.first().cloned();
+    outcome.ended = violation.as_ref().map_or(outcome.ended, |violation| violation.at + 1);
+    let judge_conduct = |name: &'static str| {
+        let violation = violation.as_ref().filter(|violation| violation.broken.property == name);
+        let evidence = violation.map(|violation| format!("at {}, {}", format_time(violation.at), violation.broken.evidence));
+        Check { name, verdict: evidence.map_or(Verdict::Ok, Verdict::Violation) }
+    };
+    let checks = CONDUCT.map(judge_conduct).into_iter().chain(checks).collect();
     let history = (job.keep >= ReportDetail::History).then_some(history);
-    let mut report = Report { outcome, checks: Vec::new(), metrics, evidence: serde_json::Value::Null, history };
-    report.checks = CONDUCT.iter().map(|name| check_property(name, &report)).chain(checks).collect();
-    Ok(report)
+    Ok(Report { outcome, checks, metrics, evidence: serde_json::Value::Null, history })
 }

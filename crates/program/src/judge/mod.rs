@@ -1,17 +1,18 @@
 //! Checks the history of a finished run, and measures what Maelstrom reports.
 
 mod convergence;
+mod evidence;
 mod final_reads;
 mod stability;
 
 use crate::options::Options;
 use crate::workloads::{Request, Response};
+pub(crate) use evidence::format_time;
 use quorate_check::Verdict;
 use quorate_check::budget::Budget;
 use quorate_check::checks::{Check as HistoryCheck, find_check};
 use quorate_check::history::{Call, History, Operation};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
-use quorate_engine::time::format_duration;
 use quorate_harness::registry::{Check, CheckInfo, MetricInfo};
 use std::collections::BTreeMap;
 
@@ -47,8 +48,6 @@ pub(crate) const METRICS: [MetricInfo; 6] =
 const ATTEMPTS_FOR_VIOLATION: usize = 10;
 const SEARCH_STEPS_MAX: u64 = 200_000_000;
 const MEMORY_BYTES_MAX: u64 = 1 << 30;
-/// How many operations of the evidence to describe.
-const DESCRIBED_MAX: usize = 3;
 
 /// A finished run. Operations have the same index in `calls` and in the outcome, which is their id in the history.
 pub(crate) struct Run<'a> {
@@ -117,29 +116,19 @@ impl Run<'_> {
         &self.outcome.operations[operation.id as usize]
     }
 
-    /// Runs a check, and says where and when the operations of its evidence ran.
     fn judge(&self, check: &HistoryCheck, history: &History) -> Verdict {
         let judgement = (check.judge)(history, &mut Budget::new(SEARCH_STEPS_MAX, MEMORY_BYTES_MAX));
-        let Verdict::Violation(evidence) = judgement.verdict else { return judgement.verdict };
-        let ids = judgement.facts.get("operations").and_then(|ids| ids.as_array()).filter(|ids| ids.len() <= DESCRIBED_MAX);
-        let describe = |id: usize| {
-            let (outcome, request) = (&self.outcome.operations[id], &self.calls[id].0);
-            let (node, at) =
-                (&self.options.node_names[outcome.to.index()], format_duration(outcome.invoked()?.0 / 1_000 * 1_000));
-            Some(format!(
-                "operation {id} is {} at {node}, sent at {at}",
-                if request.poll.is_some() { "poll" } else { request.kind() }
-            ))
-        };
-        let described: Vec<String> = ids.into_iter().flatten().filter_map(|id| describe(id.as_u64()? as usize)).collect();
-        Verdict::Violation(if described.is_empty() { evidence } else { format!("{evidence}\n{}", described.join("; ")) })
+        match judgement.verdict {
+            Verdict::Violation(evidence) => Verdict::Violation(self.name_nodes(check.name, evidence, &judgement.facts)),
+            verdict => verdict,
+        }
     }
 
     fn judge_isolation(&self) -> Verdict {
         let mut verdict = Verdict::Ok;
         for check in &self.options.isolation_checks {
             match self.judge(check, self.history) {
-                Verdict::Violation(evidence) => return Verdict::Violation(format!("not {}: {evidence}", check.name)),
+                violation @ Verdict::Violation(_) => return violation,
                 Verdict::Unknown(reason) => verdict = Verdict::Unknown(format!("{}: {reason}", check.name)),
                 _ => {}
             }
@@ -150,9 +139,10 @@ impl Run<'_> {
     fn judge_successes(&self) -> Verdict {
         let mut statuses: BTreeMap<&str, Vec<OperationStatus>> = BTreeMap::new();
         for operation in &self.history.operations {
-            let request = &self.calls[operation.id as usize].0;
-            let kind = if request.poll.is_some() { "poll" } else { request.kind() };
-            statuses.entry(kind).or_default().push(self.outcome_of(operation).status);
+            statuses
+                .entry(self.calls[operation.id as usize].0.operation_name())
+                .or_default()
+                .push(self.outcome_of(operation).status);
         }
         let failing = statuses.iter().filter(|(_, statuses)| !statuses.contains(&OperationStatus::Ok));
         let Some((kind, statuses)) = failing.max_by_key(|(_, statuses)| statuses.len()) else { return Verdict::Ok };

@@ -87,7 +87,7 @@ impl Handler<'_, '_> {
 
     /// Acts on a line of standard output.
     pub(super) fn emit(&mut self, line: &str) -> Result<(), Stop> {
-        let malformed = |problem: String| Stop::Violation(WELL_FORMED, format!("{problem}\nthe line: {}", excerpt(line)));
+        let malformed = |problem: String| Stop::Violation(WELL_FORMED, format!("{problem}.\nThe line:\n  {}", excerpt(line)));
         let envelope = Envelope::parse(line, &self.shared.options.node_names);
         let envelope = envelope.map_err(|problem| malformed(format!("wrote a line that {problem}")))?;
         let node = self.ctx.node();

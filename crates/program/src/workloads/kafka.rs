@@ -1,5 +1,5 @@
 //! The consumers of the workload `kafka`. A generated read takes up to three rounds: it lists the committed offsets if the client
-//! has new keys, polls, and commits what it has polled. A planned read searches for the messages that no poll has returned yet.
+//! is new to the key, polls, and commits what it has polled. A planned read searches for the messages that no poll has returned yet.
 
 use super::{Request, Response};
 use crate::node::Node;
@@ -59,28 +59,25 @@ impl Poll {
 }
 
 impl Consumers {
-    /// Starts a read of `keys`. The client forgets its other keys, which get no more messages.
-    pub(super) fn start_poll(&mut self, client: u32, keys: BTreeSet<String>) -> (Value, Poll) {
+    /// Starts a read of one key, as Maelstrom's clients mostly do. The client forgets the keys that are no longer `in_use`.
+    pub(super) fn start_poll(&mut self, client: u32, key: String, in_use: &BTreeSet<String>) -> (Value, Poll) {
         let consumer = self.by_client.entry(client).or_default();
         if consumer.session == 0 || consumer.is_polling {
             self.session_count += 1;
             *consumer = Consumer { session: self.session_count, ..Consumer::default() };
         }
         consumer.is_polling = true;
-        let offsets = keys.iter().map(|key| (key.clone(), consumer.offsets.get(key).copied())).collect();
-        let poll = Poll { session: Some(consumer.session), offsets, messages: Vec::new() };
-        let has_new_keys = poll.offsets.values().any(Option::is_none);
-        (if has_new_keys { json!({ "type": "list_committed_offsets", "keys": keys }) } else { poll.request() }, poll)
+        consumer.offsets.retain(|key, _| in_use.contains(key));
+        let offset = consumer.offsets.get(&key).copied();
+        let poll = Poll { session: Some(consumer.session), offsets: [(key.clone(), offset)].into(), messages: Vec::new() };
+        (if offset.is_none() { json!({ "type": "list_committed_offsets", "keys": [key] }) } else { poll.request() }, poll)
     }
 
-    /// Starts a read of all logs with messages that no poll has returned, or else of `keys` from the beginning.
-    pub(super) fn start_search(&self, keys: BTreeSet<String>) -> (Value, Poll) {
-        let mut offsets = BTreeMap::new();
+    /// Starts a read of the keys `in_use` from their beginning, and of the others from the first message that no poll has returned.
+    pub(super) fn start_search(&self, in_use: BTreeSet<String>) -> (Value, Poll) {
+        let mut offsets: BTreeMap<String, Option<i64>> = in_use.into_iter().map(|key| (key, Some(0))).collect();
         for (key, offset) in self.acknowledged.difference(&self.polled) {
             offsets.entry(key.clone()).or_insert(Some(*offset));
-        }
-        if offsets.is_empty() {
-            offsets = keys.into_iter().map(|key| (key, Some(0))).collect();
         }
         let poll = Poll { offsets, ..Poll::default() };
         (poll.request(), poll)
@@ -134,7 +131,7 @@ impl Consumers {
     fn finish(&mut self, client: u32, poll: Poll) -> Response {
         self.polled.extend(poll.messages.iter().map(|polled| (polled.key.clone(), polled.offset)));
         if let Some(consumer) = self.by_client.get_mut(&client).filter(|consumer| Some(consumer.session) == poll.session) {
-            consumer.offsets = poll.offsets.into_iter().filter_map(|(key, offset)| Some((key, offset?))).collect();
+            consumer.offsets.extend(poll.offsets.into_iter().filter_map(|(key, offset)| Some((key, offset?))));
             consumer.is_polling = false;
         }
         Response::Polled(poll.messages)

@@ -36,6 +36,11 @@ impl Request {
         self.body["type"].as_str().unwrap_or_default()
     }
 
+    /// Like [`Request::kind`], but the same for all rounds of an operation.
+    pub(crate) fn operation_name(&self) -> &str {
+        if self.poll.is_some() { "poll" } else { self.kind() }
+    }
+
     pub(crate) fn is_read(&self) -> bool {
         matches!(self.operation, ClientOperation::Read { .. })
     }
@@ -266,9 +271,13 @@ impl Clients {
                 json!({ "type": "send", "key": key.to_string(), "msg": message })
             }
             ("kafka", Read { key }) => {
-                let keys = self.keys.write_counts.keys().chain([key]).map(|key| self.keys.current(*key).to_string()).collect();
-                let (body, poll) =
-                    if is_planned { self.consumers.start_search(keys) } else { self.consumers.start_poll(client, keys) };
+                let name = |key: &u32| self.keys.current(*key).to_string();
+                let keys = self.keys.write_counts.keys().chain([key]).map(name).collect();
+                let (body, poll) = if is_planned {
+                    self.consumers.start_search(keys)
+                } else {
+                    self.consumers.start_poll(client, name(key), &keys)
+                };
                 request.poll = Some(poll);
                 body
             }

@@ -112,7 +112,8 @@ pub(crate) fn check_reply(
     }
     let is_known =
         |key: &str| ["type", "in_reply_to", "msg_id"].contains(&key) || result.is_some_and(|(field, _)| field.name == key);
-    match fields.keys().find(|key| !is_known(key)) {
+    // Maelstrom looks only at the type of the reply to `init`.
+    match fields.keys().find(|key| !is_known(key) && request_kind != "init") {
         Some(key) => wrong(format!("with the field {:?}, which {request_kind}_ok does not have; remove it", excerpt(key))),
         None => Ok(None),
     }

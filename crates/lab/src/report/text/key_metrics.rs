@@ -67,7 +67,9 @@ pub(super) fn key_metrics(plan: &Plan, shown_elsewhere: &[&str], value_of: impl 
     let is_protocol_specific = |metric: &&&MetricRef| plan.protocol.metrics.iter().any(|declared| *declared.name == *metric.name);
     let referenced_common =
         referenced.iter().filter(|metric| !is_protocol_specific(metric)).map(|metric| (&*metric.name, metric.unit));
-    let by_importance = BY_IMPORTANCE.iter().filter_map(|name| {
+    // Sparse reads make a program's convergence look far slower than it is.
+    let is_shown = |name: &&&str| !plan.is_hosted() || !name.starts_with("convergence.");
+    let by_importance = BY_IMPORTANCE.iter().filter(is_shown).filter_map(|name| {
         let metric = COMMON.iter().chain(LEADERS).find(|metric| metric.name == *name)?;
         Some((*name, Unit::of_metric(metric)))
     });

@@ -211,7 +211,8 @@ impl MultiRunReport<'_> {
             let bound = format!("failure probability below {percent}% each (95% confidence)");
             facts.push(("Checks", format!("{never_failed_count} never failed: {bound}")));
         }
-        facts.extend(hosted::facts(self.plan, |name| self.summary_of(name).map(|summary| summary.p50)));
+        let medians = hosted::facts(self.plan, |name| self.summary_of(name).map(|summary| summary.p50));
+        facts.extend(medians.into_iter().map(|(label, sentence)| (label, sentence + " (medians over the runs)")));
         facts.extend(self.operations.as_ref().and(self.unanswered()).map(latency_fact));
         facts.extend(self.window_facts());
         let metrics = key_metrics(self.plan, &[], |name| self.summary_of(name).map(|summary| summary.p50));

@@ -1,0 +1,335 @@
+//! Tests real programs as nodes. This program is also the node, if its first argument is `--node`.
+
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the nodes are ordinary programs")]
+
+#[allow(dead_code, unused_imports, reason = "the helpers serve the other tests too")]
+#[path = "../common/mod.rs"]
+mod common;
+mod node;
+
+use common::{Output, TestFolder, assert_contains, check, collapse_whitespace};
+use libtest_mimic::{Arguments, Trial};
+use serde_json::Value;
+
+fn main() {
+    let arguments: Vec<String> = std::env::args().collect();
+    if arguments.get(1).is_some_and(|first| first == "--node") {
+        return node::run(&arguments[2..].iter().map(String::as_str).collect::<Vec<_>>());
+    }
+    macro_rules! trials {
+        ($($test:ident),* $(,)?) => { vec![$(trial(stringify!($test), $test)),*] };
+    }
+    let trials = trials![
+        every_workload_holds_on_a_linearizable_store,
+        every_workload_with_state_fails_on_separate_stores,
+        a_seed_repeats_under_faults,
+        a_lost_message_is_found_shrunk_and_explained,
+        a_stale_read_of_seq_kv_is_found,
+        the_folder_survives_a_crash_but_not_a_wipe,
+        threads_race_unless_they_lock,
+        clocks_follow_the_scenario,
+        misconduct_names_the_node_the_line_and_the_remedy,
+        errors_are_definite_or_not,
+        a_program_that_does_not_repeat_is_told_so,
+        a_file_needs_permission_and_finds_its_program,
+        convergence_can_be_bounded,
+        reads_that_come_too_early_decide_nothing,
+        kinds_of_message_serve_triggers_and_bounds,
+        verdicts_reach_junit_and_result_folders,
+        real_time_runs_but_does_not_repeat,
+        every_challenge_and_starter_is_a_valid_scenario,
+        wrong_input_is_refused,
+    ];
+    libtest_mimic::run(&Arguments::from_args(), trials).exit();
+}
+
+/// The supervisor exists only for Linux on x86-64.
+fn trial(name: &str, test: fn()) -> Trial {
+    let run = move || {
+        test();
+        Ok(())
+    };
+    Trial::test(name, run).with_ignored_flag(!cfg!(all(target_os = "linux", target_arch = "x86_64")))
+}
+
+/// A folder in which `./node` is this program.
+fn folder() -> TestFolder {
+    let folder = TestFolder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::symlink(std::env::current_exe().unwrap(), folder.path("node")).unwrap();
+    folder
+}
+
+trait RunsLines {
+    /// Runs the command with the arguments between the spaces of `line`.
+    fn line(&self, line: &str) -> Output;
+}
+
+impl RunsLines for TestFolder {
+    fn line(&self, line: &str) -> Output {
+        self.run(&common::words(line))
+    }
+}
+
+fn test(folder: &TestFolder, flags: &str, node: &str) -> Output {
+    folder.line(&format!("test --bin ./node {flags} -- --node {node}"))
+}
+
+fn test_store(workload: &str, flags: &str, place: &str) -> Output {
+    test(&folder(), &format!("-w {workload} --env NODE_WORKLOAD={workload} {flags}"), &format!("store {place}"))
+}
+
+#[track_caller]
+fn assert_says(output: &Output, status: i32, parts: &[&str]) {
+    check(output, status, &[]);
+    assert_contains(&collapse_whitespace(&format!("{}{}", output.stdout, output.stderr)), parts);
+}
+
+fn metric(report: &Value, name: &str) -> f64 {
+    report["metrics"][name].as_f64().unwrap_or_else(|| panic!("no {name} in {}", report["metrics"]))
+}
+
+const CHECKS: [(&str, &str); 10] = [
+    ("echo", "echo"),
+    ("unique-ids", "unique"),
+    ("broadcast", "nothing-lost"),
+    ("g-set", "nothing-lost"),
+    ("g-counter", "final-reads"),
+    ("pn-counter", "final-reads"),
+    ("lin-kv", "linearizable"),
+    ("txn-list-append", "isolation"),
+    ("txn-rw-register", "isolation"),
+    ("kafka", "log"),
+];
+const SMALL: &str = "--node-count 2 --concurrency 2n --time-limit 2 --rate 60 --latency 3 --max-writes-per-key 6";
+const BROADCAST: &str = "-w broadcast --node-count 3 --time-limit 3 --rate 10 --latency 10";
+
+fn every_workload_holds_on_a_linearizable_store() {
+    for (workload, _) in CHECKS {
+        let report = test_store(workload, &format!("{SMALL} --availability total --format json"), "lin-kv");
+        check(&report, 0, &[]);
+        // Each operation reads the state from the service, which takes two messages.
+        assert!(metric(&report.json(), "ops.ok") > 60.0 && metric(&report.json(), "per_op.server_messages") >= 2.0, "{workload}");
+    }
+}
+
+fn every_workload_with_state_fails_on_separate_stores() {
+    for (workload, property) in &CHECKS[1..] {
+        assert_says(&test_store(workload, SMALL, "memory"), 1, &[&format!("{property} is violated")]);
+    }
+}
+
+fn a_seed_repeats_under_faults() {
+    let folder = folder();
+    let faults = "--nemesis partition,kill,pause --nemesis-interval 0.5 --set network.loss=0.1 --set clocks.drift_ppm=500";
+    folder.write("faulty.toml", test(&folder, &format!("{BROADCAST} {faults} --show"), "gossip retries").success());
+    let trace = |seed| folder.line(&format!("trace faulty.toml --allow-programs --to jsonl --seed {seed}")).stdout;
+    let first = trace(1);
+    assert_contains(&first, &["values at 0x", "\"crash\"", "\"pause\"", "gossip"]);
+    assert!((0..5).all(|_| trace(1) == first) && trace(2) != first);
+    let report =
+        |threads| folder.line(&format!("run faulty.toml --allow-programs --seeds 4 --format json --threads {threads}")).stdout;
+    assert_eq!(report(1), report(3));
+    folder.line("run faulty.toml --allow-programs --record recorded.toml");
+    assert_eq!(folder.line("replay recorded.toml --allow-programs").stderr, "");
+}
+
+fn a_lost_message_is_found_shrunk_and_explained() {
+    let (folder, flags) = (folder(), format!("{BROADCAST} --nemesis partition --nemesis-interval 0.5"));
+    assert_says(&test(&folder, &format!("{flags} --seeds 5"), "gossip retries"), 0, &["HELD"]);
+    let failed = test(&folder, &format!("{flags} --set network.loss=0"), "gossip once");
+    assert_says(&failed, 1, &["nothing-lost is violated", "--arg --node", "| quorate shrink - --allow-programs"]);
+    assert_eq!(failed.stderr, "");
+    folder.write("lossy.toml", test(&folder, &format!("{flags} --show"), "gossip once").success());
+    std::fs::create_dir(folder.path("bugs")).unwrap();
+    let small = folder.line("shrink lossy.toml --allow-programs --out bugs/small.toml --format json").json();
+    assert_eq!((&small["faults"], &small["operations"], &small["nodes"]), (&1.into(), &3.into(), &2.into()), "{small:#}");
+    assert_says(
+        &folder.line("run bugs/small.toml --allow-programs"),
+        1,
+        &["acknowledged 0 at", "but the final read of n", "lacks it"],
+    );
+    assert_says(&folder.line("why bugs/small.toml --allow-programs --seeds 2"), 0, &["holds 0 fail"]);
+}
+
+fn a_stale_read_of_seq_kv_is_found() {
+    assert_says(&test_store("g-counter", &format!("{SMALL} --seeds 10"), "seq-kv"), 1, &["final-reads is violated"]);
+    assert_says(&test_store("unique-ids", &format!("{SMALL} --seeds 2"), "seq-kv"), 0, &["HELD"]);
+}
+
+fn the_folder_survives_a_crash_but_not_a_wipe() {
+    let flags = "--node-count 1 --time-limit 3 --rate 20 --nemesis kill --nemesis-interval 0.3";
+    assert_says(&test_store("g-counter", flags, "memory"), 1, &["final-reads is violated"]);
+    assert_says(&test_store("g-counter", flags, "file"), 0, &["HELD"]);
+    assert_says(
+        &test_store("g-counter", &format!("{flags} --set nemesis.wipe.every=1s"), "file"),
+        1,
+        &["final-reads is violated"],
+    );
+}
+
+fn threads_race_unless_they_lock() {
+    let flags = "-w unique-ids --node-count 1 --concurrency 4 --time-limit 0.3 --rate 2000 --seeds 3";
+    assert_says(&test(&folder(), flags, "threads unlocked"), 1, &["unique is violated"]);
+    assert_says(&test(&folder(), flags, "threads locked"), 0, &["HELD"]);
+}
+
+/// The node numbers requests by tenths of a second, and gets one every 200 ms.
+fn clocks_follow_the_scenario() {
+    let scenario = "schema = 1\nname = \"ids\"\nduration = \"2s\"\nnodes = 1\n\
+                    [protocol.program]\ncommand = \"./node --node misbehave clock\"\nworkload = \"unique-ids\"\n\
+                    [workload.updates]\nat = \"150ms\"\nfrom = 0\ncount = 8\nevery = \"200ms\"\n";
+    let folder = folder();
+    folder.write("steady.toml", scenario);
+    folder.write("jump.toml", format!("{scenario}[[faults]]\nat = \"1s\"\nclock-jump = {{ nodes = 0, by = \"-400ms\" }}\n"));
+    assert_says(&folder.line("run steady.toml --allow-programs"), 0, &["HELD"]);
+    assert_says(&folder.line("run jump.toml --allow-programs"), 1, &["unique is violated"]);
+    assert_says(
+        &folder.line("run jump.toml --allow-programs --set protocol.program.real-time=true"),
+        2,
+        &["the machine's clocks"],
+    );
+}
+
+fn misconduct_names_the_node_the_line_and_the_remedy() {
+    let cases: [(&str, &[&str]); 7] = [
+        ("print", &["well-formed is violated", "n0 wrote a line", "log to standard error", "The line: got a request"]),
+        ("extra-field", &["well-formed is violated", "n0 answered generate with the field \"node\"", "remove it"]),
+        ("no-reply-id", &["well-formed is violated", "copy the request's msg_id to in_reply_to"]),
+        ("panic", &["keeps-running is violated", "n0 exited with status 101", "\"generate\"", "| out of ids"]),
+        ("spin", &["yields is violated", "n0 computed for 200ms", "must sleep or block", "\"generate\""]),
+        ("flood", &["no-flood is violated", "n0 wrote more than 50000 lines", "The last line: waiting"]),
+        ("silent", &["initialises is violated", "n0 did not answer init", "flush standard output"]),
+    ];
+    for (how, parts) in cases {
+        let flags = "-w unique-ids --node-count 1 --time-limit 10 --set protocol.program.compute-limit=200ms";
+        let output = test(&folder(), flags, &format!("misbehave {how}"));
+        assert_eq!((output.status, output.stderr.as_str()), (1, ""), "{how}: {}", output.stdout);
+        assert_contains(&collapse_whitespace(&output.stdout), parts);
+    }
+}
+
+fn errors_are_definite_or_not() {
+    let flags = "-w unique-ids --node-count 2 --time-limit 2 --rate 20 --format json";
+    for (how, counted, status) in [("refuse", "ops.refused", 1), ("crash-error", "ops.unknown", 1), ("huge", "ops.ok", 0)] {
+        let output = test(&folder(), flags, &format!("misbehave {how}"));
+        check(&output, status, &[]);
+        assert!(metric(&output.json(), counted) > 20.0, "{how}");
+    }
+}
+
+fn a_program_that_does_not_repeat_is_told_so() {
+    let folder = folder();
+    folder.write("outside", "");
+    let output = test(&folder, "-w unique-ids --node-count 1 --time-limit 2", "misbehave outside");
+    assert_says(&output, 1, &["unique is violated", "does not repeat", "The first difference is at", "generate_ok"]);
+}
+
+fn a_file_needs_permission_and_finds_its_program() {
+    let folder = folder();
+    folder.write("marker", "");
+    let scenario = test(&folder, "-w unique-ids --node-count 1 --time-limit 1 --show", "misbehave marker").success();
+    folder.write("ids.toml", &scenario);
+    for command in
+        ["run", "check", "shrink", "why", "trace", "sweep --vary n=1,2 --seeds 1 --out sweep", "report --out page.html"]
+    {
+        assert_says(&folder.line(&format!("{command} ids.toml")), 2, &["pass --allow-programs"]);
+    }
+    for command in ["validate", "show", "validate --allow-programs", "show --allow-programs"] {
+        check(&folder.line(&format!("{command} ids.toml")), 0, &[]);
+    }
+    assert_eq!(folder.read("marker"), "");
+    folder.write("tests/ids.toml", scenario.replace("marker", "huge"));
+    assert_says(&folder.line("check tests --allow-programs"), 2, &["there is no file tests/node"]);
+    check(&folder.line("validate tests"), 0, &[]);
+    folder.write(
+        "tests/ids.toml",
+        scenario.replace("marker", "huge").replace("[protocol.program]", "[protocol.program]\nfolder = \"..\""),
+    );
+    assert_says(&folder.line("check tests --allow-programs --seeds 2"), 0, &["0 failed"]);
+    if cfg!(feature = "parquet") {
+        for _ in ["starts", "resumes"] {
+            check(&folder.line("sweep tests/ids.toml --allow-programs --vary n=1,2 --seeds 2 --out sweep"), 0, &[]);
+        }
+        check(&folder.line("merge sweep"), 0, &[]);
+    }
+}
+
+/// The nodes gossip every 200 to 400 ms.
+fn convergence_can_be_bounded() {
+    let bounded = |bound: &str| {
+        test(&folder(), &format!("{BROADCAST} --rate 100 --converges-within {bound}").replace("--rate 10 ", ""), "gossip retries")
+    };
+    assert_says(&bounded("0.7"), 0, &["reads show that 3 live replicas agreed at most"]);
+    assert_says(&bounded("0.02"), 1, &["convergence.time"]);
+    let report =
+        test(&folder(), &format!("{BROADCAST} --format json").replace("--rate 10", "--rate 100"), "gossip retries").json();
+    assert!((0.05..0.3).contains(&metric(&report, "stable.latency_p50")) && metric(&report, "stable.latency_max") < 0.42);
+    let sparse = test(&folder(), &format!("{BROADCAST} --set expect.soon=convergence.time<=1s"), "gossip retries");
+    assert_says(&sparse, 1, &["seen only by reads"]);
+}
+
+fn reads_that_come_too_early_decide_nothing() {
+    let output = test(&folder(), &format!("{BROADCAST} --set workload.reads.at=3s"), "gossip retries");
+    assert_says(&output, 3, &["nothing-lost is undecided", "none is final"]);
+}
+
+fn kinds_of_message_serve_triggers_and_bounds() {
+    let folder = folder();
+    let scenario = test(&folder, &format!("{BROADCAST} --show"), "gossip once").success();
+    let additions = "[[faults]]\nwhen = { sent = \"gossip\" }\ncrash = \"there\"\nfor = \"1s\"\n[expect]\nsome = \"messages(kind = gossip) > 5\"\n";
+    folder.write("trigger.toml", scenario + additions);
+    let report = folder.line("run trigger.toml --allow-programs --format json").json();
+    assert_eq!((&report["expectations"][0]["verdict"], &report["faults"][0]["times"]), (&"held".into(), &1.into()), "{report:#}");
+}
+
+fn verdicts_reach_junit_and_result_folders() {
+    let folder = folder();
+    let flags = "-w unique-ids --node-count 2 --time-limit 1 --rate 50 --seeds 2 --junit report.xml --out result";
+    check(&test(&folder, flags, "misbehave clock"), 1, &[]);
+    assert_contains(&folder.read("report.xml"), &["<failure", "name=\"unique\"", "replay: quorate test --bin ./node"]);
+    let history = common::file_names(&folder.path("result/histories")).remove(0);
+    assert_says(&folder.line(&format!("history check result/histories/{history}")), 1, &["unique"]);
+}
+
+fn real_time_runs_but_does_not_repeat() {
+    let (folder, flags) = (folder(), "-w unique-ids --node-count 2 --time-limit 0.3 --rate 50 --real-time");
+    assert_says(&test(&folder, &format!("{flags} --set duration=3s"), "misbehave huge"), 0, &["the run will not repeat"]);
+    assert_says(&test(&folder, &format!("{flags} --twice"), "misbehave huge"), 2, &["--twice needs runs that repeat"]);
+}
+
+fn every_challenge_and_starter_is_a_valid_scenario() {
+    let folder = folder();
+    for name in "1 2 3a 3b 3c 3d 3e 4 5a 5b 5c 6a 6b 6c".split(' ') {
+        for faults in ["", "--nemesis kill,pause --latency-dist uniform"] {
+            folder.write("challenge.toml", test(&folder, &format!("--challenge {name} {faults} --show"), "any").success());
+            folder.line("validate challenge.toml").success();
+            assert_eq!(
+                folder.read("challenge.toml").contains("stable.latency_max"),
+                ["3d", "3e"].contains(&name) && faults.is_empty()
+            );
+        }
+    }
+    for language in ["python", "go", "javascript", "rust"] {
+        check(&folder.line(&format!("new my-{language} --language {language}")), 0, &["--allow-programs"]);
+        folder.line(&format!("validate my-{language}/scenario.toml")).success();
+        check(&folder.line(&format!("new my-{language} --language {language}")), 4, &["exists"]);
+    }
+}
+
+fn wrong_input_is_refused() {
+    let folder = folder();
+    folder.write("node.py", "print()\n");
+    let cases = [
+        ("--bin ./missing", "there is no file missing"),
+        ("--bin node.py", "chmod +x"),
+        ("--bin ./node --concurrency n", "such as 2n"),
+        ("--bin ./node --nodes a,a", "already the name"),
+        ("--bin ./node -w txn-rw-register --consistency-models linearizable", "not an isolation level"),
+        ("--bin ./node -w g-set --set workload.clients[0].mix.cas=1", "has only reads and updates"),
+        ("--bin ./node --set disks.sync=1ms", "remove [disks]"),
+    ];
+    for (flags, message) in cases {
+        assert_says(&folder.line(&format!("test {flags}")), 2, &[message]);
+    }
+}
