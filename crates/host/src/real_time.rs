@@ -102,7 +102,6 @@ impl Process for RealTime {
 
 impl Drop for RealTime {
     fn drop(&mut self) {
-        self.group = None;
         // Both calls fail only if the program has ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -129,9 +128,13 @@ impl Group {
 #[cfg(unix)]
 impl Drop for Group {
     fn drop(&mut self) {
-        // SAFETY: takes no pointer. The leader is not reaped yet, so the id still names our group.
-        unsafe { libc::kill(-self.0.id().cast_signed(), libc::SIGKILL) };
-        let _ = self.0.wait();
+        let group = -self.0.id().cast_signed();
+        // SAFETY: the status pointer may be null. The leader is not reaped yet, so the id still names our group.
+        unsafe {
+            libc::kill(group, libc::SIGKILL);
+            // Orphans are our children too if the supervisor has made this process their reaper.
+            while libc::waitpid(group, std::ptr::null_mut(), 0) > 0 {}
+        }
     }
 }
 

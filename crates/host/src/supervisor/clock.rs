@@ -51,9 +51,13 @@ pub(super) struct Clock {
 
 impl Clock {
     pub(super) fn set(&mut self, clocks: Clocks) {
-        self.idle += clocks.monotonic.saturating_sub(self.now);
-        self.now = self.now.max(clocks.monotonic);
+        self.idle_until(clocks.monotonic);
         self.wall_offset = EPOCH.saturating_add(clocks.wall).saturating_sub(clocks.monotonic as i64);
+    }
+
+    pub(super) fn idle_until(&mut self, time: u64) {
+        self.idle += time.saturating_sub(self.now);
+        self.now = self.now.max(time);
     }
 
     /// What a clock shows, minus `now`.

@@ -9,8 +9,7 @@ use super::node::Node;
 use super::streams::Stream;
 use super::tracee::numbers;
 
-/// A set of things that threads wait for. Pipes and eventfds share bits, so a thread may try its call again in vain.
-/// Such a try takes no virtual time and draws no random number, so it does not matter that the bits come from real inodes.
+/// A set of things that threads wait for. Things share bits, so a thread may try its call again in vain, which takes no virtual time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct Channels(u64);
 
@@ -22,9 +21,10 @@ impl Channels {
     pub(super) const CHILDREN: Channels = Channels(4);
     pub(super) const LOCKS: Channels = Channels(8);
     pub(super) const SIGNALS: Channels = Channels(16);
+    const EVENTFDS: Channels = Channels(32);
 
-    fn of(identity: u64) -> Channels {
-        Channels(32 << (identity % 59))
+    fn of_pipe(virtual_inode: u64) -> Channels {
+        Channels(64 << (virtual_inode % 58))
     }
 
     pub(super) fn meets(self, other: Channels) -> bool {
@@ -95,10 +95,10 @@ impl Node {
             match self.streams.identify(inode) {
                 Some(Stream::Input) => (Kind::Standard(Stream::Input), Channels::INPUT),
                 Some(stream) => (Kind::Standard(stream), Channels::NONE),
-                None => (Kind::Channel, Channels::of(inode)),
+                None => (Kind::Channel, Channels::of_pipe(self.files.virtual_inode(metadata.dev(), inode))),
             }
         } else if info.contains("eventfd-count:") {
-            (Kind::Channel, Channels::of(numbers(&info, "eventfd-id:", 10).next().unwrap_or(0)))
+            (Kind::Channel, Channels::EVENTFDS)
         } else if info.contains("sigmask:") {
             (Kind::Channel, Channels::SIGNALS)
         } else {

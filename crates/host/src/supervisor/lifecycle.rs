@@ -39,6 +39,7 @@ impl Node {
         if flags & CLONE_CHILD_CLEARTID != 0 {
             child.clear_address = child_word;
         }
+        self.threads[thread].spins = 0;
         self.threads.push(child);
         if flags & CLONE_VFORK == 0 {
             self.finish_clone(thread, id);

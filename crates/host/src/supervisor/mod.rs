@@ -6,15 +6,19 @@
 
 #![allow(non_upper_case_globals, reason = "patterns use the names that libc gives to system calls")]
 
+mod affinity;
 mod calls;
 mod clock;
 mod descriptors;
 mod exec;
 mod filter;
 mod lifecycle;
+mod mappings;
 mod node;
 mod probe;
 mod random;
+mod rdrand;
+mod relocate;
 mod resume;
 mod scheduler;
 mod signals;

@@ -6,6 +6,7 @@ use std::os::fd::AsRawFd;
 
 use libc::*;
 
+use super::affinity::Binding;
 use super::calls::{self, Files};
 use super::clock::Clock;
 use super::descriptors::Channels;
@@ -39,8 +40,12 @@ pub(super) struct Node {
     pub(super) files: Files,
     pub(super) vdso: Vdso,
     pub(super) watch: Watch,
+    /// The real core of the present slice.
+    pub(super) core: Option<usize>,
     /// What may have changed since the waiting threads last tried their calls.
     pub(super) changed: Channels,
+    /// Whether the supervisor has to undo address space randomization.
+    pub(super) relocates: bool,
     /// Orders the waiters of a futex.
     pub(super) tickets: u64,
     /// Processes that have been sent SIGKILL in this step.
@@ -58,8 +63,10 @@ impl Node {
         let mut random = Random::new(launch.seed);
         let id = random.within(10_000_000..90_000_000) as Id;
         let (streams, ends) = Streams::new()?;
-        let (vdso, files) = (Vdso::new()?, Files::new(&launch.folder));
-        let pid = spawn::spawn(launch, ends.each_ref().map(AsRawFd::as_raw_fd))?;
+        let (vdso, files) = (Vdso::new()?, Files::new());
+        let watch = Watch::new()?;
+        let binding = Binding::here();
+        let spawn::Spawned { pid, randomized } = spawn::spawn(launch, ends.each_ref().map(AsRawFd::as_raw_fd))?;
         let mut node = Node {
             threads: Vec::new(),
             tasks: BTreeMap::from([(id, Task::new(pid, id - 1, id))]),
@@ -72,15 +79,17 @@ impl Node {
             streams,
             files,
             vdso,
-            watch: Watch::new(),
+            watch,
+            core: binding.as_ref().map(|binding| binding.core),
             changed: Channels::NONE,
+            relocates: randomized,
             tickets: 0,
             killed: Vec::new(),
             end: None,
             reaped: false,
             logs_calls: std::env::var_os("QUORATE_LOG_CALLS").is_some(),
         };
-        node.watch.register(pid, launch.compute_limit)?;
+        node.watch.register(pid, launch.compute_limit);
         let (first, stop) = tracee::wait(pid, 0)?;
         if stop != Stop::Signal(SIGTRAP) {
             node.reaped = matches!(stop, Stop::Gone(_));
@@ -121,7 +130,10 @@ impl Node {
             }
             match self.scheduler.pick(&self.threads, self.clock.now) {
                 Some(thread) => self.step(thread)?,
-                None => return Ok(self.next_deadline().map_or(Next::Waits, Next::Sleeps)),
+                None => match self.next_deadline() {
+                    Some(deadline) if deadline < limit => self.clock.idle_until(deadline),
+                    deadline => return Ok(deadline.map_or(Next::Waits, Next::Sleeps)),
+                },
             }
         }
     }
@@ -137,11 +149,12 @@ impl Node {
             _ if self.end.is_some() => {}
             Outcome::Execute => self.resume(thread, None)?,
             Outcome::Return(result) => self.threads[thread].state = State::Returning(result),
-            Outcome::Block(wait, deadline) => {
-                self.threads[thread].state = State::Blocked(wait, deadline);
+            Outcome::Block(wait, mut deadline) => {
                 if deadline.is_none_or(|deadline| self.clock.left(deadline) > 0) {
                     self.threads[thread].spins = 0;
+                    deadline.iter_mut().for_each(|deadline| deadline.at = deadline.at.saturating_add(self.scheduler.slack_ns()));
                 }
+                self.threads[thread].state = State::Blocked(wait, deadline);
             }
         }
         self.bury_killed()
@@ -150,6 +163,7 @@ impl Node {
     /// Ends each wait whose event, signal or deadline has come.
     fn wake_threads(&mut self) {
         loop {
+            self.streams.show_readiness();
             let changed = std::mem::take(&mut self.changed);
             for thread in 0..self.threads.len() {
                 if let State::Blocked(Wait::Change(channels), deadline) = self.threads[thread].state
@@ -223,6 +237,8 @@ impl Process for Node {
 
     fn run(&mut self, now: Clocks) -> io::Result<Slice> {
         self.clock.set(now);
+        let binding = Binding::here();
+        self.core = binding.as_ref().map(|binding| binding.core);
         let next = match &self.end {
             Some(end) if self.reaped => end.clone(),
             _ => self.run_until(self.clock.now + SLICE_NS)?,

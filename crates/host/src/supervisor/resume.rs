@@ -10,7 +10,7 @@ use super::scheduler::Scheduler;
 use super::task::State;
 use super::tracee::{self, Registers, Stop};
 use super::vdso::{self, Readings};
-use super::{Errno, calls, filter, signals};
+use super::{Errno, affinity, calls, filter, signals};
 use crate::Next;
 
 /// The clock readings between two stops.
@@ -32,7 +32,7 @@ impl Node {
         let (wall_offset, monotonic_offset) = (self.clock.offset(Base::Wall), self.clock.offset(Base::Monotonic));
         self.vdso.set_readings(Readings { now, tick, budget: READINGS_MAX, wall_offset, monotonic_offset });
 
-        self.watch.running(Some(tracee));
+        self.enter(thread);
         let mut signal = 0;
         let stop = loop {
             tracee.resume(signal);
@@ -58,14 +58,24 @@ impl Node {
         Ok(())
     }
 
+    fn enter(&mut self, thread: usize) {
+        let thread = &mut self.threads[thread];
+        if let Some(core) = self.core.filter(|&core| thread.core.replace(core) != Some(core)) {
+            affinity::bind(thread.tracee.0, core);
+        }
+        self.watch.running(Some(thread.tracee));
+    }
+
     fn arrive_at_call(&mut self, thread: usize) {
         let has_rivals = self.threads.len() > 1;
         let thread = &mut self.threads[thread];
         thread.registers = thread.tracee.registers();
         thread.state = State::Calling;
-        let mut pause = if calls::may_spin(thread.number()) { Scheduler::spin_pause_ns(thread.spins) } else { 0 };
+        let writes = matches!(thread.number(), SYS_write | SYS_writev | SYS_pwrite64);
+        let mut pause = if writes { 0 } else { Scheduler::spin_pause_ns(thread.spins) };
+        thread.spins += calls::spin_weight(thread.number());
         if has_rivals {
-            pause += self.scheduler.stall_ns(matches!(thread.number(), SYS_write | SYS_writev | SYS_pwrite64));
+            pause += self.scheduler.stall_ns(writes);
         }
         thread.stalled_until = self.clock.now + pause;
     }
@@ -104,7 +114,7 @@ impl Node {
         registers.rdx = counter >> 32;
         stopped.registers = registers;
         stopped.state = State::Returning((counter & 0xffff_ffff) as i64);
-        stopped.spins += 1;
+        stopped.spins += 8;
         stopped.stalled_until = self.clock.now + Scheduler::spin_pause_ns(stopped.spins);
         true
     }
@@ -126,7 +136,7 @@ impl Node {
         tracee.set_registers(&Registers { rip: stub, orig_rax: u64::MAX, rbx, rdi, rsi, rdx, r10, r8, r9, ..stopped.registers });
         stopped.clobbered = true;
 
-        self.watch.running(Some(tracee));
+        self.enter(thread);
         let (mut signal, mut mask) = (0, None);
         let result = loop {
             tracee.resume(std::mem::take(&mut signal));

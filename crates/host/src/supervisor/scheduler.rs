@@ -6,8 +6,8 @@ use super::task::{Id, Thread};
 const CALL_NS: std::ops::Range<u64> = 1_000..3_000;
 const READING_NS: std::ops::Range<u64> = 200..1_000;
 const STALL_NS: std::ops::Range<u64> = 20_000..1_400_000;
-/// A thread counts as spinning after so many idle calls and clock readings.
-const SPINS_FREE: u64 = 256;
+/// A thread counts as spinning after so many calls and clock readings without progress.
+const SPINS_FREE: u64 = 1024;
 const SPIN_PAUSE_NS_MAX: u64 = 1_000_000;
 
 pub(super) struct Scheduler {
@@ -53,6 +53,11 @@ impl Scheduler {
 
     pub(super) fn reading_ns(&mut self) -> u64 {
         self.random.within(READING_NS) | 1
+    }
+
+    /// Linux lets a wait last up to 50 µs longer.
+    pub(super) fn slack_ns(&mut self) -> i64 {
+        self.random.within(30_000..50_000) as i64
     }
 
     pub(super) fn sync_ns(&mut self) -> i64 {

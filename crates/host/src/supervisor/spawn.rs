@@ -26,6 +26,8 @@ struct Plan {
     folder: CString,
     streams: [RawFd; 3],
     filter: sock_fprog,
+    /// Whether the machine has refused to turn off address space randomization.
+    randomized: bool,
     failure: Option<(Step, io::Error)>,
 }
 
@@ -51,8 +53,13 @@ pub(super) fn prepare_supervisor() {
     });
 }
 
-/// Returns the id of a process that leads a new session, and is about to stop with SIGTRAP before its first instruction.
-pub(super) fn spawn(launch: &Launch, streams: [RawFd; 3]) -> io::Result<pid_t> {
+/// A process that leads a new session, and is about to stop with SIGTRAP before its first instruction.
+pub(super) struct Spawned {
+    pub(super) pid: pid_t,
+    pub(super) randomized: bool,
+}
+
+pub(super) fn spawn(launch: &Launch, streams: [RawFd; 3]) -> io::Result<Spawned> {
     let text = |text: &OsStr| CString::new(text.as_bytes());
     let pointers = |texts: &[CString]| texts.iter().map(|text| text.as_ptr()).chain([null()]).collect();
     let arguments = [launch.program.as_os_str()].into_iter().chain(launch.arguments.iter().map(AsRef::as_ref));
@@ -68,6 +75,7 @@ pub(super) fn spawn(launch: &Launch, streams: [RawFd; 3]) -> io::Result<pid_t> {
         folder: text(launch.folder.as_os_str())?,
         streams,
         filter: sock_fprog { len: code.len() as u16, filter: code.as_mut_ptr() },
+        randomized: false,
         failure: None,
     };
     let mut stack = Vec::<u128>::with_capacity(STACK_SIZE / 16);
@@ -80,7 +88,7 @@ pub(super) fn spawn(launch: &Launch, streams: [RawFd; 3]) -> io::Result<pid_t> {
     });
     set_signal_mask(mask);
     let child = child.map_err(|error| io::Error::other(format!("cannot create a process: {error}")))?;
-    let Some((step, error)) = plan.failure else { return Ok(child) };
+    let Some((step, error)) = plan.failure else { return Ok(Spawned { pid: child, randomized: plan.randomized }) };
     // SAFETY: the status pointer may be null.
     unsafe { waitpid(child, null_mut(), __WALL) };
     Err(match step {
@@ -107,7 +115,7 @@ extern "C" fn child_main(plan: *mut c_void) -> c_int {
 }
 
 /// Returns only on failure.
-fn become_program(plan: &Plan) -> Result<(), (Step, io::Error)> {
+fn become_program(plan: &mut Plan) -> Result<(), (Step, io::Error)> {
     let step = |step: Step, result: c_long| checked(result).map(drop).map_err(|error| (step, error));
     // SAFETY: all calls are async-signal-safe, and all pointers refer to the plan or to local values.
     unsafe {
@@ -137,7 +145,7 @@ fn become_program(plan: &Plan) -> Result<(), (Step, io::Error)> {
             limit = rlimit { rlim_cur: soft.min(limit.rlim_max), rlim_max: hard.min(limit.rlim_max) };
             setrlimit(resource as _, &raw const limit);
         }
-        step(Step::Needs("fixed addresses (personality)"), personality(ADDR_NO_RANDOMIZE as c_ulong).into())?;
+        plan.randomized = personality(ADDR_NO_RANDOMIZE as c_ulong) == -1;
         step(Step::Needs("ptrace"), ptrace(PTRACE_TRACEME, 0, 0_usize, 0_usize))?;
         step(Step::Needs("trapping rdtsc"), prctl(PR_SET_TSC, PR_TSC_SIGSEGV as u64).into())?;
         step(Step::Needs("seccomp"), prctl(PR_SET_NO_NEW_PRIVS, 1_u64, 0_u64, 0_u64, 0_u64).into())?;

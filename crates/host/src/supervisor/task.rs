@@ -74,6 +74,10 @@ pub(super) struct Thread {
     pub(super) written: u64,
     /// The word that the kernel clears when the thread exits.
     pub(super) clear_address: u64,
+    /// The real core to which the thread is bound.
+    pub(super) core: Option<usize>,
+    /// Whether it has opened libstdc++, which the loader has mapped by the next `close`.
+    pub(super) loads_library: bool,
 }
 
 impl Thread {
@@ -90,6 +94,8 @@ impl Thread {
             signalled: false,
             written: 0,
             clear_address: 0,
+            core: None,
+            loads_library: false,
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use libc::{SIGKILL, pid_t};
+use libc::{SIGKILL, SYS_open, SYS_openat, pid_t};
 
 use super::tracee::{self, Tracee};
 use crate::Next;
@@ -50,19 +50,18 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    pub(super) fn new() -> Watch {
-        Watch { shared: Arc::default(), serial: 0 }
-    }
-
-    pub(super) fn register(&self, group: pid_t, compute_limit: Duration) -> io::Result<()> {
+    pub(super) fn new() -> io::Result<Watch> {
         let mut watchdog = lock();
         if !watchdog.started {
             std::thread::Builder::new().name("watchdog".to_string()).spawn(patrol)?;
             watchdog.started = true;
         }
+        Ok(Watch { shared: Arc::default(), serial: 0 })
+    }
+
+    pub(super) fn register(&self, group: pid_t, compute_limit: Duration) {
         let shared = self.shared.clone();
-        watchdog.nodes.push(Watched { shared, group, compute_limit, seen: 0, jiffies_at_first_look: None, sleeping_looks: 0 });
-        Ok(())
+        lock().nodes.push(Watched { shared, group, compute_limit, seen: 0, jiffies_at_first_look: None, sleeping_looks: 0 });
     }
 
     pub(super) fn cancel(&self) {
@@ -109,8 +108,11 @@ impl Watched {
         self.sleeping_looks = if fields[0] == "S" { self.sleeping_looks + 1 } else { 0 };
         (self.sleeping_looks > SLEEPING_LOOKS_MAX).then(|| {
             let call = tracee.describe("syscall");
-            let number = call.split(' ').next().unwrap_or_default();
-            Next::Unsupported(format!("waits for something outside the simulation, in system call {number}"))
+            Next::Unsupported(match call.split(' ').next().and_then(|number| number.parse().ok()) {
+                Some(SYS_open | SYS_openat) => "waits to open a named pipe or a device".to_string(),
+                Some(number) => format!("waits for something outside the simulation, in system call {number}"),
+                None => "waits for something outside the simulation".to_string(),
+            })
         })
     }
 }

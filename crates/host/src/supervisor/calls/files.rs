@@ -1,17 +1,19 @@
 //! Opening files, and their metadata. Contents are real, but the times and inodes of the node's own files are not.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::SystemTime;
 
 use libc::*;
 
 use super::machine::{self, View};
 use super::{Answer, SUCCESS};
-use crate::supervisor::Errno;
 use crate::supervisor::clock::{EPOCH, SECOND};
 use crate::supervisor::node::Node;
 use crate::supervisor::task::Outcome;
+use crate::supervisor::{Errno, rdrand};
+
+/// The kernel stamps files with a coarse clock.
+const FILE_CLOCK_LAG_NS: i64 = 20_000_000;
 
 pub(in crate::supervisor) struct Files {
     /// A file that has changed since this real time, in ns since 1970, counts as the node's own.
@@ -23,15 +25,19 @@ pub(in crate::supervisor) struct Files {
 }
 
 impl Files {
-    pub(in crate::supervisor) fn new(folder: &Path) -> Files {
+    pub(in crate::supervisor) fn new() -> Files {
         static FIRST_START: std::sync::OnceLock<SystemTime> = std::sync::OnceLock::new();
-        let _ = folder;
         let since = FIRST_START.get_or_init(SystemTime::now).duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        Files { fresh_since: since.as_nanos() as i64 - 20_000_000, written: BTreeMap::new(), inodes: BTreeMap::new() }
+        Files { fresh_since: since.as_nanos() as i64 - FILE_CLOCK_LAG_NS, written: BTreeMap::new(), inodes: BTreeMap::new() }
     }
 
     pub(super) fn note_write(&mut self, inode: u64, wall: i64) {
         self.written.insert(inode, wall);
+    }
+
+    pub(in crate::supervisor) fn virtual_inode(&mut self, device: u64, inode: u64) -> u64 {
+        let next = self.inodes.len() as u64 + 2;
+        *self.inodes.entry((device, inode)).or_insert(next)
     }
 
     fn disguise(&mut self, status: &mut stat) {
@@ -45,8 +51,7 @@ impl Files {
         if status.st_mode & S_IFMT == S_IFDIR {
             (status.st_nlink, status.st_size, status.st_blocks) = (1, 4096, 8);
         }
-        let next = self.inodes.len() as u64 + 2;
-        status.st_ino = *self.inodes.entry((status.st_dev, status.st_ino)).or_insert(next);
+        status.st_ino = self.virtual_inode(status.st_dev, status.st_ino);
         (status.st_atime, status.st_atime_nsec) = (status.st_mtime, status.st_mtime_nsec);
         (status.st_ctime, status.st_ctime_nsec) = (status.st_mtime, status.st_mtime_nsec);
     }
@@ -60,6 +65,7 @@ pub(super) fn open(node: &mut Node, thread: usize) -> Answer {
         _ => (first, O_WRONLY),
     };
     let path = tracee.read_path(address)?;
+    node.threads[thread].loads_library |= rdrand::is_library(&path);
     match if path.starts_with('/') { machine::view(node, thread, &path) } else { View::Real } {
         View::Real => Ok(Outcome::Execute),
         View::Hidden => Err(Errno(ENOENT)),

@@ -5,6 +5,7 @@ use libc::*;
 use super::{Answer, SUCCESS};
 use crate::supervisor::Errno;
 use crate::supervisor::clock::{Base, Deadline};
+use crate::supervisor::mappings::mappings;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{FutexKey, Id, Outcome, State, Wait};
 use crate::supervisor::tracee::Unit;
@@ -30,8 +31,13 @@ pub(super) fn futex(node: &mut Node, thread: usize) -> Answer {
             expect(value)?;
             enqueue(node, key, third, deadline)
         }
-        FUTEX_WAKE => Ok(Outcome::Return(wake(node, key, ANY, value.max(1)))),
-        FUTEX_WAKE_BITSET => Ok(Outcome::Return(wake(node, key, third, value.max(1)))),
+        command @ (FUTEX_WAKE | FUTEX_WAKE_BITSET) => {
+            let woken = wake(node, key, if command == FUTEX_WAKE { ANY } else { third }, value.max(1));
+            if woken > 0 {
+                node.threads[thread].spins = 0;
+            }
+            Ok(Outcome::Return(woken))
+        }
         command @ (FUTEX_REQUEUE | FUTEX_CMP_REQUEUE) => {
             if command == FUTEX_CMP_REQUEUE {
                 expect(third)?;
@@ -66,17 +72,14 @@ pub(super) fn futex(node: &mut Node, thread: usize) -> Answer {
 
 /// Processes may map shared memory at different addresses, so a futex there is named by its place in the file.
 fn key_of(node: &Node, thread: usize, address: u64, private: bool) -> FutexKey {
-    let shared = |line: &str| {
-        let hex = |text| u64::from_str_radix(text, 16).ok();
-        let [range, permissions, offset, _, inode] = line.split(' ').take(5).collect::<Vec<_>>()[..] else { return None };
-        let (start, end) = range.split_once('-')?;
-        let (start, end, offset, inode) = (hex(start)?, hex(end)?, hex(offset)?, inode.parse().ok()?);
-        (permissions.ends_with('s') && (start..end).contains(&address))
-            .then(|| FutexKey::Shared { inode, offset: offset + address - start })
-    };
     let caller = &node.threads[thread];
-    let key = if private { None } else { caller.tracee.describe("maps").lines().find_map(shared) };
-    key.unwrap_or(FutexKey::Private { process: caller.process, address })
+    // `pthread_join` does not mark its futex as private, and reading the map is slow.
+    let private = private || node.threads.iter().any(|other| other.process == caller.process && other.clear_address == address);
+    let shared = || mappings(caller.tracee).into_iter().find(|mapping| mapping.shared && mapping.contains(address));
+    match if private { None } else { shared() } {
+        Some(mapping) => FutexKey::Shared { inode: mapping.inode, offset: mapping.offset + address - mapping.start },
+        None => FutexKey::Private { process: caller.process, address },
+    }
 }
 
 fn enqueue(node: &mut Node, key: FutexKey, bits: u32, deadline: Option<Deadline>) -> Answer {

@@ -3,7 +3,6 @@
 use libc::*;
 
 use super::{Answer, SUCCESS, wait_for_change};
-use crate::supervisor::Errno;
 use crate::supervisor::clock::Base;
 use crate::supervisor::descriptors::{Channels, Descriptor, Kind};
 use crate::supervisor::node::Node;
@@ -11,6 +10,7 @@ use crate::supervisor::streams::{PIPE_CAPACITY, Stream};
 use crate::supervisor::task::{Outcome, Wait};
 use crate::supervisor::tracee::Unit;
 use crate::supervisor::vdso::SCRATCH;
+use crate::supervisor::{Errno, rdrand};
 
 /// One call moves at most so many bytes, and reports a partial transfer beyond.
 pub(super) const TRANSFER_SIZE_MAX: usize = 32 << 20;
@@ -148,8 +148,19 @@ fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, timeout_opti
     Ok(Outcome::Block(Wait::Change(descriptor.channels), (timeout > 0).then(|| node.clock.after(timeout))))
 }
 
+pub(super) fn send_file(node: &mut Node, thread: usize) -> Answer {
+    let (_, [target, source, ..]) = node.call(thread);
+    match (node.descriptor(thread, target)?.kind, node.descriptor(thread, source)?.kind) {
+        (Kind::File { .. }, Kind::File { .. }) => Ok(Outcome::Execute),
+        _ => Err(Errno(EINVAL)),
+    }
+}
+
 pub(super) fn close(node: &mut Node, thread: usize) -> Answer {
-    let (_, [first, second, flags, ..]) = node.call(thread);
+    let (tracee, [first, second, flags, ..]) = node.call(thread);
+    if std::mem::take(&mut node.threads[thread].loads_library) {
+        rdrand::hide(tracee);
+    }
     let closed = match node.threads[thread].number() {
         SYS_close => first as u32..=first as u32,
         SYS_close_range if flags as c_uint & CLOSE_RANGE_CLOEXEC != 0 => return Ok(Outcome::Execute),

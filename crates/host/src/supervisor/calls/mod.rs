@@ -18,7 +18,7 @@ pub(super) use self::timers::Timer;
 use super::Errno;
 use super::descriptors::Channels;
 use super::node::Node;
-use super::task::{Outcome, State, Wait};
+use super::task::{Outcome, Wait};
 
 type Answer = Result<Outcome, Errno>;
 
@@ -26,10 +26,6 @@ const SUCCESS: Answer = Ok(Outcome::Return(0));
 
 pub(super) fn handle(node: &mut Node, thread: usize) -> Outcome {
     let number = node.threads[thread].number();
-    if may_spin(number) && matches!(node.threads[thread].state, State::Calling) {
-        // A stop costs far more real time than a reading in the vDSO.
-        node.threads[thread].spins += 8;
-    }
     dispatch(node, thread, number).unwrap_or_else(|Errno(error)| Outcome::Return((-error).into()))
 }
 
@@ -41,6 +37,7 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
         SYS_write | SYS_writev | SYS_pwrite64 | SYS_pwritev | SYS_sendto | SYS_sendmsg => io::write(node, thread),
         SYS_close | SYS_dup2 | SYS_dup3 | SYS_close_range => io::close(node, thread),
         SYS_fcntl | SYS_ioctl => io::control(node, thread),
+        SYS_sendfile => io::send_file(node, thread),
         SYS_flock => io::lock(node, thread),
         SYS_socket | SYS_bind | SYS_connect | SYS_shutdown => io::socket(node, thread),
 
@@ -51,6 +48,8 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
             node.forget_descriptors();
             Ok(Outcome::Execute)
         }
+        // Only a poll with a timeout of zero can get here, after a signal that is ignored.
+        SYS_restart_syscall => Ok(Outcome::Execute),
         SYS_pause | SYS_rt_sigsuspend => poll::suspend(node, thread),
         SYS_rt_sigtimedwait => poll::wait_for_signal(node, thread),
 
@@ -84,7 +83,7 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
 
         SYS_clock_settime | SYS_settimeofday | SYS_adjtimex | SYS_clock_adjtime | SYS_ptrace => Err(Errno(EPERM)),
         // These move bytes past the supervisor. Callers fall back to `read` and `write`.
-        SYS_sendfile | SYS_splice | SYS_tee | SYS_vmsplice => Err(Errno(EINVAL)),
+        SYS_splice | SYS_tee | SYS_vmsplice => Err(Errno(EINVAL)),
         // Runtimes take the others for an older kernel: clone3, statx, rseq, io_uring, pidfd_open, inotify and so on.
         _ => Err(Errno(ENOSYS)),
     }
@@ -107,11 +106,10 @@ pub(super) fn polls(number: c_long) -> bool {
         || matches!(number, SYS_epoll_wait | SYS_epoll_pwait | SYS_epoll_pwait2)
 }
 
-/// Whether busy loops use the call to wait for something.
-pub(super) fn may_spin(number: c_long) -> bool {
-    polls(number)
-        || matches!(number, SYS_clock_gettime | SYS_gettimeofday | SYS_time | SYS_sched_yield | SYS_futex | SYS_wait4)
-        || matches!(number, SYS_nanosleep | SYS_clock_nanosleep | SYS_read | SYS_ioctl)
+/// How many clock readings the call counts as. Busy loops wait with the heavy ones.
+pub(super) fn spin_weight(number: c_long) -> u64 {
+    let waits = matches!(number, SYS_sched_yield | SYS_nanosleep | SYS_clock_nanosleep | SYS_wait4 | SYS_read | SYS_ioctl);
+    if waits || polls(number) { 48 } else { 1 }
 }
 
 fn wait_for_change(channels: Channels) -> Answer {

@@ -38,7 +38,6 @@ pub(super) fn poll(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [list, count, time, ..]) = node.call(thread);
     let timeout =
         if node.threads[thread].number() == SYS_poll { milliseconds(time) } else { duration(tracee, time, Unit::Nanos)? };
-    node.streams.show_readiness();
     if timeout == Some(0) {
         return Ok(Outcome::Execute);
     }
@@ -64,7 +63,6 @@ pub(super) fn select(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [count, read, write, except, time, _]) = node.call(thread);
     let (addresses, words, unit) = select_sets(node, thread);
     let timeout = duration(tracee, time, unit)?;
-    node.streams.show_readiness();
     if timeout == Some(0) && matches!(node.threads[thread].state, State::Calling) {
         return Ok(Outcome::Execute);
     }
@@ -97,7 +95,6 @@ pub(super) fn epoll_wait(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [set, events, count, time, ..]) = node.call(thread);
     let precise = node.threads[thread].number() == SYS_epoll_pwait2;
     let timeout = if precise { duration(tracee, time, Unit::Nanos)? } else { milliseconds(time) };
-    node.streams.show_readiness();
     if timeout == Some(0) && !precise {
         return Ok(Outcome::Execute);
     }

@@ -10,8 +10,6 @@ use crate::supervisor::task::{Outcome, Wait};
 use crate::supervisor::tracee::Unit;
 
 pub(super) const JIFFY_NS: i64 = 10_000_000;
-/// Linux lets a sleep last so much longer by default. Go's monitor thread would otherwise wake three times as often.
-const TIMER_SLACK_NS: i64 = 50_000;
 const YIELD_NS: u64 = 3_000;
 
 pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
@@ -48,8 +46,7 @@ pub(super) fn sleep(node: &mut Node, thread: usize) -> Answer {
         return Err(Errno(EINVAL));
     }
     let time = tracee.read_time(time, Unit::Nanos)?;
-    let slack = if time == 0 { 0 } else { TIMER_SLACK_NS };
-    let deadline = if absolute { Deadline { base, at: time } } else { node.clock.after(time.saturating_add(slack)) };
+    let deadline = if absolute { Deadline { base, at: time } } else { node.clock.after(time) };
     Ok(Outcome::Block(Wait::Sleep, Some(deadline)))
 }
 

@@ -1,0 +1,277 @@
+//! Programs for the supervisor. Many check what they see themselves, and fail by a panic.
+
+#![allow(clippy::undocumented_unsafe_blocks, reason = "each block calls C functions with pointers to local values")]
+
+use std::fs::{self, File};
+use std::hash::{BuildHasher, RandomState};
+use std::io::{self, BufRead, Read, Write};
+use std::os::fd::{AsRawFd, FromRawFd};
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::process::Stdio;
+use std::ptr::null_mut;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::sync::mpsc;
+use std::thread::{self, sleep};
+use std::time::{Duration, Instant, SystemTime};
+
+use libc::*;
+
+use crate::driver::{Driver, launch};
+use crate::programs::{holder, host, myself};
+use crate::{Named, named};
+
+pub(crate) const ALL: &[Named] = named![
+    observe,
+    identify,
+    race,
+    timers,
+    wall_clock,
+    spin,
+    endless,
+    flood,
+    crash,
+    pipes,
+    edges,
+    lock_and_wait,
+    trespass,
+    daemon,
+    orphaned_threads,
+    host_daemon,
+    host_many,
+    host_in_container,
+    check_without_ptrace,
+];
+
+const MS: Duration = Duration::from_millis(1);
+
+/// Prints one line for each thing that differs between real runs.
+fn observe() {
+    let mut bytes = [0; 8];
+    File::open("/dev/urandom").unwrap().read_exact(&mut bytes).unwrap();
+    println!("urandom {bytes:?}");
+    println!("getrandom {}", RandomState::new().hash_one(0));
+    println!("auxv {:?}", unsafe { *(getauxval(AT_RANDOM) as *const [u8; 16]) });
+    print!("uuid {}", fs::read_to_string("/proc/sys/kernel/random/uuid").unwrap());
+    println!("clocks {:?} {:?} {}", SystemTime::now(), Instant::now(), unsafe { std::arch::x86_64::_rdtsc() });
+    println!("heap {:p}", Box::new(0));
+    println!("addresses {:p} {:p} {:p}", &vec![0_u8; 1 << 20][0], &bytes, &ALL);
+    fs::write("file", "text").unwrap();
+    println!("file {:?}", fs::metadata("file").unwrap().modified().unwrap());
+    print!("stat {}", fs::read_to_string("/proc/self/stat").unwrap());
+    let child = myself("identify").stdout(Stdio::piped()).spawn().unwrap();
+    assert_eq!(format!("{} {}\n", child.id(), std::process::id()).as_bytes(), child.wait_with_output().unwrap().stdout);
+    assert_eq!(thread::available_parallelism().unwrap().get(), 2);
+    let (sender, receiver) = mpsc::channel();
+    for index in 0..4 {
+        let sender = sender.clone();
+        thread::spawn(move || (0..8).for_each(|_| (sleep(MS), sender.send((index, unsafe { gettid() })).unwrap()).1));
+    }
+    drop(sender);
+    let (order, ids): (Vec<_>, Vec<_>) = receiver.iter().unzip();
+    println!("order {order:?}\nids {ids:?}");
+}
+
+fn identify() {
+    println!("{} {}", std::process::id(), std::os::unix::process::parent_id());
+}
+
+/// Each request increments a counter in a thread of its own, with a log line between the read and the write.
+fn race() {
+    static COUNTER: AtomicU64 = AtomicU64::new(0);
+    for _ in io::stdin().lock().lines() {
+        thread::spawn(|| {
+            let value = COUNTER.load(SeqCst);
+            io::stderr().write_all(b"incrementing\n").unwrap();
+            COUNTER.store(value + 1, SeqCst);
+            println!("{value}");
+        });
+    }
+}
+
+#[track_caller]
+fn takes(milliseconds: u128, action: impl FnOnce()) {
+    let began = Instant::now();
+    action();
+    let elapsed = began.elapsed();
+    assert!((milliseconds * 1000..milliseconds * 1000 + 3000).contains(&(elapsed.as_micros() + 200)), "{elapsed:?}");
+}
+
+fn timers() {
+    static SIGNALS: AtomicU64 = AtomicU64::new(0);
+    extern "C" fn count(_: c_int) {
+        SIGNALS.fetch_add(1, SeqCst);
+    }
+    let every = |ms: i64| itimerspec {
+        it_interval: timespec { tv_sec: 0, tv_nsec: ms * 1_000_000 },
+        it_value: timespec { tv_sec: 0, tv_nsec: ms * 1_000_000 },
+    };
+    unsafe {
+        signal(SIGALRM, count as *const () as usize);
+        alarm(100);
+        takes(100_000, || assert_eq!(pause(), -1));
+        assert_eq!(SIGNALS.load(SeqCst), 1);
+
+        let mut timer = null_mut();
+        assert_eq!(timer_create(CLOCK_MONOTONIC, null_mut(), &raw mut timer), 0);
+        timer_settime(timer, 0, &every(30), null_mut());
+        takes(100, || sleep(100 * MS));
+        assert_eq!(SIGNALS.load(SeqCst), 4);
+        // `signal` asks for restarts, so the read outlasts the signals.
+        let mut file = File::from_raw_fd(timerfd_create(CLOCK_MONOTONIC, 0));
+        timerfd_settime(file.as_raw_fd(), 0, &every(70), null_mut());
+        let mut expirations = [0; 8];
+        takes(70, || assert_eq!(file.read(&mut expirations).unwrap(), 8));
+        assert_eq!((u64::from_ne_bytes(expirations), SIGNALS.load(SeqCst)), (1, 6));
+        timer_delete(timer);
+        sleep(220 * MS);
+        file.read_exact(&mut expirations).unwrap();
+        assert_eq!((u64::from_ne_bytes(expirations), SIGNALS.load(SeqCst)), (3, 6));
+
+        takes(250, || assert_eq!(poll(&mut pollfd { fd: 0, events: POLLIN, revents: 0 }, 1, 250), 0));
+    }
+    takes(40, || thread::park_timeout(40 * MS));
+    let (mut socket, _peer) = UnixStream::pair().unwrap();
+    socket.set_read_timeout(Some(500 * MS)).unwrap();
+    takes(500, || assert!(socket.read(&mut [0]).is_err()));
+}
+
+fn wall_clock() {
+    let seconds = || SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    println!("{}", seconds());
+    assert_ne!(Instant::now(), Instant::now());
+    takes(10_000, || sleep(10_000 * MS));
+    println!("{}", seconds());
+}
+
+fn spin() {
+    let began = Instant::now();
+    while began.elapsed() < 1000 * MS {}
+    while began.elapsed() < 2000 * MS {
+        thread::yield_now();
+    }
+}
+
+fn endless() {
+    thread::spawn(|| sleep(1000 * MS));
+    loop {
+        std::hint::spin_loop();
+    }
+}
+
+fn flood() {
+    let block = vec![b'\n'; 100_000];
+    while io::stdout().write_all(&block).is_ok() {}
+}
+
+fn crash() {
+    thread::spawn(|| std::process::abort());
+    sleep(1000 * MS);
+}
+
+/// Fills pipes to and from a child, kills another, and becomes `fail` from a second thread.
+fn pipes() {
+    let text = "x".repeat(400_000) + "\n";
+    let mut child = myself("echo").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let (mut input, bytes) = (child.stdin.take().unwrap(), text.as_bytes());
+    thread::scope(|scope| {
+        scope.spawn(move || assert_eq!(input.write(bytes).unwrap(), bytes.len()));
+        assert!(child.wait_with_output().unwrap().stdout == bytes);
+    });
+    let mut child = myself("deaf").spawn().unwrap();
+    sleep(5 * MS);
+    assert_eq!(child.try_wait().unwrap(), None);
+    child.kill().unwrap();
+    assert_eq!(child.wait().unwrap().signal(), Some(SIGKILL));
+    let error = thread::spawn(|| myself("fail").exec()).join();
+    panic!("{error:?}");
+}
+
+/// Reads once for each edge of its input.
+fn edges() {
+    let mut event = epoll_event { events: (EPOLLIN | EPOLLET) as u32, u64: 0 };
+    let mut buffer = [0; 16];
+    unsafe {
+        let set = epoll_create1(0);
+        epoll_ctl(set, EPOLL_CTL_ADD, 0, &raw mut event);
+        while epoll_wait(set, &raw mut event, 1, -1) == 1 {
+            println!("{}", read(0, buffer.as_mut_ptr().cast(), buffer.len()));
+        }
+    }
+}
+
+fn lock_and_wait() {
+    let first = File::create("lock").unwrap();
+    first.lock().unwrap();
+    thread::spawn(move || (sleep(300 * MS), drop(first)));
+    takes(300, || File::open("lock").unwrap().lock().unwrap());
+}
+
+/// Takes the address of a TCP listener, the path of a Unix listener and the id of a process.
+fn trespass() {
+    let arguments: Vec<String> = std::env::args().collect();
+    assert_eq!(std::net::TcpStream::connect(&arguments[1]).unwrap_err().raw_os_error(), Some(EAFNOSUPPORT));
+    assert_eq!(std::net::UdpSocket::bind("127.0.0.1:0").unwrap_err().raw_os_error(), Some(EAFNOSUPPORT));
+    assert_eq!(UnixStream::connect(&arguments[2]).unwrap_err().raw_os_error(), Some(EACCES));
+    assert_eq!(unsafe { kill(arguments[3].parse().unwrap(), 0) }, -1);
+}
+
+/// Leaves a grandchild in a session of its own.
+fn daemon() {
+    unsafe {
+        if fork() == 0 {
+            setsid();
+            if fork() == 0 {
+                holder();
+            }
+            _exit(0);
+        }
+    }
+    sleep(3_600_000 * MS);
+}
+
+fn orphaned_threads() {
+    thread::spawn(|| (sleep(5 * MS), println!("alone"), unsafe { syscall(SYS_exit, 0) }));
+    unsafe { syscall(SYS_exit, 0) };
+}
+
+fn host_daemon() {
+    host("daemon", quorate_host::start_supervised);
+}
+
+/// Starts and drops many families at different points, and then has no child and no more descriptors than before.
+fn host_many() {
+    let descriptors = || fs::read_dir("/proc/self/fd").unwrap().count();
+    let before = descriptors();
+    for seed in 0..40 {
+        let (launch, folder) = launch("pipes", seed);
+        Driver::new(quorate_host::start_supervised(&launch).unwrap(), folder).run_for(seed * 20_000);
+    }
+    assert_eq!(descriptors(), before);
+    assert_eq!(unsafe { waitpid(-1, null_mut(), WNOHANG | __WALL) }, -1);
+}
+
+/// Makes a call fail in this process, as a container would.
+fn forbid(call: c_long) {
+    unsafe {
+        let mut code = [
+            BPF_STMT((BPF_LD | BPF_W | BPF_ABS) as u16, 0),
+            BPF_JUMP((BPF_JMP | BPF_JEQ | BPF_K) as u16, call as u32, 0, 1),
+            BPF_STMT(BPF_RET as u16, SECCOMP_RET_ERRNO | EPERM as u32),
+            BPF_STMT(BPF_RET as u16, SECCOMP_RET_ALLOW),
+        ];
+        prctl(PR_SET_NO_NEW_PRIVS, 1_u64, 0_u64, 0_u64, 0_u64);
+        assert_eq!(prctl(PR_SET_SECCOMP, u64::from(SECCOMP_MODE_FILTER), &sock_fprog { len: 4, filter: code.as_mut_ptr() }), 0);
+    }
+}
+
+fn host_in_container() {
+    forbid(SYS_personality);
+    quorate_host::check_supervisor().unwrap();
+    crate::supervised::a_seed_repeats();
+}
+
+fn check_without_ptrace() {
+    forbid(SYS_ptrace);
+    assert!(quorate_host::check_supervisor().unwrap_err().starts_with("this machine forbids ptrace"));
+}
