@@ -46,14 +46,18 @@ def read_registry(module):
     def functions_at(address, length):
         return {span for span in module.references(module.span_at(address, length)) if span.section == CODE_SECTION}
 
-    protocols, entry_bytes, name, run, trace = struct.unpack("<5I", module.content(module.spans[REGISTRY_LAYOUT]))
-    first_entry, count = slice_at(protocols)
+    layout = struct.unpack("<6I", module.content(module.spans[REGISTRY_LAYOUT]))
+    families, protocols, entry_bytes, name, run, trace = layout
+    first_family, family_count = slice_at(families)
+    family_addresses = struct.unpack(f"<{family_count}I", module.content(module.span_at(first_family, 4 * family_count)))
+    lists = [slice_at(family + protocols) for family in family_addresses]
+    entries = [first + index * entry_bytes for first, count in lists for index in range(count)]
     entry_points = {
         module.content(module.span_at(*slice_at(entry + name))).decode(): functions_at(entry + run, 4) | functions_at(entry + trace, 4)
-        for entry in range(first_entry, first_entry + count * entry_bytes, entry_bytes)
+        for entry in entries
     }
     assert all(len(functions) == 2 for functions in entry_points.values()), "the registry does not have the expected layout"
-    return entry_points, functions_at(first_entry, count * entry_bytes)
+    return entry_points, set().union(*(functions_at(entry, entry_bytes) for entry in entries))
 
 
 def assign_functions(module):

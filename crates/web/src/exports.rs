@@ -1,7 +1,7 @@
 //! The C interface of the WebAssembly module. The host copies a request into the buffer of [`quorate_request_buffer`] and calls
 //! [`quorate_answer`], which passes each message to the imported function `host.emit`.
 
-use quorate_harness::registry::Protocol;
+use quorate_harness::registry::{Family, Protocol};
 use serde_json::{Value, json};
 use std::cell::RefCell;
 use std::mem::offset_of;
@@ -19,7 +19,8 @@ unsafe extern "C" {
 /// Tells `scripts/web-split.py` how to find the code of each protocol. Nothing reads it at run time.
 #[unsafe(no_mangle)]
 static QUORATE_REGISTRY_LAYOUT: RegistryLayout = RegistryLayout {
-    protocols: &quorate_protocols::PROTOCOLS,
+    families: &quorate_protocols::FAMILIES,
+    protocols_offset: offset_of!(Family, protocols),
     entry_bytes: size_of::<Protocol>(),
     name_offset: offset_of!(Protocol, name),
     run_offset: offset_of!(Protocol, run),
@@ -28,7 +29,8 @@ static QUORATE_REGISTRY_LAYOUT: RegistryLayout = RegistryLayout {
 
 #[repr(C)]
 struct RegistryLayout {
-    protocols: &'static &'static [Protocol],
+    families: &'static &'static [&'static Family],
+    protocols_offset: usize,
     entry_bytes: usize,
     name_offset: usize,
     run_offset: usize,
