@@ -188,6 +188,9 @@ fn next_steps(flags: &RunFlags, plan: &Plan, verdict: VerdictStatus, runs: &Repr
         }
         _ => vec![("Details", with(run_command(flags, runs), "--full"))],
     };
+    if plan.is_hosted() && verdict == VerdictStatus::Held && flags.seeds.is_none() {
+        steps.push(("More seeds", run_command(flags, &Reproduction::of_seeds(runs.seed, 20))));
+    }
     // These commands read the scenario again, and standard input can be read only once.
     if flags.file != Path::new("-") && programs::repeats(plan) {
         // They have no --verify, but an expectation on the check has the same effect.

@@ -230,9 +230,15 @@ fn a_file_needs_permission_and_finds_its_program() {
     folder.write("marker", "");
     let scenario = test(&folder, "-w unique-ids --node-count 1 --time-limit 1 --show", "misbehave marker").success();
     folder.write("ids.toml", &scenario);
-    for command in
-        ["run", "check", "shrink", "why", "trace", "sweep --vary n=1,2 --seeds 1 --out sweep", "report --out page.html"]
-    {
+    for command in [
+        "run",
+        "check",
+        "shrink",
+        "why",
+        "trace",
+        "sweep --vary parameters.n=1,2 --seeds 1 --out sweep",
+        "report --out page.html",
+    ] {
         assert_says(&folder.line(&format!("{command} ids.toml")), 2, &["pass --allow-programs"]);
     }
     for command in ["validate", "show", "validate --allow-programs", "show --allow-programs"] {
@@ -249,7 +255,7 @@ fn a_file_needs_permission_and_finds_its_program() {
     assert_says(&folder.line("check tests --allow-programs --seeds 2"), 0, &["0 failed"]);
     if cfg!(feature = "parquet") {
         for _ in ["starts", "resumes"] {
-            check(&folder.line("sweep tests/ids.toml --allow-programs --vary n=1,2 --seeds 2 --out sweep"), 0, &[]);
+            check(&folder.line("sweep tests/ids.toml --allow-programs --vary parameters.n=1,2 --seeds 2 --out sweep"), 0, &[]);
         }
         check(&folder.line("merge sweep"), 0, &[]);
     }

@@ -27,6 +27,7 @@ use quorate_engine::script::Script;
 use quorate_engine::setup::{ClockGroup, DiskGroup, HostGroup, Network, Population, Setup, StopCondition, TieBreak};
 use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
+use quorate_engine::workload::Access;
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, Protocol, ReportDetail, ScheduledOperation};
 use std::fmt;
@@ -172,6 +173,13 @@ impl Plan {
     /// Whether the nodes are real programs, which makes each run thousands of times as expensive.
     pub fn is_hosted(&self) -> bool {
         quorate_harness::hosted::is_hosted(&self.protocol)
+    }
+
+    /// Whether nodes are read repeatedly apart from the updates, as measuring a program's convergence needs.
+    pub(crate) fn has_repeated_reads(&self) -> bool {
+        let planned_reads = self.asks.iter().filter(|entry| entry.ask.access() == Access::Read);
+        planned_reads.map(|entry| u64::from(entry.count)).sum::<u64>() > 1
+            || self.populations.iter().any(|entry| entry.population.mix.updates == 0)
     }
 
     /// Makes every run measure `metric` if it is a filtered message count or a rate of events. Ignores other metrics and duplicates.

@@ -79,7 +79,6 @@ use crate::plan::Plan;
 use crate::report::escape::one_line;
 pub(crate) use crate::suggest::did_you_mean;
 use error::{ParseResult, Problems};
-use quorate_engine::workload::Access;
 use quorate_harness::registry::Registry;
 use spanned_value::{SpannedValue, ValueContext};
 use std::cell::RefCell;
@@ -225,10 +224,7 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
 /// Warns of a bound on the convergence of a program whose nodes are not read repeatedly after the updates.
 fn sparse_reads(plan: &Plan, expectation: &Expectation) -> Option<String> {
     let is_convergence = expectation.claim.metric().is_some_and(|metric| metric.name.starts_with("convergence."));
-    let mut planned_reads = plan.asks.iter().filter(|entry| entry.ask.access() == Access::Read);
-    let has_readers = plan.populations.iter().any(|entry| entry.population.mix.updates == 0);
-    let is_sparse = !has_readers && planned_reads.clone().count() < 2 && planned_reads.all(|entry| entry.count == 1);
-    (plan.is_hosted() && is_convergence && is_sparse).then(|| {
+    (plan.is_hosted() && is_convergence && !plan.has_repeated_reads()).then(|| {
         "a program's convergence is seen only by reads; let [workload.reads] start with the last update, and repeat: count = 101, \
          every = \"100ms\""
             .to_string()

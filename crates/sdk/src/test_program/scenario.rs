@@ -152,19 +152,19 @@ impl Test {
         let times =
             |low: Nanos, mean: Nanos| format!("{{ uniform = [{}, {}] }}", duration(low), duration(mean.saturating_mul(2)));
         let (every, lasts) = (times(0, interval), times(MILLISECOND, interval));
-        // A fault of all nodes at once is rarer than that of one.
-        let one_or_all = |name: &str| {
-            let rarely = times(0, interval.saturating_mul(3));
-            format!(
-                "{name} = [\n    {{ every = {every}, lasts = {lasts} }},\n    {{ every = {rarely}, lasts = {lasts}, count = \"all\" }},\n]\n"
-            )
+        // The second variety of each fault is the rarer one. Every run of two intervals has the first.
+        let rarely = times(0, interval.saturating_mul(3));
+        let pattern = |name: &str, common: &str, rare: Option<&str>| {
+            let rare = rare.map(|keys| format!("    {{ every = {rarely}, lasts = {lasts}, {keys} }},\n")).unwrap_or_default();
+            format!("{name} = [\n    {{ every = {every}, lasts = {lasts}, {common} }},\n{rare}]\n")
         };
-        let ring = if self.node_count > 3 { ", \"ring-of-majorities\"" } else { "" };
-        let partition = format!("partition = {{ every = {every}, lasts = {lasts}, ways = [\"isolate\", \"halves\"{ring}] }}\n");
+        let ring = (self.node_count > 3).then_some(r#"ways = ["ring-of-majorities"]"#);
+        let all = (self.node_count > 1).then_some(r#"count = "all""#);
+        let partition = (self.node_count > 1).then(|| pattern("partition", r#"ways = ["isolate", "halves"]"#, ring));
         let patterns = [
-            (NemesisKind::Partition, if self.node_count > 1 { partition } else { String::new() }),
-            (NemesisKind::Kill, one_or_all("crash")),
-            (NemesisKind::Pause, one_or_all("pause")),
+            (NemesisKind::Partition, partition.unwrap_or_default()),
+            (NemesisKind::Kill, pattern("crash", "count = 1", all)),
+            (NemesisKind::Pause, pattern("pause", "count = 1", all)),
         ];
         let lines: String =
             patterns.into_iter().filter(|(kind, _)| self.flags.nemesis.contains(kind)).map(|(_, lines)| lines).collect();

@@ -130,9 +130,12 @@ impl RunReport<'_> {
     fn describe_convergence(&self) -> Option<String> {
         let convergence = &self.outcome.convergence;
         let last_update = convergence.last_update.filter(|_| convergence.replicated)?;
+        if self.plan.is_hosted() && !self.plan.has_repeated_reads() {
+            return None;
+        }
         let live_replicas = count_with_noun(convergence.live.into(), "live replica");
         let (Some(time), true) = (convergence.time, convergence.since.is_some()) else {
-            let never = self.describe_non_convergence();
+            let never = if self.plan.is_hosted() { "never".into() } else { self.describe_non_convergence() };
             let missing = count_with_noun(convergence.missing.into(), "acknowledged update");
             return Some(match convergence.states {
                 0 | 1 => format!("{never}: {live_replicas} ended without {missing}"),
