@@ -21,10 +21,11 @@ impl Channels {
     pub(super) const CHILDREN: Channels = Channels(4);
     pub(super) const LOCKS: Channels = Channels(8);
     pub(super) const SIGNALS: Channels = Channels(16);
-    const EVENTFDS: Channels = Channels(32);
+    pub(super) const FIFOS: Channels = Channels(32);
+    const EVENTFDS: Channels = Channels(64);
 
     fn of_pipe(virtual_inode: u64) -> Channels {
-        Channels(64 << (virtual_inode % 58))
+        Channels(128 << (virtual_inode % 57))
     }
 
     pub(super) fn meets(self, other: Channels) -> bool {

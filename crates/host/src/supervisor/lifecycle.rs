@@ -21,7 +21,10 @@ impl Node {
             SYS_vfork => CLONE_VFORK,
             _ => 0,
         };
-        let (tracee, _) = tracee::wait(creator.created().0, __WNOTHREAD)?;
+        let tracee = creator.created();
+        if self.newborn.take() != Some(tracee) {
+            tracee::wait(tracee.0, __WNOTHREAD)?;
+        }
         self.last_id += 1;
         let (id, process) = (self.last_id, self.threads[thread].process);
         let mut child = Thread::new(id, if flags & CLONE_THREAD == 0 { id } else { process }, tracee);

@@ -48,6 +48,8 @@ pub(super) struct Node {
     pub(super) relocates: bool,
     /// Orders the waiters of a futex.
     pub(super) tickets: u64,
+    /// A new thread whose first stop was reported before that of its creator.
+    pub(super) newborn: Option<Tracee>,
     /// Processes that have been sent SIGKILL in this step.
     pub(super) killed: Vec<Id>,
     pub(super) end: Option<Next>,
@@ -84,6 +86,7 @@ impl Node {
             changed: Channels::NONE,
             relocates: randomized,
             tickets: 0,
+            newborn: None,
             killed: Vec::new(),
             end: None,
             reaped: false,
@@ -121,8 +124,8 @@ impl Node {
         loop {
             self.fire_timers();
             self.wake_threads();
-            if let Some(end) = &self.end {
-                return Ok(self.watch.verdict().unwrap_or_else(|| end.clone()));
+            if let Some(end) = self.watch.verdict().or_else(|| self.end.clone()) {
+                return Ok(self.end.insert(end).clone());
             }
             let now = self.clock.now;
             if now >= limit && self.threads.iter().any(|thread| thread.is_ready() && thread.stalled_until <= now) {
@@ -244,7 +247,6 @@ impl Process for Node {
             _ => self.run_until(self.clock.now + SLICE_NS)?,
         };
         if self.end.is_some() {
-            self.end = Some(next.clone());
             self.kill_all();
         }
         Ok(Slice {

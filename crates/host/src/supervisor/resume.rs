@@ -80,7 +80,7 @@ impl Node {
         thread.stalled_until = self.clock.now + pause;
     }
 
-    fn wait_for(&self, thread: usize, executes: bool) -> io::Result<Stop> {
+    fn wait_for(&mut self, thread: usize, executes: bool) -> io::Result<Stop> {
         let thread = &self.threads[thread];
         let leads = thread.id == thread.process;
         let alone = self.threads.iter().all(|other| other.process != thread.process || other.id == thread.id);
@@ -92,6 +92,9 @@ impl Node {
             let (tracee, stop) = tracee::wait(-self.group, __WNOTHREAD)?;
             if tracee == thread.tracee || stop == Stop::Executed {
                 return Ok(stop);
+            }
+            if stop == Stop::Signal(SIGSTOP) {
+                self.newborn = Some(tracee);
             }
         }
     }

@@ -133,6 +133,9 @@ impl Node {
             SYS_clock_nanosleep if second == 0 => tracee.write_time(fourth, left, Unit::Nanos),
             _ => Ok(()),
         };
+        if let Some(number) = self.threads[thread].opening.take() {
+            let _ = self.inject(thread, SYS_close, &[number]);
+        }
         let restartable = wait != Wait::Sleep && deadline.is_none() && !super::calls::polls(number);
         self.threads[thread].state = if mask.is_some() {
             // The handler must run under the temporary mask, so the kernel has to execute the call.

@@ -72,6 +72,8 @@ pub(super) struct Thread {
     pub(super) signalled: bool,
     /// The bytes that a blocked write has written so far.
     pub(super) written: u64,
+    /// The descriptor of a named pipe whose `open` still waits for a writer.
+    pub(super) opening: Option<u64>,
     /// The word that the kernel clears when the thread exits.
     pub(super) clear_address: u64,
     /// The real core to which the thread is bound.
@@ -93,6 +95,7 @@ impl Thread {
             spins: 0,
             signalled: false,
             written: 0,
+            opening: None,
             clear_address: 0,
             core: None,
             loads_library: false,

@@ -109,7 +109,7 @@ impl Watched {
         (self.sleeping_looks > SLEEPING_LOOKS_MAX).then(|| {
             let call = tracee.describe("syscall");
             Next::Unsupported(match call.split(' ').next().and_then(|number| number.parse().ok()) {
-                Some(SYS_open | SYS_openat) => "waits to open a named pipe or a device".to_string(),
+                Some(SYS_open | SYS_openat) => "waits to open a device, or a named pipe that it did not make".to_string(),
                 Some(number) => format!("waits for something outside the simulation, in system call {number}"),
                 None => "waits for something outside the simulation".to_string(),
             })

@@ -76,13 +76,6 @@ impl Driver {
         }
     }
 
-    /// Runs the program to a successful end, and returns its output.
-    #[track_caller]
-    pub(crate) fn finish(&mut self) -> String {
-        assert_eq!(self.run_for(600 * SECOND), exited(0), "{}", String::from_utf8_lossy(&self.errors));
-        self.text()
-    }
-
     /// Runs the program until its output has so many lines.
     pub(crate) fn lines(&mut self, count: usize) -> Vec<String> {
         while self.output.iter().filter(|&&byte| byte == b'\n').count() < count {

@@ -34,6 +34,7 @@ pub(crate) const ALL: &[Named] = named![
     pipes,
     edges,
     lock_and_wait,
+    named_pipe,
     trespass,
     daemon,
     orphaned_threads,
@@ -205,6 +206,13 @@ fn lock_and_wait() {
     first.lock().unwrap();
     thread::spawn(move || (sleep(300 * MS), drop(first)));
     takes(300, || File::open("lock").unwrap().lock().unwrap());
+}
+
+fn named_pipe() {
+    assert_eq!(unsafe { mkfifo(c"pipe".as_ptr(), 0o600) }, 0);
+    thread::spawn(|| (sleep(100 * MS), fs::write("pipe", "one").unwrap(), sleep(200 * MS), fs::read("pipe").unwrap()));
+    takes(100, || assert_eq!(fs::read("pipe").unwrap(), b"one"));
+    takes(200, || fs::write("pipe", "two").unwrap());
 }
 
 /// Takes the address of a TCP listener, the path of a Unix listener and the id of a process.

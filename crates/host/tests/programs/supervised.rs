@@ -23,6 +23,8 @@ pub(crate) const ALL: &[Named] = named![
     endings_are_described,
     children_pipes_and_exec_work,
     a_shell_script_can_launch_the_program,
+    a_named_pipe_waits_for_its_other_end,
+    a_child_process_can_start_threads,
     large_input_and_output_pass,
     the_output_of_a_slice_is_bounded,
     each_input_is_an_edge,
@@ -32,6 +34,15 @@ pub(crate) const ALL: &[Named] = named![
     containers_work_or_get_a_reason,
 ];
 
+impl Driver {
+    /// Runs the program to a successful end, and returns its output.
+    #[track_caller]
+    fn finish(&mut self) -> String {
+        assert_eq!(self.run_for(600 * SECOND), exited(0), "{}", String::from_utf8_lossy(&self.errors));
+        self.text()
+    }
+}
+
 fn start_with(program: &str, seed: u64, change: impl FnOnce(&mut Launch)) -> Driver {
     let (mut launch, folder) = launch(program, seed);
     change(&mut launch);
@@ -40,6 +51,12 @@ fn start_with(program: &str, seed: u64, change: impl FnOnce(&mut Launch)) -> Dri
 
 fn start(program: &str, seed: u64) -> Driver {
     start_with(program, seed, |_| {})
+}
+
+/// The script gets the program as `$0`.
+fn in_shell(launch: &mut Launch, script: &str) {
+    launch.arguments = vec!["-c".into(), script.into(), launch.program.clone().into()];
+    launch.program = "/bin/sh".into();
 }
 
 fn run_alone(program: &str) {
@@ -123,12 +140,20 @@ fn children_pipes_and_exec_work() {
 
 fn a_shell_script_can_launch_the_program() {
     for script in ["exec \"$0\"", "\"$0\"; exit", "name=$(echo \"$0\" | \"$0\"); \"$name\" | \"$name\""] {
-        let mut driver = start_with("echo", 0, |launch| {
-            launch.arguments = vec!["-c".into(), script.into(), launch.program.clone().into()];
-            launch.program = "/bin/sh".into();
-        });
+        let mut driver = start_with("echo", 0, |launch| in_shell(launch, script));
         driver.process.write(b"hello\n");
         assert_eq!((driver.run_for(SECOND), driver.text()), (Next::Waits, "hello\n".to_string()));
+    }
+}
+
+fn a_named_pipe_waits_for_its_other_end() {
+    start("named_pipe", 0).finish();
+}
+
+/// A new thread may stop before its creator does.
+fn a_child_process_can_start_threads() {
+    for seed in 0..8 {
+        start_with("observe", seed, |launch| in_shell(launch, "\"$0\"; exit")).finish();
     }
 }
 

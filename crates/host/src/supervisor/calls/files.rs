@@ -6,10 +6,11 @@ use std::time::SystemTime;
 use libc::*;
 
 use super::machine::{self, View};
-use super::{Answer, SUCCESS};
+use super::{Answer, SUCCESS, fifo};
 use crate::supervisor::clock::{EPOCH, SECOND};
 use crate::supervisor::node::Node;
 use crate::supervisor::task::Outcome;
+use crate::supervisor::tracee::Tracee;
 use crate::supervisor::{Errno, rdrand};
 
 /// The kernel stamps files with a coarse clock.
@@ -22,13 +23,20 @@ pub(in crate::supervisor) struct Files {
     written: BTreeMap<u64, i64>,
     /// Virtual inodes, by real device and inode.
     inodes: BTreeMap<(u64, u64), u64>,
+    /// Whether the node has made a named pipe. Until then, `open` is not checked for one.
+    pub(super) has_fifos: bool,
 }
 
 impl Files {
     pub(in crate::supervisor) fn new() -> Files {
         static FIRST_START: std::sync::OnceLock<SystemTime> = std::sync::OnceLock::new();
         let since = FIRST_START.get_or_init(SystemTime::now).duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        Files { fresh_since: since.as_nanos() as i64 - FILE_CLOCK_LAG_NS, written: BTreeMap::new(), inodes: BTreeMap::new() }
+        Files {
+            fresh_since: since.as_nanos() as i64 - FILE_CLOCK_LAG_NS,
+            written: BTreeMap::new(),
+            inodes: BTreeMap::new(),
+            has_fifos: false,
+        }
     }
 
     pub(super) fn note_write(&mut self, inode: u64, wall: i64) {
@@ -57,16 +65,28 @@ impl Files {
     }
 }
 
+/// Java keeps counters for its tools in a folder that all its processes share, and tidies up there. It does well without.
+fn visible_path(tracee: Tracee, address: u64) -> Result<String, Errno> {
+    let path = tracee.read_path(address)?;
+    if path.starts_with("/tmp/hsperfdata_") { Err(Errno(EACCES)) } else { Ok(path) }
+}
+
+pub(super) fn make_folder(node: &mut Node, thread: usize) -> Answer {
+    let (tracee, [path, ..]) = node.call(thread);
+    visible_path(tracee, path).map(|_| Outcome::Execute)
+}
+
 pub(super) fn open(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [first, second, third, ..]) = node.call(thread);
-    let (address, flags) = match node.threads[thread].number() {
-        SYS_openat => (second, third as c_int),
-        SYS_open => (first, second as c_int),
-        _ => (first, O_WRONLY),
+    let (folder, address, flags) = match node.threads[thread].number() {
+        SYS_openat => (first, second, third as c_int),
+        SYS_open => (AT_FDCWD as u64, first, second as c_int),
+        _ => (AT_FDCWD as u64, first, O_WRONLY),
     };
-    let path = tracee.read_path(address)?;
+    let path = visible_path(tracee, address)?;
     node.threads[thread].loads_library |= rdrand::is_library(&path);
     match if path.starts_with('/') { machine::view(node, thread, &path) } else { View::Real } {
+        View::Real if node.files.has_fifos => fifo::open(node, thread, [folder, address], flags),
         View::Real => Ok(Outcome::Execute),
         View::Hidden => Err(Errno(ENOENT)),
         View::Text(text) => {
@@ -81,7 +101,10 @@ pub(super) fn open(node: &mut Node, thread: usize) -> Answer {
 pub(super) fn status(node: &mut Node, thread: usize) -> Answer {
     let (tracee, arguments) = node.call(thread);
     let call = node.threads[thread].number();
-    let address = arguments[if call == SYS_newfstatat { 2 } else { 1 }];
+    let [path, address] = if call == SYS_newfstatat { [arguments[1], arguments[2]] } else { [arguments[0], arguments[1]] };
+    if call != SYS_fstat && path != 0 {
+        visible_path(tracee, path)?;
+    }
     node.inject(thread, call, &arguments[..4])?;
     let mut status = tracee.read(address)?;
     node.files.disguise(&mut status);

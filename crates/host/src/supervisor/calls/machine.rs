@@ -97,8 +97,6 @@ pub(super) fn view(node: &mut Node, thread: usize, path: &str) -> View {
         ["proc", "sys", "kernel", "random", "boot_id"] => uuid(&node.first_id.to_le_bytes().repeat(4)),
         ["sys", "devices", "system", "cpu", "online" | "possible" | "present"] => "0-1\n".to_string(),
         ["proc" | "sys", ..] => return View::Hidden,
-        // Java shares a file of counters with its tools, and tidies up the files of other processes.
-        ["tmp", name, ..] if name.starts_with("hsperfdata_") => return View::Hidden,
         _ => return View::Real,
     })
 }

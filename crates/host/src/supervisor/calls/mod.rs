@@ -2,6 +2,7 @@
 //!
 //! A handler that blocks on [`Wait::Change`] is called again until it succeeds, so it must have no effect before it blocks.
 
+mod fifo;
 mod files;
 mod futex;
 mod identity;
@@ -66,6 +67,11 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
 
         SYS_open | SYS_openat | SYS_creat => files::open(node, thread),
         SYS_stat | SYS_lstat | SYS_fstat | SYS_newfstatat => files::status(node, thread),
+        SYS_mkdir => files::make_folder(node, thread),
+        SYS_mknod | SYS_mknodat => {
+            node.files.has_fifos = true;
+            Ok(Outcome::Execute)
+        }
         SYS_statfs | SYS_fstatfs => files::file_system(node, thread),
 
         SYS_clone | SYS_fork | SYS_vfork | SYS_execve | SYS_execveat | SYS_exit_group => Ok(Outcome::Execute),
