@@ -14,7 +14,7 @@ use super::{Errno, affinity, calls, filter, signals};
 use crate::Next;
 
 /// The clock readings between two stops.
-const READINGS_MAX: u64 = 64;
+const READINGS_MAX: u64 = 32;
 
 impl Node {
     /// Continues a thread with the result of its call, or lets the kernel execute the call.

@@ -4,7 +4,8 @@ use super::random::Random;
 use super::task::{Id, Thread};
 
 const CALL_NS: std::ops::Range<u64> = 1_000..3_000;
-const READING_NS: std::ops::Range<u64> = 200..1_000;
+/// .NET doubles the length of a loop until the loop takes more than 1 µs.
+const READING_NS: std::ops::Range<u64> = 1_100..2_000;
 const STALL_NS: std::ops::Range<u64> = 20_000..1_400_000;
 /// A thread counts as spinning after so many calls and clock readings without progress.
 const SPINS_FREE: u64 = 1024;

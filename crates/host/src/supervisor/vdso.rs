@@ -27,7 +27,8 @@ pub(super) const STUB_DONE: u64 = 0x7fff;
 const CODE_OFFSET: usize = 1024;
 const CODE_SIZE: usize = 512;
 /// The exported functions, with their offsets in the code.
-const SYMBOLS: [(&str, usize); 3] = [("__vdso_gettimeofday", 16), ("__vdso_time", 128), ("__vdso_clock_gettime", 192)];
+const SYMBOLS: [(&str, usize); 4] =
+    [("__vdso_gettimeofday", 16), ("__vdso_time", 128), ("__vdso_clock_gettime", 192), ("__vdso_getcpu", 384)];
 
 /// The start of the data page.
 #[repr(C)]
@@ -80,6 +81,11 @@ std::arch::global_asm!(
     "mov [rsi], rax; mov [rsi + 8], rdx; xor eax, eax; ret",
     "5: mov eax, {sys_clock_gettime}; syscall; ret",
     //
+    ".org quorate_vdso_code + {getcpu}",
+    "xor eax, eax; test rdi, rdi; jz 6f; mov [rdi], eax",
+    "6: test rsi, rsi; jz 7f; mov [rsi], eax",
+    "7: ret",
+    //
     ".org quorate_vdso_code + {size}",
     ".popsection",
     done = const STUB_DONE,
@@ -94,6 +100,7 @@ std::arch::global_asm!(
     gettimeofday = const SYMBOLS[0].1,
     time = const SYMBOLS[1].1,
     clock_gettime = const SYMBOLS[2].1,
+    getcpu = const SYMBOLS[3].1,
     sys_gettimeofday = const SYS_gettimeofday,
     sys_time = const SYS_time,
     sys_clock_gettime = const SYS_clock_gettime,

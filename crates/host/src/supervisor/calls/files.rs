@@ -24,7 +24,7 @@ pub(in crate::supervisor) struct Files {
     /// Virtual inodes, by real device and inode.
     inodes: BTreeMap<(u64, u64), u64>,
     /// Whether the node has made a named pipe. Until then, `open` is not checked for one.
-    pub(super) has_fifos: bool,
+    has_fifos: bool,
 }
 
 impl Files {
@@ -65,15 +65,23 @@ impl Files {
     }
 }
 
-/// Java keeps counters for its tools in a folder that all its processes share, and tidies up there. It does well without.
+/// Java and .NET make files for their tools in a folder that all nodes and runs share. They do well without.
 fn visible_path(tracee: Tracee, address: u64) -> Result<String, Errno> {
     let path = tracee.read_path(address)?;
-    if path.starts_with("/tmp/hsperfdata_") { Err(Errno(EACCES)) } else { Ok(path) }
+    if ["/tmp/hsperfdata_", "/tmp/clr-debug-pipe-"].iter().any(|prefix| path.starts_with(prefix)) {
+        Err(Errno(EACCES))
+    } else {
+        Ok(path)
+    }
 }
 
-pub(super) fn make_folder(node: &mut Node, thread: usize) -> Answer {
-    let (tracee, [path, ..]) = node.call(thread);
-    visible_path(tracee, path).map(|_| Outcome::Execute)
+/// Makes a folder or a named pipe.
+pub(super) fn make(node: &mut Node, thread: usize) -> Answer {
+    let (tracee, [first, second, ..]) = node.call(thread);
+    let call = node.threads[thread].number();
+    visible_path(tracee, if call == SYS_mknodat { second } else { first })?;
+    node.files.has_fifos |= call != SYS_mkdir;
+    Ok(Outcome::Execute)
 }
 
 pub(super) fn open(node: &mut Node, thread: usize) -> Answer {

@@ -67,11 +67,7 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
 
         SYS_open | SYS_openat | SYS_creat => files::open(node, thread),
         SYS_stat | SYS_lstat | SYS_fstat | SYS_newfstatat => files::status(node, thread),
-        SYS_mkdir => files::make_folder(node, thread),
-        SYS_mknod | SYS_mknodat => {
-            node.files.has_fifos = true;
-            Ok(Outcome::Execute)
-        }
+        SYS_mkdir | SYS_mknod | SYS_mknodat => files::make(node, thread),
         SYS_statfs | SYS_fstatfs => files::file_system(node, thread),
 
         SYS_clone | SYS_fork | SYS_vfork | SYS_execve | SYS_execveat | SYS_exit_group => Ok(Outcome::Execute),
