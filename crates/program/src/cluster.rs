@@ -27,6 +27,7 @@ pub(crate) struct Shared {
     pub(crate) is_traced: bool,
     /// The delay to and from a service: that of the network's default link.
     pub(crate) service_latency: RandomDuration,
+    pub(crate) has_ordered_links: bool,
     /// Whether a fault may erase a node's folder.
     pub(crate) has_wipes: bool,
     /// The kinds that the engine counts under. The names of most are not known yet.
@@ -63,6 +64,7 @@ impl Shared {
             seed: setup.seed,
             is_traced,
             service_latency: setup.network.links[0].latency.clone().into(),
+            has_ordered_links: setup.settings().ordered_links,
             has_wipes: setup
                 .faults
                 .iter()

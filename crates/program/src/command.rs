@@ -63,7 +63,7 @@ impl Command {
 /// # Errors
 /// Says what is wrong and what to do.
 pub fn locate(name: &str, folder: &Path) -> Result<PathBuf, String> {
-    let local = folder.join(name);
+    let local: PathBuf = folder.join(name).components().collect();
     let search_path = std::env::var_os("PATH").filter(|_| !name.contains('/')).unwrap_or_default();
     let installed = std::env::split_paths(&search_path).filter(|folder| folder.is_absolute()).map(|folder| folder.join(name));
     let shown = local.strip_prefix(".").unwrap_or(&local).display();

@@ -9,6 +9,7 @@ use crate::events::{ConductMonitor, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFa
 use crate::logging::{Logging, log};
 use crate::options::invalid;
 use crate::output::{Output, Stream};
+use crate::services::Service;
 use crate::workloads::{Request, Response};
 use quorate_engine::actor::TimerRole;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND, format_duration};
@@ -17,6 +18,7 @@ use quorate_harness::hosted::COMMAND;
 use quorate_harness::options::OptionError;
 use quorate_harness::registry::CheckInfo;
 use quorate_host::{Clocks, Next, Process, Slice};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// Nodes start at different times within this range, as on real machines. Many programs seed their generators from the clock.
@@ -47,6 +49,8 @@ pub(crate) struct Life {
     /// The monotonic time and the text of the last line of input.
     last_input: (u64, String),
     init_deadline: u64,
+    /// When the last message arrives that goes to a service or the node itself, or that is a response.
+    last_arrivals: BTreeMap<(Option<Service>, bool), u64>,
 }
 
 /// Why a run ends early.

@@ -4,7 +4,7 @@ use crate::output::CliError;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use rayon::prelude::*;
 use std::io::IsTerminal;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Runs the jobs `0..count` and returns their results in order. On failure, returns the error of the lowest-numbered failing job,
@@ -19,7 +19,7 @@ pub(crate) fn run_jobs<T: Send>(
     const JOBS_PER_BLOCK: u64 = 1 << 18;
     check_job_count(count, unit)?;
     let mut results = Vec::new();
-    run_in_blocks(&thread_pool(threads)?, count, JOBS_PER_BLOCK, unit, run, |result| {
+    run_in_blocks(&thread_pool(threads)?, count, JOBS_PER_BLOCK..=JOBS_PER_BLOCK, unit, run, &|_| false, |result| {
         results.push(result);
         Ok(())
     })?;
@@ -46,35 +46,60 @@ pub(crate) fn stream_jobs<T: Send>(
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
     consume: impl FnMut(T) -> Result<(), CliError>,
 ) -> Result<(), CliError> {
-    // Threads wait for each other at the end of a block. With this many jobs each, the wait is a small share of the time.
-    const JOBS_PER_THREAD: u64 = 512;
     let pool = thread_pool(threads)?;
-    run_in_blocks(&pool, count, JOBS_PER_THREAD * pool.current_num_threads() as u64, unit, run, consume)
+    let jobs_per_block = JOBS_PER_THREAD * pool.current_num_threads() as u64;
+    run_in_blocks(&pool, count, jobs_per_block..=jobs_per_block, unit, run, &|_| false, consume)
 }
 
+/// Like [`stream_jobs`], but ends with the lowest-numbered job whose result `is_last`.
+pub(crate) fn stream_jobs_until<T: Send>(
+    threads: Option<u16>,
+    count: u64,
+    unit: &str,
+    run: impl Fn(u64) -> Result<T, CliError> + Sync,
+    is_last: &(dyn Fn(&T) -> bool + Sync),
+    consume: impl FnMut(T) -> Result<(), CliError>,
+) -> Result<(), CliError> {
+    let pool = thread_pool(threads)?;
+    let thread_count = pool.current_num_threads() as u64;
+    run_in_blocks(&pool, count, thread_count..=JOBS_PER_THREAD * thread_count, unit, run, is_last, consume)
+}
+
+/// Threads wait for each other at the end of a block. With this many jobs each, the wait is a small share of the time.
+const JOBS_PER_THREAD: u64 = 512;
+
+/// Each block is as large as all earlier ones together, within `block_sizes`.
 fn run_in_blocks<T: Send>(
     pool: &rayon::ThreadPool,
     count: u64,
-    jobs_per_block: u64,
+    block_sizes: RangeInclusive<u64>,
     unit: &str,
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
+    is_last: &(dyn Fn(&T) -> bool + Sync),
     mut consume: impl FnMut(T) -> Result<(), CliError>,
 ) -> Result<(), CliError> {
     let progress = progress_bar(count, unit);
+    // The last result counts as an error, so that later jobs are skipped.
     let run_job = |job: u64| {
         let result = run(job);
         progress.inc(1);
-        result
+        match result {
+            Ok(result) if !is_last(&result) => Ok(result),
+            last => Err(last),
+        }
     };
-    let (mut start, mut outcome) = (0, Ok(()));
-    while start < count && outcome.is_ok() {
-        let end = count.min(start + jobs_per_block);
-        let results = pool.install(|| run_until_error(start..end, run_job));
-        outcome = results.into_iter().try_for_each(|result| result.and_then(&mut consume));
+    let mut start = 0;
+    while start < count {
+        let end = count.min(start + start.clamp(*block_sizes.start(), *block_sizes.end()));
+        for result in pool.install(|| run_until_error(start..end, run_job)) {
+            match result {
+                Ok(result) => consume(result)?,
+                Err(last) => return last.and_then(consume),
+            }
+        }
         start = end;
     }
-    progress.finish_and_clear();
-    outcome
+    Ok(())
 }
 
 /// Runs the jobs on the current thread pool and returns their results in order. Results after the first error may be missing.
@@ -100,7 +125,7 @@ pub(crate) fn thread_pool(threads: Option<u16>) -> Result<rayon::ThreadPool, Cli
     builder.build().map_err(|error| CliError::System(format!("cannot start the worker threads: {error}")))
 }
 
-/// Creates a progress bar, which is hidden unless standard error is a terminal.
+/// Creates a progress bar, which is hidden unless standard error is a terminal, and is erased when it is dropped.
 pub(crate) fn progress_bar(count: u64, unit: &str) -> ProgressBar {
     let target = if std::io::stderr().is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
     // Shorten the bar for a long label, so that the line fits 80 columns.

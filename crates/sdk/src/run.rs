@@ -7,7 +7,7 @@ use crate::files::write_file;
 use crate::flags::{Format, RunFlags};
 use crate::layout::append_wrapped;
 use crate::output::{CliError, Status, json_text, print, print_to_stderr, uses_colour};
-use crate::parallel::stream_jobs;
+use crate::parallel::{stream_jobs, stream_jobs_until};
 use crate::planted;
 use crate::playground;
 use crate::programs;
@@ -26,7 +26,7 @@ use quorate_lab::expect::{StoppingRule, VerdictStatus};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
 use quorate_lab::run::{
-    ReportDetail, RunFailure, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate, summarise,
+    ReportDetail, RunFailure, RunReport, SeedResult, Verify, check_with_protocol, run_seed_with_detail, simulate, summarise,
 };
 use quorate_lab::schedule::{ScheduleScope, write_out};
 use quorate_lab::text::SOURCE_BYTES_MAX;
@@ -132,21 +132,31 @@ fn run_many(
     let run = |index: u64| {
         let seed = first_seed + index;
         let report = run_seed(flags, plan, seed, ReportDetail::Metrics)?;
-        if let Some(out) = &out
-            && let Some(history) = history_text(&report)
-        {
-            out.add_history(seed, &history)?;
+        let mut history = history_text(&report).filter(|_| out.is_some());
+        // Threads may run past the first failure, and those seeds must leave no file.
+        if let Some(out) = out.as_ref().filter(|_| !flags.fail_fast) {
+            history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
         }
-        Ok(report.brief())
+        Ok((report.brief(), history))
     };
     let mut results = spill::accumulator(plan);
-    stream_jobs(flags.threads, seed_count.into(), "seeds", run, |result| {
+    let add_run = |(result, history): (SeedResult, Option<String>)| {
         if let Some(out) = &out {
+            history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
             out.add_run(&result.to_json(plan))?;
         }
         results.add_run(result).map_err(spill::error)
-    })?;
+    };
+    if flags.fail_fast {
+        let has_failed = |(result, _): &(SeedResult, _)| result.verdict == VerdictStatus::Failed;
+        stream_jobs_until(flags.threads, seed_count.into(), "seeds", run, &has_failed, add_run)?;
+    } else {
+        stream_jobs(flags.threads, seed_count.into(), "seeds", run, add_run)?;
+    }
     let summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
+    if summary.seeds < u64::from(seed_count) {
+        print_to_stderr(&format!("note: --fail-fast stopped after {} of {seed_count} seeds\n", summary.seeds));
+    }
     let reproduction = Reproduction::of_report(&summary);
     let digest_of = |seed| results.digest_of(seed).map_err(spill::error);
     let failure = (summary.verdict == VerdictStatus::Failed).then_some((reproduction.seed, digest_of(reproduction.seed)?));

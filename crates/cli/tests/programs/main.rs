@@ -216,6 +216,9 @@ fn errors_are_definite_or_not() {
         check(&output, status, &[]);
         assert!(metric(&output.json(), counted) > 20.0, "{how}");
     }
+    // An error in the second round of a read must not leave its client waiting.
+    let report = test(&folder(), &flags.replace("unique-ids", "kafka"), "misbehave refuse-poll").json();
+    assert!(metric(&report, "ops.refused") + metric(&report, "ops.unknown") > 20.0);
 }
 
 fn a_program_that_does_not_repeat_is_told_so() {

@@ -182,7 +182,7 @@ fn count_in_threads(init: &Value, is_locked: bool) {
     }
 }
 
-/// A node for `unique-ids` that goes wrong at its first request, or is right but for its source of ids.
+/// A node, mostly for `unique-ids`, that goes wrong at its first request, or is right but for its source of ids.
 fn misbehave(init: &Value, how: &str) {
     if how != "silent" {
         reply(init, json!({}));
@@ -198,6 +198,10 @@ fn misbehave(init: &Value, how: &str) {
             "spin" => std::iter::repeat(()).for_each(|()| std::hint::spin_loop()),
             "flood" => std::iter::repeat(()).for_each(|()| eprint!("{}", "waiting\n".repeat(100))),
             "refuse" => reply(&request, json!({ "type": "error", "code": 11 })),
+            "refuse-poll" => match kind(&request) {
+                "list_committed_offsets" => reply(&request, json!({ "offsets": {} })),
+                _ => reply(&request, json!({ "type": "error", "code": 11 })),
+            },
             "crash-error" => reply(&request, json!({ "type": "error", "code": 13 })),
             "clock" => reply(&request, json!({ "id": (seconds * 10.0) as u64 })),
             "huge" => {

@@ -6,8 +6,8 @@ use quorate_engine::Time;
 use quorate_engine::time::format_duration;
 use serde_json::{Map, Value};
 
-/// Evidence with more operations has a drawing or a cycle, which a list would only repeat.
-const LISTED_MAX: usize = 3;
+/// A longer list of operations would hide the evidence.
+const LISTED_MAX: usize = 4;
 
 pub(crate) fn format_time(time: Time) -> String {
     format_duration(time.0 / 1_000 * 1_000)
@@ -44,11 +44,29 @@ impl Run<'_> {
                 let (_, id) = evidence.split_once(" both got ").unwrap_or_default();
                 format!("{} generated {id} {}, and {} again {}", node(first), when(first), node(second), when(second))
             }
-            (ids, _) if (1..=LISTED_MAX).contains(&ids.len()) && !evidence.contains('\n') => {
+            (ids, _) if (1..=LISTED_MAX).contains(&ids.len()) => {
                 let describe = |id: &usize| format!("{} got the {} {}", node(*id), self.calls[*id].0.operation_name(), when(*id));
-                format!("{evidence}; {}", ids.iter().map(describe).collect::<Vec<_>>().join(", and "))
+                let descriptions: Vec<String> = ids.iter().map(describe).collect();
+                match evidence.contains('\n') {
+                    true => format!("{evidence}{}\n  {}", remedy(&evidence), descriptions.join("\n  ")),
+                    false => format!("{}; {}", self.name_clients(evidence, ids), descriptions.join(", and ")),
+                }
             }
             _ => evidence,
         }
     }
+
+    /// Replaces the processes of these operations by their clients. A client is several processes if it gave up on operations.
+    fn name_clients(&self, evidence: String, ids: &[usize]) -> String {
+        let operations = self.history.operations.iter().filter(|operation| ids.contains(&(operation.id as usize)));
+        operations.fold(evidence, |text, operation| {
+            let (process, client) = (format!("process {}", operation.process), format!("c{}", self.outcome_of(operation).client));
+            [" ", ")", "'"].iter().fold(text, |text, end| text.replace(&format!("{process}{end}"), &format!("{client}{end}")))
+        })
+    }
+}
+
+/// Advice for a frequent mistake, as an indented line.
+fn remedy(evidence: &str) -> &'static str {
+    if evidence.contains(" 0 was never written") { "\n  a key that was never written must read as null" } else { "" }
 }

@@ -7,7 +7,7 @@ use crate::logging::{Logging, log};
 use crate::services::Service;
 use crate::topology;
 use crate::workloads::{Reply, Request, Response, check_reply};
-use quorate_engine::OpId;
+use quorate_engine::{Nanos, OpId};
 use serde_json::{Value, json};
 use std::rc::Rc;
 
@@ -80,9 +80,20 @@ impl Handler<'_, '_> {
             kind: self.state.kinds.index_of(Some(served.kind)),
             source: format!("\"{}\"", service.name()).into(),
             body: served.body.into(),
-            route: Route::FromService(service, self.ctx.draw(&self.shared.service_latency)),
+            route: Route::FromService(service, self.outside_delay(Some(service), true)),
         };
         self.ctx.send(node, packet);
+    }
+
+    /// Draws the delay of a message to or from a service, or to the node itself. If links keep their order, so does this one.
+    fn outside_delay(&mut self, service: Option<Service>, is_response: bool) -> Nanos {
+        let delay = self.ctx.draw(&self.shared.service_latency);
+        if !self.shared.has_ordered_links {
+            return delay;
+        }
+        let arrival = self.life.last_arrivals.entry((service, is_response)).or_default();
+        *arrival = self.now.saturating_add(delay).max(*arrival);
+        *arrival - self.now
     }
 
     /// Acts on a line of standard output.
@@ -93,8 +104,8 @@ impl Handler<'_, '_> {
         let node = self.ctx.node();
         let (to, route) = match envelope.destination {
             Address::Client(client) => return self.answer(client, &envelope).map_err(malformed),
-            Address::Service(service) => (node, Route::ToService(service, self.ctx.draw(&self.shared.service_latency))),
-            Address::Node(to) if to == node => (node, Route::ToItself(self.ctx.draw(&self.shared.service_latency))),
+            Address::Service(service) => (node, Route::ToService(service, self.outside_delay(Some(service), false))),
+            Address::Node(to) if to == node => (node, Route::ToItself(self.outside_delay(None, false))),
             Address::Node(to) => (to, Route::ToPeer),
         };
         let kind = self.state.kinds.index_of(field_value(&envelope.fields, "type").as_str());

@@ -32,6 +32,8 @@ pub(crate) struct Poll {
     /// Where to poll. A key without an offset starts at its committed one.
     offsets: BTreeMap<String, Option<i64>>,
     messages: Vec<Polled>,
+    /// Whether an earlier round has been answered.
+    pub(super) has_begun: bool,
 }
 
 #[derive(Default)]
@@ -69,7 +71,7 @@ impl Consumers {
         consumer.is_polling = true;
         consumer.offsets.retain(|key, _| in_use.contains(key));
         let offset = consumer.offsets.get(&key).copied();
-        let poll = Poll { session: Some(consumer.session), offsets: [(key.clone(), offset)].into(), messages: Vec::new() };
+        let poll = Poll { session: Some(consumer.session), offsets: [(key.clone(), offset)].into(), ..Poll::default() };
         (if offset.is_none() { json!({ "type": "list_committed_offsets", "keys": [key] }) } else { poll.request() }, poll)
     }
 
@@ -100,7 +102,7 @@ impl Consumers {
             _ => None,
         };
         match body {
-            Some(body) => ClientStep::Next(Request { body, poll: Some(poll), ..request.clone() }),
+            Some(body) => ClientStep::Next(Request { body, poll: Some(Poll { has_begun: true, ..poll }), ..request.clone() }),
             None => ClientStep::Answer(self.finish(request.client, poll)),
         }
     }

@@ -307,6 +307,8 @@ impl Clients {
     /// The error follows the node's name.
     pub(crate) fn read_reply(&mut self, request: &Request, envelope: &Envelope<'_>) -> Result<Reply, String> {
         self.message_count += 1;
+        // A client of the engine goes on waiting if only a later round is refused.
+        let is_first_round = request.poll.as_ref().is_none_or(|poll| !poll.has_begun);
         let field = replies::result_field(self.workload, request.kind());
         Ok(
             match (
@@ -317,7 +319,7 @@ impl Clients {
                 (None, ..) => Reply::Answer(Response::Body(envelope.body.into())),
                 (Some((20, _)), "lin-kv", "read") => Reply::Answer(Response::Absent),
                 (Some((20 | 22, _)), "lin-kv", "cas") => Reply::Answer(Response::Mismatch),
-                (Some((code, text)), ..) => Reply::Error { is_definite: replies::is_definite(code), text },
+                (Some((code, text)), ..) => Reply::Error { is_definite: replies::is_definite(code) && is_first_round, text },
             },
         )
     }

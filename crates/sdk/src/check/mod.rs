@@ -10,8 +10,8 @@ pub(crate) mod scenario_test;
 
 use crate::files::{create_folder, refuse_foreign, write_file};
 use crate::flags::{CheckFlags, Format, RunFlags};
-use crate::output::{CliError, Status, print, print_json};
-use crate::parallel::{run_jobs, run_until_error};
+use crate::output::{CliError, Status, print, print_json, print_to_stderr};
+use crate::parallel::{run_jobs, run_until_error, stream_jobs_until};
 use crate::programs::confirm_failure;
 use crate::report::{self, ScenarioSource};
 use crate::reproduction::Reproduction;
@@ -68,10 +68,23 @@ struct Failure {
 pub(crate) fn check_scenarios(registry: &Registry, flags: &CheckFlags) -> Result<Status, CliError> {
     let plans = load_plans(registry, flags)?;
     flags.report.iter().try_for_each(|folder| prepare_pages(folder, &plans))?;
-    let checked = run_jobs(flags.threads, plans.len() as u64, "files", |index| {
+    let check = |index: u64| {
         let (file, plan) = &plans[index as usize];
         check_file(flags, file, plan)
-    })?;
+    };
+    let mut checked = Vec::new();
+    if flags.fail_fast {
+        let has_failed = |(file, _): &(CheckedFile, _)| file.verdict == VerdictStatus::Failed;
+        stream_jobs_until(flags.threads, plans.len() as u64, "files", check, &has_failed, |result| {
+            checked.push(result);
+            Ok(())
+        })?;
+    } else {
+        checked = run_jobs(flags.threads, plans.len() as u64, "files", check)?;
+    }
+    if checked.len() < plans.len() {
+        print_to_stderr(&format!("note: --fail-fast stopped after {} of {} files\n", checked.len(), plans.len()));
+    }
     let (checked, run_reports): (Vec<CheckedFile>, Vec<MultiRunReport<'_>>) = checked.into_iter().unzip();
     let counts = VerdictCounts::of(&checked);
     // Print the verdicts even if a report cannot be written.
@@ -162,7 +175,7 @@ fn check_file<'p>(flags: &CheckFlags, file: &Path, plan: &'p Plan) -> Result<(Ch
     let seed_budget = u64::from(flags.seeds.unwrap_or(plan.ci.seeds));
     let seeds = if flags.all { Seeds::All(seed_budget) } else { Seeds::UntilDecided(seed_budget) };
     let run_error = |seed, failure: &RunFailure| run_error(file, &flags.set, seed, failure);
-    let (report, runs) = run_seeds(plan, seeds, file, &run_error)?;
+    let (report, runs) = run_seeds(plan, seeds, flags.fail_fast, file, &run_error)?;
     let digest_of = |seed| runs.digest_of(seed).map_err(spill::error);
     let mut checked = describe_file(file, &flags.set, &report, seed_budget, &digest_of)?;
     let mut failed = checked.cases.iter().filter(|checked| checked.case.standing == VerdictStatus::Failed);
@@ -261,6 +274,7 @@ pub(crate) enum Seeds {
 pub(crate) fn run_seeds<'p>(
     plan: &'p Plan,
     seeds: Seeds,
+    stops_at_failure: bool,
     file: &Path,
     run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
 ) -> Result<(MultiRunReport<'p>, RunAccumulator<'p>), CliError> {
@@ -278,8 +292,8 @@ pub(crate) fn run_seeds<'p>(
     // Results are added in seed order, so the stopping point does not depend on the number of threads.
     let mut stopping = StoppingTest::new(plan, seed_budget, matches!(seeds, Seeds::All(_)));
     let mut runs = spill::accumulator(plan);
-    let mut next_index = 0;
-    while !stopping.is_decided() {
+    let (mut next_index, mut is_done) = (0, false);
+    while !is_done {
         // A run of a real program is too expensive to discard many.
         let block_size = if plan.is_hosted() { 2 * rayon::current_num_threads() as u64 } else { SEEDS_PER_BLOCK };
         let block = next_index..seed_budget.min(next_index + block_size);
@@ -289,12 +303,13 @@ pub(crate) fn run_seeds<'p>(
             run_seed_result(plan, seed).map_err(|failure| run_error(seed, &failure))
         };
         for run in run_until_error(block, run) {
-            if stopping.is_decided() {
-                break;
-            }
             let run = run?;
             stopping.add_run(&run);
+            is_done = stopping.is_decided() || stops_at_failure && run.verdict == VerdictStatus::Failed;
             runs.add_run(run).map_err(spill::error)?;
+            if is_done {
+                break;
+            }
         }
     }
     Ok((runs.summarise(stopping.rule()).map_err(spill::error)?, runs))

@@ -41,6 +41,7 @@ pub fn scenario(path: impl AsRef<Path>) -> ScenarioTest {
         paths: vec![path.as_ref().to_path_buf()],
         seeds: None,
         all: false,
+        fail_fast: false,
         set: Vec::new(),
         junit: None,
         summary: None,

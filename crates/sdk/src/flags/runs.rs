@@ -18,6 +18,9 @@ pub(crate) struct RunFlags {
     /// Run N consecutive seeds and summarise them.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,
+    /// Stop at the first seed that fails by itself, and summarise the seeds up to it. Does not depend on --threads.
+    #[arg(long, requires = "seeds")]
+    pub(crate) fail_fast: bool,
     /// Override a key of the file, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
@@ -57,6 +60,7 @@ impl RunFlags {
             file,
             seed: None,
             seeds: None,
+            fail_fast: false,
             set: Vec::new(),
             full,
             format,
@@ -95,6 +99,9 @@ pub(crate) struct CheckFlags {
     /// Run all seeds instead of stopping once every expectation is decided.
     #[arg(long)]
     pub(crate) all: bool,
+    /// Stop at the first file that fails, and in it at the first seed that fails by itself. Does not depend on --threads.
+    #[arg(long)]
+    pub(crate) fail_fast: bool,
     /// Override a key of every file, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,

@@ -19,6 +19,9 @@ pub(crate) struct TestFlags {
     /// Run N consecutive seeds, on all cores, and summarise them.
     #[arg(long, visible_alias = "test-count", value_name = "N", value_parser = value_parser!(u32).range(1..), help_heading = RUNS)]
     pub(crate) seeds: Option<u32>,
+    /// Stop at the first seed that fails.
+    #[arg(long, requires = "seeds", help_heading = RUNS)]
+    pub(crate) fail_fast: bool,
     /// Print the test as a scenario, and run nothing. The other commands take that file with --allow-programs.
     #[arg(long, conflicts_with_all = ["seeds", "out", "junit", "full", "twice", "format"], help_heading = RUNS)]
     pub(crate) show: bool,
@@ -89,7 +92,7 @@ pub(crate) struct ProgramTest {
     /// Number of clients, each with one open request at a time; 2n means two per node. Default: 1n.
     #[arg(long, value_name = "N", value_parser = parse_concurrency)]
     pub(crate) concurrency: Option<Concurrency>,
-    /// Mean delay of messages between nodes, and to services. Default: 0, which stands for 0.1 ms.
+    /// Mean delay of messages between nodes, and to services. Default: 0, which stands for 20 to 300 µs, in order.
     #[arg(long, value_name = "MS", value_parser = |text: &str| parse_time(text, MILLISECOND))]
     pub(crate) latency: Option<Nanos>,
     /// Distribution of that delay; uniform is from 0 to twice the mean. Default: constant.
@@ -98,7 +101,7 @@ pub(crate) struct ProgramTest {
     /// Faults to inject.
     #[arg(long, value_enum, value_name = "FAULT,…", value_delimiter = ',')]
     pub(crate) nemesis: Vec<NemesisKind>,
-    /// Mean time until a fault begins, and until it ends. Default: 10.
+    /// Mean duration of a fault, and mean time to the next, which is at most a quarter of the time limit. Default: 10.
     #[arg(long, value_name = "SECONDS", value_parser = parse_seconds)]
     pub(crate) nemesis_interval: Option<Nanos>,
     /// The neighbours that the workload broadcast suggests. Default: grid.

@@ -30,7 +30,7 @@ pub(super) fn scenario_page(registry: &Registry, flags: &ReportFlags, path: &Pat
     // With --seed alone, only that seed runs.
     let seeds = Seeds::UntilDecided(flags.seeds.or(flags.seed.map(|_| 1)).unwrap_or(plan.ci.seeds).into());
     let run_error = |seed, failure: &RunFailure| run_error(path, &flags.set, seed, failure);
-    let (report, _) = thread_pool(flags.threads)?.install(|| check::run_seeds(&plan, seeds, path, &run_error))?;
+    let (report, _) = thread_pool(flags.threads)?.install(|| check::run_seeds(&plan, seeds, false, path, &run_error))?;
     let origin = ScenarioSource::File { path, sets: &flags.set };
     Ok((page(&plan, &report, &origin, flags.threads, &run_error)?, report.verdict.into()))
 }
@@ -42,7 +42,8 @@ pub(super) fn result_page(registry: &Registry, flags: &ReportFlags, path: &Path)
     result.plan.seed = result.first_seed;
     let run_error = |seed, failure: &RunFailure| result.run_error(seed, failure);
     let seeds = Seeds::All(result.seeds.unwrap_or(1));
-    let (report, runs) = thread_pool(flags.threads)?.install(|| check::run_seeds(&result.plan, seeds, path, &run_error))?;
+    let (report, runs) =
+        thread_pool(flags.threads)?.install(|| check::run_seeds(&result.plan, seeds, false, path, &run_error))?;
     let digest = if result.seeds.is_some() { report.digest } else { runs.digest_of(report.first_seed).map_err(spill::error)? };
     result.check_digest(digest)?;
     Ok((page(&result.plan, &report, &ScenarioSource::Page, flags.threads, &run_error)?, report.verdict.into()))

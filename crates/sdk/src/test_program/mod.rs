@@ -62,6 +62,7 @@ pub(crate) fn test_program(registry: &Registry, flags: &TestFlags) -> Result<Sta
     let run = RunFlags {
         seed: flags.seed,
         seeds: flags.seeds,
+        fail_fast: flags.fail_fast,
         set: sets.clone(),
         out: flags.out.clone(),
         junit: flags.junit.clone(),

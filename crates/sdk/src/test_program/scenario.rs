@@ -2,11 +2,12 @@
 
 use super::challenges;
 use crate::flags::{Concurrency, LatencyKind, NemesisKind, ProgramTest};
-use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND, format_duration};
+use quorate_engine::time::{MILLISECOND, Nanos, SECOND, format_duration};
 use serde_json::Value;
 
-/// Maelstrom's latency of 0 is that of real pipes. Without any, nodes that answer each other would never let time pass.
-const LATENCY_MIN: Nanos = 100 * MICROSECOND;
+/// Maelstrom's latency of 0 is that of real pipes and threads: it varies, but keeps the order of messages.
+const PIPE_LATENCY: &str = "latency = { uniform = [\"20us\", \"300us\"] }\nordered = true";
+const TIME_LIMIT: Nanos = 60 * SECOND;
 /// The time between the end of the requests and the final reads. It equals the default of the option `settle`.
 const SETTLE: Nanos = 10 * SECOND;
 const READ_INTERVAL: Nanos = 100 * MILLISECOND;
@@ -68,7 +69,7 @@ impl Test {
     fn header(&self, seed: Option<u64>) -> Option<String> {
         let name = self.flags.challenge.as_ref().map_or_else(|| self.workload.clone(), |name| format!("challenge-{name}"));
         let seed = seed.map(|seed| format!("seed = {seed}\n")).unwrap_or_default();
-        let (tail, limit) = (format_duration(self.tail), duration(self.flags.time_limit.unwrap_or(60 * SECOND)));
+        let (tail, limit) = (format_duration(self.tail), duration(self.flags.time_limit.unwrap_or(TIME_LIMIT)));
         Some(format!(
             "schema = 1\nname = \"{name}\"\n{seed}duration = \"limit + {tail}\"\nnodes = \"n\"\n\n\
              [parameters]\nn = {}\nlimit = {limit} # requests and faults end at this time\n",
@@ -95,7 +96,7 @@ impl Test {
     }
 
     fn network(&self) -> Option<String> {
-        let mean = self.flags.latency.filter(|mean| *mean > 0).unwrap_or(LATENCY_MIN);
+        let Some(mean) = self.flags.latency.filter(|mean| *mean > 0) else { return Some(format!("[network]\n{PIPE_LATENCY}\n")) };
         let latency = match self.flags.latency_dist.unwrap_or(LatencyKind::Constant) {
             LatencyKind::Constant => duration(mean),
             LatencyKind::Uniform => format!("{{ uniform = [\"0s\", {}] }}", duration(mean.saturating_mul(2))),
@@ -151,8 +152,10 @@ impl Test {
         let interval = self.flags.nemesis_interval.unwrap_or(10 * SECOND);
         let times =
             |low: Nanos, mean: Nanos| format!("{{ uniform = [{}, {}] }}", duration(low), duration(mean.saturating_mul(2)));
-        let (every, lasts) = (times(0, interval), times(MILLISECOND, interval));
-        // The second variety of each fault is the rarer one. Every run of two intervals has the first.
+        // Maelstrom's first fault begins at once. This one begins in the first half of the test.
+        let gap = interval.min(self.flags.time_limit.unwrap_or(TIME_LIMIT) / 4);
+        let (every, lasts) = (times(0, gap), times(MILLISECOND, interval));
+        // The second variety of each fault is the rarer one.
         let rarely = times(0, interval.saturating_mul(3));
         let pattern = |name: &str, common: &str, rare: Option<&str>| {
             let rare = rare.map(|keys| format!("    {{ every = {rarely}, lasts = {lasts}, {keys} }},\n")).unwrap_or_default();
