@@ -5,6 +5,7 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use libc::{EBADF, O_NONBLOCK, makedev};
 
 use super::Errno;
+use super::files::FileId;
 use super::node::Node;
 use super::streams::Stream;
 use super::tracee::numbers;
@@ -44,9 +45,7 @@ pub(super) enum Kind {
     Standard(Stream),
     Random,
     /// A file, folder or device that never makes a call wait.
-    File {
-        inode: u64,
-    },
+    File(FileId),
     Socket,
     /// A pipe, eventfd, signalfd or epoll set.
     Channel,
@@ -87,7 +86,7 @@ impl Node {
             return never_waits(Kind::Random);
         }
         if file_type.is_dir() || file_type.is_char_device() || file_type.is_file() && Some(metadata.dev()) != anonymous_device() {
-            return never_waits(Kind::File { inode });
+            return never_waits(Kind::File((metadata.dev(), inode)));
         }
         let info = tracee.describe(&format!("fdinfo/{number}"));
         let (kind, channels) = if file_type.is_socket() {
@@ -96,7 +95,7 @@ impl Node {
             match self.streams.identify(inode) {
                 Some(Stream::Input) => (Kind::Standard(Stream::Input), Channels::INPUT),
                 Some(stream) => (Kind::Standard(stream), Channels::NONE),
-                None => (Kind::Channel, Channels::of_pipe(self.files.virtual_inode(metadata.dev(), inode))),
+                None => (Kind::Channel, Channels::of_pipe(self.files.virtual_inode((metadata.dev(), inode)))),
             }
         } else if info.contains("eventfd-count:") {
             (Kind::Channel, Channels::EVENTFDS)

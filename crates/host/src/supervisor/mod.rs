@@ -11,6 +11,7 @@ mod calls;
 mod clock;
 mod descriptors;
 mod exec;
+mod files;
 mod filter;
 mod lifecycle;
 mod mappings;

@@ -7,9 +7,10 @@ use std::os::fd::AsRawFd;
 use libc::*;
 
 use super::affinity::Binding;
-use super::calls::{self, Files};
+use super::calls;
 use super::clock::Clock;
 use super::descriptors::Channels;
+use super::files::Files;
 use super::random::Random;
 use super::scheduler::Scheduler;
 use super::streams::{PIPE_CAPACITY, Streams};

@@ -57,7 +57,9 @@ fn observe() {
     println!("clocks {:?} {:?} {}", SystemTime::now(), Instant::now(), unsafe { std::arch::x86_64::_rdtsc() });
     println!("heap {:p}", Box::new(0));
     println!("addresses {:p} {:p} {:p}", &vec![0_u8; 1 << 20][0], &bytes, &ALL);
-    fs::write("file", "text").unwrap();
+    // The file system reuses inodes.
+    let inodes: Vec<u64> = (0..8).map(|_| replace_file()).collect();
+    assert!(inodes.is_sorted_by(|earlier, later| earlier < later), "{inodes:?}");
     println!("file {:?}", fs::metadata("file").unwrap().modified().unwrap());
     print!("stat {}", fs::read_to_string("/proc/self/stat").unwrap());
     let child = myself("identify").stdout(Stdio::piped()).spawn().unwrap();
@@ -71,6 +73,12 @@ fn observe() {
     drop(sender);
     let (order, ids): (Vec<_>, Vec<_>) = receiver.iter().unzip();
     println!("order {order:?}\nids {ids:?}");
+}
+
+fn replace_file() -> u64 {
+    fs::write("new", "text").unwrap();
+    fs::rename("new", "file").unwrap();
+    std::os::unix::fs::MetadataExt::ino(&fs::metadata("file").unwrap())
 }
 
 fn identify() {

@@ -9,17 +9,11 @@ use crate::supervisor::node::Node;
 use crate::supervisor::task::Outcome;
 use crate::supervisor::vdso::SCRATCH;
 
-/// Leaves all other files to the kernel.
 pub(super) fn open(node: &mut Node, thread: usize, [folder, path]: [u64; 2], flags: c_int) -> Answer {
     let tracee = node.threads[thread].tracee;
     let number = match node.threads[thread].opening.take() {
         Some(number) => number,
         None => {
-            let found =
-                node.inject(thread, SYS_newfstatat, &[folder, path, SCRATCH, 0]).and_then(|_| tracee.read::<stat>(SCRATCH));
-            if !found.is_ok_and(|status| status.st_mode & S_IFMT == S_IFIFO) {
-                return Ok(Outcome::Execute);
-            }
             let opened = node.inject(thread, SYS_openat, &[folder, path, (flags | O_NONBLOCK) as u64, 0]);
             if opened == Err(Errno(ENXIO)) && flags & O_NONBLOCK == 0 {
                 return wait_for_change(Channels::FIFOS);

@@ -69,7 +69,7 @@ pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
             node.threads[thread].spins = 0;
             Ok(Outcome::Return(total(&buffers) as i64))
         }
-        Kind::File { .. } => {
+        Kind::File(_) => {
             node.threads[thread].spins = 0;
             Ok(Outcome::Execute)
         }
@@ -94,8 +94,8 @@ pub(super) fn write(node: &mut Node, thread: usize) -> Answer {
             Ok(Outcome::Return(total(&buffers) as i64))
         }
         Kind::Random => Ok(Outcome::Execute),
-        Kind::File { inode } => {
-            node.files.note_write(inode, node.clock.read(Base::Wall));
+        Kind::File(file) => {
+            node.files.note_write(file, node.clock.read(Base::Wall));
             Ok(Outcome::Execute)
         }
         Kind::Socket | Kind::Channel => transfer(node, thread, descriptor, SO_SNDTIMEO),
@@ -151,7 +151,7 @@ fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, timeout_opti
 pub(super) fn send_file(node: &mut Node, thread: usize) -> Answer {
     let (_, [target, source, ..]) = node.call(thread);
     match (node.descriptor(thread, target)?.kind, node.descriptor(thread, source)?.kind) {
-        (Kind::File { .. }, Kind::File { .. }) => Ok(Outcome::Execute),
+        (Kind::File(_), Kind::File(_)) => Ok(Outcome::Execute),
         _ => Err(Errno(EINVAL)),
     }
 }

@@ -14,7 +14,6 @@ mod timers;
 
 use libc::*;
 
-pub(super) use self::files::Files;
 pub(super) use self::timers::Timer;
 use super::Errno;
 use super::descriptors::Channels;
@@ -67,7 +66,7 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
 
         SYS_open | SYS_openat | SYS_creat => files::open(node, thread),
         SYS_stat | SYS_lstat | SYS_fstat | SYS_newfstatat => files::status(node, thread),
-        SYS_mkdir | SYS_mknod | SYS_mknodat => files::make(node, thread),
+        SYS_mkdir | SYS_mkdirat | SYS_mknod | SYS_mknodat => files::make(node, thread),
         SYS_statfs | SYS_fstatfs => files::file_system(node, thread),
 
         SYS_clone | SYS_fork | SYS_vfork | SYS_execve | SYS_execveat | SYS_exit_group => Ok(Outcome::Execute),
