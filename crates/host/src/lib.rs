@@ -30,7 +30,8 @@ pub struct Launch {
     pub folder: PathBuf,
     /// Decides random bytes, process ids, addresses, the order of threads and how long they take.
     pub seed: u64,
-    /// The real processor time that a thread may use without a system call before it counts as [`Next::Stuck`].
+    /// The real processor time that a process may use within 20 ms of virtual time, without reading or writing,
+    /// before it counts as [`Next::Stuck`].
     pub compute_limit: Duration,
 }
 
@@ -69,7 +70,7 @@ pub enum Next {
     Waits,
     /// The first process has ended, in words that follow its name: `exited with status 1`, `was killed by SIGSEGV`.
     Ended(String),
-    /// A thread has exceeded [`Launch::compute_limit`].
+    /// The program has exceeded [`Launch::compute_limit`]. If it made system calls meanwhile, the time of this differs between runs.
     Stuck,
     /// The program needs something that cannot be simulated, in words that follow its name.
     Unsupported(String),

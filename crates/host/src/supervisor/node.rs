@@ -115,6 +115,12 @@ impl Node {
         (self.threads[thread].tracee, self.threads[thread].arguments())
     }
 
+    /// The thread has read or written something.
+    pub(super) fn note_progress(&mut self, thread: usize) {
+        self.threads[thread].spins = 0;
+        self.watch.begin_stretch(self.clock.now);
+    }
+
     /// Ends the node. The error is for the caller to pass on.
     pub(super) fn unsupported(&mut self, words: impl Into<String>) -> Errno {
         self.end.get_or_insert(Next::Unsupported(words.into()));

@@ -42,7 +42,7 @@ impl Node {
                 stop => break Some(stop),
             }
         };
-        self.watch.running(None);
+        self.watch.leave();
 
         let readings = READINGS_MAX.saturating_sub(self.vdso.readings().budget);
         self.clock.now += readings * tick;
@@ -59,11 +59,12 @@ impl Node {
     }
 
     fn enter(&mut self, thread: usize) {
+        let process = self.task(thread).pid;
         let thread = &mut self.threads[thread];
         if let Some(core) = self.core.filter(|&core| thread.core.replace(core) != Some(core)) {
             affinity::bind(thread.tracee.0, core);
         }
-        self.watch.running(Some(thread.tracee));
+        self.watch.enter(thread.tracee, process, self.clock.now);
     }
 
     fn arrive_at_call(&mut self, thread: usize) {
@@ -161,7 +162,7 @@ impl Node {
                 }
             }
         };
-        self.watch.running(None);
+        self.watch.leave();
         if let Some(mask) = mask {
             tracee.set_signal_mask(mask);
             self.threads[thread].signalled = true;

@@ -29,6 +29,7 @@ pub(crate) const ALL: &[Named] = named![
     wall_clock,
     spin,
     endless,
+    endless_with_calls,
     flood,
     crash,
     pipes,
@@ -165,6 +166,13 @@ fn endless() {
     thread::spawn(|| sleep(1000 * MS));
     loop {
         std::hint::spin_loop();
+    }
+}
+
+fn endless_with_calls() {
+    loop {
+        (0..20_000_000).for_each(|count| _ = std::hint::black_box(count));
+        unsafe { getppid() };
     }
 }
 

@@ -120,8 +120,10 @@ fn spinning_is_cheap() {
 }
 
 fn an_endless_loop_is_stuck() {
-    let mut driver = start_with("endless", 0, |launch| launch.compute_limit = Duration::from_millis(100));
-    assert_eq!(driver.run_for(SECOND), Next::Stuck);
+    for program in ["endless", "endless_with_calls"] {
+        let mut driver = start_with(program, 0, |launch| launch.compute_limit = Duration::from_millis(100));
+        assert_eq!(driver.run_for(SECOND), Next::Stuck);
+    }
 }
 
 fn endings_are_described() {

@@ -57,7 +57,7 @@ pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
             // A real pipe would now take more of the backlog, which is a new edge for epoll.
             node.streams.arrived = true;
             node.changed |= Channels::INPUT;
-            node.threads[thread].spins = 0;
+            node.note_progress(thread);
             Ok(Outcome::Return(total(&buffers) as i64))
         }
         Kind::Standard(_) => Err(Errno(EBADF)),
@@ -66,11 +66,11 @@ pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
             for &(address, size) in &buffers {
                 tracee.write_all(address, &node.entropy.bytes(size))?;
             }
-            node.threads[thread].spins = 0;
+            node.note_progress(thread);
             Ok(Outcome::Return(total(&buffers) as i64))
         }
         Kind::File(_) => {
-            node.threads[thread].spins = 0;
+            node.note_progress(thread);
             Ok(Outcome::Execute)
         }
         Kind::Socket | Kind::Channel => transfer(node, thread, descriptor, SO_RCVTIMEO),
@@ -80,7 +80,7 @@ pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
 pub(super) fn write(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [number, ..]) = node.call(thread);
     let descriptor = node.descriptor(thread, number)?;
-    node.threads[thread].spins = 0;
+    node.note_progress(thread);
     match descriptor.kind {
         Kind::Standard(Stream::Input) => Err(Errno(EBADF)),
         Kind::Standard(stream) => {
@@ -129,7 +129,7 @@ fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, timeout_opti
     match result {
         Ok(size) => {
             node.changed |= descriptor.channels;
-            node.threads[thread].spins = 0;
+            node.note_progress(thread);
             if !completes || size == 0 || size as u64 == arguments[2] {
                 return Ok(Outcome::Return(done as i64 + size));
             }
