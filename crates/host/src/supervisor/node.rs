@@ -7,9 +7,10 @@ use std::os::fd::AsRawFd;
 use libc::*;
 
 use super::affinity::Binding;
-use super::calls::{self, Files};
+use super::calls;
 use super::clock::Clock;
 use super::descriptors::Channels;
+use super::files::Files;
 use super::random::Random;
 use super::scheduler::Scheduler;
 use super::streams::{PIPE_CAPACITY, Streams};
@@ -112,6 +113,12 @@ impl Node {
 
     pub(super) fn call(&self, thread: usize) -> (Tracee, [u64; 6]) {
         (self.threads[thread].tracee, self.threads[thread].arguments())
+    }
+
+    /// The thread has read or written something.
+    pub(super) fn note_progress(&mut self, thread: usize) {
+        self.threads[thread].spins = 0;
+        self.watch.begin_stretch(self.clock.now);
     }
 
     /// Ends the node. The error is for the caller to pass on.
