@@ -51,9 +51,14 @@ impl Wire for Packet {
     }
 }
 
+/// A trace knows a message only by this text, so it has the route to or from a service.
 impl fmt::Debug for Packet {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.body)
+        match self.route {
+            Route::ToService(service, _) => write!(formatter, "to {}: {}", service.name(), self.body),
+            Route::FromService(service, _) => write!(formatter, "from {}: {}", service.name(), self.body),
+            Route::ToPeer | Route::ToItself(_) => formatter.write_str(&self.body),
+        }
     }
 }
 

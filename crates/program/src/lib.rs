@@ -18,6 +18,7 @@ mod output;
 mod run;
 mod services;
 mod topology;
+mod trace;
 mod workloads;
 
 pub use command::locate;

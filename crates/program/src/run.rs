@@ -5,13 +5,13 @@ use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, WELL_FORMED, 
 use crate::judge::{self, separate_sessions, unjudged_checks};
 use crate::node::Node;
 use crate::options::{FIELDS, Options, invalid};
+use crate::trace::{describe_operations, rewrite, with_room_for_logs};
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_engine::fault::Fault;
-use quorate_engine::ledger::CLIENT_KINDS;
 use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::{self, Run};
-use quorate_engine::trace::{Trace, TraceEventKind, TraceSelection};
-use quorate_harness::history::{describe_operations, history};
+use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_harness::history::history;
 use quorate_harness::hosted::{self, COMMAND, REAL_TIME, WORKLOAD};
 use quorate_harness::options::OptionError;
 use quorate_harness::registry::{CheckInfo, Job, JobError, Protocol, Report, ReportDetail, concat_arrays};
@@ -60,19 +60,11 @@ fn run(job: &Job<'_>) -> Result<Report, JobError> {
 
 fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
     let (shared, workload) = prepare(job, true)?;
-    let describe = |calls: &[_]| describe_operations(&history_adapter(shared.options.workload), calls);
-    let (run, mut trace) = simulate::trace::<Node>(job.setup, &shared, workload, selection, describe).map_err(JobError::Run)?;
+    let describe = |calls: &[_]| describe_operations(shared.options.workload, calls);
+    let recorded = with_room_for_logs(&selection);
+    let (run, mut trace) = simulate::trace::<Node>(job.setup, &shared, workload, recorded, describe).map_err(JobError::Run)?;
     let report = report(job, &shared, run)?;
-    // The kinds of clients follow those of the nodes, of which the unused ones are gone.
-    let (slot_count, kinds) = (shared.kind_slots.len() as u16, report.outcome.ledger.kinds());
-    for event in &mut trace.events {
-        if let TraceEventKind::Send { kind, .. } | TraceEventKind::Receive { kind, .. } = &mut event.kind
-            && *kind >= slot_count
-        {
-            *kind = *kind - slot_count + (kinds.len() - CLIENT_KINDS.len()) as u16;
-        }
-    }
-    trace.kinds = kinds.to_vec();
+    rewrite(&mut trace, &shared, report.outcome.ledger.kinds(), selection);
     Ok((report, trace))
 }
 

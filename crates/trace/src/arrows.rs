@@ -1,6 +1,8 @@
 //! Pairs the send and receive events of each message into an arrow.
 
 use crate::excerpt::handler_of;
+use crate::program::has_programs;
+use crate::program::novelty::mark_new_messages;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, Time};
@@ -22,7 +24,8 @@ pub(crate) struct Arrow {
     pub(crate) loss: Option<DropCause>,
     pub(crate) is_duplicate: bool,
     /// Whether handling the message caused a violation, or changed the receiver's role or replicated state. If the protocol does
-    /// not report its replicated state, any fact (an event that a node reports) counts as a change.
+    /// not report its replicated state, any fact (an event that a node reports) counts as a change. Between programs, any new
+    /// message does.
     pub(crate) had_effect: bool,
 }
 
@@ -86,6 +89,9 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
             }
             _ => {}
         }
+    }
+    if has_programs(trace) {
+        mark_new_messages(trace, &mut arrows);
     }
     arrows
 }

@@ -1,8 +1,9 @@
 //! Exports a trace in Chrome's trace event format, for Perfetto (<https://ui.perfetto.dev>). Each node is a track, each handled
 //! event a slice, and each message a flow arrow.
 
-use crate::describe::{describe_event, describe_state};
+use crate::describe::{describe_event, describe_state, shorten};
 use crate::lanes::LANES_MAX;
+use crate::program::{escape_hidden_in_json, has_programs};
 use crate::{RunInfo, node_name};
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use quorate_engine::{NodeId, Time};
@@ -19,6 +20,9 @@ const FIRST_NODE_THREAD: u32 = 5;
 
 /// The maximum length of a slice, in ns. Handlers take no simulated time, but an arrow needs a slice at each end.
 const SLICE_NS_MAX: u64 = 10_000;
+
+/// The number of characters in a title that quotes a program.
+const TITLE_LENGTH_MAX: usize = 60;
 
 /// Exports the trace as a JSON document.
 pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
@@ -58,7 +62,7 @@ pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
         add_phase("e", end);
     }
     let run_fields = json!({ "scenario": run_info.name, "protocol": run_info.protocol, "seed": run_info.seed.to_string(), "left_out": trace.omitted_events });
-    format!(r#"{{"traceEvents":[{}],"displayTimeUnit":"ns","otherData":{run_fields}}}"#, events.0)
+    escape_hidden_in_json(trace, format!(r#"{{"traceEvents":[{}],"displayTimeUnit":"ns","otherData":{run_fields}}}"#, events.0))
 }
 
 /// The elements of a JSON array as text, which takes far less memory than their values.
@@ -117,6 +121,7 @@ fn slice_title(trace: &Trace, event: &TraceEvent) -> String {
         TraceEventKind::Send { kind: message_kind, .. } => format!("send {}", kind_name(message_kind)),
         TraceEventKind::Receive { kind: message_kind, .. } => kind_name(message_kind).to_string(),
         TraceEventKind::Timer(_) => trace.text(event).to_string(),
+        TraceEventKind::Fact(_) if has_programs(trace) => shorten(&describe_event(trace, event), TITLE_LENGTH_MAX),
         TraceEventKind::State(state) => describe_state(trace.state(*state)),
         TraceEventKind::Violation(violation) => format!("{} is violated", trace.violation(*violation).property),
         other_kind => crate::describe::event_name(other_kind).to_string(),

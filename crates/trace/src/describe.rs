@@ -1,7 +1,9 @@
 //! Formats events, states and times as text for diagrams and exported files.
 
 use crate::node_name;
-use crate::words::{describe_fields, describe_value};
+use crate::program::{content, has_programs, logged_line, note};
+use crate::words::json::Body;
+use crate::words::{describe_fields, describe_value, without_debug_text};
 use quorate_check::visible::one_line;
 use quorate_engine::PropertyViolation;
 use quorate_engine::time::{Nanos, format_duration};
@@ -13,7 +15,7 @@ pub(crate) fn describe_event(trace: &Trace, event: &TraceEvent) -> String {
     let text = match &event.kind {
         TraceEventKind::Send { to, kind: message_kind, fate, .. } => {
             let loss = fate.as_ref().err().map_or(String::new(), |cause| format!(", lost: {}", cause.name()));
-            format!("sends {} to {}{loss}: {}", kind_name(message_kind), node_name(trace, *to), trace.text(event))
+            format!("sends {} to {}{loss}: {}", kind_name(message_kind), node_name(trace, *to), content(trace, event))
         }
         TraceEventKind::Copy { .. } => "sent a message that the network duplicates".to_string(),
         TraceEventKind::Receive { from, kind: message_kind, .. } => {
@@ -23,7 +25,10 @@ pub(crate) fn describe_event(trace: &Trace, event: &TraceEvent) -> String {
         TraceEventKind::Timer(_) => format!("timer {} fires", trace.text(event)),
         TraceEventKind::Sync(count) => format!("forces {count} records to disk"),
         TraceEventKind::Synced(count) => format!("has {count} records on disk"),
-        TraceEventKind::Fact(_) => format!("states {}", trace.text(event)),
+        TraceEventKind::Fact(_) => match logged_line(trace, event) {
+            Some(line) => format!("logs: {line}"),
+            None => note(trace, event).unwrap_or_else(|| format!("states {}", trace.text(event))),
+        },
         TraceEventKind::State(state) => format!("state: {}", describe_state(trace.state(*state))),
         TraceEventKind::Publish(digest) => format!("replicated state {digest:016x}"),
         TraceEventKind::Crash => "crashes".to_string(),
@@ -89,10 +94,22 @@ pub(crate) fn parse_fact(fact: &str) -> (&str, Vec<&str>) {
 /// Describes the content of a message in at most `length_max` characters, without the flags that its kind already names.
 pub(crate) fn describe_content(trace: &Trace, send: &TraceEvent, length_max: usize) -> String {
     let TraceEventKind::Send { kind, .. } = send.kind else { return String::new() };
+    if has_programs(trace) {
+        return Body::parse(content(trace, send)).describe(length_max);
+    }
     let kind = trace.kinds[usize::from(kind)].name.replace('-', " ");
     let fields = describe_fields(trace.text(send), length_max);
     let is_in_kind = |field: &str| field.contains(char::is_alphabetic) && kind.contains(field);
     fields.split(", ").filter(|field| !is_in_kind(field)).collect::<Vec<_>>().join(", ")
+}
+
+/// Puts the evidence of a failure into words, on one line. That of a program may quote its output, which must stay as it is.
+pub(crate) fn describe_evidence(trace: &Trace, evidence: &str) -> String {
+    if has_programs(trace) {
+        one_line(&evidence.replace("\n  |", " |").replace('\n', "; ")).into_owned()
+    } else {
+        without_debug_text(evidence)
+    }
 }
 
 /// Describes an operation's request, such as `write 5`.

@@ -5,7 +5,8 @@
 use crate::arrows::Arrow;
 use crate::describe::parse_fact;
 use crate::excerpt::{CausalHistory, end_of_handler, role_changes};
-use crate::states;
+use crate::program::{self, has_programs, note};
+use crate::{RunInfo, states};
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::trace::{InitialState, Trace, TraceEvent, TraceEventKind};
@@ -38,7 +39,10 @@ const CHANGES_MAX: usize = 12;
 
 /// Selects the evidence. Returns `None` if the run is short enough to show in full, or if the violation does not involve
 /// contradicting facts.
-pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow]) -> Option<Evidence> {
+pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow], run_info: &RunInfo) -> Option<Evidence> {
+    if has_programs(trace) {
+        return program::focus::select_evidence(trace, arrows, run_info);
+    }
     let violating_facts = violating_facts(trace);
     let violation = trace.first_violation()?;
     let messages = arrows[..arrows.partition_point(|arrow| arrow.event < violation)].iter().filter(|arrow| !arrow.is_duplicate);
@@ -136,15 +140,20 @@ pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow]) -> Option<Evidenc
     Some(Evidence { trace: evidence_trace, event_indices, message_count, uninvolved_nodes })
 }
 
-/// Returns the event indices of the facts involved in the first violation. The last of them triggered the violation.
+/// Returns the event indices of the facts involved in the first violation. The last of them triggered the violation. For
+/// programs, returns the notes, unless they are too many to label.
 pub(crate) fn violating_facts(trace: &Trace) -> Vec<usize> {
+    if has_programs(trace) {
+        let notes: Vec<usize> = (0..trace.events.len()).filter(|index| note(trace, &trace.events[*index]).is_some()).collect();
+        return if notes.len() <= FACTS_MAX { notes } else { Vec::new() };
+    }
     // The violation is recorded directly after the fact.
     let last_fact = trace.first_violation().and_then(|violation| violation.checked_sub(1));
     last_fact.map_or(Vec::new(), |last_fact| related_facts(trace, last_fact))
 }
 
 /// Replays the trace to compute the state of each node just before an event.
-fn states_before(trace: &Trace, event_index: usize) -> Vec<InitialState> {
+pub(crate) fn states_before(trace: &Trace, event_index: usize) -> Vec<InitialState> {
     let mut states = trace.initial_states.clone();
     for event in trace.events[..event_index].iter().filter(|event| event.node.0 < trace.nodes) {
         let state = &mut states[event.node.index()];

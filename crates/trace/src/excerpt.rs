@@ -3,6 +3,7 @@
 
 use crate::arrows::Arrow;
 use crate::lanes::{LANES_MAX, partition_bars};
+use crate::program::{has_programs, is_logged_line, replica_count};
 use crate::states::{count_states, is_status_change};
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;
@@ -134,10 +135,14 @@ fn time_of_agreement(trace: &Trace, after: Time) -> Time {
 
 pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
     let is_activity = |kind: &TraceEventKind| !matches!(kind, TraceEventKind::State(_) | TraceEventKind::Publish(_));
-    let first_event = trace.events.iter().find(|event| is_activity(&event.kind)).map(|event| event.at);
-    let first_activity = first_event.into_iter().chain(trace.operations.first().map(|operation| operation.invoked)).min();
+    let drawn_events = || trace.events.iter().filter(|event| !is_logged_line(trace, event));
+    let first_event = drawn_events().find(|event| is_activity(&event.kind)).map(|event| event.at);
+    // Programs may be silent until well after a fault that explains their failure.
+    let first_fault = trace.faults.first().map(|(at, _)| *at).filter(|_| has_programs(trace) && arrows.len() <= ARROWS_MAX);
+    let first_operation = trace.operations.first().map(|operation| operation.invoked);
+    let first_activity = first_event.into_iter().chain(first_operation).chain(first_fault).min();
     let start = trace.selection.from.max(first_activity.unwrap_or(Time::ZERO).min(trace.ended));
-    let last_time = trace.events.last().map_or(start, |event| event.at.max(start));
+    let last_time = drawn_events().next_back().map_or(start, |event| event.at.max(start));
     let role_changes = role_changes(trace);
     let milestones = find_milestones(trace, &role_changes);
     let violation_time = trace.first_violation().map(|index| trace.events[index].at);
@@ -262,8 +267,9 @@ fn select_partition_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: T
     let mut selected = BTreeSet::new();
     for bar in partition_bars(trace, from, until) {
         let crosses_partition = |arrow: &Arrow| {
-            // Clients belong to neither side of a partition.
-            let side = |node| if NodeId::index(node) < trace.nodes as usize { bar.partition.containing_sets(node) } else { 0 };
+            // Clients and services belong to neither side of a partition.
+            let side =
+                |node| if NodeId::index(node) < replica_count(trace) as usize { bar.partition.containing_sets(node) } else { 0 };
             bar.partition.blocks(side(arrow.from), side(arrow.to))
         };
         let (mut lost_pairs, mut delivered_pairs) = (BTreeSet::new(), BTreeSet::new());

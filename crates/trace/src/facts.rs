@@ -2,6 +2,7 @@
 //! (`Fact::story`), or else from its doc comment and its fields.
 
 use crate::describe::shorten;
+use crate::program::note;
 use crate::words::{describe_fields, describe_name, fill_story};
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 
@@ -10,6 +11,9 @@ const NODE_NOUNS: &str = "server node leader follower process participant coordi
 
 /// The number of characters in the label of a fact.
 const LABEL_LENGTH_MAX: usize = 56;
+
+/// The same for a note about a program, which is a whole predicate.
+const NOTE_LENGTH_MAX: usize = 80;
 
 /// Turns a fact into a predicate that can follow the node's name, such as ` voted for n0 in term 2`. Returns `None` if stories skip
 /// the fact.
@@ -37,6 +41,9 @@ pub(crate) fn fact_statement(trace: &Trace, event: &TraceEvent, fact: u32) -> Op
 /// Describes a fact briefly for diagrams: `voted: term 10, candidate n1`. Returns `None` if diagrams skip the event.
 pub(crate) fn fact_label(trace: &Trace, event: &TraceEvent) -> Option<String> {
     let TraceEventKind::Fact(fact) = event.kind else { return None };
+    if let Some(note) = note(trace, event) {
+        return Some(shorten(&note, NOTE_LENGTH_MAX));
+    }
     let text = trace.text(event);
     let label = match (trace.fact_story(fact), describe_fields(text, LABEL_LENGTH_MAX * 2 / 3)) {
         (Some(""), _) => return None,

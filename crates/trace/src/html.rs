@@ -2,17 +2,18 @@
 
 use crate::arrows::{Arrow, collect_arrows};
 use crate::colours::{ArrowHead, arrow_styles, outcome_style};
-use crate::describe::{describe_answer, describe_request, describe_state, event_name};
+use crate::describe::{describe_answer, describe_evidence, describe_request, describe_state, event_name};
 use crate::diagram::{CLIENT_LANES_MAX, drawn_times, has_local_clients, is_drawn_elsewhere};
 use crate::evidence::{select_evidence, violating_facts};
 use crate::excerpt::choose_excerpt;
 use crate::facts::fact_label;
 use crate::lanes::{ShownReplicas, bar_lanes, choose_replicas, order_lanes, partition_bars};
+use crate::program::focus::{last_answer, named_operations};
+use crate::program::{content, has_programs, logged_line, note, replica_count};
 use crate::states::{highlighted_roles, role_label, state_intervals, state_labels};
 use crate::svg::escape;
-use crate::words::without_debug_text;
 use crate::{RunInfo, diagram, node_name};
-use quorate_check::visible::is_hidden;
+use quorate_check::visible::{escape_hidden, is_hidden};
 use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, PropertyViolation, Time};
 use serde_json::{Value, json};
@@ -21,6 +22,11 @@ use std::collections::{BTreeMap, BTreeSet};
 const PAGE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
+const LOG_STYLE: &str = include_str!("log.css");
+const LOG_SCRIPT: &str = include_str!("log.js");
+
+/// In `page.js`, these comments enclose the code that only the pages of real programs have.
+const PROGRAMS_ONLY: (&str, &str) = ("/*programs{*/", "/*}*/");
 
 /// The content of a report page, which may include a diagram. `title` and `subtitle` are escaped. The other fields are inserted
 /// verbatim, so they must not contain untrusted text.
@@ -42,10 +48,10 @@ pub fn page(trace: &Trace, run_info: &RunInfo) -> String {
     let value_of = |placeholder: &str| match placeholder {
         "title" => escape(&title),
         "about" => escape(&subtitle),
-        "style" => STYLE.to_string(),
+        "style" => style(Some(trace)),
         "data" => data.clone(),
         "class" => "trace".to_string(),
-        "script" => SCRIPT.to_string(),
+        "script" => script(trace),
         _ => String::new(),
     };
     fill_template(PAGE, value_of)
@@ -57,7 +63,7 @@ pub fn report(report: &Report, run: Option<(&Trace, &RunInfo)>) -> String {
     let value_of = |placeholder: &str| match (placeholder, &contents) {
         ("title", _) => escape(&report.title),
         ("about", _) => escape(&report.subtitle),
-        ("style", _) => format!("{STYLE}{}", report.style),
+        ("style", _) => style(run.map(|(trace, _)| trace)) + &report.style,
         ("class", _) => "report".to_string(),
         ("head", None) => report.above.clone(),
         ("head", Some((_, _, PageContent { title, subtitle, .. }))) => {
@@ -69,12 +75,25 @@ pub fn report(report: &Report, run: Option<(&Trace, &RunInfo)>) -> String {
             format!("<figure id=\"print\">{}</figure>\n{}", diagram::svg(trace, run_info), report.below)
         }
         ("data", Some((_, _, content))) => content.data.clone(),
-        ("script", Some(_)) => SCRIPT.to_string(),
+        ("script", Some((trace, ..))) => script(trace),
         _ => String::new(),
     };
     match run {
         Some(_) => fill_template(PAGE, value_of),
         None => fill_template(&without_diagram(PAGE), value_of),
+    }
+}
+
+fn style(trace: Option<&Trace>) -> String {
+    [STYLE, if trace.is_some_and(has_programs) { LOG_STYLE } else { "" }].concat()
+}
+
+fn script(trace: &Trace) -> String {
+    match has_programs(trace) {
+        true => [LOG_SCRIPT, SCRIPT].concat(),
+        false => {
+            SCRIPT.split(PROGRAMS_ONLY.0).map(|part| part.split_once(PROGRAMS_ONLY.1).map_or(part, |(_, rest)| rest)).collect()
+        }
     }
 }
 
@@ -130,11 +149,19 @@ struct InitialView {
     times: Vec<Time>,
     /// The indices of the events that sent the shown messages.
     sends: Vec<usize>,
+    /// The indices of the facts that have a label.
+    facts: Vec<usize>,
 }
 
 impl InitialView {
-    fn new(trace: &Trace, all_arrows: &[Arrow], replicas: &ShownReplicas, hides_clients: bool) -> InitialView {
-        let evidence = select_evidence(trace, all_arrows);
+    fn new(
+        trace: &Trace,
+        all_arrows: &[Arrow],
+        replicas: &ShownReplicas,
+        hides_clients: bool,
+        run_info: &RunInfo,
+    ) -> InitialView {
+        let evidence = select_evidence(trace, all_arrows, run_info);
         let has_lane = |node: &NodeId| if node.0 < trace.nodes { replicas.nodes.contains(node) } else { !hides_clients };
         let is_shown = |arrow: &&Arrow| has_lane(&arrow.from) && has_lane(&arrow.to);
         let (shown_trace, arrows) = match &evidence {
@@ -148,6 +175,10 @@ impl InitialView {
             until: excerpt.until,
             times: drawn_times(shown_trace, &excerpt, &arrows, hides_clients),
             sends: excerpt.arrow_indices.iter().map(|index| index_in_trace(arrows[*index].event)).collect(),
+            facts: match has_programs(trace) {
+                true => violating_facts(shown_trace).into_iter().map(index_in_trace).collect(),
+                false => violating_facts(trace),
+            },
         }
     }
 }
@@ -189,19 +220,20 @@ fn page_data(trace: &Trace, mut arrows: Vec<Arrow>, replicas: &ShownReplicas, ru
         names.insert(0, "clients".to_string());
         lanes.extend(clients.iter().map(|client| (client.0, 0)));
     }
-    let initial_view = InitialView::new(trace, &arrows, replicas, has_local_clients || has_shared_line);
+    let initial_view = InitialView::new(trace, &arrows, replicas, has_local_clients || has_shared_line, run_info);
     if has_local_clients || has_shared_line {
         arrows.retain(|arrow| arrow.from.0 < trace.nodes && arrow.to.0 < trace.nodes);
     }
     let styles = arrow_styles(trace, arrows.iter());
     let mut texts = TextTable::default();
-    let event_types: Vec<&str> = EVENT_TYPES.split(' ').collect();
+    let mut event_types: Vec<&str> = EVENT_TYPES.split(' ').collect();
+    event_types.extend(["log", "note"].into_iter().filter(|_| has_programs(trace)));
     let event_columns = event_columns(trace, &event_types, &mut texts);
     let ended = trace.ended.0;
     let bars = partitions.iter().map(|bar| {
         json!({
             "from": bar.from.0, "until": bar.until.0.min(ended), "text": bar.partition.to_string(),
-            "below": bar_lanes(bar, &lane_nodes, trace.nodes).map(|indices| indices.iter().map(|index| index + usize::from(has_shared_line)).collect::<Vec<_>>()),
+            "below": bar_lanes(bar, &lane_nodes, replica_count(trace)).map(|indices| indices.iter().map(|index| index + usize::from(has_shared_line)).collect::<Vec<_>>()),
         })
     });
     let faults = trace.faults.iter().filter(|(_, fault)| !is_drawn_elsewhere(fault));
@@ -233,13 +265,12 @@ fn page_data(trace: &Trace, mut arrows: Vec<Arrow>, replicas: &ShownReplicas, ru
         let before = &trace.initial_states[node.index()];
         json!([node.0, [describe_state(&before.summary), before.is_down, before.is_paused]])
     };
-    let facts =
-        violating_facts(trace).into_iter().filter_map(|index| Some(json!([index, fact_label(trace, &trace.events[index])?])));
+    let facts = initial_view.facts.iter().filter_map(|index| Some(json!([index, fact_label(trace, &trace.events[*index])?])));
     let kinds = trace.kinds.iter().zip(&styles).map(|(kind, style)| {
         let head = [ArrowHead::Filled, ArrowHead::Hollow, ArrowHead::Open].iter().position(|head| *head == style.head);
         json!([kind.name, style.colour, parse_numbers(style.dashes), head])
     });
-    json!({
+    let mut data = json!({
         "title": title,
         "scenario": run_info.name,
         "seed": run_info.seed.to_string(),
@@ -263,7 +294,12 @@ fn page_data(trace: &Trace, mut arrows: Vec<Arrow>, replicas: &ShownReplicas, ru
         "partitions": bars.collect::<Vec<_>>(),
         "faults": faults.map(|(at, fault)| json!([at.0, fault.to_string()])).collect::<Vec<_>>(),
         "operations": operations.collect::<Vec<_>>(),
-    })
+    });
+    if let Some(program_names) = trace.program_names() {
+        data["nodeNames"] = json!(program_names.names);
+        data["lastAnswer"] = json!(last_answer(trace, &named_operations(trace, run_info)));
+    }
+    data
 }
 
 /// Encodes the events column by column, which is more compact than one object per event. See `row` below for the columns. Times
@@ -274,10 +310,11 @@ fn event_columns(trace: &Trace, event_types: &[&str], texts: &mut TextTable) -> 
     let mut previous_time = 0;
     for event in &trace.events {
         let (mut message, mut peer, mut kind, mut text) = (-1, -1, -1, empty);
+        let mut type_name = event_name(&event.kind);
         match &event.kind {
             TraceEventKind::Send { message: id, to, kind: message_kind, fate, .. } => {
                 (message, peer, kind) = (i64::from(*id), i64::from(to.0), i64::from(*message_kind));
-                let content = trace.text(event);
+                let content = &*if has_programs(trace) { escape_hidden(content(trace, event)) } else { trace.text(event).into() };
                 text = match fate {
                     Ok(_) => texts.index_of(content),
                     Err(cause) => texts.index_of(&format!("{content} (lost: {})", cause.name())),
@@ -288,20 +325,25 @@ fn event_columns(trace: &Trace, event_types: &[&str], texts: &mut TextTable) -> 
                 (message, peer, kind) = (i64::from(*id), i64::from(from.0), i64::from(*message_kind));
             }
             TraceEventKind::Lose { message: id, cause } => (message, text) = (i64::from(*id), texts.index_of(cause.name())),
-            TraceEventKind::Timer(_) | TraceEventKind::Fact(_) => text = texts.index_of(trace.text(event)),
+            TraceEventKind::Timer(_) | TraceEventKind::Fact(_) => {
+                (type_name, text) = match (logged_line(trace, event), note(trace, event)) {
+                    (Some(line), _) => ("log", texts.index_of(&escape_hidden(&line))),
+                    (_, Some(note)) => ("note", texts.index_of(&note)),
+                    _ => (type_name, texts.index_of(trace.text(event))),
+                };
+            }
             TraceEventKind::State(state) => text = texts.index_of(&describe_state(trace.state(*state))),
             TraceEventKind::Publish(digest) => {
                 text = texts.index_of(&trace.state_text(*digest).map_or_else(|| format!("{:06x}", digest >> 40), str::to_string));
             }
             TraceEventKind::Violation(violation) => {
                 let PropertyViolation { property, evidence } = trace.violation(*violation);
-                text = texts.index_of(&format!("{property} is violated: {}", without_debug_text(evidence)))
+                text = texts.index_of(&format!("{property} is violated: {}", describe_evidence(trace, evidence)))
             }
             TraceEventKind::Sync(count) | TraceEventKind::Synced(count) => text = texts.index_of(&format!("{count} records")),
             TraceEventKind::Crash | TraceEventKind::Restart | TraceEventKind::Pause | TraceEventKind::Resume => {}
         }
-        let event_type =
-            event_types.iter().position(|name| *name == event_name(&event.kind)).expect("EVENT_TYPES lists every event type");
+        let event_type = event_types.iter().position(|name| *name == type_name).expect("EVENT_TYPES lists every event type");
         // Messages dropped at the sender have 100 added to their type, which `page.js` tests for.
         let is_lost = matches!(event.kind, TraceEventKind::Send { fate: Err(_), .. });
         let row = [

@@ -1,6 +1,7 @@
 //! Exports a trace as JSON Lines: a header, then one line per event. `docs/traces.md` describes the fields.
 
 use crate::describe::{describe_state, event_name};
+use crate::program::{content, escape_hidden_in_json, logged_line, note, replica_count};
 use crate::{RunInfo, node_name};
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use serde_json::{Map, Value, json};
@@ -11,7 +12,7 @@ pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
         lines.push_str(&event_line(trace, id, event).to_string());
         lines.push('\n');
     }
-    lines
+    escape_hidden_in_json(trace, lines)
 }
 
 /// Builds the first line, which describes the run, its faults and its operations.
@@ -22,7 +23,7 @@ fn header(trace: &Trace, run_info: &RunInfo) -> Value {
         json!({
             "id": operation.id.0,
             "client": operation.client,
-            "to": operation.to.to_string(),
+            "to": node_name(trace, operation.to),
             "request": operation.request,
             "answer": operation.response,
             "invoked_ns": operation.invoked.0,
@@ -30,20 +31,24 @@ fn header(trace: &Trace, run_info: &RunInfo) -> Value {
             "outcome": operation.status.name(),
         })
     });
-    json!({
+    let mut header = json!({
         "trace": 1,
         "scenario": name,
         "summary": summary,
         "protocol": protocol,
         "seed": seed,
-        "nodes": trace.nodes,
+        "nodes": replica_count(trace),
         "ended_ns": trace.ended.0,
         "events": trace.events.len(),
         "left_out": trace.omitted_events,
         "failures": failures,
         "faults": trace.faults.iter().map(|(at, fault)| json!({ "at_ns": at.0, "fault": fault.to_string() })).collect::<Vec<_>>(),
         "operations": operations.collect::<Vec<_>>(),
-    })
+    });
+    if let Some(program_names) = trace.program_names() {
+        header["services"] = json!(program_names.names[replica_count(trace) as usize..]);
+    }
+    header
 }
 
 /// Builds the line of an event, with only the fields that apply to its kind.
@@ -64,7 +69,7 @@ fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Value {
                 Ok(arrives) => insert("arrives_ns", json!(arrives.0)),
                 Err(cause) => insert("lost", json!(cause.name())),
             }
-            insert("content", json!(trace.text(event)));
+            insert("content", json!(content(trace, event)));
         }
         TraceEventKind::Copy { message, copy_of: original_message, arrives } => {
             insert("message", json!(message));
@@ -81,7 +86,13 @@ fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Value {
             insert("lost", json!(cause.name()));
         }
         TraceEventKind::Timer(_) => insert("timer", json!(trace.text(event))),
-        TraceEventKind::Fact(_) => insert("fact", json!(trace.text(event))),
+        TraceEventKind::Fact(_) => match logged_line(trace, event) {
+            Some(line) => {
+                insert("event", json!("log"));
+                insert("line", json!(line));
+            }
+            None => insert("fact", json!(note(trace, event).as_deref().unwrap_or(trace.text(event)))),
+        },
         TraceEventKind::State(state) => insert("state", json!(describe_state(trace.state(*state)))),
         TraceEventKind::Publish(digest) => insert("digest", json!(format!("{digest:016x}"))),
         TraceEventKind::Violation(violation) => {

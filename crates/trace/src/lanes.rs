@@ -101,12 +101,12 @@ pub(crate) fn order_lanes(
 }
 
 /// Returns the lanes that have a bar of this partition directly above them. Returns `None` if the sides are interleaved, so that
-/// bars cannot separate them.
+/// bars cannot separate them. Only the first `node_count` nodes have a side.
 pub(crate) fn bar_lanes(bar: &PartitionBar, lanes: &[NodeId], node_count: u32) -> Option<Vec<usize>> {
     let sides_of = |node: NodeId| if node.0 < node_count { bar.partition.containing_sets(node) } else { 0 };
     let first_replica = lanes.iter().position(|node| node.0 < node_count)?;
     let mut bar_positions = Vec::new();
-    for lane in first_replica + 1..lanes.len() {
+    for lane in (first_replica + 1..lanes.len()).filter(|lane| lanes[*lane].0 < node_count) {
         let (sides_above, sides_below) = (sides_of(lanes[lane - 1]), sides_of(lanes[lane]));
         if sides_above != sides_below
             && (bar.partition.blocks(sides_above, sides_below) || bar.partition.blocks(sides_below, sides_above))

@@ -15,6 +15,7 @@ mod facts;
 pub mod html;
 pub mod jsonl;
 mod lanes;
+mod program;
 pub mod shiviz;
 mod states;
 pub mod story;
@@ -41,9 +42,11 @@ pub struct RunInfo {
 
 /// Returns the display name of a node. Ids from `trace.nodes` upwards are clients.
 pub(crate) fn node_name(trace: &Trace, node: quorate_engine::NodeId) -> String {
-    match node.0.checked_sub(trace.nodes) {
-        None => node.to_string(),
-        Some(client) => format!("client-{client}"),
+    match (node.0.checked_sub(trace.nodes), trace.program_names()) {
+        (None, None) => node.to_string(),
+        (None, Some(program_names)) => program_names.names[node.index()].clone(),
+        (Some(client), None) => format!("client-{client}"),
+        (Some(client), Some(_)) => format!("c{client}"),
     }
 }
 

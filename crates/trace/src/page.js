@@ -13,7 +13,7 @@ const names = data.names;
 const TYPES = data.types;
 const [SEND, COPY, RECEIVE, LOSE] = [0, 1, 2, 3];
 const is = (i, name) => TYPES[type[i] % 100] === name;
-const nodeName = (n) => (n < data.replicas ? "n" + n : "client-" + (n - data.replicas));
+const nodeName = (n) => (/*programs{*/data.nodeNames ? data.nodeNames[n] ?? "c" + (n - data.replicas) : /*}*/n < data.replicas ? "n" + n : "client-" + (n - data.replicas));
 const BANDS = ["#f0e442", "#56b4e9", "#cc79a7"];
 
 // Joins the sending of each message to its receipt or loss.
@@ -39,7 +39,7 @@ const latestEnds = new Float64Array(sends.length);
 const endTime = (i) => (ends[i] >= 0 ? at[ends[i]] : at[i]);
 sends.forEach((i, place) => { latestEnds[place] = Math.max(place ? latestEnds[place - 1] : 0, endTime(i)); });
 const initialSends = new Set(data.initialView.sends);
-const violation = type.findIndex((_, i) => is(i, "violation"));
+const violation = /*programs{*/data.lastAnswer ?? /*}*/type.findIndex((_, i) => is(i, "violation"));
 
 // The time scale: idle periods are shortened, if the reader wants that.
 const start = count ? at[0] : 0;
@@ -77,7 +77,7 @@ const timeAt = (place) => interpolate(places, stops, place);
 const view = { from: 0, to: 1, hidden: new Set(), only: null, event: -1 };
 const totalLength = () => places[places.length - 1];
 const canvas = $("picture"), paint = canvas.getContext("2d");
-const LEFT = 78, TOP = 34, BOTTOM = 26;
+const LEFT = 78/*programs{*/ + 8 * Math.max(0, ...names.map((name) => Math.min(name.length, 30) - 8))/*}*/, TOP = 34, BOTTOM = 26;
 let width = 0, height = 0, rows = [], colours = {}, related = null, queued = false;
 const x = (time) => LEFT + ((shownAt(time) - view.from) / (view.to - view.from)) * (width - LEFT - 14);
 const positionAt = (px) => view.from + ((px - LEFT) / (width - LEFT - 14)) * (view.to - view.from);
@@ -304,7 +304,9 @@ function drawMarks(from, to) {
   for (let i = first; i <= last; i++) {
     const name = TYPES[type[i] % 100], px = x(at[i]), py = y(node[i]);
     if (py === undefined || px < LEFT - 4) continue;
-    if (name === "crash") { drawLine(px - 6, py - 6, px + 6, py + 6, colours.alarm, 2.6); drawLine(px + 6, py - 6, px - 6, py + 6, colours.alarm, 2.6); }
+    /*programs{*/if (i === data.lastAnswer) { drawCircle(px, py, 9, colours.alarm, 3); drawLine(px, TOP, px, height - BOTTOM, colours.alarm, 1.2, [5, 3]); }
+    if (name === "log" && showsDetails && rows.gap > 14) drawLine(px, py + 2, px, py + 8, colours.soft, 1.5);
+    /*}*/if (name === "crash") { drawLine(px - 6, py - 6, px + 6, py + 6, colours.alarm, 2.6); drawLine(px + 6, py - 6, px - 6, py + 6, colours.alarm, 2.6); }
     else if (name === "violation") { drawCircle(px, py, 9, colours.alarm, 3); drawLine(px, TOP, px, height - BOTTOM, colours.alarm, 1.2, [5, 3]); }
     else if (name === "restart" || name === "resume") drawCircle(px, py, 5, colours.ink, 1.8);
     else if (showsDetails && !$("story").checked && (name === "fact" || name === "timer") && rows.gap > 14) { paint.fillStyle = name === "fact" ? colours.ink : colours.faint; paint.fillRect(px - 1.5, py - 1.5, 3, 3); }
@@ -333,7 +335,9 @@ function describe(i) {
     case "copy": return `a message from ${subject} is duplicated`;
     case "lose": return `a message to ${subject} is lost: ${words}`;
     case "timer": return `${subject}: timer ${words}`;
-    case "fact": return `${subject} states ${words}`;
+    /*programs{*/case "log": return `${subject} logs: ${words}`;
+    case "note": return `${subject} ${words}`;
+    /*}*/case "fact": return `${subject} states ${words}`;
     case "state": return `${subject} is now ${words}`;
     case "publish": return `${subject} has replicated state ${words}`;
     case "violation": return `${subject}: ${words}`;
@@ -343,7 +347,7 @@ function describe(i) {
   }
 }
 const changes = new Map([...initialStates.keys()].map((n) => [n, []]));
-for (let i = 0; i < count; i++) if (changes.has(node[i]) && ["state", "publish", "crash", "restart", "pause", "resume"].includes(TYPES[type[i] % 100])) changes.get(node[i]).push(i);
+for (let i = 0; i < count; i++) if (changes.has(node[i]) && ["state", "publish", "crash", "restart", "pause", "resume"/*programs{*/, "log"/*}*/].includes(TYPES[type[i] % 100])) changes.get(node[i]).push(i);
 function showStates(selected) {
   const body = $("states");
   body.replaceChildren();
@@ -353,14 +357,14 @@ function showStates(selected) {
     for (const i of changes.get(n)) {
       if (i > selected) break;
       const name = TYPES[type[i] % 100], value = data.texts[text[i]];
-      if (name === "state") state = value; else if (name === "publish") digest = value;
+      /*programs{*/if (name === "log") state = `last logged at ${formatTime(at[i], 6)}: ${value}`; else /*}*/if (name === "state") state = value; else if (name === "publish") digest = value;
       else if (name === "crash") [isDown, state, digest] = [true, "", ""]; else if (name === "restart") isDown = false; else isPaused = name === "pause";
     }
     const row = body.insertRow();
     row.className = n === node[selected] ? "now" : "";
     const head = document.createElement("th");
     head.scope = "row"; head.textContent = nodeName(n); row.append(head);
-    row.insertCell().textContent = isDown ? "down" : [isPaused ? "paused" : "", state, digest && "data " + digest].filter(Boolean).join("; ") || "initial state";
+    row.insertCell().textContent = isDown ? "down" : [isPaused ? "paused" : "", state, digest && "data " + digest].filter(Boolean).join("; ") || /*programs{*/(data.nodeNames && "running") || /*}*/"initial state";
   }
 }
 
@@ -377,7 +381,7 @@ function selectEvent(i, move = true) {
   related = causallyRelated(i);
   $("event").textContent = `${formatTime(at[i], 9)}: ${describe(i)}` + (operation[i] >= 0 ? ` (operation ${operation[i]})` : "");
   $("when").textContent = `State of each node at ${formatTime(at[i], 6)}`;
-  showStates(i);
+  showStates(i);/*programs{*/ followInLog(i);/*}*/
   const here = shownAt(at[i]), span = view.to - view.from;
   if (move && (here < view.from || here > view.to)) setView(here - span / 2, here + span / 2);
   redraw(); saveView();
@@ -430,8 +434,9 @@ function filterNodes() {
   const wanted = new Set();
   for (const part of $("nodes").value.split(",")) {
     const [, low, high] = part.trim().match(/^n?(\d+)(?:\s*-\s*n?(\d+))?$/) || [];
-    for (let n = +low; n <= Math.min(+(high || low), data.replicas - 1); n++) wanted.add("n" + n);
-  }
+    for (let n = +low; n <= Math.min(+(high || low), data.replicas - 1); n++) wanted.add(/*programs{*/data.nodeNames?.[n] ?? /*}*/"n" + n);
+/*programs{*/    if (names.includes(part.trim())) wanted.add(part.trim());
+/*}*/  }
   view.only = wanted.size ? wanted : null;
 }
 
@@ -524,7 +529,13 @@ $("nodes").oninput = () => { filterNodes(); redraw(); saveView(); };
 window.addEventListener("resize", redraw);
 window.addEventListener("hashchange", restoreView);
 isDark.addEventListener("change", redraw);
-restoreView();
+/*programs{*/const eventsOf = (...wanted) => [...type.keys()].filter((i) => wanted.includes(TYPES[type[i] % 100]));
+const followInLog = createLog({
+  nodeNames: data.nodeNames, lines: eventsOf("log"), messages: eventsOf("send", "lose", "note", "crash", "restart", "pause", "resume", "violation"),
+  cells: (i) => [(at[i] / 1e9).toFixed(6) + " s", nodeName(node[i]), is(i, "log") ? data.texts[text[i]] : describe(i)], select: selectEvent,
+});
+$("story").nextSibling.textContent = " only the messages that matter most";
+/*}*/restoreView();
 if (location.hash && document.body.classList.contains("report")) $("bar").scrollIntoView();
 if (violation >= 0 && !location.hash) showViolation();
 })();

@@ -1,6 +1,7 @@
 //! Turns `Debug` text into words. Traces know messages and facts only by that text, and nobody should have to read it:
 //! `Prepare(0, Ballot { round: 3, proposer: 1 })` becomes `ballot 3 of n1`.
 
+pub(crate) mod json;
 mod parse;
 
 use parse::{Field, Value, parse};

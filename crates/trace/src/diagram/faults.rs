@@ -5,6 +5,7 @@ use super::labels::label_xs_along;
 use crate::colours::FAULT_COLOUR;
 use crate::describe::{format_rounded_duration, shorten};
 use crate::lanes::{PartitionBar, bar_lanes};
+use crate::program::replica_count;
 use quorate_engine::Time;
 use quorate_engine::fault::Fault;
 
@@ -13,7 +14,7 @@ impl Diagram<'_> {
     pub(super) fn draw_partitions(&mut self, bars: &[PartitionBar]) {
         for (bar_index, bar) in bars.iter().enumerate() {
             let (left, right) = (self.x(bar.from), self.x(bar.until.min(self.excerpt.until)));
-            let Some(lanes_below_bars) = bar_lanes(bar, &self.lanes, self.trace.nodes) else {
+            let Some(lanes_below_bars) = bar_lanes(bar, &self.lanes, replica_count(self.trace)) else {
                 self.draw_note(bar.from, &bar.partition.to_string());
                 continue;
             };

@@ -12,19 +12,20 @@ mod time;
 use crate::arrows::{Arrow, collect_arrows};
 use crate::axis::Axis;
 use crate::colours::{MUTED_COLOUR, TEXT_COLOUR};
-use crate::describe::{format_period, format_rounded_duration, shorten};
+use crate::describe::{describe_evidence, format_period, format_rounded_duration, shorten};
 use crate::evidence::{Evidence, select_evidence};
 use crate::excerpt::{ArrowChoice, Excerpt, choose_excerpt};
 use crate::lanes::{choose_replicas, order_lanes, partition_bars};
+use crate::program::focus::{last_answer, named_operations};
+use crate::program::has_programs;
 use crate::states::{has_epoch, highlighted_roles, is_status_change, state_labels};
 use crate::svg::{Anchor, Svg, text_width};
-use crate::words::without_debug_text;
 use crate::{RunInfo, node_name, with_reported_violations};
 pub(crate) use faults::is_drawn_elsewhere;
 use labels::Label;
 use nodes::StateTag;
 use quorate_engine::time::Nanos;
-use quorate_engine::trace::{Trace, TraceEventKind};
+use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, PropertyViolation, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,6 +41,8 @@ pub(crate) const CLIENT_LANES_MAX: usize = 4;
 
 struct Diagram<'a> {
     trace: &'a Trace,
+    /// The operations of programs that the evidence of a failure names.
+    named_operations: Vec<&'a TracedOperation>,
     /// The time range and the messages to show.
     excerpt: Excerpt,
     arrows: Vec<Arrow>,
@@ -79,7 +82,7 @@ type Line = ((f64, f64), (f64, f64));
 pub fn svg(trace: &Trace, run_info: &RunInfo) -> String {
     let trace = &*with_reported_violations(trace, run_info);
     let arrows = collect_arrows(trace);
-    match select_evidence(trace, &arrows) {
+    match select_evidence(trace, &arrows, run_info) {
         Some(evidence) => draw(&evidence.trace, collect_arrows(&evidence.trace), run_info, Some(&evidence)),
         None => draw(trace, arrows, run_info, None),
     }
@@ -112,6 +115,7 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
     let shows_states = !state_labels(trace, excerpt.until).is_empty();
     let mut diagram = Diagram {
         trace,
+        named_operations: named_operations(trace, run_info),
         axis: Axis::new(drawn_times(trace, &excerpt, &arrows, shared_line_height > 0.0), left + 10.0, WIDTH - MARGIN - 10.0),
         excerpt,
         arrows,
@@ -160,6 +164,9 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
     diagram.draw_operations();
     diagram.draw_faults();
     diagram.draw_events(bottom);
+    if let (Some(event), Some((check, _))) = (last_answer(trace, &diagram.named_operations), run_info.failures.first()) {
+        diagram.draw_violation(&trace.events[event], check, bottom);
+    }
     diagram.mark_facts();
     diagram.label_messages();
     diagram.draw_labels();
@@ -175,9 +182,9 @@ pub(crate) fn describe_run(trace: &Trace, run_info: &RunInfo) -> (String, String
     });
     let title = match (first_violation, run_info.failures.first()) {
         (Some(PropertyViolation { property, evidence }), _) => {
-            format!("{property} is violated: {}", without_debug_text(evidence))
+            format!("{property} is violated: {}", describe_evidence(trace, evidence))
         }
-        (_, Some((check, evidence))) => format!("{check} fails: {}", without_debug_text(evidence)),
+        (_, Some((check, evidence))) => format!("{check} fails: {}", describe_evidence(trace, evidence)),
         _ if run_info.summary.is_empty() => run_info.name.clone(),
         _ => run_info.summary.trim_end_matches('.').to_string(),
     };
@@ -245,8 +252,15 @@ impl Diagram<'_> {
         let message_count = self.arrows.iter().filter(|arrow| arrow.ended_at >= from && arrow.sent_at <= until).count();
         let shown_count = self.excerpt.arrow_indices.len();
         if let Some(evidence) = evidence {
-            let shown_count = self.arrows.iter().filter(|arrow| !arrow.is_duplicate).count();
-            scope.push(format!("the {shown_count} of {} messages that led to it", evidence.message_count));
+            let shown_arrows = self.arrows.iter().filter(|arrow| !arrow.is_duplicate);
+            if has_programs(self.trace) {
+                let shown_count = shown_arrows.filter(|arrow| arrow.from.0.max(arrow.to.0) < self.trace.nodes).count();
+                scope = vec![format!("{} of {ended}, up to the failure", format_period(from.0, until.0))];
+                let selection = format!("the {shown_count} of {} messages that bear most on it", evidence.message_count);
+                scope.extend((shown_count < evidence.message_count).then_some(selection));
+            } else {
+                scope.push(format!("the {} of {} messages that led to it", shown_arrows.count(), evidence.message_count));
+            }
             if !evidence.uninvolved_nodes.is_empty() {
                 let node_names: Vec<String> =
                     evidence.uninvolved_nodes.iter().take(6).map(|node| node_name(self.trace, *node)).collect();
@@ -254,7 +268,10 @@ impl Diagram<'_> {
                 scope.push(format!("without {}{suffix}", node_names.join(", ")));
             }
         } else if shown_count < message_count && self.excerpt.choice == ArrowChoice::Causes {
-            scope.push(format!("the {shown_count} of {message_count} messages that led to a change"));
+            scope.push(match has_programs(self.trace) {
+                true => format!("{shown_count} of {message_count} messages"),
+                false => format!("the {shown_count} of {message_count} messages that led to a change"),
+            });
         } else if shown_count < message_count && self.excerpt.choice == ArrowChoice::Nearest {
             scope.push(format!("{shown_count} of {message_count} messages"));
         }

@@ -9,7 +9,7 @@ use crate::facts::fact_label;
 use crate::node_name;
 use crate::states::{StateInterval, has_epoch, highlighted_roles, is_status_change, role_label, state_intervals, state_labels};
 use crate::svg::{Anchor, text_width};
-use quorate_engine::trace::TraceEventKind;
+use quorate_engine::trace::{TraceEvent, TraceEventKind};
 use std::collections::BTreeSet;
 
 /// The description of a replicated state, written on the line of a node.
@@ -153,7 +153,7 @@ impl Diagram<'_> {
         for event in trace.events.iter().filter(|event| is_drawn(&event.kind)) {
             let Some(y) = self.y(event.node).filter(|_| self.is_in_excerpt(event.at)) else { continue };
             let x = self.x(event.at);
-            let size = (self.spacing / 10.0).clamp(2.0, 6.0);
+            let size = self.mark_size();
             let label_positions = [(x + 9.0, y - 9.0), (x + 9.0, y + 19.0), (x - 50.0, y - 9.0), (x - 50.0, y + 19.0)];
             let has_labels = self.spacing >= 26.0;
             match &event.kind {
@@ -178,15 +178,27 @@ impl Diagram<'_> {
                 TraceEventKind::Pause if has_labels => self.add_label(&label_positions, "paused", MUTED_COLOUR),
                 TraceEventKind::Violation(violation) if !has_drawn_violation => {
                     has_drawn_violation = true;
-                    self.svg.line((x, self.top - 24.0), (x, bottom + 22.0), FAULT_COLOUR, 1.4, " stroke-dasharray=\"5 3\"");
-                    self.svg.circle((x, y), size + 4.0, &format!(" fill=\"none\" stroke=\"{FAULT_COLOUR}\" stroke-width=\"3\""));
-                    let label = format!("{} is violated here", self.trace.violation(*violation).property);
-                    let left = x - text_width(&label, 12) - 6.0;
-                    let positions = [self.top - 28.0, self.top - 40.0, y - 16.0, y + 26.0].map(|y| (left, y));
-                    self.add_label(&positions, &label, FAULT_COLOUR);
+                    self.draw_violation(event, trace.violation(*violation).property, bottom);
                 }
                 _ => {}
             }
         }
+    }
+
+    /// Marks the event at which a property is violated with a ring and a vertical line.
+    pub(super) fn draw_violation(&mut self, event: &TraceEvent, property: &str, bottom: f64) {
+        let Some(y) = self.y(event.node).filter(|_| self.is_in_excerpt(event.at)) else { return };
+        let (x, size) = (self.x(event.at), self.mark_size());
+        self.svg.line((x, self.top - 24.0), (x, bottom + 22.0), FAULT_COLOUR, 1.4, " stroke-dasharray=\"5 3\"");
+        self.svg.circle((x, y), size + 4.0, &format!(" fill=\"none\" stroke=\"{FAULT_COLOUR}\" stroke-width=\"3\""));
+        let label = format!("{property} is violated here");
+        let left = x - text_width(&label, 12) - 6.0;
+        let positions = [self.top - 28.0, self.top - 40.0, y - 16.0, y + 26.0].map(|y| (left, y));
+        self.add_label(&positions, &label, FAULT_COLOUR);
+    }
+
+    /// Half the width of the mark of an event, in pixels.
+    fn mark_size(&self) -> f64 {
+        (self.spacing / 10.0).clamp(2.0, 6.0)
     }
 }

@@ -4,9 +4,11 @@ use super::labels::label_xs_along;
 use super::{Diagram, MARGIN};
 use crate::colours::{TEXT_COLOUR, outcome_style};
 use crate::describe::{describe_answer, describe_request, format_rounded_duration, shorten};
+use crate::program::has_programs;
 use crate::svg::{Anchor, text_width};
 use quorate_engine::NodeId;
 use quorate_engine::outcome::OperationStatus;
+use quorate_engine::time::MILLISECOND;
 use std::collections::BTreeSet;
 
 impl Diagram<'_> {
@@ -57,7 +59,10 @@ impl Diagram<'_> {
                 continue;
             }
             let text_colour = if operation.status == OperationStatus::Ok { "#22543d" } else { "#7a4100" };
-            let duration = until.since(operation.invoked);
+            // Any handler of a program takes some microseconds, which are not worth a label's space.
+            let duration =
+                Some(until.since(operation.invoked)).filter(|duration| !has_programs(trace) || *duration >= MILLISECOND);
+            let duration = duration.unwrap_or(0);
             let answer = describe_answer(operation).filter(|answer| answer != "done");
             let result = answer.map_or(String::new(), |answer| format!(" → {}", shorten(&answer, 24)));
             let outcome = match (operation.completed, duration) {
@@ -65,7 +70,10 @@ impl Diagram<'_> {
                 (_, 0) => outcome_name.to_string(),
                 _ => format!("{outcome_name} after {}", format_rounded_duration(duration)),
             };
-            let request = shorten(&describe_request(operation), 48);
+            let mut request = shorten(&describe_request(operation), 48);
+            if self.named_operations.iter().any(|named| named.id == operation.id) {
+                request = format!("operation {}: {request}", operation.id.0);
+            }
             let label = if outcome_name == "ok" && duration == 0 {
                 format!("{request}{result}")
             } else {

@@ -1,15 +1,19 @@
 //! The sentences about faults.
 
 use super::join_names;
+use crate::node_name;
+use crate::program::replica_count;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::NodeSet;
 use quorate_engine::time::format_duration;
+use quorate_engine::trace::Trace;
 
 /// Describes a fault. Returns `None` for crashes, restarts, pauses and resumes, which are narrated from their trace events.
-pub(super) fn fault_sentence(fault: &Fault, nodes: u32) -> Option<String> {
+pub(super) fn fault_sentence(trace: &Trace, fault: &Fault) -> Option<String> {
+    let list_nodes = |nodes: &NodeSet| join_names(nodes.iter().map(|node| node_name(trace, node)));
     Some(match fault {
         Fault::Partition(_, Partition::Groups(groups)) => match &groups[..] {
-            [one, other] if one.len() + other.len() == u64::from(nodes) && one.without(other) == *one => {
+            [one, other] if one.len() + other.len() == u64::from(replica_count(trace)) && one.without(other) == *one => {
                 let (smaller_side, larger_side) = if one.len() <= other.len() { (one, other) } else { (other, one) };
                 format!("A partition cuts {} off from {}", list_nodes(smaller_side), list_nodes(larger_side))
             }
@@ -37,8 +41,4 @@ pub(super) fn fault_sentence(fault: &Fault, nodes: u32) -> Option<String> {
         Fault::UsualDrift(nodes) => format!("The clocks of {} return to their normal rate", list_nodes(nodes)),
         fault => format!("Fault: {fault}"),
     })
-}
-
-fn list_nodes(nodes: &NodeSet) -> String {
-    join_names(nodes.iter().map(|node| node.to_string()))
 }

@@ -3,13 +3,18 @@
 
 mod events;
 mod faults;
+mod program_messages;
+mod programs;
 mod states;
 
 use crate::describe::{describe_answer, describe_request};
+use crate::program::has_programs;
 use crate::words::{HASH_DIGITS_MIN, without_debug_text};
 use crate::{RunInfo, node_name, with_reported_violations};
 use events::event_clauses;
 use faults::fault_sentence;
+use programs::program_clauses;
+use quorate_check::visible::one_line;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::format_duration;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
@@ -30,11 +35,11 @@ pub fn narrate(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
     let trace = &*with_reported_violations(trace, run_info);
     let violation = trace.first_violation();
     let end = violation.map_or(trace.ended, |index| trace.events[index].at);
-    let mut clauses = event_clauses(trace, violation);
-    clauses.extend(
-        trace.faults.iter().filter_map(|(at, fault)| Some(Clause::standalone(*at, 0, fault_sentence(fault, trace.nodes)?))),
-    );
-    clauses.extend(trace.operations.iter().filter_map(|operation| result_clause(trace, operation)));
+    let mut clauses = if has_programs(trace) { program_clauses(trace, run_info) } else { event_clauses(trace, violation) };
+    clauses.extend(trace.faults.iter().filter_map(|(at, fault)| Some(Clause::standalone(*at, 0, fault_sentence(trace, fault)?))));
+    if !has_programs(trace) {
+        clauses.extend(trace.operations.iter().filter_map(|operation| result_clause(trace, operation)));
+    }
     clauses.retain(|clause| clause.at <= end);
     clauses.sort_by_key(|clause| (clause.at, clause.order));
     let mut sentences: Vec<Sentence> = without_middle(merge_clauses(clauses)).iter().map(Clause::to_sentence).collect();
@@ -47,10 +52,18 @@ pub fn narrate(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
     for (property, evidence) in &run_info.failures {
         // The recorded evidence lacks the time and the node, which the story has already told.
         let recorded = recorded_violation.map(|violation| &violation.evidence).filter(|recorded| evidence.contains(*recorded));
-        let evidence = without_debug_text(recorded.unwrap_or(evidence));
+        let evidence = recorded.unwrap_or(evidence);
+        let evidence = if has_programs(trace) { evidence.clone() } else { without_debug_text(evidence) };
         conclusions.push(format!("{property} is violated: {}", evidence.trim_start_matches(&format!("{property}: "))));
     }
     conclusions.dedup();
+    if has_programs(trace) {
+        // The evidence may quote lines of output, and a long number may be the very id that repeats.
+        let lines = conclusions.iter().flat_map(|text| text.lines().enumerate());
+        let texts = lines.map(|(index, line)| format!("{}{}", one_line(line), if index == 0 { "." } else { "" }));
+        sentences.extend(texts.map(|text| Sentence { at: end, text }));
+        return sentences;
+    }
     sentences.extend(conclusions.into_iter().map(|text| Sentence { at: end, text: text + "." }));
     abbreviate_long_numbers(&mut sentences);
     sentences

@@ -1,0 +1,150 @@
+//! Rewrites the trace that the engine recorded, so that it shows a run as the programs see it. Each service that was used becomes a
+//! node, with an id between those of the programs and those of the clients.
+
+use crate::cluster::Shared;
+use crate::services::Service;
+use crate::workloads::{Request, Response, history_adapter};
+use quorate_check::visible::is_hidden;
+use quorate_engine::ledger::CLIENT_KINDS;
+use quorate_engine::trace::{InitialState, OperationTexts, ProgramNames, Trace, TraceEvent, TraceEventKind, TraceSelection};
+use quorate_engine::{MessageKind, NodeId, NodeSet};
+use quorate_harness::history;
+
+/// A recording has room for this many times the selected number of events, so that lines of standard error displace no others.
+const RECORDING_FACTOR: usize = 5;
+
+/// What the engine must record for [`rewrite`].
+pub(crate) fn with_room_for_logs(selection: &TraceSelection) -> TraceSelection {
+    TraceSelection { events_max: selection.events_max.saturating_mul(RECORDING_FACTOR), ..selection.clone() }
+}
+
+/// Describes operations as histories do, but with the `type` of the request where a history has another word.
+pub(crate) fn describe_operations(workload: &str, calls: &[(Request, Option<Response>)]) -> Vec<OperationTexts> {
+    let mut texts = history::describe_operations(&history_adapter(workload), calls);
+    for ((text, _), (request, _)) in texts.iter_mut().zip(calls) {
+        match request.kind() {
+            "broadcast" => *text = format!("broadcast {}", request.body["message"]),
+            "generate" => *text = "generate".to_string(),
+            "add" if request.body["delta"].is_i64() => *text = format!("add {}", request.body["delta"]),
+            "txn" if workload == "txn-list-append" => *text = text.replace("write ", "append ").replace(" at ", " to "),
+            _ => {}
+        }
+    }
+    texts
+}
+
+/// `kinds` are those of the run's ledger, and `selection` is what the caller asked for.
+pub(crate) fn rewrite(trace: &mut Trace, shared: &Shared, kinds: &[MessageKind], selection: TraceSelection) {
+    replace_kinds(trace, shared.kind_slots.len(), kinds);
+    trace.selection = selection;
+    limit_events(trace);
+    let is_used = |service: &Service| trace.events.iter().any(|event| route(trace, event).is_some_and(|(_, to)| to == *service));
+    let services: Vec<Service> = Service::ALL.into_iter().filter(is_used).collect();
+    let first_service = add_nodes(trace, services.len() as u32);
+    move_to_services(trace, |service| {
+        NodeId(first_service + services.iter().position(|other| *other == service).expect("the service is used") as u32)
+    });
+    // ShiViz cannot read a host with a space or a quote.
+    let is_unfit = |letter: char| is_hidden(letter) || letter.is_whitespace() || matches!(letter, '"' | '\\');
+    let names = shared.options.node_names.iter().map(|name| name.replace(is_unfit, "_"));
+    let names = names.chain(services.iter().map(|service| service.name().to_string())).collect();
+    trace.set_program_names(ProgramNames { names, service_count: services.len() as u32 });
+}
+
+/// The kinds of clients follow those of the nodes, of which the unused ones are gone.
+fn replace_kinds(trace: &mut Trace, slot_count: usize, kinds: &[MessageKind]) {
+    for event in &mut trace.events {
+        if let TraceEventKind::Send { kind, .. } | TraceEventKind::Receive { kind, .. } = &mut event.kind
+            && usize::from(*kind) >= slot_count
+        {
+            *kind = (usize::from(*kind) - slot_count + kinds.len() - CLIENT_KINDS.len()) as u16;
+        }
+    }
+    trace.kinds = kinds.to_vec();
+}
+
+/// Keeps as many other events as were selected, and the last half as many lines of standard error among them. Drops the fact of a
+/// violation, which the next event repeats.
+fn limit_events(trace: &mut Trace) {
+    let is_fact =
+        |event: &TraceEvent, name: &str| matches!(event.kind, TraceEventKind::Fact(_)) && trace.text(event).starts_with(name);
+    let (events, events_max) = (&trace.events, trace.selection.events_max);
+    let end = (0..events.len()).filter(|index| !is_fact(&events[*index], "Logged")).nth(events_max).unwrap_or(events.len());
+    let last_dropped_line = (0..end).rev().filter(|index| is_fact(&events[*index], "Logged")).nth(events_max / 2);
+    let (mut kept, mut new_indices) = (Vec::with_capacity(end), Vec::with_capacity(end));
+    let mut omitted_count = events.len() - end;
+    for (index, event) in events[..end].iter().enumerate() {
+        // A fact causes no event, so every cause has a new index.
+        new_indices.push(kept.len() as u32);
+        if Some(index) <= last_dropped_line && is_fact(event, "Logged") {
+            omitted_count += 1;
+        } else if !is_fact(event, "Broke") {
+            kept.push(TraceEvent { cause: event.cause.map(|cause| new_indices[cause as usize]), ..*event });
+        }
+    }
+    trace.events = kept;
+    trace.omitted_events += omitted_count as u64;
+}
+
+/// Inserts nodes before the clients, and returns the id of the first.
+fn add_nodes(trace: &mut Trace, count: u32) -> u32 {
+    let first = trace.nodes;
+    let shift = |node: &mut NodeId| node.0 += if node.0 >= first { count } else { 0 };
+    for event in &mut trace.events {
+        shift(&mut event.node);
+        if let TraceEventKind::Send { to: peer, .. } | TraceEventKind::Receive { from: peer, .. } = &mut event.kind {
+            shift(peer);
+        }
+    }
+    trace.nodes += count;
+    trace.initial_states.resize(trace.nodes as usize, InitialState::default());
+    if let Some(nodes) = &mut trace.selection.nodes {
+        *nodes = nodes.union(&NodeSet::range(first, first + count));
+    }
+    first
+}
+
+/// If the event sends a message to or from a service, returns `to` or `from` and the service. See the `Debug` text of `Packet`.
+fn route<'t>(trace: &'t Trace, event: &TraceEvent) -> Option<(&'t str, Service)> {
+    let TraceEventKind::Send { .. } = event.kind else { return None };
+    let (direction, service) = trace.text(event).split_once(": ")?.0.split_once(' ')?;
+    Some((direction, Service::named(service)?)).filter(|_| matches!(direction, "to" | "from"))
+}
+
+/// Moves one end of each message between a node and a service from the node to the service.
+fn move_to_services(trace: &mut Trace, id_of: impl Fn(Service) -> NodeId) {
+    // For each node and client, the cause of its last effect or the message that it received since.
+    let mut current_causes = std::collections::BTreeMap::new();
+    for index in 0..trace.events.len() {
+        let mut event = trace.events[index];
+        let cause = event.cause.map(|cause| trace.events[cause as usize]);
+        match (route(trace, &event), &mut event.kind, cause.map(|cause| (cause.node, cause.kind))) {
+            (Some(("from", service)), ..) => event.node = id_of(service),
+            (Some((_, service)), TraceEventKind::Send { to, .. }, _) => *to = id_of(service),
+            (_, TraceEventKind::Receive { from, .. }, Some((sender, TraceEventKind::Send { to, .. }))) => {
+                (*from, event.node) = (sender, to);
+            }
+            (_, TraceEventKind::Lose { .. }, Some((_, TraceEventKind::Send { to, .. }))) => event.node = to,
+            _ => {}
+        }
+        // The engine takes a request that reaches a service for an input of the node, and so for the cause of its next effects.
+        // Only the note about the answer, which directly follows, is such an effect.
+        let follows_service =
+            cause.is_some_and(|cause| matches!(cause.kind, TraceEventKind::Receive { .. }) && cause.node != event.node);
+        let is_note = matches!(event.kind, TraceEventKind::Fact(_)) && event.cause.map(|cause| cause as usize + 1) == Some(index);
+        match event.kind {
+            TraceEventKind::Receive { .. } => drop(current_causes.insert(event.node, Some(index as u32))),
+            TraceEventKind::Send { .. } | TraceEventKind::Fact(_) | TraceEventKind::Violation(_) if !is_note => {
+                let current_cause = current_causes.entry(event.node).or_default();
+                event.cause = if follows_service { *current_cause } else { event.cause };
+                *current_cause = event.cause;
+            }
+            _ => {}
+        }
+        // Requests and responses know their operation. All other events inherit it.
+        if !matches!(event.kind, TraceEventKind::Send { to, .. } if to.0.max(event.node.0) >= trace.nodes) {
+            event.operation = event.cause.and_then(|cause| trace.events[cause as usize].operation);
+        }
+        trace.events[index] = event;
+    }
+}

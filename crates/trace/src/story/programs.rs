@@ -1,0 +1,146 @@
+//! Builds the clauses about a run of real programs: operations, crashes, notes, and the last lines of standard error before a
+//! failure. [`super::program_messages`] adds those about messages.
+
+use super::program_messages::{describe_message, loss_phrase, message_clauses};
+use super::{Clause, join_names};
+use crate::arrows::{Arrow, collect_arrows};
+use crate::describe::{describe_answer, describe_request, shorten};
+use crate::program::focus::{last_answer, named_operations};
+use crate::program::{is_logged_line, is_service, logged_line, note};
+use crate::{RunInfo, node_name};
+use quorate_check::visible::one_line;
+use quorate_engine::outcome::OperationStatus;
+use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
+use quorate_engine::{NodeId, OpId};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How many lines of standard error a story quotes from each node of the evidence, and from all nodes.
+const LINES_MAX: (usize, usize) = (2, 6);
+const LINE_LENGTH_MAX: usize = 100;
+
+pub(super) fn program_clauses(trace: &Trace, run_info: &RunInfo) -> Vec<Clause> {
+    let (arrows, named) = (collect_arrows(trace), named_operations(trace, run_info));
+    let mut clauses = message_clauses(trace, &arrows, &named);
+    clauses.extend(node_clauses(trace));
+    clauses.extend(log_clauses(trace, &named));
+    add_operation_clauses(trace, &arrows, &mut clauses);
+    clauses
+}
+
+/// Changes of status, and notes. The notes about the answers of services are told with those answers.
+fn node_clauses(trace: &Trace) -> impl Iterator<Item = Clause> {
+    trace.events.iter().enumerate().filter_map(|(index, event)| {
+        let statement = match event.kind {
+            TraceEventKind::Crash => " crashes (memory is lost, files survive)".to_string(),
+            TraceEventKind::Restart => " restarts".to_string(),
+            TraceEventKind::Pause => " pauses".to_string(),
+            TraceEventKind::Resume => " resumes".to_string(),
+            _ if event.cause.is_some_and(|cause| is_service(trace, trace.events[cause as usize].node)) => return None,
+            _ => {
+                let sentence = format!("{} {}", node_name(trace, event.node), note(trace, event)?);
+                return Some(Clause::standalone(event.at, index + 1, sentence));
+            }
+        };
+        Some(Clause { subjects: vec![node_name(trace, event.node)], ..Clause::standalone(event.at, index + 1, statement) })
+    })
+}
+
+/// Quotes what the nodes of the named operations logged last. Skips copies of messages, which many libraries log.
+fn log_clauses(trace: &Trace, named: &[&TracedOperation]) -> Vec<Clause> {
+    let end = last_answer(trace, named).unwrap_or(0);
+    let mut quoted: BTreeMap<NodeId, BTreeSet<String>> = named.iter().map(|operation| (operation.to, BTreeSet::new())).collect();
+    let quote = |index: usize| {
+        let event = &trace.events[index];
+        let lines = quoted.get_mut(&event.node).filter(|lines| lines.len() < LINES_MAX.0)?;
+        let line = shorten(one_line(&logged_line(trace, event)?).trim(), LINE_LENGTH_MAX);
+        let is_message = ["src", "dest", "body"].iter().all(|key| trace.text(event).contains(key));
+        let sentence = format!("{} logs \"{line}\"", node_name(trace, event.node));
+        (!is_message && !line.is_empty() && lines.insert(line)).then(|| Clause::standalone(event.at, index + 1, sentence))
+    };
+    (0..end).rev().filter(|index| is_logged_line(trace, &trace.events[*index])).filter_map(quote).take(LINES_MAX.1).collect()
+}
+
+/// Tells requests and results, in one sentence if the story has nothing between them.
+fn add_operation_clauses(trace: &Trace, arrows: &[Arrow], clauses: &mut Vec<Clause>) {
+    let operations: BTreeMap<OpId, &TracedOperation> =
+        trace.operations.iter().map(|operation| (operation.id, operation)).collect();
+    // For each operation, the index of its first clause and its last request.
+    let mut requests: BTreeMap<OpId, (usize, &str)> = BTreeMap::new();
+    let overlaps = overlaps(trace);
+    for arrow in arrows.iter().filter(|arrow| arrow.from.0.max(arrow.to.0) >= trace.nodes && !arrow.is_duplicate) {
+        let event = &trace.events[arrow.event];
+        let Some(operation) = event.operation.and_then(|id| operations.get(&id)) else { continue };
+        let (id, from, to, body) = (operation.id, node_name(trace, arrow.from), node_name(trace, arrow.to), trace.text(event));
+        let loss = arrow.loss.map(|cause| loss_phrase(trace, arrow, cause));
+        let mut clause = Clause::standalone(event.at, arrow.event + 1, String::new());
+        if arrow.from.0 < trace.nodes {
+            let sentence = |loss| format!("The answer of {from} to operation {} is {loss}", id.0);
+            clauses.extend(loss.map(|loss| Clause { statement: sentence(loss), ..clause }));
+            continue;
+        }
+        let (first_clause, last_body) = requests.entry(id).or_insert((clauses.len(), body));
+        clause.statement = if *first_clause == clauses.len() {
+            format!("{from} asks {to}: {} (operation {})", describe_request(operation), id.0)
+        } else if std::mem::replace(last_body, body) == body {
+            format!("{from} retries operation {} at {to}", id.0)
+        } else {
+            clause.is_routine = true;
+            format!("{from} continues operation {} with {}", id.0, describe_message(trace, arrow))
+        };
+        if let Some(earlier) = overlaps.get(&arrow.event) {
+            let ids = join_names(earlier.iter().map(|id| id.0.to_string()));
+            let noun = if earlier.len() == 1 { "operation" } else { "operations" };
+            clause.statement += &format!(", while {to} is still handling {noun} {ids}");
+        }
+        clause.statement.extend(loss.map(|loss| format!(", but the request is {loss}")));
+        clauses.push(clause);
+    }
+    let ends = trace.operations.iter().filter_map(|operation| operation.completed);
+    let mut times: Vec<_> =
+        clauses.iter().map(|clause| clause.at).chain(trace.faults.iter().map(|(at, _)| *at)).chain(ends).collect();
+    times.sort_unstable();
+    for operation in &trace.operations {
+        let Some(completed) = operation.completed else { continue };
+        let (client, id) = (node_name(trace, NodeId(trace.nodes + operation.client)), operation.id.0);
+        let result = match (operation.status, describe_answer(operation)) {
+            (OperationStatus::Ok, Some(answer)) => format!("returns {answer}"),
+            (OperationStatus::Ok, None) => "is done".to_string(),
+            (OperationStatus::Refused, _) => "has definitely failed".to_string(),
+            _ => {
+                let sentence = format!("{client} does not learn whether operation {id} took effect");
+                clauses.push(Clause::standalone(completed, usize::MAX, sentence));
+                continue;
+            }
+        };
+        let time_count = times.partition_point(|at| *at <= completed) - times.partition_point(|at| *at < operation.invoked);
+        match requests.get(&operation.id).filter(|_| time_count == 2) {
+            Some((request, _)) => clauses[*request].statement += &format!("; it {result}"),
+            None => {
+                clauses.push(Clause::standalone(completed, usize::MAX, format!("{client} learns that operation {id} {result}")))
+            }
+        }
+    }
+}
+
+/// Maps the event of a request to the operations that its node has received but not yet answered when it arrives.
+fn overlaps(trace: &Trace) -> BTreeMap<usize, Vec<OpId>> {
+    let (mut open, mut overlaps) = (BTreeMap::<NodeId, BTreeSet<OpId>>::new(), BTreeMap::new());
+    let completions: BTreeMap<OpId, _> =
+        trace.operations.iter().filter_map(|operation| Some((operation.id, operation.completed?))).collect();
+    for event in &trace.events {
+        let open = open.entry(event.node).or_default();
+        match (event.kind, event.operation) {
+            (TraceEventKind::Crash, _) => open.clear(),
+            (TraceEventKind::Send { to, .. }, Some(id)) if to.0 >= trace.nodes => drop(open.remove(&id)),
+            (TraceEventKind::Receive { from, .. }, Some(id)) if from.0 >= trace.nodes => {
+                // A node may never answer an operation that its client has given up.
+                open.retain(|other| *other != id && completions.get(other).is_none_or(|at| *at > event.at));
+                let request = event.cause.filter(|_| !open.is_empty());
+                overlaps.extend(request.map(|request| (request as usize, open.iter().copied().collect())));
+                open.insert(id);
+            }
+            _ => {}
+        }
+    }
+    overlaps
+}
