@@ -90,7 +90,7 @@ fn style(trace: Option<&Trace>) -> String {
 
 fn script(trace: &Trace) -> String {
     match has_programs(trace) {
-        true => [LOG_SCRIPT, SCRIPT].concat(),
+        true => [SCRIPT, LOG_SCRIPT].concat(),
         false => {
             SCRIPT.split(PROGRAMS_ONLY.0).map(|part| part.split_once(PROGRAMS_ONLY.1).map_or(part, |(_, rest)| rest)).collect()
         }

@@ -10,7 +10,6 @@
  */
 // eslint-disable-next-line no-unused-vars -- page.js calls it
 function createLog({ nodeNames, lines, messages, cells, select }) {
-  "use strict";
   const ROWS_MAX = 400; // More rows make the page slow.
   /** @type {<Tag extends keyof HTMLElementTagNameMap>(tag: Tag, properties?: object, ...children: (Node | string)[]) => HTMLElementTagNameMap[Tag]} */
   const create = (tag, properties = {}, ...children) => {
