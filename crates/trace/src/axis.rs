@@ -11,12 +11,20 @@ pub(crate) struct Axis {
     breakpoints: Vec<(Time, f64)>,
     /// The compressed idle periods as (left x, right x, real duration).
     pub(crate) compressed_periods: Vec<(f64, f64, Nanos)>,
+    /// Whether the time between compressed periods is drawn to scale.
+    is_to_scale: bool,
 }
 
 /// The maximum fraction of the axis that all compressed periods may occupy together.
 const COMPRESSED_FRACTION_MAX: f64 = 0.35;
 /// The maximum width of a compressed period, in pixels.
 const COMPRESSED_WIDTH_MAX: f64 = 64.0;
+
+/// The least distance between ticks, in pixels.
+const TICK_DISTANCE: f64 = 110.0;
+
+/// On an axis that is not to scale, a gap is marked as idle if it is this many times as long as the widest one.
+const IDLE_FACTOR: Nanos = 10;
 
 /// Sets the label precision for a single instant between two compressed periods, which has no duration of its own.
 const SINGLE_TIME_SPAN_NS: Nanos = 100_000_000;
@@ -28,7 +36,11 @@ impl Axis {
         times.dedup();
         if times.len() < 2 {
             let at = times.first().copied().unwrap_or(Time::ZERO);
-            return Axis { breakpoints: vec![(at, left), (Time(at.0.saturating_add(1)), right)], compressed_periods: Vec::new() };
+            return Axis {
+                breakpoints: vec![(at, left), (Time(at.0.saturating_add(1)), right)],
+                compressed_periods: Vec::new(),
+                is_to_scale: true,
+            };
         }
         let gaps: Vec<f64> = times.windows(2).map(|pair| pair[1].since(pair[0]) as f64).collect();
         let scaled_gap_max = longest_scaled_gap(&gaps);
@@ -49,7 +61,41 @@ impl Axis {
             breakpoints.push((pair[1], next_position));
             position = next_position;
         }
-        Axis { breakpoints, compressed_periods }
+        Axis { breakpoints, compressed_periods, is_to_scale: true }
+    }
+
+    /// Creates an axis for real programs, whose handlers, messages and timers differ by orders of magnitude. The width of a gap
+    /// between `times` grows with the square root of its duration, up to that of `gap_max`. `page.js` does the same.
+    pub(crate) fn not_to_scale(mut times: Vec<Time>, gap_max: Nanos, left: f64, right: f64) -> Axis {
+        times.sort_unstable();
+        times.dedup();
+        if times.len() < 2 {
+            return Axis::new(times, left, right);
+        }
+        let weight = |pair: &[Time]| (pair[1].since(pair[0]).min(gap_max) as f64).sqrt();
+        let scale = (right - left) / times.windows(2).map(weight).sum::<f64>();
+        let (mut breakpoints, mut compressed_periods, mut x) = (vec![(times[0], left)], Vec::new(), left);
+        for pair in times.windows(2) {
+            let (gap, next_x) = (pair[1].since(pair[0]), x + weight(pair) * scale);
+            compressed_periods.extend((gap > IDLE_FACTOR * gap_max).then_some((x, next_x, gap)));
+            breakpoints.push((pair[1], next_x));
+            x = next_x;
+        }
+        Axis { breakpoints, compressed_periods, is_to_scale: false }
+    }
+
+    /// Places ticks at breakpoints, each with enough digits to differ from its neighbours.
+    fn ticks_at_breakpoints(&self) -> Vec<(f64, String)> {
+        let mut chosen = self.breakpoints.clone();
+        chosen.dedup_by(|(_, x), (_, last_x)| *x - *last_x < TICK_DISTANCE);
+        let label = |index: usize| {
+            let neighbours = &chosen[index.saturating_sub(1)..chosen.len().min(index + 2)];
+            let distance = neighbours.windows(2).map(|pair| pair[1].0.since(pair[0].0)).min().unwrap_or(1);
+            let at = chosen[index].0.0;
+            let precision = 10u64.pow(distance.ilog10().min(at.max(1).ilog10().saturating_sub(2)));
+            if at == 0 { format_rounded_duration(0) } else { separate_unit(&format_duration(at / precision * precision)) }
+        };
+        (0..chosen.len()).map(|index| (chosen[index].1, label(index))).collect()
     }
 
     /// Returns the x coordinate of a time, clamped to the ends of the axis.
@@ -65,7 +111,9 @@ impl Axis {
 
     /// Returns the ticks as (x, label): one at the start of each to-scale segment, and more at round times where they fit.
     pub(crate) fn ticks(&self) -> Vec<(f64, String)> {
-        const TICK_DISTANCE: f64 = 110.0;
+        if !self.is_to_scale {
+            return self.ticks_at_breakpoints();
+        }
         let mut ticks: Vec<(f64, String)> = Vec::new();
         // A to-scale segment begins at the first breakpoint and after each compressed period.
         let ends_compressed_period =

@@ -105,11 +105,7 @@ pub(crate) fn describe_content(trace: &Trace, send: &TraceEvent, length_max: usi
 
 /// Puts the evidence of a failure into words, on one line. That of a program may quote its output, which must stay as it is.
 pub(crate) fn describe_evidence(trace: &Trace, evidence: &str) -> String {
-    if has_programs(trace) {
-        one_line(&evidence.replace("\n  |", " |").replace('\n', "; ")).into_owned()
-    } else {
-        without_debug_text(evidence)
-    }
+    if has_programs(trace) { one_line(evidence).into_owned() } else { without_debug_text(evidence) }
 }
 
 /// Describes an operation's request, such as `write 5`.

@@ -5,7 +5,7 @@
 use crate::arrows::Arrow;
 use crate::describe::parse_fact;
 use crate::excerpt::{CausalHistory, end_of_handler, role_changes};
-use crate::program::{self, has_programs, note};
+use crate::program::{self, has_programs};
 use crate::{RunInfo, states};
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;
@@ -140,13 +140,8 @@ pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow], run_info: &RunInf
     Some(Evidence { trace: evidence_trace, event_indices, message_count, uninvolved_nodes })
 }
 
-/// Returns the event indices of the facts involved in the first violation. The last of them triggered the violation. For
-/// programs, returns the notes, unless they are too many to label.
+/// Returns the event indices of the facts involved in the first violation. The last of them triggered the violation.
 pub(crate) fn violating_facts(trace: &Trace) -> Vec<usize> {
-    if has_programs(trace) {
-        let notes: Vec<usize> = (0..trace.events.len()).filter(|index| note(trace, &trace.events[*index]).is_some()).collect();
-        return if notes.len() <= FACTS_MAX { notes } else { Vec::new() };
-    }
     // The violation is recorded directly after the fact.
     let last_fact = trace.first_violation().and_then(|violation| violation.checked_sub(1));
     last_fact.map_or(Vec::new(), |last_fact| related_facts(trace, last_fact))

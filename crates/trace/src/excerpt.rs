@@ -143,6 +143,11 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
     let first_activity = first_event.into_iter().chain(first_operation).chain(first_fault).min();
     let start = trace.selection.from.max(first_activity.unwrap_or(Time::ZERO).min(trace.ended));
     let last_time = drawn_events().next_back().map_or(start, |event| event.at.max(start));
+    // The evidence about programs ends with an operation, which may lie beyond the recorded events.
+    let is_evidence = has_programs(trace) && trace.selection.until != Time::NEVER;
+    let completions =
+        trace.operations.iter().filter(|_| is_evidence).map(|operation| operation.completed.unwrap_or(operation.invoked));
+    let last_time = completions.filter(|at| *at < trace.selection.until).fold(last_time, Time::max);
     let role_changes = role_changes(trace);
     let milestones = find_milestones(trace, &role_changes);
     let violation_time = trace.first_violation().map(|index| trace.events[index].at);

@@ -8,8 +8,8 @@ use crate::evidence::{select_evidence, violating_facts};
 use crate::excerpt::choose_excerpt;
 use crate::facts::fact_label;
 use crate::lanes::{ShownReplicas, bar_lanes, choose_replicas, order_lanes, partition_bars};
-use crate::program::focus::{last_answer, named_operations};
-use crate::program::{content, has_programs, logged_line, note, replica_count};
+use crate::program::focus::{labelled_notes, last_answer, named_operations};
+use crate::program::{content, has_programs, logged_line, note, replica_count, widest_gap};
 use crate::states::{highlighted_roles, role_label, state_intervals, state_labels};
 use crate::svg::escape;
 use crate::{RunInfo, diagram, node_name};
@@ -151,6 +151,8 @@ struct InitialView {
     sends: Vec<usize>,
     /// The indices of the facts that have a label.
     facts: Vec<usize>,
+    /// The ids of the operations that explain a failure, if only those are shown.
+    operations: Option<Vec<u32>>,
 }
 
 impl InitialView {
@@ -175,8 +177,9 @@ impl InitialView {
             until: excerpt.until,
             times: drawn_times(shown_trace, &excerpt, &arrows, hides_clients),
             sends: excerpt.arrow_indices.iter().map(|index| index_in_trace(arrows[*index].event)).collect(),
+            operations: evidence.as_ref().map(|_| shown_trace.operations.iter().map(|operation| operation.id.0).collect()),
             facts: match has_programs(trace) {
-                true => violating_facts(shown_trace).into_iter().map(index_in_trace).collect(),
+                true => labelled_notes(shown_trace, &named_operations(trace, run_info)).into_iter().map(index_in_trace).collect(),
                 false => violating_facts(trace),
             },
         }
@@ -297,6 +300,8 @@ fn page_data(trace: &Trace, mut arrows: Vec<Arrow>, replicas: &ShownReplicas, ru
     });
     if let Some(program_names) = trace.program_names() {
         data["nodeNames"] = json!(program_names.names);
+        data["widestGap"] = json!(widest_gap(trace, &arrows));
+        data["initialView"]["operations"] = json!(initial_view.operations);
         data["lastAnswer"] = json!(last_answer(trace, &named_operations(trace, run_info)));
     }
     data

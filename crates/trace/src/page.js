@@ -43,7 +43,7 @@ const violation = /*programs{*/data.lastAnswer ?? /*}*/type.findIndex((_, i) => 
 
 // The time scale: idle periods are shortened, if the reader wants that.
 const start = count ? at[0] : 0;
-const finish = Math.max(count ? at[count - 1] : 1, start + 1);
+const finish = Math.max(count ? at[count - 1] : 1, start + 1/*programs{*/, data.initialView.until/*}*/);
 let stops = [], places = [], idlePeriods = [];
 function computeTimeScale() {
   const shown = $("story").checked ? data.initialView.times : at;
@@ -59,7 +59,11 @@ function computeTimeScale() {
     if (gap > longest) idlePeriods.push(i);
     places.push(places[i] + (gap > longest ? cut : gap));
   });
-}
+/*programs{*/  if ($("silence").checked) { // as in Axis::not_to_scale
+    gaps.forEach((gap, i) => { places[i + 1] = places[i] + Math.sqrt(Math.min(gap, data.widestGap)); });
+    idlePeriods = [...gaps.keys()].filter((i) => gaps[i] > 10 * data.widestGap);
+  }
+/*}*/}
 function lastIndexAtMost(array, value) { // the last index whose value is not greater
   let low = 0, high = array.length - 1;
   while (low < high) { const middle = (low + high + 1) >> 1; if (array[middle] <= value) low = middle; else high = middle - 1; }
@@ -222,12 +226,20 @@ function drawPartitions(from, to) {
 function drawOperations(from, to) {
   paint.font = "11px sans-serif"; paint.textAlign = "left";
   const high = Math.min(14, rows.gap * 0.45);
-  for (const [id, client, begin, end, colour, label] of data.operations) {
+/*programs{*/  const labelled = $("story").checked && data.initialView.operations, labelEnds = new Map();
+/*}*/  for (const [id, client, begin, end, colour, label] of data.operations) {
     if (end < from || begin > to || y(client) === undefined) continue;
     const [a, b] = [Math.max(x(begin), LEFT), Math.min(x(end), width)];
     const isShared = names[0] === "clients", row = isShared ? (client % 6) * 4 - 12 : data.hasLocalClients ? -high - 6 : -high / 2;
     paint.globalAlpha = isShared ? 0.75 : 0.35; paint.fillStyle = colour; paint.fillRect(a, y(client) + row, Math.max(2, b - a), isShared ? 3 : high); paint.globalAlpha = 1;
-    const isNarrow = b - a < paint.measureText(label).width + 8;
+/*programs{*/    if (!isShared) { // A read of a set has a long label. The operations are in the order of time, and labels must not overlap.
+      const words = `${id}: ${label.length > 60 ? label.slice(0, 59) + "…" : label}`, length = paint.measureText(words).width;
+      const left = Math.min(a + 4, width - length - 2);
+      if (rows.gap < 24 || (labelled && !labelled.includes(id)) || left < labelEnds.get(client)) continue;
+      paint.fillStyle = colours.ink; paint.fillText(words, left, y(client) + row + high / 2 + 4); labelEnds.set(client, left + length + 8);
+      continue;
+    }
+/*}*/    const isNarrow = b - a < paint.measureText(label).width + 8;
     if (!isShared && isNarrow && rows.gap > 40 && data.operations.length < 60) { paint.fillStyle = colours.ink; paint.fillText(label, b + 4, y(client) + row + high / 2 + 4); }
     if (!isShared && !isNarrow) { paint.fillStyle = colours.ink; paint.fillText(label, a + 5, y(client) + row + high / 2 + 4); }
   }
@@ -529,7 +541,8 @@ $("nodes").oninput = () => { filterNodes(); redraw(); saveView(); };
 window.addEventListener("resize", redraw);
 window.addEventListener("hashchange", restoreView);
 isDark.addEventListener("change", redraw);
-/*programs{*/const eventsOf = (...wanted) => [...type.keys()].filter((i) => wanted.includes(TYPES[type[i] % 100]));
+/*programs{*/data.operations.sort((one, other) => one[2] - other[2]);
+const eventsOf = (...wanted) => [...type.keys()].filter((i) => wanted.includes(TYPES[type[i] % 100]));
 const followInLog = createLog({
   nodeNames: data.nodeNames, lines: eventsOf("log"), messages: eventsOf("send", "lose", "note", "crash", "restart", "pause", "resume", "violation"),
   cells: (i) => [(at[i] / 1e9).toFixed(6) + " s", nodeName(node[i]), is(i, "log") ? data.texts[text[i]] : describe(i)], select: selectEvent,

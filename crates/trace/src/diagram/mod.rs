@@ -16,8 +16,8 @@ use crate::describe::{describe_evidence, format_period, format_rounded_duration,
 use crate::evidence::{Evidence, select_evidence};
 use crate::excerpt::{ArrowChoice, Excerpt, choose_excerpt};
 use crate::lanes::{choose_replicas, order_lanes, partition_bars};
-use crate::program::focus::{last_answer, named_operations};
-use crate::program::has_programs;
+use crate::program::focus::{failure_point, named_operations};
+use crate::program::{has_programs, widest_gap};
 use crate::states::{has_epoch, highlighted_roles, is_status_change, state_labels};
 use crate::svg::{Anchor, Svg, text_width};
 use crate::{RunInfo, node_name, with_reported_violations};
@@ -113,10 +113,15 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
     // With many clients, one line above the replicas shows all operations.
     let shared_line_height = if has_local_clients || !clients.is_empty() || trace.operations.is_empty() { 0.0 } else { 56.0 };
     let shows_states = !state_labels(trace, excerpt.until).is_empty();
+    let times = drawn_times(trace, &excerpt, &arrows, shared_line_height > 0.0);
+    let axis = match has_programs(trace) {
+        true => Axis::not_to_scale(times, widest_gap(trace, &arrows), left + 10.0, WIDTH - MARGIN - 10.0),
+        false => Axis::new(times, left + 10.0, WIDTH - MARGIN - 10.0),
+    };
     let mut diagram = Diagram {
         trace,
         named_operations: named_operations(trace, run_info),
-        axis: Axis::new(drawn_times(trace, &excerpt, &arrows, shared_line_height > 0.0), left + 10.0, WIDTH - MARGIN - 10.0),
+        axis,
         excerpt,
         arrows,
         lane_indices: lanes.iter().enumerate().map(|(lane, node)| (*node, lane)).collect(),
@@ -164,8 +169,8 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
     diagram.draw_operations();
     diagram.draw_faults();
     diagram.draw_events(bottom);
-    if let (Some(event), Some((check, _))) = (last_answer(trace, &diagram.named_operations), run_info.failures.first()) {
-        diagram.draw_violation(&trace.events[event], check, bottom);
+    if let (Some((at, node)), Some((check, _))) = (failure_point(trace, &diagram.named_operations), run_info.failures.first()) {
+        diagram.draw_violation(at, node, check, bottom);
     }
     diagram.mark_facts();
     diagram.label_messages();
@@ -183,6 +188,10 @@ pub(crate) fn describe_run(trace: &Trace, run_info: &RunInfo) -> (String, String
     let title = match (first_violation, run_info.failures.first()) {
         (Some(PropertyViolation { property, evidence }), _) => {
             format!("{property} is violated: {}", describe_evidence(trace, evidence))
+        }
+        // Further lines about a history do not fit into a title.
+        (_, Some((check, evidence))) if has_programs(trace) => {
+            format!("{check} fails: {}", describe_evidence(trace, evidence.lines().next().unwrap_or("").trim_end_matches(':')))
         }
         (_, Some((check, evidence))) => format!("{check} fails: {}", describe_evidence(trace, evidence)),
         _ if run_info.summary.is_empty() => run_info.name.clone(),
@@ -277,6 +286,9 @@ impl Diagram<'_> {
         }
         if !scope.is_empty() {
             sentences.push(format!("Shown: {}", scope.join("; ")));
+        }
+        if has_programs(self.trace) {
+            sentences.push("Time is not to scale".to_string());
         }
         if self.trace.omitted_events > 0 {
             sentences.push(format!("{} events were not recorded", self.trace.omitted_events));

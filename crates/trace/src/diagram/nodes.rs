@@ -7,9 +7,12 @@ use crate::colours::{DOWN_COLOUR, FAULT_COLOUR, MUTED_COLOUR, ROLE_COLOURS, TEXT
 use crate::evidence::violating_facts;
 use crate::facts::fact_label;
 use crate::node_name;
+use crate::program::focus::labelled_notes;
+use crate::program::has_programs;
 use crate::states::{StateInterval, has_epoch, highlighted_roles, is_status_change, role_label, state_intervals, state_labels};
 use crate::svg::{Anchor, text_width};
-use quorate_engine::trace::{TraceEvent, TraceEventKind};
+use quorate_engine::trace::TraceEventKind;
+use quorate_engine::{NodeId, Time};
 use std::collections::BTreeSet;
 
 /// The description of a replicated state, written on the line of a node.
@@ -142,7 +145,12 @@ impl Diagram<'_> {
             let is_visible = self.is_in_excerpt(event.at) && self.spacing >= 26.0;
             is_visible.then_some((self.x(event.at), y, fact_label(self.trace, event)?))
         };
-        violating_facts(self.trace).into_iter().filter_map(visible_fact).collect()
+        let facts = if has_programs(self.trace) {
+            labelled_notes(self.trace, &self.named_operations)
+        } else {
+            violating_facts(self.trace)
+        };
+        facts.into_iter().filter_map(visible_fact).collect()
     }
 
     /// Draws crashes, restarts, pauses and the first violation.
@@ -178,17 +186,17 @@ impl Diagram<'_> {
                 TraceEventKind::Pause if has_labels => self.add_label(&label_positions, "paused", MUTED_COLOUR),
                 TraceEventKind::Violation(violation) if !has_drawn_violation => {
                     has_drawn_violation = true;
-                    self.draw_violation(event, trace.violation(*violation).property, bottom);
+                    self.draw_violation(event.at, event.node, trace.violation(*violation).property, bottom);
                 }
                 _ => {}
             }
         }
     }
 
-    /// Marks the event at which a property is violated with a ring and a vertical line.
-    pub(super) fn draw_violation(&mut self, event: &TraceEvent, property: &str, bottom: f64) {
-        let Some(y) = self.y(event.node).filter(|_| self.is_in_excerpt(event.at)) else { return };
-        let (x, size) = (self.x(event.at), self.mark_size());
+    /// Marks the place at which a property is violated with a ring and a vertical line.
+    pub(super) fn draw_violation(&mut self, at: Time, node: NodeId, property: &str, bottom: f64) {
+        let Some(y) = self.y(node).filter(|_| self.is_in_excerpt(at)) else { return };
+        let (x, size) = (self.x(at), self.mark_size());
         self.svg.line((x, self.top - 24.0), (x, bottom + 22.0), FAULT_COLOUR, 1.4, " stroke-dasharray=\"5 3\"");
         self.svg.circle((x, y), size + 4.0, &format!(" fill=\"none\" stroke=\"{FAULT_COLOUR}\" stroke-width=\"3\""));
         let label = format!("{property} is violated here");

@@ -6,10 +6,11 @@ use crate::colours::{TEXT_COLOUR, outcome_style};
 use crate::describe::{describe_answer, describe_request, format_rounded_duration, shorten};
 use crate::program::has_programs;
 use crate::svg::{Anchor, text_width};
-use quorate_engine::NodeId;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::MILLISECOND;
-use std::collections::BTreeSet;
+use quorate_engine::trace::{Trace, TracedOperation};
+use quorate_engine::{NodeId, OpId, Time};
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Diagram<'_> {
     /// Draws the operations of many clients on a shared line.
@@ -45,6 +46,8 @@ impl Diagram<'_> {
         // Thousands of operations would cover each other, so of those that begin and end near each other only the first is drawn.
         let is_crowded = trace.operations.len() > 1_000;
         let mut drawn_places = BTreeSet::new();
+        // An operation that overlaps an earlier one in the same program is drawn above it.
+        let raised = if has_programs(trace) && self.spacing >= 46.0 { overlapping_operations(trace) } else { BTreeSet::new() };
         for operation in &trace.operations {
             let until = operation.completed.unwrap_or(self.trace.ended);
             let client = NodeId(self.trace.nodes + operation.client);
@@ -94,15 +97,16 @@ impl Diagram<'_> {
             }
             // With a local client, draw the operation above its replica's line.
             let height = (self.spacing * 0.22).min(13.0);
+            let raised_height = height + if raised.contains(&operation.id) { 18.0 } else { 0.0 };
             if right - left > 3.0 {
-                self.svg.rect((left, y - height - 3.0), (right - left, 4.0), fill, " rx=\"2\"");
+                self.svg.rect((left, y - raised_height - 3.0), (right - left, 4.0), fill, " rx=\"2\"");
             }
             let size = (self.spacing / 8.0).clamp(3.0, 6.0);
             // A small triangle marks the start of the operation.
             let triangle = format!("M{left:.1} {:.1} l-{size} -{} l{} 0 z", y - 1.0, size * 1.6, size * 2.0);
             self.svg.path(&triangle, &format!(" fill=\"{fill}\" stroke=\"#ffffff\""));
             self.svg.end_tooltip_group();
-            let above = y - height - 7.0;
+            let above = y - raised_height - 7.0;
             let mut positions: Vec<(f64, f64)> = label_xs_along(left + 8.0, right - left).map(|x| (x, above)).collect();
             positions.extend([(left + 8.0, y + 20.0), (left - text_width(&label, 12) - 8.0, above)]);
             if drawn_labels.insert((lane, label.clone())) {
@@ -110,4 +114,19 @@ impl Diagram<'_> {
             }
         }
     }
+}
+
+/// The operations that begin while their node has another one, which is not itself among them.
+fn overlapping_operations(trace: &Trace) -> BTreeSet<OpId> {
+    let mut operations: Vec<&TracedOperation> = trace.operations.iter().collect();
+    operations.sort_by_key(|operation| operation.invoked);
+    let (mut busy_until, mut overlapping) = (BTreeMap::new(), BTreeSet::new());
+    for operation in operations {
+        if busy_until.get(&operation.to).is_some_and(|until| *until > operation.invoked) {
+            overlapping.insert(operation.id);
+        } else {
+            busy_until.insert(operation.to, operation.completed.unwrap_or(Time::NEVER));
+        }
+    }
+    overlapping
 }

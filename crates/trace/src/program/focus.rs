@@ -22,14 +22,17 @@ const MESSAGES_MAX: usize = 30;
 /// How many repetitions of each kind of message are selected.
 const REPETITIONS_MAX: usize = 2;
 
+const NOTES_MAX: usize = 4;
+
 /// The operations that the evidence of the failures names, in the order of their invocation. Empty for a built-in protocol.
 pub(crate) fn named_operations<'t>(trace: &'t Trace, run_info: &RunInfo) -> Vec<&'t TracedOperation> {
     if !has_programs(trace) || trace.first_violation().is_some() {
         return Vec::new();
     }
     let ids: BTreeSet<u32> = run_info.failures.iter().flat_map(|(_, evidence)| operation_ids(evidence)).collect();
-    let mut operations: Vec<&TracedOperation> =
-        trace.operations.iter().filter(|operation| ids.contains(&operation.id.0)).collect();
+    let times: BTreeSet<u64> = run_info.failures.iter().flat_map(|(_, evidence)| invocation_times(evidence)).collect();
+    let is_named = |operation: &TracedOperation| ids.contains(&operation.id.0) || times.contains(&(operation.invoked.0 / 1_000));
+    let mut operations: Vec<&TracedOperation> = trace.operations.iter().filter(|operation| is_named(operation)).collect();
     operations.sort_by_key(|operation| operation.invoked);
     operations
 }
@@ -46,27 +49,60 @@ fn operation_ids(evidence: &str) -> Vec<u32> {
     (0..words.len()).filter_map(id_at).collect()
 }
 
-/// The event at which the node answers the last of the named operations, which completes the evidence.
-pub(crate) fn last_answer(trace: &Trace, named: &[&TracedOperation]) -> Option<usize> {
-    let is_answer = |event: &TraceEvent| {
-        matches!(event.kind, TraceEventKind::Send { to, .. } if to.0 >= trace.nodes)
-            && named.iter().any(|operation| Some(operation.id) == event.operation)
+/// Linearizability names operations by their periods, as in `(0.5s to 0.7s)` and `(from 0.5s, no response)`. Returns the starts
+/// in the first line, in µs. Further lines list operations that are in order.
+fn invocation_times(evidence: &str) -> Vec<u64> {
+    let parse = |period: &str| {
+        let seconds = period.split_once("s to ").or_else(|| period.strip_prefix("from ")?.split_once("s, "))?.0;
+        let (whole, fraction) = seconds.split_once('.').unwrap_or((seconds, ""));
+        format!("{whole}{fraction:0<6}").parse().ok()
     };
-    trace.events.iter().rposition(is_answer)
+    evidence.lines().take(1).flat_map(|line| line.split('(').skip(1)).filter_map(parse).collect()
 }
 
-/// Selects the named operations and the messages that bear on them. Returns `None` if the user chose the period, or if no named
-/// operation was recorded.
+fn last_operation<'t>(named: &[&'t TracedOperation]) -> Option<&'t TracedOperation> {
+    named.iter().copied().max_by_key(|operation| end_of(operation))
+}
+
+fn end_of(operation: &TracedOperation) -> Time {
+    operation.completed.unwrap_or(operation.invoked)
+}
+
+/// The event at which a node answers the last of the named operations, if it was recorded.
+pub(crate) fn last_answer(trace: &Trace, named: &[&TracedOperation]) -> Option<usize> {
+    let id = last_operation(named)?.id;
+    let is_answer = |event: &TraceEvent| matches!(event.kind, TraceEventKind::Send { to, .. } if to.0 >= trace.nodes);
+    trace.events.iter().rposition(|event| event.operation == Some(id) && is_answer(event))
+}
+
+/// When and where the evidence is complete.
+pub(crate) fn failure_point(trace: &Trace, named: &[&TracedOperation]) -> Option<(Time, NodeId)> {
+    let answer = last_answer(trace, named).map(|index| (trace.events[index].at, trace.events[index].node));
+    answer.or_else(|| last_operation(named).map(|operation| (end_of(operation), operation.to)))
+}
+
+/// The notes that a diagram labels: those about the named operations, or else the last ones, if there is such evidence.
+pub(crate) fn labelled_notes(trace: &Trace, named: &[&TracedOperation]) -> Vec<usize> {
+    let notes = (0..trace.events.len()).rev().filter(|index| !named.is_empty() && note(trace, &trace.events[*index]).is_some());
+    let (own, others): (Vec<usize>, Vec<usize>) =
+        notes.partition(|index| named.iter().any(|operation| Some(operation.id) == trace.events[*index].operation));
+    if own.is_empty() { others } else { own }.into_iter().take(NOTES_MAX).collect()
+}
+
+/// Selects the named operations and the messages that bear on them. Returns `None` if the user chose the period.
 pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow], run_info: &RunInfo) -> Option<Evidence> {
     let named = named_operations(trace, run_info);
-    let end = last_answer(trace, &named).filter(|_| trace.selection.until == Time::NEVER)?;
-    let until = trace.events[end].at;
+    let until = end_of(last_operation(&named)?);
+    if trace.selection.until != Time::NEVER || until < trace.selection.from {
+        return None;
+    }
+    let end = trace.events.partition_point(|event| event.at <= until);
     let is_small = trace.operations.len() <= OPERATIONS_MAX;
     let from = if is_small { Time::ZERO } else { named[0].invoked }.max(trace.selection.from);
     let is_shown = |operation: &TracedOperation| is_small || named.iter().any(|other| other.id == operation.id);
     let operations: Vec<TracedOperation> =
         trace.operations.iter().filter(|operation| is_shown(operation) && operation.invoked <= until).cloned().collect();
-    let period = arrows.partition_point(|arrow| arrow.sent_at < from)..arrows.partition_point(|arrow| arrow.event <= end);
+    let period = arrows.partition_point(|arrow| arrow.sent_at < from)..arrows.partition_point(|arrow| arrow.event < end);
     let messages = classify(trace, arrows);
     let mut selected = select_messages(trace, &arrows[..period.end], &messages, &named, is_small);
     let is_of_shown_operation = |event: &TraceEvent| operations.iter().any(|operation| Some(operation.id) == event.operation);
@@ -102,7 +138,7 @@ pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow], run_info: &RunInf
     shown.initial_states = states_before(trace, start);
     shown.selection.nodes = Some(NodeSet::from_ranges(nodes.iter().map(|node| (node.0, node.0 + 1))));
     shown.faults.retain(|(at, fault)| *at <= until || matches!(fault, Fault::Heal(_)));
-    (shown.selection.from, shown.operations) = (from, operations);
+    (shown.selection.from, shown.selection.until, shown.operations) = (from, until + 1, operations);
     Some(Evidence {
         trace: shown,
         event_indices,
@@ -174,5 +210,7 @@ mod tests {
         ] {
             assert_eq!(operation_ids(evidence), expected, "{evidence}");
         }
+        let stale = "process 0's read of 1 (0.6656s to 0.7s) is stale: a write (from 2s, no response)\nbefore (0.1s to 0.2s)";
+        assert_eq!(invocation_times(stale), [665_600, 2_000_000]);
     }
 }

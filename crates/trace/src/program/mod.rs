@@ -4,8 +4,10 @@
 pub(crate) mod focus;
 pub(crate) mod novelty;
 
+use crate::arrows::Arrow;
 use quorate_check::visible::{is_hidden, one_line};
 use quorate_engine::NodeId;
+use quorate_engine::time::{MICROSECOND, Nanos};
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 
 pub(crate) fn has_programs(trace: &Trace) -> bool {
@@ -19,6 +21,19 @@ pub(crate) fn replica_count(trace: &Trace) -> u32 {
 
 pub(crate) fn is_service(trace: &Trace, node: NodeId) -> bool {
     (replica_count(trace)..trace.nodes).contains(&node.0)
+}
+
+/// The median delay of the delivered messages that involve no client, but at least about the time that a handler takes.
+pub(crate) fn typical_delay(trace: &Trace, arrows: &[Arrow]) -> Nanos {
+    let delivered = arrows.iter().filter(|arrow| arrow.loss.is_none() && arrow.from.0.max(arrow.to.0) < trace.nodes);
+    let mut delays: Vec<Nanos> = delivered.map(|arrow| arrow.ended_at.since(arrow.sent_at)).collect();
+    delays.sort_unstable();
+    delays.get(delays.len() / 2).copied().unwrap_or(0).max(100 * MICROSECOND)
+}
+
+/// The duration from which gaps between events all have the same width in a diagram.
+pub(crate) fn widest_gap(trace: &Trace, arrows: &[Arrow]) -> Nanos {
+    typical_delay(trace, arrows).saturating_mul(3)
 }
 
 /// The content of a sent message. The recorded text of a message to or from a service has its route before the body.

@@ -53,14 +53,21 @@ pub fn narrate(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
         // The recorded evidence lacks the time and the node, which the story has already told.
         let recorded = recorded_violation.map(|violation| &violation.evidence).filter(|recorded| evidence.contains(*recorded));
         let evidence = recorded.unwrap_or(evidence);
-        let evidence = if has_programs(trace) { evidence.clone() } else { without_debug_text(evidence) };
+        let evidence = match has_programs(trace) {
+            // The further lines list and draw the operations, which the story has told.
+            true if property == "linearizable" => evidence.lines().next().unwrap_or("").to_string(),
+            true => evidence.clone(),
+            false => without_debug_text(evidence),
+        };
         conclusions.push(format!("{property} is violated: {}", evidence.trim_start_matches(&format!("{property}: "))));
     }
     conclusions.dedup();
     if has_programs(trace) {
         // The evidence may quote lines of output, and a long number may be the very id that repeats.
         let lines = conclusions.iter().flat_map(|text| text.lines().enumerate());
-        let texts = lines.map(|(index, line)| format!("{}{}", one_line(line), if index == 0 { "." } else { "" }));
+        let texts = lines.map(|(index, line)| {
+            format!("{}{}", one_line(line.trim()), if index == 0 && !line.ends_with(['.', ':']) { "." } else { "" })
+        });
         sentences.extend(texts.map(|text| Sentence { at: end, text }));
         return sentences;
     }

@@ -6,7 +6,7 @@ use crate::arrows::Arrow;
 use crate::describe::format_rounded_duration;
 use crate::node_name;
 use crate::program::novelty::{Message, Novelty, classify, original_send};
-use crate::program::{content, is_service, note};
+use crate::program::{content, is_service, note, typical_delay};
 use crate::words::json::Body;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::time::{MILLISECOND, Nanos, format_duration};
@@ -14,7 +14,7 @@ use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
-const CONTENT_LENGTH_MAX: usize = 72;
+const CONTENT_LENGTH_MAX: usize = 96;
 
 /// A message is late if its delay exceeds a millisecond, and the median delay by this factor.
 const LATE_FACTOR: Nanos = 3;
@@ -88,10 +88,7 @@ impl<'a> Narrator<'a> {
         for (index, arrow) in arrows.iter().enumerate() {
             series.entry((arrow.from, arrow.to, arrow.kind)).or_default().push(index);
         }
-        let delivered = arrows.iter().filter(|arrow| arrow.loss.is_none() && arrow.from.0.max(arrow.to.0) < trace.nodes);
-        let mut delays: Vec<Nanos> = delivered.map(|arrow| arrow.ended_at.since(arrow.sent_at)).collect();
-        delays.sort_unstable();
-        let late_threshold = delays.get(delays.len() / 2).map_or(0, |median| median.saturating_mul(LATE_FACTOR)).max(MILLISECOND);
+        let late_threshold = typical_delay(trace, arrows).saturating_mul(LATE_FACTOR).max(MILLISECOND);
         Narrator { trace, arrows, messages: classify(trace, arrows), receives, series, late_threshold }
     }
 

@@ -5,7 +5,7 @@ use super::program_messages::{describe_message, loss_phrase, message_clauses};
 use super::{Clause, join_names};
 use crate::arrows::{Arrow, collect_arrows};
 use crate::describe::{describe_answer, describe_request, shorten};
-use crate::program::focus::{last_answer, named_operations};
+use crate::program::focus::{failure_point, named_operations};
 use crate::program::{is_logged_line, is_service, logged_line, note};
 use crate::{RunInfo, node_name};
 use quorate_check::visible::one_line;
@@ -47,7 +47,7 @@ fn node_clauses(trace: &Trace) -> impl Iterator<Item = Clause> {
 
 /// Quotes what the nodes of the named operations logged last. Skips copies of messages, which many libraries log.
 fn log_clauses(trace: &Trace, named: &[&TracedOperation]) -> Vec<Clause> {
-    let end = last_answer(trace, named).unwrap_or(0);
+    let end = failure_point(trace, named).map_or(0, |(at, _)| trace.events.partition_point(|event| event.at <= at));
     let mut quoted: BTreeMap<NodeId, BTreeSet<String>> = named.iter().map(|operation| (operation.to, BTreeSet::new())).collect();
     let quote = |index: usize| {
         let event = &trace.events[index];
