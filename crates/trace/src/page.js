@@ -13,7 +13,7 @@ const names = data.names;
 const TYPES = data.types;
 const [SEND, COPY, RECEIVE, LOSE] = [0, 1, 2, 3];
 const is = (i, name) => TYPES[type[i] % 100] === name;
-const nodeName = (n) => (n < data.replicas ? "n" + n : "client-" + (n - data.replicas));
+const nodeName = (n) => (/*programs{*/data.nodeNames ? data.nodeNames[n] ?? "c" + (n - data.replicas) : /*}*/n < data.replicas ? "n" + n : "client-" + (n - data.replicas));
 const BANDS = ["#f0e442", "#56b4e9", "#cc79a7"];
 
 // Joins the sending of each message to its receipt or loss.
@@ -39,11 +39,11 @@ const latestEnds = new Float64Array(sends.length);
 const endTime = (i) => (ends[i] >= 0 ? at[ends[i]] : at[i]);
 sends.forEach((i, place) => { latestEnds[place] = Math.max(place ? latestEnds[place - 1] : 0, endTime(i)); });
 const initialSends = new Set(data.initialView.sends);
-const violation = type.findIndex((_, i) => is(i, "violation"));
+const violation = /*programs{*/data.lastAnswer ?? /*}*/type.findIndex((_, i) => is(i, "violation"));
 
 // The time scale: idle periods are shortened, if the reader wants that.
 const start = count ? at[0] : 0;
-const finish = Math.max(count ? at[count - 1] : 1, start + 1);
+const finish = Math.max(count ? at[count - 1] : 1, start + 1/*programs{*/, data.initialView.until/*}*/);
 let stops = [], places = [], idlePeriods = [];
 function computeTimeScale() {
   const shown = $("story").checked ? data.initialView.times : at;
@@ -59,7 +59,11 @@ function computeTimeScale() {
     if (gap > longest) idlePeriods.push(i);
     places.push(places[i] + (gap > longest ? cut : gap));
   });
-}
+/*programs{*/  if ($("silence").checked) { // as in Axis::not_to_scale
+    gaps.forEach((gap, i) => { places[i + 1] = places[i] + Math.sqrt(Math.min(gap, data.widestGap)); });
+    idlePeriods = [...gaps.keys()].filter((i) => gaps[i] > 10 * data.widestGap);
+  }
+/*}*/}
 function lastIndexAtMost(array, value) { // the last index whose value is not greater
   let low = 0, high = array.length - 1;
   while (low < high) { const middle = (low + high + 1) >> 1; if (array[middle] <= value) low = middle; else high = middle - 1; }
@@ -77,7 +81,7 @@ const timeAt = (place) => interpolate(places, stops, place);
 const view = { from: 0, to: 1, hidden: new Set(), only: null, event: -1 };
 const totalLength = () => places[places.length - 1];
 const canvas = $("picture"), paint = canvas.getContext("2d");
-const LEFT = 78, TOP = 34, BOTTOM = 26;
+const LEFT = 78/*programs{*/ + 8 * Math.max(0, ...names.map((name) => Math.min(name.length, 30) - 8))/*}*/, TOP = 34, BOTTOM = 26;
 let width = 0, height = 0, rows = [], colours = {}, related = null, queued = false;
 const x = (time) => LEFT + ((shownAt(time) - view.from) / (view.to - view.from)) * (width - LEFT - 14);
 const positionAt = (px) => view.from + ((px - LEFT) / (width - LEFT - 14)) * (view.to - view.from);
@@ -222,12 +226,20 @@ function drawPartitions(from, to) {
 function drawOperations(from, to) {
   paint.font = "11px sans-serif"; paint.textAlign = "left";
   const high = Math.min(14, rows.gap * 0.45);
-  for (const [id, client, begin, end, colour, label] of data.operations) {
+/*programs{*/  const labelled = $("story").checked && data.initialView.operations, labelEnds = new Map();
+/*}*/  for (const [id, client, begin, end, colour, label] of data.operations) {
     if (end < from || begin > to || y(client) === undefined) continue;
     const [a, b] = [Math.max(x(begin), LEFT), Math.min(x(end), width)];
     const isShared = names[0] === "clients", row = isShared ? (client % 6) * 4 - 12 : data.hasLocalClients ? -high - 6 : -high / 2;
     paint.globalAlpha = isShared ? 0.75 : 0.35; paint.fillStyle = colour; paint.fillRect(a, y(client) + row, Math.max(2, b - a), isShared ? 3 : high); paint.globalAlpha = 1;
-    const isNarrow = b - a < paint.measureText(label).width + 8;
+/*programs{*/    if (!isShared) { // A read of a set has a long label. The operations are in the order of time, and labels must not overlap.
+      const words = `${id}: ${label.length > 60 ? label.slice(0, 59) + "…" : label}`, length = paint.measureText(words).width;
+      const left = Math.min(a + 4, width - length - 2);
+      if (rows.gap < 24 || (labelled && !labelled.includes(id)) || left < labelEnds.get(client)) continue;
+      paint.fillStyle = colours.ink; paint.fillText(words, left, y(client) + row + high / 2 + 4); labelEnds.set(client, left + length + 8);
+      continue;
+    }
+/*}*/    const isNarrow = b - a < paint.measureText(label).width + 8;
     if (!isShared && isNarrow && rows.gap > 40 && data.operations.length < 60) { paint.fillStyle = colours.ink; paint.fillText(label, b + 4, y(client) + row + high / 2 + 4); }
     if (!isShared && !isNarrow) { paint.fillStyle = colours.ink; paint.fillText(label, a + 5, y(client) + row + high / 2 + 4); }
   }
@@ -304,7 +316,9 @@ function drawMarks(from, to) {
   for (let i = first; i <= last; i++) {
     const name = TYPES[type[i] % 100], px = x(at[i]), py = y(node[i]);
     if (py === undefined || px < LEFT - 4) continue;
-    if (name === "crash") { drawLine(px - 6, py - 6, px + 6, py + 6, colours.alarm, 2.6); drawLine(px + 6, py - 6, px - 6, py + 6, colours.alarm, 2.6); }
+    /*programs{*/if (i === data.lastAnswer) { drawCircle(px, py, 9, colours.alarm, 3); drawLine(px, TOP, px, height - BOTTOM, colours.alarm, 1.2, [5, 3]); }
+    if (name === "log" && showsDetails && rows.gap > 14) drawLine(px, py + 2, px, py + 8, colours.soft, 1.5);
+    /*}*/if (name === "crash") { drawLine(px - 6, py - 6, px + 6, py + 6, colours.alarm, 2.6); drawLine(px + 6, py - 6, px - 6, py + 6, colours.alarm, 2.6); }
     else if (name === "violation") { drawCircle(px, py, 9, colours.alarm, 3); drawLine(px, TOP, px, height - BOTTOM, colours.alarm, 1.2, [5, 3]); }
     else if (name === "restart" || name === "resume") drawCircle(px, py, 5, colours.ink, 1.8);
     else if (showsDetails && !$("story").checked && (name === "fact" || name === "timer") && rows.gap > 14) { paint.fillStyle = name === "fact" ? colours.ink : colours.faint; paint.fillRect(px - 1.5, py - 1.5, 3, 3); }
@@ -333,7 +347,9 @@ function describe(i) {
     case "copy": return `a message from ${subject} is duplicated`;
     case "lose": return `a message to ${subject} is lost: ${words}`;
     case "timer": return `${subject}: timer ${words}`;
-    case "fact": return `${subject} states ${words}`;
+    /*programs{*/case "log": return `${subject} logs: ${words}`;
+    case "note": return `${subject} ${words}`;
+    /*}*/case "fact": return `${subject} states ${words}`;
     case "state": return `${subject} is now ${words}`;
     case "publish": return `${subject} has replicated state ${words}`;
     case "violation": return `${subject}: ${words}`;
@@ -343,7 +359,7 @@ function describe(i) {
   }
 }
 const changes = new Map([...initialStates.keys()].map((n) => [n, []]));
-for (let i = 0; i < count; i++) if (changes.has(node[i]) && ["state", "publish", "crash", "restart", "pause", "resume"].includes(TYPES[type[i] % 100])) changes.get(node[i]).push(i);
+for (let i = 0; i < count; i++) if (changes.has(node[i]) && ["state", "publish", "crash", "restart", "pause", "resume"/*programs{*/, "log"/*}*/].includes(TYPES[type[i] % 100])) changes.get(node[i]).push(i);
 function showStates(selected) {
   const body = $("states");
   body.replaceChildren();
@@ -353,14 +369,14 @@ function showStates(selected) {
     for (const i of changes.get(n)) {
       if (i > selected) break;
       const name = TYPES[type[i] % 100], value = data.texts[text[i]];
-      if (name === "state") state = value; else if (name === "publish") digest = value;
+      /*programs{*/if (name === "log") state = `last logged at ${formatTime(at[i], 6)}: ${value}`; else /*}*/if (name === "state") state = value; else if (name === "publish") digest = value;
       else if (name === "crash") [isDown, state, digest] = [true, "", ""]; else if (name === "restart") isDown = false; else isPaused = name === "pause";
     }
     const row = body.insertRow();
     row.className = n === node[selected] ? "now" : "";
     const head = document.createElement("th");
     head.scope = "row"; head.textContent = nodeName(n); row.append(head);
-    row.insertCell().textContent = isDown ? "down" : [isPaused ? "paused" : "", state, digest && "data " + digest].filter(Boolean).join("; ") || "initial state";
+    row.insertCell().textContent = isDown ? "down" : [isPaused ? "paused" : "", state, digest && "data " + digest].filter(Boolean).join("; ") || /*programs{*/(data.nodeNames && "running") || /*}*/"initial state";
   }
 }
 
@@ -377,7 +393,7 @@ function selectEvent(i, move = true) {
   related = causallyRelated(i);
   $("event").textContent = `${formatTime(at[i], 9)}: ${describe(i)}` + (operation[i] >= 0 ? ` (operation ${operation[i]})` : "");
   $("when").textContent = `State of each node at ${formatTime(at[i], 6)}`;
-  showStates(i);
+  showStates(i);/*programs{*/ followInLog(i);/*}*/
   const here = shownAt(at[i]), span = view.to - view.from;
   if (move && (here < view.from || here > view.to)) setView(here - span / 2, here + span / 2);
   redraw(); saveView();
@@ -430,8 +446,9 @@ function filterNodes() {
   const wanted = new Set();
   for (const part of $("nodes").value.split(",")) {
     const [, low, high] = part.trim().match(/^n?(\d+)(?:\s*-\s*n?(\d+))?$/) || [];
-    for (let n = +low; n <= Math.min(+(high || low), data.replicas - 1); n++) wanted.add("n" + n);
-  }
+    for (let n = +low; n <= Math.min(+(high || low), data.replicas - 1); n++) wanted.add(/*programs{*/data.nodeNames?.[n] ?? /*}*/"n" + n);
+/*programs{*/    if (names.includes(part.trim())) wanted.add(part.trim());
+/*}*/  }
   view.only = wanted.size ? wanted : null;
 }
 
@@ -524,7 +541,14 @@ $("nodes").oninput = () => { filterNodes(); redraw(); saveView(); };
 window.addEventListener("resize", redraw);
 window.addEventListener("hashchange", restoreView);
 isDark.addEventListener("change", redraw);
-restoreView();
+/*programs{*/data.operations.sort((one, other) => one[2] - other[2]);
+const eventsOf = (...wanted) => [...type.keys()].filter((i) => wanted.includes(TYPES[type[i] % 100]));
+const followInLog = createLog({
+  nodeNames: data.nodeNames, lines: eventsOf("log"), messages: eventsOf("send", "lose", "note", "crash", "restart", "pause", "resume", "violation"),
+  cells: (i) => [(at[i] / 1e9).toFixed(6) + " s", nodeName(node[i]), is(i, "log") ? data.texts[text[i]] : describe(i)], select: selectEvent,
+});
+$("story").nextSibling.textContent = " only the messages that matter most";
+/*}*/restoreView();
 if (location.hash && document.body.classList.contains("report")) $("bar").scrollIntoView();
 if (violation >= 0 && !location.hash) showViolation();
 })();
