@@ -22,6 +22,7 @@ mod trace;
 mod workloads;
 
 pub use command::locate;
+pub use events::YIELDS;
 pub use logging::{Logging, log_to_stderr};
 pub use options::{TOPOLOGIES, WORKLOADS};
 pub use quorate_host::check_supervisor;

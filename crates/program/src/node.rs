@@ -251,7 +251,9 @@ impl Handler<'_, '_> {
                 let limit = format_duration(shared.options.compute_limit.as_nanos() as u64);
                 let remedy =
                     "a loop that waits must sleep or block, because other threads run only at such calls; or raise compute-limit";
-                return Err(self.violation(YIELDS, &format!("computed for {limit} without a system call; {remedy}")));
+                return Err(
+                    self.violation(YIELDS, &format!("computed for {limit} without reading, writing or waiting; {remedy}"))
+                );
             }
             Next::Unsupported(words) => {
                 return Err(Stop::Error(invalid(

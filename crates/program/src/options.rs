@@ -58,7 +58,7 @@ pub(crate) const FIELDS: &[Field] = &[
     duration("settle", 0, 10 * SECOND,
         "A read is final, and must show all acknowledged updates, if it starts this long after the last update and the last fault."),
     Field::words("node-names", "", "What the programs call the nodes, instead of n0, n1 and so on."),
-    duration("compute-limit", 100 * MILLISECOND, 5 * SECOND, "Real processor time that a thread may use without a system call."),
+    duration("compute-limit", 100 * MILLISECOND, 5 * SECOND, "Real processor time that a node may use without reading, writing or waiting."),
     Field::integer("lines-per-second", 1, u32::MAX as u64, 50_000, "Lines that a node may write in one simulated second, to both streams."),
     Field::flag(REAL_TIME, false, "Whether the programs run freely, in real time. Such a run does not repeat."),
 ];

@@ -5,14 +5,14 @@ use crate::files::protect_input;
 use crate::output::CliError;
 use crate::scenario_file::warn_once;
 use quorate_engine::Time;
-use quorate_engine::outcome::Digest;
+use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::trace::TraceSelection;
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME};
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{simulate, trace_seed};
-use quorate_program::{PROTOCOLS, check_supervisor, locate, log_to_stderr};
+use quorate_program::{PROTOCOLS, YIELDS, check_supervisor, locate, log_to_stderr};
 use quorate_trace::divergence::first_difference;
 use std::path::{Component, Path, PathBuf};
 use std::sync::OnceLock;
@@ -108,7 +108,9 @@ pub(crate) fn confirm_failure(plan: &Plan, seed: u64, digest: Digest) -> Option<
         return None;
     }
     log_to_stderr(&[]);
-    if simulate(plan, seed).is_ok_and(|outcome| outcome.digest == digest) {
+    // Real processor time decides when an endless loop is cut off.
+    let is_stuck = |outcome: &Outcome| outcome.violations.iter().any(|violation| violation.broken.property == YIELDS.name);
+    if simulate(plan, seed).is_ok_and(|outcome| outcome.digest == digest || is_stuck(&outcome)) {
         return None;
     }
     let difference = (0..ATTEMPTS).find_map(|_| describe_difference(plan, seed));
