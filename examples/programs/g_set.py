@@ -3,7 +3,7 @@
 
 A union never loses an element, so stale answers of the store do no harm.
 
---mistake shared-key   all nodes read, extend and write one key, and the last writer erases the others' elements
+--mistake shared-key   the set is one key of lww-kv, whose reads may be stale and whose writes erase each other
 """
 
 import threading
