@@ -51,8 +51,10 @@ def replace(key: Any, old: Body | None, new: Body) -> bool:
 @node.handler
 def read(src: str, body: Body) -> Body:
     key = body["key"]
-    entry = last_seen[key] if mistake == "cached-read" and key in last_seen else fetch(key)
-    return {"value": entry["value"]}
+    if mistake == "cached-read" and key in last_seen:
+        log(f"found key {key} in the cache")
+        return {"value": last_seen[key]["value"]}
+    return {"value": fetch(key)["value"]}
 
 
 @node.handler
