@@ -140,7 +140,7 @@ fn a_lost_message_is_found_shrunk_and_explained() {
     let failed = test(&folder, &format!("{flags} --set network.loss=0"), "gossip once");
     assert_says(&failed, 1, &["nothing-lost is violated", "--arg --node", "| quorate shrink - --allow-programs"]);
     assert_eq!(failed.stderr, "");
-    folder.write("lossy.toml", test(&folder, &format!("{flags} --show"), "gossip once").success());
+    folder.write("lossy.toml", test(&folder, &format!("{flags} --converges-within 1 --show"), "gossip once").success());
     std::fs::create_dir(folder.path("bugs")).unwrap();
     let small = folder.line("shrink lossy.toml --allow-programs --out bugs/small.toml --format json").json();
     assert_eq!((&small["faults"], &small["operations"], &small["nodes"]), (&1.into(), &3.into(), &2.into()), "{small:#}");

@@ -247,6 +247,12 @@ impl Shrinker<'_> {
     fn thin_workload(&mut self, seed_count: u64) -> bool {
         let mut has_changed = false;
         for index in 0..self.plan.asks.len() {
+            // The checks of programs judge the last reads.
+            has_changed |= self.plan.is_hosted()
+                && self.try_change(seed_count, |plan| {
+                    let entry = &mut plan.asks[index];
+                    entry.at = entry.at + entry.every.take().unwrap_or(0) * u64::from(std::mem::replace(&mut entry.count, 1) - 1);
+                });
             has_changed |= self.try_change(seed_count, |plan| plan.asks[index].count = plan.asks[index].count.div_ceil(2));
         }
         for index in (0..self.plan.populations.len()).rev() {

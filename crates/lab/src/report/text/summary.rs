@@ -135,7 +135,7 @@ impl RunReport<'_> {
         }
         let live_replicas = count_with_noun(convergence.live.into(), "live replica");
         let (Some(time), true) = (convergence.time, convergence.since.is_some()) else {
-            let never = if self.plan.is_hosted() { "never".into() } else { self.describe_non_convergence() };
+            let never = self.describe_non_convergence();
             let missing = count_with_noun(convergence.missing.into(), "acknowledged update");
             return Some(match convergence.states {
                 0 | 1 => format!("{never}: {live_replicas} ended without {missing}"),
