@@ -1,30 +1,49 @@
 //! Keeps the supervisor and the running thread on one core. They take turns, and waking another core costs more than a stop.
 //!
-//! The supervisor is bound only during a slice, so the kernel can still spread several supervisors over the cores.
+//! The thread is bound to the supervisor's core. The supervisor is bound only during a slice, so the kernel can still spread
+//! several supervisors over the cores. That has a cost too, so it happens only for a while after the kernel has moved the
+//! supervisor, which it does at once if another core is idle.
+
+use std::cell::Cell;
 
 use libc::{CPU_SET, CPU_SETSIZE, cpu_set_t, pid_t, sched_getaffinity, sched_getcpu, sched_setaffinity};
 
-/// Binds the calling thread to its present core until it is dropped.
+const BOUND_SLICES: u32 = 256;
+
+thread_local! {
+    /// The core of the previous slice, and the slices that are still to be bound.
+    static LAST: Cell<(Option<usize>, u32)> = const { Cell::new((None, 0)) };
+}
+
+/// Keeps the calling thread on its present core until it is dropped.
 pub(super) struct Binding {
-    pub(super) core: usize,
-    previous: cpu_set_t,
+    pub(super) core: Option<usize>,
+    previous: Option<cpu_set_t>,
 }
 
 impl Binding {
-    pub(super) fn here() -> Option<Binding> {
-        let mut previous = no_cores();
-        // SAFETY: the pointer refers to a local set of the given size.
-        let (known, core) = unsafe { (sched_getaffinity(0, size_of_val(&previous), &raw mut previous) == 0, sched_getcpu()) };
-        (known && (0..CPU_SETSIZE).contains(&core)).then(|| {
-            bind(0, core as usize);
-            Binding { core: core as usize, previous }
-        })
+    pub(super) fn here() -> Binding {
+        // SAFETY: takes no pointer.
+        let core = usize::try_from(unsafe { sched_getcpu() }).ok().filter(|&core| core < CPU_SETSIZE as usize);
+        let (last, left) = LAST.get();
+        let left = if core == last { left.saturating_sub(1) } else { BOUND_SLICES };
+        LAST.set((core, left));
+        let previous = core.filter(|_| left > 0).and_then(|core| {
+            let mut previous = no_cores();
+            // SAFETY: the pointer refers to a local set of the given size.
+            super::checked(unsafe { sched_getaffinity(0, size_of_val(&previous), &raw mut previous) }).ok()?;
+            bind(0, core);
+            Some(previous)
+        });
+        Binding { core, previous }
     }
 }
 
 impl Drop for Binding {
     fn drop(&mut self) {
-        set_cores(0, &self.previous);
+        if let Some(previous) = &self.previous {
+            set_cores(0, previous);
+        }
     }
 }
 

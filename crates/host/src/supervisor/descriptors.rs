@@ -47,7 +47,8 @@ pub(super) enum Kind {
     /// A file, folder or device that never makes a call wait.
     File(FileId),
     Socket,
-    /// A pipe, eventfd, signalfd or epoll set.
+    Signals,
+    /// A pipe, eventfd or epoll set.
     Channel,
 }
 
@@ -100,7 +101,7 @@ impl Node {
         } else if info.contains("eventfd-count:") {
             (Kind::Channel, Channels::EVENTFDS)
         } else if info.contains("sigmask:") {
-            (Kind::Channel, Channels::SIGNALS)
+            (Kind::Signals, Channels::SIGNALS)
         } else {
             (Kind::Channel, self.epoll_channels(thread, number, &info))
         };

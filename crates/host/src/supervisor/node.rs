@@ -83,7 +83,7 @@ impl Node {
             files,
             vdso,
             watch,
-            core: binding.as_ref().map(|binding| binding.core),
+            core: binding.core,
             changed: Channels::NONE,
             relocates: randomized,
             tickets: 0,
@@ -97,7 +97,7 @@ impl Node {
         let (first, stop) = tracee::wait(pid, 0)?;
         if stop != Stop::Signal(SIGTRAP) {
             node.reaped = matches!(stop, Stop::Gone(_));
-            return Err(io::Error::other(format!("the program did not start under ptrace ({stop:?})")));
+            return Err(io::Error::new(io::ErrorKind::Unsupported, "a new process does not stop for ptrace on this machine"));
         }
         first.set_options()?;
         first.set_signal_mask(0);
@@ -248,7 +248,7 @@ impl Process for Node {
     fn run(&mut self, now: Clocks) -> io::Result<Slice> {
         self.clock.set(now);
         let binding = Binding::here();
-        self.core = binding.as_ref().map(|binding| binding.core);
+        self.core = binding.core;
         let next = match &self.end {
             Some(end) if self.reaped => end.clone(),
             _ => self.run_until(self.clock.now + SLICE_NS)?,

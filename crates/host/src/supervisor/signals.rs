@@ -93,6 +93,19 @@ impl Node {
         info
     }
 
+    /// Like `disguise`, for a `signalfd_siginfo` as 32 words.
+    pub(super) fn disguise_record(&mut self, thread: usize, mut record: [i32; 32]) -> [i32; 32] {
+        const RECORD_SENDER: usize = 3;
+        const RECORD_VALUE: usize = 11;
+        const RECORD_CHILD_TIMES: std::ops::Range<usize> = 14..18;
+        let shown = self.disguise(thread, info(record[NUMBER], record[CODE], record[RECORD_SENDER], 0));
+        (record[CODE], record[RECORD_SENDER]) = (shown[CODE], shown[SENDER]);
+        // The value appears as an integer, and then as a pointer.
+        record[RECORD_VALUE..][..3].copy_from_slice(&[shown[VALUE], shown[VALUE], shown[VALUE + 1]]);
+        record[RECORD_CHILD_TIMES].fill(0);
+        record
+    }
+
     /// The mask that a call installs while it waits.
     pub(super) fn temporary_mask(&self, thread: usize) -> Option<u64> {
         let (tracee, arguments) = self.call(thread);

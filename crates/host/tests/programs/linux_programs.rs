@@ -36,6 +36,7 @@ pub(crate) const ALL: &[Named] = named![
     edges,
     lock_and_wait,
     named_pipe,
+    signal_descriptor,
     trespass,
     daemon,
     orphaned_threads,
@@ -222,6 +223,17 @@ fn lock_and_wait() {
     first.lock().unwrap();
     thread::spawn(move || (sleep(300 * MS), drop(first)));
     takes(300, || File::open("lock").unwrap().lock().unwrap());
+}
+
+fn signal_descriptor() {
+    unsafe {
+        let (mut set, mut record): (sigset_t, signalfd_siginfo) = std::mem::zeroed();
+        sigaddset(&raw mut set, SIGUSR1);
+        sigprocmask(SIG_BLOCK, &raw const set, null_mut());
+        thread::spawn(|| (sleep(100 * MS), kill(getpid(), SIGUSR1)));
+        takes(100, || _ = read(signalfd(-1, &raw const set, 0), (&raw mut record).cast(), size_of_val(&record)));
+        assert_eq!((record.ssi_signo.cast_signed(), record.ssi_pid), (SIGUSR1, std::process::id()));
+    }
 }
 
 fn named_pipe() {

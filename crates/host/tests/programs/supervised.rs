@@ -16,7 +16,7 @@ pub(crate) const ALL: &[Named] = named![
     a_seed_repeats,
     seeds_differ_in_everything,
     a_race_is_found_and_requests_stay_fast,
-    timers_and_locks_wait_in_virtual_time,
+    timers_locks_and_signals_wait_in_virtual_time,
     a_jump_of_the_wall_clock_leaves_sleeps_alone,
     spinning_is_cheap,
     an_endless_loop_is_stuck,
@@ -99,10 +99,11 @@ fn a_race_is_found_and_requests_stay_fast() {
     assert!((0..5).any(loses_an_update));
 }
 
-fn timers_and_locks_wait_in_virtual_time() {
+fn timers_locks_and_signals_wait_in_virtual_time() {
     for seed in 0..4 {
         start("timers", seed).finish();
         start("lock_and_wait", seed).finish();
+        start("signal_descriptor", seed).finish();
     }
 }
 

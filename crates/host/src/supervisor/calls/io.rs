@@ -1,8 +1,9 @@
-//! Reading, writing, closing and locking.
+//! Reading and writing.
 
 use libc::*;
 
 use super::{Answer, SUCCESS, wait_for_change};
+use crate::supervisor::Errno;
 use crate::supervisor::clock::Base;
 use crate::supervisor::descriptors::{Channels, Descriptor, Kind};
 use crate::supervisor::node::Node;
@@ -10,7 +11,6 @@ use crate::supervisor::streams::{PIPE_CAPACITY, Stream};
 use crate::supervisor::task::{Outcome, Wait};
 use crate::supervisor::tracee::Unit;
 use crate::supervisor::vdso::SCRATCH;
-use crate::supervisor::{Errno, rdrand};
 
 /// One call moves at most so many bytes, and reports a partial transfer beyond.
 pub(super) const TRANSFER_SIZE_MAX: usize = 32 << 20;
@@ -73,8 +73,25 @@ pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
             node.note_progress(thread);
             Ok(Outcome::Execute)
         }
+        Kind::Signals => read_signals(node, thread, descriptor),
         Kind::Socket | Kind::Channel => transfer(node, thread, descriptor, SO_RCVTIMEO),
     }
+}
+
+/// Reads from a signalfd, whose records name real senders.
+fn read_signals(node: &mut Node, thread: usize, descriptor: Descriptor) -> Answer {
+    let (tracee, [number, address, size, ..]) = node.call(thread);
+    let outcome = match node.threads[thread].number() {
+        SYS_read if descriptor.blocks() => transfer(node, thread, descriptor, SO_RCVTIMEO)?,
+        SYS_read => Outcome::Return(node.inject(thread, SYS_read, &[number, address, size])?),
+        _ => return Err(Errno(EINVAL)),
+    };
+    if let Outcome::Return(size) = outcome {
+        for record in (address..address + size as u64).step_by(size_of::<signalfd_siginfo>()) {
+            tracee.write(record, node.disguise_record(thread, tracee.read(record)?))?;
+        }
+    }
+    Ok(outcome)
 }
 
 pub(super) fn write(node: &mut Node, thread: usize) -> Answer {
@@ -98,7 +115,7 @@ pub(super) fn write(node: &mut Node, thread: usize) -> Answer {
             node.files.note_write(file, node.clock.read(Base::Wall));
             Ok(Outcome::Execute)
         }
-        Kind::Socket | Kind::Channel => transfer(node, thread, descriptor, SO_SNDTIMEO),
+        Kind::Socket | Kind::Signals | Kind::Channel => transfer(node, thread, descriptor, SO_SNDTIMEO),
     }
 }
 
@@ -153,81 +170,5 @@ pub(super) fn send_file(node: &mut Node, thread: usize) -> Answer {
     match (node.descriptor(thread, target)?.kind, node.descriptor(thread, source)?.kind) {
         (Kind::File(_), Kind::File(_)) => Ok(Outcome::Execute),
         _ => Err(Errno(EINVAL)),
-    }
-}
-
-pub(super) fn close(node: &mut Node, thread: usize) -> Answer {
-    let (tracee, [first, second, flags, ..]) = node.call(thread);
-    if std::mem::take(&mut node.threads[thread].loads_library) {
-        rdrand::hide(tracee);
-    }
-    let closed = match node.threads[thread].number() {
-        SYS_close => first as u32..=first as u32,
-        SYS_close_range if flags as c_uint & CLOSE_RANGE_CLOEXEC != 0 => return Ok(Outcome::Execute),
-        SYS_close_range => first as u32..=second as u32,
-        _ => second as u32..=second as u32,
-    };
-    let is_file = closed.start() == closed.end()
-        && !matches!(
-            node.descriptor(thread, (*closed.start()).into()),
-            Ok(Descriptor { kind: Kind::Standard(_) | Kind::Socket | Kind::Channel, .. })
-        );
-    if is_file {
-        node.task(thread).descriptors.remove(&(*closed.start() as i32));
-        node.changed |= Channels::LOCKS;
-    } else {
-        node.task(thread).timers.retain(|timer| !timer.descriptor().is_some_and(|number| closed.contains(&number)));
-        node.forget_descriptors();
-    }
-    Ok(Outcome::Execute)
-}
-
-/// The commands of `fcntl` and `ioctl` that the filter stops.
-pub(super) fn control(node: &mut Node, thread: usize) -> Answer {
-    let (tracee, [number, command, argument, ..]) = node.call(thread);
-    match (node.threads[thread].number(), command as c_int) {
-        (SYS_ioctl, command) if command == FIONREAD as c_int => {
-            if node.descriptor(thread, number)?.kind == Kind::Standard(Stream::Input) {
-                return tracee.write(argument, node.streams.input.len().min(PIPE_CAPACITY) as i32).and(SUCCESS);
-            }
-        }
-        (SYS_fcntl, F_SETLKW) => return try_lock(node, thread, &[number, F_SETLK as u64, argument]),
-        (SYS_fcntl, F_OFD_SETLKW) => return try_lock(node, thread, &[number, F_OFD_SETLK as u64, argument]),
-        (SYS_fcntl, F_SETLK | F_OFD_SETLK) => node.changed |= Channels::LOCKS,
-        _ => node.forget_descriptors(),
-    }
-    Ok(Outcome::Execute)
-}
-
-pub(super) fn lock(node: &mut Node, thread: usize) -> Answer {
-    let (_, [number, operation, ..]) = node.call(thread);
-    if operation as c_int & LOCK_NB == 0 {
-        return try_lock(node, thread, &[number, operation | LOCK_NB as u64]);
-    }
-    node.changed |= Channels::LOCKS;
-    Ok(Outcome::Execute)
-}
-
-fn try_lock(node: &mut Node, thread: usize, arguments: &[u64]) -> Answer {
-    match node.inject(thread, node.threads[thread].number(), arguments) {
-        Err(Errno(EAGAIN | EACCES)) => wait_for_change(Channels::LOCKS),
-        result => {
-            node.changed |= Channels::LOCKS;
-            result.map(Outcome::Return)
-        }
-    }
-}
-
-/// The network guard. A program can have Unix sockets, but cannot name or connect them, so only `socketpair` is of use.
-pub(super) fn socket(node: &mut Node, thread: usize) -> Answer {
-    let (_, [family, ..]) = node.call(thread);
-    match node.threads[thread].number() {
-        SYS_socket if family as c_int == AF_UNIX => Ok(Outcome::Execute),
-        SYS_socket => Err(Errno(EAFNOSUPPORT)),
-        SYS_shutdown => {
-            node.changed |= Channels::SOCKETS;
-            Ok(Outcome::Execute)
-        }
-        _ => Err(Errno(EACCES)),
     }
 }

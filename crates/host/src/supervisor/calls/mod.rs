@@ -2,6 +2,7 @@
 //!
 //! A handler that blocks on [`Wait::Change`] is called again until it succeeds, so it must have no effect before it blocks.
 
+mod control;
 mod fifo;
 mod files;
 mod futex;
@@ -35,11 +36,11 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
 
         SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg | SYS_accept | SYS_accept4 => io::read(node, thread),
         SYS_write | SYS_writev | SYS_pwrite64 | SYS_pwritev | SYS_sendto | SYS_sendmsg => io::write(node, thread),
-        SYS_close | SYS_dup2 | SYS_dup3 | SYS_close_range => io::close(node, thread),
-        SYS_fcntl | SYS_ioctl => io::control(node, thread),
+        SYS_close | SYS_dup2 | SYS_dup3 | SYS_close_range => control::close(node, thread),
+        SYS_fcntl | SYS_ioctl => control::command(node, thread),
         SYS_sendfile => io::send_file(node, thread),
-        SYS_flock => io::lock(node, thread),
-        SYS_socket | SYS_bind | SYS_connect | SYS_shutdown => io::socket(node, thread),
+        SYS_flock => control::lock(node, thread),
+        SYS_socket | SYS_bind | SYS_connect | SYS_shutdown => control::socket(node, thread),
 
         SYS_poll | SYS_ppoll => poll::poll(node, thread),
         SYS_select | SYS_pselect6 => poll::select(node, thread),
