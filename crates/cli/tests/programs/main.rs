@@ -6,9 +6,14 @@
 #[path = "../common/mod.rs"]
 mod common;
 mod node;
+mod pictures;
 
 use common::{Output, TestFolder, assert_contains, check, collapse_whitespace};
 use libtest_mimic::{Arguments, Trial};
+use pictures::{
+    a_service_is_a_node_of_its_own, a_story_counts_periodic_messages, a_story_names_stale_answers_and_overlaps,
+    a_story_names_the_dropped_message, standard_error_is_exported_and_escaped,
+};
 use serde_json::Value;
 
 fn main() {
@@ -39,6 +44,11 @@ fn main() {
         real_time_runs_but_does_not_repeat,
         every_challenge_and_starter_is_a_valid_scenario,
         wrong_input_is_refused,
+        a_story_names_the_dropped_message,
+        a_story_counts_periodic_messages,
+        a_story_names_stale_answers_and_overlaps,
+        a_service_is_a_node_of_its_own,
+        standard_error_is_exported_and_escaped,
     ];
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }

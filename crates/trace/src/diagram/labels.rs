@@ -3,6 +3,7 @@
 use super::{Diagram, Line, WIDTH};
 use crate::colours::MUTED_COLOUR;
 use crate::describe::describe_content;
+use crate::program::has_programs;
 use crate::svg::{Anchor, text_width};
 use std::collections::BTreeMap;
 
@@ -54,7 +55,10 @@ impl Diagram<'_> {
             // The bar of an operation already has its request and its answer.
             let is_between_replicas = arrow.from.0.max(arrow.to.0) < self.trace.nodes;
             let content = describe_content(self.trace, &self.trace.events[arrow.event], CONTENT_LENGTH_MAX);
-            if is_between_replicas && !content.is_empty() {
+            if is_between_replicas && arrow.is_duplicate && has_programs(self.trace) {
+                // With a constant latency, the original's line hides that of the duplicate.
+                lines_by_label.entry((false, arrow.kind, format!("{name}, duplicated"))).or_default().push(*line);
+            } else if is_between_replicas && !content.is_empty() {
                 lines_by_label.entry((false, arrow.kind, format!("{name}: {content}"))).or_default().push(*line);
             }
             lines_by_label.entry((true, arrow.kind, name.to_string())).or_default().push(*line);

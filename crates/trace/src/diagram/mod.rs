@@ -12,7 +12,7 @@ mod time;
 use crate::arrows::{Arrow, collect_arrows};
 use crate::axis::Axis;
 use crate::colours::{MUTED_COLOUR, TEXT_COLOUR};
-use crate::describe::{describe_evidence, format_period, format_rounded_duration, shorten};
+use crate::describe::{format_period, format_rounded_duration, shorten};
 use crate::evidence::{Evidence, select_evidence};
 use crate::excerpt::{ArrowChoice, Excerpt, choose_excerpt};
 use crate::lanes::{choose_replicas, order_lanes, partition_bars};
@@ -20,10 +20,12 @@ use crate::program::focus::{failure_point, named_operations};
 use crate::program::{has_programs, widest_gap};
 use crate::states::{has_epoch, highlighted_roles, is_status_change, state_labels};
 use crate::svg::{Anchor, Svg, text_width};
+use crate::words::without_debug_text;
 use crate::{RunInfo, node_name, with_reported_violations};
 pub(crate) use faults::is_drawn_elsewhere;
 use labels::Label;
 use nodes::StateTag;
+use quorate_check::visible::one_line;
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, PropertyViolation, Time};
@@ -187,17 +189,26 @@ pub(crate) fn describe_run(trace: &Trace, run_info: &RunInfo) -> (String, String
     });
     let title = match (first_violation, run_info.failures.first()) {
         (Some(PropertyViolation { property, evidence }), _) => {
-            format!("{property} is violated: {}", describe_evidence(trace, evidence))
+            format!("{property} is violated: {}", headline(trace, evidence))
         }
-        // Further lines about a history do not fit into a title.
-        (_, Some((check, evidence))) if has_programs(trace) => {
-            format!("{check} fails: {}", describe_evidence(trace, evidence.lines().next().unwrap_or("").trim_end_matches(':')))
-        }
-        (_, Some((check, evidence))) => format!("{check} fails: {}", describe_evidence(trace, evidence)),
+        (_, Some((check, evidence))) => format!("{check} fails: {}", headline(trace, evidence)),
         _ if run_info.summary.is_empty() => run_info.name.clone(),
         _ => run_info.summary.trim_end_matches('.').to_string(),
     };
     (title, format!("{}, {}, seed {}.", run_info.protocol, run_info.name, run_info.seed))
+}
+
+/// The evidence of a failure for a title. Of a program's, this is the first line and either the cycle of transactions or the last
+/// quoted line, which has the error if there is one.
+fn headline(trace: &Trace, evidence: &str) -> String {
+    if !has_programs(trace) {
+        return without_debug_text(evidence);
+    }
+    let mut lines = evidence.lines();
+    let first = lines.next().unwrap_or("");
+    let detail = if trace.first_violation().is_some() { lines.last() } else { lines.next().filter(|line| line.contains(" -> ")) };
+    let detail = detail.map_or(String::new(), |line| format!(": {}", line.trim_start_matches([' ', '|'])));
+    one_line(&format!("{}{detail}", first.trim_end_matches(['.', ':']))).into_owned()
 }
 
 /// Whether clients run on the same machines as their replicas, so that their messages take no time.

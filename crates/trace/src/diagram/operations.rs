@@ -62,9 +62,9 @@ impl Diagram<'_> {
                 continue;
             }
             let text_colour = if operation.status == OperationStatus::Ok { "#22543d" } else { "#7a4100" };
-            // Any handler of a program takes some microseconds, which are not worth a label's space.
+            // No operation of a program is instant, and a short duration is not worth the space in its label.
             let duration =
-                Some(until.since(operation.invoked)).filter(|duration| !has_programs(trace) || *duration >= MILLISECOND);
+                Some(until.since(operation.invoked)).filter(|duration| !has_programs(trace) || *duration >= 100 * MILLISECOND);
             let duration = duration.unwrap_or(0);
             let answer = describe_answer(operation).filter(|answer| answer != "done");
             let result = answer.map_or(String::new(), |answer| format!(" → {}", shorten(&answer, 24)));

@@ -69,8 +69,11 @@ pub(crate) fn classify(trace: &Trace, arrows: &[Arrow]) -> Vec<Message> {
             let key = (arrow.from, arrow.to, arrow.kind, arrow.loss.map(|cause| cause.name()), lives, message.gist.clone());
             let operation = trace.events[arrow.event].operation;
             match firsts.get(&key) {
-                // The same request for another operation is no repetition.
-                Some((first, earlier)) if operation.is_none() || operation == *earlier => {
+                // The same request for another operation is no repetition. A heartbeat that directly follows a request only seems
+                // to serve that operation.
+                Some((first, earlier))
+                    if operation.is_none() || operation == *earlier || earlier.is_none() && !is_service(trace, arrow.to) =>
+                {
                     message.novelty = Novelty::Repeats(*first)
                 }
                 _ => drop(firsts.insert(key, (index, operation))),

@@ -47,7 +47,7 @@ pub(super) fn message_clauses(trace: &Trace, arrows: &[Arrow], named: &[&TracedO
             Novelty::Acknowledges | Novelty::Answers(_) | Novelty::OfClient => {}
         }
     }
-    let mut groups: Vec<Vec<usize>> = groups.into_values().collect();
+    let mut groups: Vec<Vec<usize>> = groups.into_values().flat_map(|group| split_by_sender(arrows, group)).collect();
     groups.sort_unstable();
     let (mut clauses, mut kept_counts) = (Vec::new(), [0, 0]);
     for mut group in groups {
@@ -67,6 +67,13 @@ pub(super) fn message_clauses(trace: &Trace, arrows: &[Arrow], named: &[&TracedO
         clauses.extend(told.iter().map(|index| narrator.clause(&arrows[*index], narrator.repetition(*index, counted))));
     }
     clauses
+}
+
+/// Gives each of two senders its own sentence. More senders share one, which does not say who sent to whom.
+fn split_by_sender(arrows: &[Arrow], group: Vec<usize>) -> Vec<Vec<usize>> {
+    let mut by_sender: BTreeMap<NodeId, Vec<usize>> = BTreeMap::new();
+    group.iter().for_each(|index| by_sender.entry(arrows[*index].from).or_default().push(*index));
+    if by_sender.len() == 2 { by_sender.into_values().collect() } else { vec![group] }
 }
 
 struct Narrator<'a> {
@@ -171,12 +178,17 @@ impl<'a> Narrator<'a> {
     fn repetition(&self, index: usize, counted: &[usize]) -> String {
         let (trace, arrow) = (self.trace, &self.arrows[index]);
         let (from, to, message) = (node_name(trace, arrow.from), node_name(trace, arrow.to), describe_message(trace, arrow));
-        let mut sentence = match self.messages[index].answer {
+        // A repetition may differ in a counter, or in the part of its body that the trace lacks.
+        let Message { novelty, answer, is_cut, .. } = self.messages[index];
+        let is_same_text =
+            !is_cut && matches!(novelty, Novelty::Repeats(first) if describe_message(trace, &self.arrows[first]) == message);
+        let mut sentence = match answer {
             Some(answer) => {
                 format!("{to} again answers {message} from {from} with {}", describe_message(trace, &self.arrows[answer]))
             }
             None if arrow.is_duplicate => format!("{to} receives {message} from {from} twice, because the network duplicates it"),
-            None => format!("{to} receives {message} from {from} again"),
+            None if is_same_text => format!("{to} receives {message} from {from} again"),
+            None => format!("{to} receives another {message} from {from}"),
         };
         if let Some(last) = counted.iter().map(|index| self.arrows[*index].ended_at).max() {
             let (noun, kind) = (if arrow.is_duplicate { "duplicates" } else { "repetitions" }, trace.kinds[arrow.kind].name);

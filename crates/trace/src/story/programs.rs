@@ -10,7 +10,7 @@ use crate::program::{is_logged_line, is_service, logged_line, note};
 use crate::{RunInfo, node_name};
 use quorate_check::visible::one_line;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
+use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, OpId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,8 +54,13 @@ fn log_clauses(trace: &Trace, named: &[&TracedOperation]) -> Vec<Clause> {
         let lines = quoted.get_mut(&event.node).filter(|lines| lines.len() < LINES_MAX.0)?;
         let line = shorten(one_line(&logged_line(trace, event)?).trim(), LINE_LENGTH_MAX);
         let is_message = ["src", "dest", "body"].iter().all(|key| trace.text(event).contains(key));
-        let sentence = format!("{} logs \"{line}\"", node_name(trace, event.node));
-        (!is_message && !line.is_empty() && lines.insert(line)).then(|| Clause::standalone(event.at, index + 1, sentence))
+        if is_message || line.is_empty() || !lines.insert(line.clone()) {
+            return None;
+        }
+        let is_same = |other: &&TraceEvent| other.node == event.node && trace.text(other) == trace.text(event);
+        let count = trace.events[..=index].iter().filter(is_same).count();
+        let times = if count > 1 { format!(" ({count} times so far)") } else { String::new() };
+        Some(Clause::standalone(event.at, index + 1, format!("{} logs \"{line}\"{times}", node_name(trace, event.node))))
     };
     (0..end).rev().filter(|index| is_logged_line(trace, &trace.events[*index])).filter_map(quote).take(LINES_MAX.1).collect()
 }
