@@ -5,7 +5,7 @@ use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, WELL_FORMED, 
 use crate::judge::{self, format_time, separate_sessions, unjudged_checks};
 use crate::node::Node;
 use crate::options::{FIELDS, Options, invalid};
-use crate::trace::{describe_operations, rewrite, with_room_for_logs};
+use crate::trace::{add_clocks, describe_operations, rewrite, with_room_for_logs};
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
 use quorate_engine::fault::Fault;
@@ -66,6 +66,7 @@ fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), Jo
     let (run, mut trace) = simulate::trace::<Node>(job.setup, &shared, workload, recorded, describe).map_err(JobError::Run)?;
     let report = report(job, &shared, run)?;
     rewrite(&mut trace, &shared, report.outcome.ledger.kinds(), selection);
+    add_clocks(&mut trace, job.setup);
     Ok((report, trace))
 }
 

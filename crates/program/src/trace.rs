@@ -6,9 +6,14 @@ use crate::services::Service;
 use crate::workloads::{Request, Response, history_adapter};
 use quorate_check::visible::is_hidden;
 use quorate_engine::ledger::CLIENT_KINDS;
-use quorate_engine::trace::{InitialState, OperationTexts, ProgramNames, Trace, TraceEvent, TraceEventKind, TraceSelection};
+use quorate_engine::random::{Purpose, RandomStreams};
+use quorate_engine::setup::Setup;
+use quorate_engine::trace::{
+    InitialState, OperationTexts, ProgramNames, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, list_briefly,
+};
 use quorate_engine::{MessageKind, NodeId, NodeSet};
 use quorate_harness::history;
+use std::collections::BTreeMap;
 
 /// A recording has room for this many times the selected number of events, so that lines of standard error displace no others.
 const RECORDING_FACTOR: usize = 5;
@@ -18,19 +23,57 @@ pub(crate) fn with_room_for_logs(selection: &TraceSelection) -> TraceSelection {
     TraceSelection { events_max: selection.events_max.saturating_mul(RECORDING_FACTOR), ..selection.clone() }
 }
 
-/// Describes operations as histories do, but with the `type` of the request where a history has another word.
+/// Describes operations in the words of their requests and replies, or else as histories do.
 pub(crate) fn describe_operations(workload: &str, calls: &[(Request, Option<Response>)]) -> Vec<OperationTexts> {
-    let mut texts = history::describe_operations(&history_adapter(workload), calls);
-    for ((text, _), (request, _)) in texts.iter_mut().zip(calls) {
-        match request.kind() {
-            "broadcast" => *text = format!("broadcast {}", request.body["message"]),
-            "generate" => *text = "generate".to_string(),
-            "add" if request.body["delta"].is_i64() => *text = format!("add {}", request.body["delta"]),
-            "txn" if workload == "txn-list-append" => *text = text.replace("write ", "append ").replace(" at ", " to "),
-            _ => {}
+    let describe = |((request_text, answer_text), (request, response)): (OperationTexts, &(Request, Option<Response>))| {
+        (describe_request(request).unwrap_or(request_text), response.as_ref().and_then(describe_response).or(answer_text))
+    };
+    history::describe_operations(&history_adapter(workload), calls).into_iter().zip(calls).map(describe).collect()
+}
+
+fn describe_request(request: &Request) -> Option<String> {
+    let (body, key) = (&request.body, &request.body["key"]);
+    Some(match request.kind() {
+        "generate" => "generate".to_string(),
+        "broadcast" => format!("broadcast {}", body["message"]),
+        "add" => format!("add {}", body.get("delta")?),
+        "read" => format!("read key {}", body.get("key")?),
+        "write" => format!("write {} to key {key}", body["value"]),
+        "cas" => format!("cas key {key} from {} to {}", body["from"], body["to"]),
+        "send" => format!("send {} to log {}", body["msg"], key.as_str()?),
+        "txn" => format!("txn {}", body["txn"]),
+        _ => return None,
+    })
+}
+
+/// An empty text stands for a reply without a value.
+fn describe_response(response: &Response) -> Option<String> {
+    let list = |field: &str| response.field(field).as_array().map(|items| format!("[{}]", list_briefly(items)));
+    match (response, response.field("type").as_str()) {
+        (Response::Absent | Response::Mismatch, _) => Some(format!("{response:?}")),
+        (Response::Polled(messages), _) => {
+            Some(format!("[{}]", list_briefly(messages.iter().map(|polled| format!("{polled:?}")))))
         }
+        (_, Some("read_ok")) => list("messages").or_else(|| list("value")),
+        (_, Some("cas_ok")) => Some(String::new()),
+        (_, Some("send_ok")) => Some(format!("offset {}", response.field("offset"))),
+        (_, Some("txn_ok")) => Some(response.field("txn").to_string()),
+        _ => None,
     }
-    texts
+}
+
+/// Makes the offset and drift of each clock the initial state of its node, because a program shows no other.
+pub(crate) fn add_clocks(trace: &mut Trace, setup: &Setup) {
+    // The engine draws a clock's offset and drift from these lanes.
+    let (key, [offset_lane, drift_lane]) = (RandomStreams::from_seed(setup.seed).stream(Purpose::Clock), [0, 1]);
+    for (group, node) in setup.clocks.iter().flat_map(|group| group.nodes.iter().map(move |node| (group, node))) {
+        let (offset, drift) = (group.offset_ns.draw(key, node.0, offset_lane), group.drift_ppb.draw(key, node.0, drift_lane));
+        let values = [
+            (if offset < 0 { "clock behind (ns)" } else { "clock ahead (ns)" }, offset.unsigned_abs()),
+            (if drift < 0 { "clock slower (ppb)" } else { "clock faster (ppb)" }, drift.unsigned_abs()),
+        ];
+        trace.initial_states[node.index()].summary = StateSummary::without_role(values.into_iter().filter(|(_, size)| *size > 0));
+    }
 }
 
 /// `kinds` are those of the run's ledger, and `selection` is what the caller asked for.
@@ -114,7 +157,7 @@ fn route<'t>(trace: &'t Trace, event: &TraceEvent) -> Option<(&'t str, Service)>
 /// Moves one end of each message between a node and a service from the node to the service.
 fn move_to_services(trace: &mut Trace, id_of: impl Fn(Service) -> NodeId) {
     // For each node and client, the cause of its last effect or the message that it received since.
-    let mut current_causes = std::collections::BTreeMap::new();
+    let mut current_causes = BTreeMap::new();
     for index in 0..trace.events.len() {
         let mut event = trace.events[index];
         let cause = event.cause.map(|cause| trace.events[cause as usize]);

@@ -12,7 +12,7 @@ use common::{Output, TestFolder, assert_contains, check, collapse_whitespace};
 use libtest_mimic::{Arguments, Trial};
 use pictures::{
     a_service_is_a_node_of_its_own, a_story_counts_periodic_messages, a_story_names_stale_answers_and_overlaps,
-    a_story_names_the_dropped_message, standard_error_is_exported_and_escaped,
+    a_story_names_the_dropped_message, a_story_tells_the_offsets_of_clocks, standard_error_is_exported_and_escaped,
 };
 use serde_json::Value;
 
@@ -47,6 +47,7 @@ fn main() {
         a_story_names_the_dropped_message,
         a_story_counts_periodic_messages,
         a_story_names_stale_answers_and_overlaps,
+        a_story_tells_the_offsets_of_clocks,
         a_service_is_a_node_of_its_own,
         standard_error_is_exported_and_escaped,
     ];

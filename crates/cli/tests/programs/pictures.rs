@@ -1,6 +1,6 @@
 //! Tests the stories, diagrams, pages and exports of real programs.
 
-use super::common::{TestFolder, assert_contains, items};
+use super::common::{TestFolder, assert_contains, items, words};
 use super::{RunsLines, folder};
 use serde_json::Value;
 
@@ -47,10 +47,7 @@ pub(crate) fn a_story_names_the_dropped_message() {
         "bob logs \"",
     ];
     assert_contains(&story(&folder).join("\n"), &told);
-    assert_contains(
-        &folder.read("small.svg"),
-        &[">bob<", "gossip: messages 0", "read → nothing", "nothing-lost is violated here"],
-    );
+    assert_contains(&folder.read("small.svg"), &[">bob<", "gossip: messages 0", "read → []", "nothing-lost is violated here"]);
 }
 
 pub(crate) fn a_story_counts_periodic_messages() {
@@ -70,10 +67,28 @@ pub(crate) fn a_story_names_stale_answers_and_overlaps() {
     let told = [
         "while n0 is still handling operation",
         "seq-kv answers read (key state) from n1 with ",
-        "n1 gets a stale answer from seq-kv, where \"state\" already holds {\"sum\":3}.",
+        "n1 gets a stale answer from seq-kv, where \"state\" already holds {\"sum\":2}.",
     ];
     assert_contains(&story(&folder).join("\n"), &told);
     assert_contains(&folder.read("small.svg"), &[">seq-kv<", "gets a stale answer from seq-kv"]);
+}
+
+/// The node's ids are its wall clock in tenths of a second, so they show whether the story has the offsets that the engine drew.
+pub(crate) fn a_story_tells_the_offsets_of_clocks() {
+    let clocks = "[clocks]\noffset = { uniform = [\"-9s\", \"9s\"] }\n";
+    let updates = "[workload.updates]\nat = \"500ms\"\nfrom = \"all\"\ncount = 2\nevery = \"1ms\"\n";
+    let folder = scenario("unique-ids", &node("misbehave clock"), &[clocks, updates]);
+    let sentence = story(&folder).remove(0);
+    let header = folder.line("trace small.toml --allow-programs --to jsonl").success();
+    let header: Value = serde_json::from_str(header.lines().next().unwrap()).unwrap();
+    let clock_start = |node: &str| {
+        let operation = items(&header["operations"]).iter().find(|operation| operation["to"] == node).unwrap();
+        let words = words(sentence.split(&format!("{node} is ")).nth(1).expect(&sentence));
+        let (unit, sign) = (if words[1] == "ms" { 1e-3 } else { 1.0 }, if words[2].starts_with("ahead") { 1.0 } else { -1.0 });
+        let offset = words[0].parse::<f64>().unwrap() * unit * sign;
+        operation["answer"].as_str().unwrap().parse::<f64>().unwrap() / 10.0 - offset
+    };
+    assert!((clock_start("n0") - clock_start("n1")).abs() < 0.15, "{sentence}\n{header}");
 }
 
 pub(crate) fn a_service_is_a_node_of_its_own() {

@@ -17,7 +17,7 @@ use crate::evidence::{Evidence, select_evidence};
 use crate::excerpt::{ArrowChoice, Excerpt, choose_excerpt};
 use crate::lanes::{choose_replicas, order_lanes, partition_bars};
 use crate::program::focus::{failure_point, named_operations};
-use crate::program::{has_programs, widest_gap};
+use crate::program::{describe_clocks, has_programs, widest_gap};
 use crate::states::{has_epoch, highlighted_roles, is_status_change, state_labels};
 use crate::svg::{Anchor, Svg, text_width};
 use crate::words::without_debug_text;
@@ -300,6 +300,7 @@ impl Diagram<'_> {
         }
         if has_programs(self.trace) {
             sentences.push("Time is not to scale".to_string());
+            sentences.extend(describe_clocks(self.trace));
         }
         if self.trace.omitted_events > 0 {
             sentences.push(format!("{} events were not recorded", self.trace.omitted_events));

@@ -5,10 +5,12 @@ pub(crate) mod focus;
 pub(crate) mod novelty;
 
 use crate::arrows::Arrow;
+use crate::describe::format_rounded_duration;
+use crate::node_name;
 use quorate_check::visible::{is_hidden, one_line};
 use quorate_engine::NodeId;
 use quorate_engine::time::{MICROSECOND, Nanos};
-use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
+use quorate_engine::trace::{InitialState, Trace, TraceEvent, TraceEventKind};
 
 pub(crate) fn has_programs(trace: &Trace) -> bool {
     trace.program_names().is_some()
@@ -34,6 +36,23 @@ pub(crate) fn typical_delay(trace: &Trace, arrows: &[Arrow]) -> Nanos {
 /// The duration from which gaps between events all have the same width in a diagram.
 pub(crate) fn widest_gap(trace: &Trace, arrows: &[Arrow]) -> Nanos {
     typical_delay(trace, arrows).saturating_mul(3)
+}
+
+/// Says how the clocks of the first nodes deviate from true time. These are the only initial states that programs have.
+pub(crate) fn describe_clocks(trace: &Trace) -> Option<String> {
+    const NODES_MAX: usize = 6;
+    let describe_value = |(name, size): (&str, u64)| match name.strip_prefix("clock ")?.split_once(' ')? {
+        (direction, "(ns)") => Some(format!("is {} {direction}", format_rounded_duration(size))),
+        (direction, _) => Some(format!("runs {} ppm {direction}", size as f64 / 1e3)),
+    };
+    let describe = |(node, state): (u32, &InitialState)| {
+        let deviations: Vec<String> = state.summary.values.into_iter().filter_map(describe_value).collect();
+        (!deviations.is_empty()).then(|| format!("of {} {}", node_name(trace, NodeId(node)), deviations.join(" and ")))
+    };
+    let mut clocks = (0..).zip(&trace.initial_states).filter(|_| has_programs(trace)).filter_map(describe);
+    let told = clocks.by_ref().take(NODES_MAX).collect::<Vec<_>>().join("; that ");
+    let rest = if clocks.next().is_some() { "; further clocks deviate too" } else { "" };
+    (!told.is_empty()).then(|| format!("At the start, the clock {told}{rest}"))
 }
 
 /// The content of a sent message. The recorded text of a message to or from a service has its route before the body.

@@ -121,19 +121,33 @@ impl<'a> Narrator<'a> {
         let message = describe_message(trace, arrow);
         let (senders, sender_count) = self.names(group, |arrow| vec![arrow.from]);
         let (receivers, receiver_count) = self.names(group, |arrow| vec![arrow.to]);
-        if let Some(answer) = self.messages[group[0]].answer {
-            let answer = describe_message(trace, &self.arrows[answer]);
-            let note = self.note_on(group[0]).map(|note| format!(". {} {note}", node_name(trace, arrow.from)));
-            return format!("{receivers} answers {message} from {senders} with {answer}{}", note.unwrap_or_default());
-        }
-        let age = arrow.ended_at.since(arrow.sent_at);
-        match (sender_count, receiver_count) {
-            (1, 1) if age > self.late_threshold => {
-                format!("{receivers} receives {message} from {senders}, sent {} earlier", format_rounded_duration(age))
+        if let Some(answer) = self.messages[group[0]].answer.map(|answer| &self.arrows[answer]) {
+            let mut sentence = format!("{receivers} answers {message} from {senders} with {}", describe_message(trace, answer));
+            if [arrow, answer].iter().any(|arrow| arrow.ended_at.since(arrow.sent_at) > self.late_threshold) {
+                let wait = format_rounded_duration(answer.ended_at.since(arrow.sent_at));
+                sentence += &format!(", which arrives only {wait} after the request was sent");
             }
+            sentence.extend(self.note_on(group[0]).map(|note| format!(". {} {note}", node_name(trace, arrow.from))));
+            return sentence;
+        }
+        match (sender_count, receiver_count) {
+            (1, 1) => format!("{receivers} receives {message} from {senders}{}", self.timing_remark(group[0])),
             (_, 1) => format!("{receivers} receives {message} from {senders}"),
             (1, _) => format!("{receivers} receive {message} from {senders}"),
             _ => format!("{} exchange {message}", self.names(group, |arrow| vec![arrow.from, arrow.to]).0),
+        }
+    }
+
+    /// Says whether a delivered message is late, or overtakes the previous one of its kind on its link. May be empty.
+    fn timing_remark(&self, index: usize) -> String {
+        let arrow = &self.arrows[index];
+        let series = &self.series[&(arrow.from, arrow.to, arrow.kind)];
+        let mut earlier = series[..series.partition_point(|other| *other < index)].iter().map(|other| &self.arrows[*other]);
+        let previous = earlier.rfind(|other| other.loss.is_none() && !other.is_duplicate);
+        match arrow.ended_at.since(arrow.sent_at) {
+            age if age > self.late_threshold => format!(", sent {} earlier", format_rounded_duration(age)),
+            _ if previous.is_some_and(|previous| previous.ended_at > arrow.ended_at) => ", which overtakes an earlier one".into(),
+            _ => String::new(),
         }
     }
 

@@ -6,23 +6,30 @@ use super::{Clause, join_names};
 use crate::arrows::{Arrow, collect_arrows};
 use crate::describe::{describe_answer, describe_request, shorten};
 use crate::program::focus::{failure_point, named_operations};
-use crate::program::{is_logged_line, is_service, logged_line, note};
+use crate::program::{describe_clocks, is_service, logged_line, note};
 use crate::{RunInfo, node_name};
 use quorate_check::visible::one_line;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind, TracedOperation};
-use quorate_engine::{NodeId, OpId};
+use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
+use quorate_engine::{NodeId, OpId, Time};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many lines of standard error a story quotes from each node of the evidence, and from all nodes.
-const LINES_MAX: (usize, usize) = (2, 6);
+/// How many lines of standard error a story quotes.
+const LINES_MAX: usize = 12;
+/// If there are more, how many it quotes from each node of the evidence.
+const LAST_LINES_MAX: usize = 2;
 const LINE_LENGTH_MAX: usize = 100;
 
 pub(super) fn program_clauses(trace: &Trace, run_info: &RunInfo) -> Vec<Clause> {
     let (arrows, named) = (collect_arrows(trace), named_operations(trace, run_info));
     let mut clauses = message_clauses(trace, &arrows, &named);
     clauses.extend(node_clauses(trace));
-    clauses.extend(log_clauses(trace, &named));
+    // The evidence of a violation has its own quotes.
+    if trace.first_violation().is_none() {
+        clauses.extend(log_clauses(trace, &named));
+    }
+    clauses.extend(describe_clocks(trace).map(|sentence| Clause::standalone(Time::ZERO, 0, sentence)));
     add_operation_clauses(trace, &arrows, &mut clauses);
     clauses
 }
@@ -45,24 +52,33 @@ fn node_clauses(trace: &Trace) -> impl Iterator<Item = Clause> {
     })
 }
 
-/// Quotes what the nodes of the named operations logged last. Skips copies of messages, which many libraries log.
+/// Quotes the distinct lines of standard error before the failure if they are few, and else the last ones of the named operations'
+/// nodes. Skips copies of messages, which many libraries log.
 fn log_clauses(trace: &Trace, named: &[&TracedOperation]) -> Vec<Clause> {
-    let end = failure_point(trace, named).map_or(0, |(at, _)| trace.events.partition_point(|event| event.at <= at));
-    let mut quoted: BTreeMap<NodeId, BTreeSet<String>> = named.iter().map(|operation| (operation.to, BTreeSet::new())).collect();
-    let quote = |index: usize| {
-        let event = &trace.events[index];
-        let lines = quoted.get_mut(&event.node).filter(|lines| lines.len() < LINES_MAX.0)?;
-        let line = shorten(one_line(&logged_line(trace, event)?).trim(), LINE_LENGTH_MAX);
-        let is_message = ["src", "dest", "body"].iter().all(|key| trace.text(event).contains(key));
-        if is_message || line.is_empty() || !lines.insert(line.clone()) {
-            return None;
+    let end = failure_point(trace, named).map_or(trace.ended, |(at, _)| at);
+    // For each node and line, its last event and its count.
+    let mut lines: BTreeMap<(NodeId, String), (usize, usize)> = BTreeMap::new();
+    for (index, event) in trace.events.iter().enumerate().take_while(|(_, event)| event.at <= end) {
+        let is_message = |line: &str| ["src", "dest", "body"].iter().all(|key| line.contains(key));
+        if let Some(line) = logged_line(trace, event).filter(|line| !line.trim().is_empty() && !is_message(line)) {
+            let (last, count) = lines.entry((event.node, line)).or_default();
+            (*last, *count) = (index, *count + 1);
         }
-        let is_same = |other: &&TraceEvent| other.node == event.node && trace.text(other) == trace.text(event);
-        let count = trace.events[..=index].iter().filter(is_same).count();
+    }
+    let mut lines: Vec<_> = lines.into_iter().collect();
+    lines.sort_by_key(|(_, (index, _))| Reverse(*index));
+    if lines.len() > LINES_MAX {
+        let mut counts: BTreeMap<NodeId, usize> = named.iter().map(|operation| (operation.to, 0)).collect();
+        lines.retain(|((node, _), _)| {
+            counts.get_mut(node).is_some_and(|count| std::mem::replace(count, *count + 1) < LAST_LINES_MAX)
+        });
+    }
+    let quote = |((node, line), (index, count)): ((NodeId, String), (usize, usize))| {
+        let (node, line) = (node_name(trace, node), shorten(one_line(&line).trim(), LINE_LENGTH_MAX));
         let times = if count > 1 { format!(" ({count} times so far)") } else { String::new() };
-        Some(Clause::standalone(event.at, index + 1, format!("{} logs \"{line}\"{times}", node_name(trace, event.node))))
+        Clause::standalone(trace.events[index].at, index + 1, format!("{node} logs \"{line}\"{times}"))
     };
-    (0..end).rev().filter(|index| is_logged_line(trace, &trace.events[*index])).filter_map(quote).take(LINES_MAX.1).collect()
+    lines.into_iter().take(LINES_MAX).map(quote).collect()
 }
 
 /// Tells requests and results, in one sentence if the story has nothing between them.
