@@ -1,6 +1,9 @@
 //! What the nodes of one run share. Processes can be neither cloned nor compared, so they live here and not in the actors.
 
 use crate::command::Command;
+use crate::envelope::excerpt;
+use crate::judge::format_time;
+use crate::logging::print_note;
 use crate::node::Life;
 use crate::options::{Options, invalid};
 use crate::services::Services;
@@ -9,17 +12,19 @@ use quorate_engine::fault::{Fault, TriggerEvent};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::random::{Purpose, RandomStreams};
 use quorate_engine::setup::Setup;
-use quorate_engine::{MessageKind, NodeId};
+use quorate_engine::{MessageKind, NodeId, Time};
 use quorate_harness::hosted::{self, COMMAND, MACHINE};
 use quorate_harness::options::OptionError;
 use quorate_host::{Launch, Process};
-use std::cell::{OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tempfile::TempDir;
+
+const FIRST_PROGRESS: Duration = Duration::from_secs(20);
 
 pub(crate) struct Shared {
     pub(crate) options: Options,
@@ -33,6 +38,8 @@ pub(crate) struct Shared {
     /// The kinds that the engine counts under. The names of most are not known yet.
     pub(crate) kind_slots: &'static [MessageKind],
     pub(crate) state: RefCell<State>,
+    /// The real time after which to say how far the run is.
+    next_progress: Cell<Duration>,
     /// Empty until a node starts. Follows `state`, so that the processes end before their folders are removed.
     site: OnceCell<Result<Site, OptionError>>,
 }
@@ -79,6 +86,7 @@ impl Shared {
                 error: None,
             }),
             options,
+            next_progress: Cell::new(FIRST_PROGRESS),
             site: OnceCell::new(),
         }
     }
@@ -92,6 +100,21 @@ impl Shared {
             Ok(Site { command, origin: Instant::now(), folders })
         };
         self.site.get_or_init(create).as_ref().map_err(OptionError::clone)
+    }
+
+    /// A storm of messages makes a run look stuck. This says on standard error what the nodes do, at doubling intervals.
+    pub(crate) fn tell_progress(&self, input_count: u64, now: u64, line: &str) {
+        let Some(Ok(site)) = self.site.get().filter(|_| input_count.is_multiple_of(1_024) && !self.options.is_real_time) else {
+            return;
+        };
+        let (elapsed, reached) = (site.origin.elapsed(), format_time(Time(now)));
+        if elapsed > self.next_progress.get() {
+            self.next_progress.set(2 * elapsed);
+            let (seed, seconds, line) = (self.seed, elapsed.as_secs(), excerpt(line.trim_end()));
+            print_note(&format!(
+                "note: after {seconds} s, seed {seed} is at {reached}; nodes have read {input_count} lines, such as\n  {line}\n"
+            ));
+        }
     }
 
     pub(crate) fn name(&self, node: NodeId) -> &str {

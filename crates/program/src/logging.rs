@@ -30,8 +30,11 @@ pub(crate) fn log(logging: Logging, seed: u64, at: u64, node_name: &str, line: &
             Logging::Sends => "sends",
             Logging::Receipts => "receives",
         };
-        let text = format!("seed {seed} {:.6}s {node_name} {verb} {}\n", at as f64 / 1e9, one_line(line.trim_end()));
-        // A closed standard error must not change the run.
-        drop(std::io::stderr().write_all(text.as_bytes()));
+        print_note(&format!("seed {seed} {:.6}s {node_name} {verb} {}\n", at as f64 / 1e9, one_line(line.trim_end())));
     }
+}
+
+/// Ignores errors, because a closed standard error must not change the run.
+pub(crate) fn print_note(text: &str) {
+    drop(std::io::stderr().write_all(text.as_bytes()));
 }

@@ -141,7 +141,14 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
     let mut history = history(&history_adapter(options.workload), &view, &outcome.operations);
     separate_sessions(&mut history, &calls);
     let is_up: Vec<bool> = replicas.iter().map(Option::is_some).collect();
-    let run = judge::Run { options, outcome: &outcome, calls: &calls, history: &history, is_up: &is_up };
+    let run = judge::Run {
+        options,
+        outcome: &outcome,
+        calls: &calls,
+        history: &history,
+        is_up: &is_up,
+        last_errors: &state.clients.last_errors,
+    };
     let (checks, metrics, convergence) = match outcome.violations.is_empty() {
         true => (run.checks(), run.metrics(state.clients.message_count), run.convergence(job.setup.round)),
         false => (unjudged_checks(options.workload), Vec::new(), None),

@@ -5,6 +5,7 @@ use crate::envelope::excerpt;
 use quorate_engine::Time;
 use quorate_engine::time::format_duration;
 use serde_json::{Map, Value};
+use std::collections::BTreeSet;
 
 /// A longer list of operations would hide the evidence.
 const LISTED_MAX: usize = 4;
@@ -17,8 +18,15 @@ impl Run<'_> {
     /// Rewrites or extends the evidence of a violation. `facts` are those of the check.
     pub(super) fn name_nodes(&self, check: &str, evidence: String, facts: &Map<String, Value>) -> String {
         let fact = |name: &str| facts.get(name).unwrap_or(&Value::Null);
-        let ids: Vec<usize> =
-            fact("operations").as_array().into_iter().flatten().filter_map(|id| Some(id.as_u64()? as usize)).collect();
+        let listed = fact("operations").as_array().into_iter().flatten().filter_map(|id| Some(id.as_u64()? as usize));
+        let mut ids: Vec<usize> = listed.collect();
+        if !fact("anomalies").is_null() {
+            // The evidence calls operation 7 "T7".
+            let named = evidence
+                .split(|character: char| !character.is_alphanumeric())
+                .filter_map(|word| word.strip_prefix('T')?.parse().ok());
+            ids = named.filter(|id| *id < self.calls.len()).collect::<BTreeSet<usize>>().into_iter().collect();
+        }
         let node = |id: usize| &self.options.node_names[self.outcome.operations[id].to.index()];
         let when =
             |id: usize| format!("at {} (operation {id})", format_time(self.outcome.operations[id].invoked().unwrap_or_default()));

@@ -57,6 +57,8 @@ pub(crate) struct Run<'a> {
     pub(crate) history: &'a History,
     /// Whether each node is up at the end.
     pub(crate) is_up: &'a [bool],
+    /// The last error with which a node answered each kind of operation.
+    pub(crate) last_errors: &'a BTreeMap<String, String>,
 }
 
 /// The check of a workload.
@@ -146,13 +148,11 @@ impl Run<'_> {
         }
         let failing = statuses.iter().filter(|(_, statuses)| !statuses.contains(&OperationStatus::Ok));
         let Some((kind, statuses)) = failing.max_by_key(|(_, statuses)| statuses.len()) else { return Verdict::Ok };
-        let refused = statuses.iter().filter(|status| **status == OperationStatus::Refused).count();
-        let evidence = format!(
-            "no {kind} succeeded: of {}, {refused} got a definite error, and {} an indefinite one or no reply; reply with {kind}_ok, \
-             and flush standard output",
-            statuses.len(),
-            statuses.len() - refused
-        );
+        let reason = match self.last_errors.get(*kind) {
+            Some(error) => format!("the last error was {error}"),
+            None => format!("reply with {kind}_ok, and flush standard output"),
+        };
+        let evidence = format!("none of {} requests of the kind {kind} succeeded; {reason}", statuses.len());
         if statuses.len() >= ATTEMPTS_FOR_VIOLATION { Verdict::Violation(evidence) } else { Verdict::Unknown(evidence) }
     }
 }

@@ -65,6 +65,7 @@ impl Handler<'_, '_> {
         let name = self.shared.name(self.ctx.node());
         let line = input_line(self.state.input_count, &input.source, name, &input.body);
         self.state.input_count += 1;
+        self.shared.tell_progress(self.state.input_count, self.now, &line);
         log(Logging::Receipts, self.shared.seed, self.now, name, &line);
         self.life.process.as_mut().expect("input is held until the process has started").write(line.as_bytes());
         (self.life.has_work, self.life.last_input) = (true, (self.now, line));
@@ -139,6 +140,7 @@ impl Handler<'_, '_> {
         match self.state.clients.read_reply(&request, envelope)? {
             Reply::Answer(response) => self.ctx.reply(operation, response),
             Reply::Error { is_definite, text } => {
+                self.state.clients.last_errors.insert(request.operation_name().to_string(), text.clone());
                 self.ctx.fact(NodeFact::Noted(format!("answers operation {} with {text}", operation.0)));
                 if is_definite { self.ctx.refuse(operation) } else { self.ctx.reply(operation, Response::Indefinite) }
             }

@@ -158,6 +158,8 @@ pub(crate) struct Clients {
     open: BTreeMap<(u32, u64), (OpId, Request)>,
     /// The number of requests and replies so far, including those of the set-up.
     pub(crate) message_count: u64,
+    /// The last error with which a node answered each kind of operation.
+    pub(crate) last_errors: BTreeMap<String, String>,
     update_count: u64,
     keys: Keys,
     consumers: Consumers,
@@ -217,6 +219,7 @@ impl Clients {
             message_ids: BTreeMap::new(),
             open: BTreeMap::new(),
             message_count: 0,
+            last_errors: BTreeMap::new(),
             update_count: 0,
             keys: Keys { write_counts: BTreeMap::new(), writes_per_key_max: options.writes_per_key_max, stride: stride(job) },
             consumers: Consumers::default(),

@@ -117,6 +117,11 @@ impl RunResult {
         if digest.to_string() == self.digest {
             return Ok(());
         }
+        if self.plan.is_hosted() {
+            return Err(
+                self.error("the runs now have different digests: the program has changed, or was tested from another folder")
+            );
+        }
         let commit_text = self.commit.as_ref().map_or(String::new(), |commit| format!(" ({commit})"));
         Err(self.error(&format!(
             "the runs now have different digests, because another version of quorate{commit_text} wrote the result"
