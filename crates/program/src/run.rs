@@ -65,7 +65,7 @@ fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), Jo
     let recorded = with_room_for_logs(&selection);
     let (run, mut trace) = simulate::trace::<Node>(job.setup, &shared, workload, recorded, describe).map_err(JobError::Run)?;
     let report = report(job, &shared, run)?;
-    rewrite(&mut trace, &shared, report.outcome.ledger.kinds(), selection);
+    rewrite(&mut trace, &shared, &report.outcome, selection);
     add_clocks(&mut trace, job.setup);
     Ok((report, trace))
 }

@@ -6,6 +6,7 @@ use crate::services::Service;
 use crate::workloads::{Request, Response, history_adapter};
 use quorate_check::visible::is_hidden;
 use quorate_engine::ledger::CLIENT_KINDS;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::random::{Purpose, RandomStreams};
 use quorate_engine::setup::Setup;
 use quorate_engine::trace::{
@@ -76,10 +77,10 @@ pub(crate) fn add_clocks(trace: &mut Trace, setup: &Setup) {
     }
 }
 
-/// `kinds` are those of the run's ledger, and `selection` is what the caller asked for.
-pub(crate) fn rewrite(trace: &mut Trace, shared: &Shared, kinds: &[MessageKind], selection: TraceSelection) {
-    replace_kinds(trace, shared.kind_slots.len(), kinds);
-    trace.selection = selection;
+/// `outcome` is that of the report, and `selection` is what the caller asked for.
+pub(crate) fn rewrite(trace: &mut Trace, shared: &Shared, outcome: &Outcome, selection: TraceSelection) {
+    replace_kinds(trace, shared.kind_slots.len(), outcome.ledger.kinds());
+    (trace.selection, trace.ended) = (selection, outcome.ended);
     limit_events(trace);
     let is_used = |service: &Service| trace.events.iter().any(|event| route(trace, event).is_some_and(|(_, to)| to == *service));
     let services: Vec<Service> = Service::ALL.into_iter().filter(is_used).collect();

@@ -369,7 +369,7 @@ function showStates(selected) {
     for (const i of changes.get(n)) {
       if (i > selected) break;
       const name = TYPES[type[i] % 100], value = data.texts[text[i]];
-      /*programs{*/if (name === "log") state = `last logged at ${formatTime(at[i], 6)}: ${value}`; else /*}*/if (name === "state") state = value; else if (name === "publish") digest = value;
+      /*programs{*/if (name === "log") state = `last logged at ${formatTime(at[i], 6)}: ${value.length > 80 ? value.slice(0, 79) + "…" : value}`; else /*}*/if (name === "state") state = value; else if (name === "publish") digest = value;
       else if (name === "crash") [isDown, state, digest] = [true, "", ""]; else if (name === "restart") isDown = false; else isPaused = name === "pause";
     }
     const row = body.insertRow();
@@ -541,7 +541,8 @@ $("nodes").oninput = () => { filterNodes(); redraw(); saveView(); };
 window.addEventListener("resize", redraw);
 window.addEventListener("hashchange", restoreView);
 isDark.addEventListener("change", redraw);
-/*programs{*/data.operations.sort((one, other) => one[2] - other[2]);
+/*programs{*//* global createLog */
+data.operations.sort((one, other) => one[2] - other[2]);
 const eventsOf = (...wanted) => [...type.keys()].filter((i) => wanted.includes(TYPES[type[i] % 100]));
 const followInLog = createLog({
   nodeNames: data.nodeNames, lines: eventsOf("log"), messages: eventsOf("send", "lose", "note", "crash", "restart", "pause", "resume", "violation"),

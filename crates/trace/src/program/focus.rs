@@ -162,21 +162,29 @@ fn select_messages(
     let mut ranked = Vec::new();
     for (index, (arrow, message)) in arrows.iter().zip(messages).enumerate() {
         let is_own = is_named(trace.events[arrow.event].operation);
-        let carried_value = || written_values.iter().position(|value: &String| body(arrow).mentions(value));
+        // Other kinds than the first that mentions a value may have the same number by chance.
+        let mut carried_value = || {
+            written_values.iter_mut().position(|(value, kind): &mut (String, Option<usize>)| {
+                let is_carried = kind.is_none_or(|kind| kind == arrow.kind) && body(arrow).mentions(value);
+                *kind = kind.or(is_carried.then_some(arrow.kind));
+                is_carried
+            })
+        };
         let rank = match message.novelty {
             Novelty::OfClient if is_own && arrow.from.0 >= trace.nodes => {
-                written_values.extend(body(arrow).written_value());
+                written_values.extend(body(arrow).written_value().map(|value| (value, None)));
                 continue;
             }
             Novelty::OfClient | Novelty::Answers(_) => continue,
-            Novelty::New if is_own => 0,
-            Novelty::New
-                if carried_value().is_some_and(|value| carriers.insert((value, arrow.from, arrow.to, arrow.loss.is_some()))) =>
-            {
-                0
+            Novelty::New => {
+                let link = (arrow.from, arrow.to, arrow.loss.is_some());
+                match carried_value().is_some_and(|value| carriers.insert((value, link))) || is_own {
+                    true => 0,
+                    false if is_small => 1,
+                    false => continue,
+                }
             }
             _ if !is_small => continue,
-            Novelty::New => 1,
             Novelty::Repeats(_) => {
                 let count = repetition_counts.entry((arrow.kind, arrow.loss.is_some())).or_insert(0);
                 *count += 1;

@@ -41,7 +41,7 @@ impl Body {
         self.fields.iter().any(|(name, _)| name == "in_reply_to")
     }
 
-    /// The value that a client's request adds or writes, if no other request has it.
+    /// The value that a client's request adds or writes.
     pub(crate) fn written_value(&self) -> Option<String> {
         self.fields()
             .find(|(name, _)| ["message", "element", "msg", "value", "to"].contains(name))
@@ -57,9 +57,12 @@ impl Body {
         let ids = self.fields.iter().filter(|(name, _)| length_max >= LENGTH_WITH_IDS && ID_FIELDS.contains(&name.as_str()));
         let fields: Vec<(&str, &str)> = self.fields().chain(ids.map(|(name, value)| (name.as_str(), value.as_str()))).collect();
         let phrase = |(name, value): &(&str, &str)| {
-            // The only field needs no brackets to show where its list ends.
+            // The only field needs no brackets if its name is a plural.
             let elements = value.strip_prefix('[').and_then(|list| list.strip_suffix(']'));
-            format!("{name} {}", elements.filter(|elements| fields.len() == 1 && !elements.is_empty()).unwrap_or(value))
+            format!(
+                "{name} {}",
+                elements.filter(|elements| fields.len() == 1 && name.ends_with('s') && !elements.is_empty()).unwrap_or(value)
+            )
         };
         let phrases: Vec<String> = fields.iter().map(phrase).collect();
         let join = |limit: usize| phrases.iter().map(|phrase| shorten(phrase, limit)).collect::<Vec<_>>().join(", ");
@@ -101,6 +104,7 @@ mod tests {
             (r#"{"type": "gossip", "messages": [3, 4], "msg_id": 9}"#, 26, "messages 3, 4"),
             (r#"{"msg_id":9,"type":"gossip","messages":[3,4]}"#, 160, "messages [3, 4], msg_id 9"),
             (r#"{"type":"read_ok","messages":[]}"#, 26, "messages []"),
+            (r#"{"type":"read_ok","value":[1]}"#, 26, "value [1]"),
             (r#"{"type":"cas","key":"sum","from":null,"to":"7"}"#, 40, r#"key sum, from null, to "7""#),
             (r#"{"type":"sync","counts":{"n0":1,"n1":-2.5}}"#, 40, "counts {n0: 1, n1: -2.5}"),
             (r#"{"log":[100,101,102,103,104,105,106],"term":2}"#, 26, "log [100, 101, 10…, term 2"),
