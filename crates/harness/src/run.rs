@@ -359,8 +359,7 @@ fn check_digests(report: &Report) -> Check {
 }
 
 /// The verdict of the monitor on one property, with the first violation as evidence.
-#[doc(hidden)]
-pub fn check_property(property: &'static str, report: &Report) -> Check {
+fn check_property(property: &'static str, report: &Report) -> Check {
     let mut violations = report.outcome.violations.iter().filter(|violation| violation.broken.property == property);
     let verdict = match violations.next() {
         None => Verdict::Ok,

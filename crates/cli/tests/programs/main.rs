@@ -121,6 +121,7 @@ fn every_workload_holds_on_a_linearizable_store() {
         check(&report, 0, &[]);
         // Each operation reads the state from the service, which takes two messages.
         assert!(metric(&report.json(), "ops.ok") > 60.0 && metric(&report.json(), "per_op.server_messages") >= 2.0, "{workload}");
+        assert!(metric(&report.json(), "messages.per_node_max") < metric(&report.json(), "messages.total"), "{workload}");
     }
 }
 

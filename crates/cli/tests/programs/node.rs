@@ -195,8 +195,12 @@ fn misbehave(init: &Value, how: &str) {
             "extra-field" => reply(&request, json!({ "id": 1, "node": "n0" })),
             "no-reply-id" => send(&request["dest"], &request["src"], json!({ "type": "generate_ok", "id": 1 })),
             "panic" => panic!("out of ids"),
-            "spin" => std::iter::repeat(()).for_each(|()| std::hint::spin_loop()),
-            "flood" => std::iter::repeat(()).for_each(|()| eprint!("{}", "waiting\n".repeat(100))),
+            "spin" => loop {
+                std::hint::spin_loop();
+            },
+            "flood" => loop {
+                eprint!("{}", "waiting\n".repeat(100));
+            },
             "refuse" => reply(&request, json!({ "type": "error", "code": 11 })),
             "refuse-poll" => match kind(&request) {
                 "list_committed_offsets" => reply(&request, json!({ "offsets": {} })),

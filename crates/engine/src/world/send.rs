@@ -53,7 +53,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let bytes = || self.links.value_size.wire_len(&message);
         let (class, delay) = (counted_class(LinkClass::LOCAL, &message), message.outside_delay().unwrap_or(0));
         self.observer.on_send(&mut node.observer_state, message.kind(), class, bytes, Some(delay));
-        node.sent = node.sent.wrapping_add(u32::from(class != LinkClass::LOCAL));
         let arrival = self.now + delay;
         let key = Key::new(arrival.0, node.rank, sequence);
         self.recorder.record(|trace| trace.add_message(self.now, (id, id), key.into(), Ok(arrival), &message));

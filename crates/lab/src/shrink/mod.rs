@@ -251,7 +251,7 @@ impl Shrinker<'_> {
             has_changed |= self.plan.is_hosted()
                 && self.try_change(seed_count, |plan| {
                     let entry = &mut plan.asks[index];
-                    entry.at = entry.at + entry.every.take().unwrap_or(0) * u64::from(std::mem::replace(&mut entry.count, 1) - 1);
+                    entry.at += entry.every.take().unwrap_or(0) * u64::from(std::mem::replace(&mut entry.count, 1) - 1);
                 });
             has_changed |= self.try_change(seed_count, |plan| plan.asks[index].count = plan.asks[index].count.div_ceil(2));
         }
