@@ -2,6 +2,7 @@
 
 use crate::command::Command;
 use crate::envelope::excerpt;
+use crate::folders::Folders;
 use crate::judge::format_time;
 use crate::logging::print_note;
 use crate::node::Life;
@@ -22,7 +23,6 @@ use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
-use tempfile::TempDir;
 
 const FIRST_PROGRESS: Duration = Duration::from_secs(20);
 
@@ -33,6 +33,8 @@ pub(crate) struct Shared {
     /// The delay to and from a service: that of the network's default link.
     pub(crate) service_latency: RandomDuration,
     pub(crate) has_ordered_links: bool,
+    /// Whether nothing keeps a message from arriving.
+    pub(crate) is_faultless: bool,
     /// Whether a fault may erase a node's folder.
     pub(crate) has_wipes: bool,
     /// The kinds that the engine counts under. The names of most are not known yet.
@@ -49,7 +51,7 @@ struct Site {
     command: Command,
     /// The real time at which the run began.
     origin: Instant,
-    folders: TempDir,
+    folders: Folders,
 }
 
 pub(crate) struct State {
@@ -71,6 +73,13 @@ impl Shared {
             seed: setup.seed,
             is_traced,
             service_latency: setup.network.links[0].latency.clone().into(),
+            is_faultless: setup.faults.is_empty()
+                && setup.network.changes.is_empty()
+                && setup
+                    .network
+                    .links
+                    .iter()
+                    .all(|link| link.loss.is_never() && link.bursts.is_none() && link.corruption.is_none()),
             has_ordered_links: setup.settings().ordered_links,
             has_wipes: setup
                 .faults
@@ -95,8 +104,12 @@ impl Shared {
         let create = || {
             let Options { command, folder, environment, .. } = &self.options;
             let command = Command::resolve(command, folder, environment).map_err(|reason| invalid(COMMAND, reason))?;
-            let folders = tempfile::Builder::new().prefix("quorate-nodes-").tempdir();
-            let folders = folders.map_err(|error| invalid(MACHINE, format!("cannot create a folder for the nodes: {error}")))?;
+            let folders = Folders::create().map_err(|error| {
+                invalid(
+                    MACHINE,
+                    format!("cannot create a folder for the nodes: {error}; set TMPDIR to a folder that can be written"),
+                )
+            })?;
             Ok(Site { command, origin: Instant::now(), folders })
         };
         self.site.get_or_init(create).as_ref().map_err(OptionError::clone)

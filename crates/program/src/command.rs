@@ -39,6 +39,8 @@ const SESSION_VARIABLES: &[&str] = &[
 const FIXED_VARIABLES: [(&str, &str); 4] =
     [("LANG", "C.UTF-8"), ("TZ", "UTC"), ("TMPDIR", "."), ("PYTHONDONTWRITEBYTECODE", "1")];
 
+const CLASS_PATH_FLAGS: [&str; 3] = ["-cp", "-classpath", "--class-path"];
+
 /// Larger files are not searched for the names of variables.
 const SEARCHED_BYTES_MAX: u64 = 64 << 20;
 
@@ -46,15 +48,18 @@ impl Command {
     /// `words` must not be empty.
     pub(crate) fn resolve(words: &[String], folder: &str, variables: &[String]) -> Result<Command, String> {
         let program = locate(&words[0], Path::new(folder))?;
-        let file_of = |word: &String| Some(Path::new(folder).join(word)).filter(|path| !word.is_empty() && path.exists());
-        let to_argument =
-            |word: &String| file_of(word).and_then(|path| absolute(path).ok()).map_or_else(|| word.into(), OsString::from);
-        let files: Vec<PathBuf> = words.iter().filter_map(file_of).collect();
-        Ok(Command {
-            program,
-            arguments: words[1..].iter().map(to_argument).collect(),
-            environment: environment(files, variables),
-        })
+        let existing = |word: &String| Some(Path::new(folder).join(word)).filter(|path| !word.is_empty() && path.exists());
+        // A bare word that happens to name a folder, such as `.` or `data`, more likely means one of the node's own.
+        let to_argument = |pair: &[String]| {
+            let is_meant =
+                |path: &PathBuf| path.is_file() || pair[1].contains('/') || CLASS_PATH_FLAGS.contains(&pair[0].as_str());
+            existing(&pair[1])
+                .filter(is_meant)
+                .and_then(|path| absolute(path).ok())
+                .map_or_else(|| (&pair[1]).into(), OsString::from)
+        };
+        let environment = environment(words.iter().filter_map(existing).collect(), variables);
+        Ok(Command { program, arguments: words.windows(2).map(to_argument).collect(), environment })
     }
 }
 

@@ -3,7 +3,9 @@
 use crate::cluster::Shared;
 use crate::node::Node;
 use crate::services::Service;
-use quorate_engine::{Fact, Message, MessageKind, Monitor, Nanos, NodeId, PropertyViolation, Sink, Timer, TimerSlot, Wire};
+use quorate_engine::{
+    Fact, FactKind, Message, MessageKind, Monitor, Nanos, NodeId, PropertyViolation, Sink, Timer, TimerSlot, Wire,
+};
 use quorate_harness::registry::CheckInfo;
 use std::fmt;
 use std::rc::Rc;
@@ -89,11 +91,22 @@ pub(crate) enum NodeFact {
     Logged(String),
     /// Something that a story should tell, in words that follow the node's name.
     Noted(String),
+    Acknowledged,
+    AskedService,
     /// The program has broken a rule of [`CONDUCT`].
     Broke(PropertyViolation),
 }
 
 impl Fact for NodeFact {
+    const KINDS: &'static [FactKind] = &[
+        FactKind { name: "acknowledged", summary: "The node has told a client that its update took effect", leads: false },
+        FactKind { name: "asked-service", summary: "The node has sent a request to a service", leads: false },
+    ];
+
+    fn kind(&self) -> Option<usize> {
+        [NodeFact::Acknowledged, NodeFact::AskedService].iter().position(|named| named == self)
+    }
+
     fn story(&self) -> Option<&'static str> {
         Some(if matches!(self, NodeFact::Noted(_)) { "{0}" } else { "" })
     }
@@ -127,7 +140,7 @@ impl Monitor<Node> for ConductMonitor {
     fn fact(&mut self, _: &Rc<Shared>, _: NodeId, fact: &NodeFact) -> Result<(), PropertyViolation> {
         match fact {
             NodeFact::Broke(violation) => Err(violation.clone()),
-            NodeFact::Logged(_) | NodeFact::Noted(_) => Ok(()),
+            _ => Ok(()),
         }
     }
 }

@@ -10,6 +10,7 @@ mod cluster;
 mod command;
 mod envelope;
 mod events;
+mod folders;
 mod judge;
 mod logging;
 mod node;

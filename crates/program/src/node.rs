@@ -48,9 +48,31 @@ pub(crate) struct Life {
     has_work: bool,
     /// The monotonic time and the text of the last line of input.
     last_input: (u64, String),
+    /// 0 after a restart, which has no deadline.
     init_deadline: u64,
     /// When the last message arrives that goes to a service or the node itself, or that is a response.
     last_arrivals: BTreeMap<(Option<Service>, bool), u64>,
+}
+
+impl Life {
+    fn setup_remedy(&self, request: &str) -> String {
+        match self.output.unfinished_message() {
+            Some(text) => format!("it wrote {text} without a newline; end each message with one"),
+            None => format!("reply with {request}_ok, and flush standard output after each message"),
+        }
+    }
+
+    /// If the node has never become ready, says so in words that follow its name.
+    pub(crate) fn describe_unready(&self) -> Option<String> {
+        let (request, _) = self.awaited.filter(|_| self.init_deadline > 0)?;
+        Some(format!("had not answered {request} when the run ended, so it got no requests; {}", self.setup_remedy(request)))
+    }
+
+    /// The end of standard error under a caption, to be appended to evidence. Empty if there is none.
+    pub(crate) fn quote_errors(&self, node_name: &str) -> String {
+        let errors = self.output.quote_errors();
+        if errors.is_empty() { errors } else { format!(".\nThe standard error of {node_name} ends with:{errors}") }
+    }
 }
 
 /// Why a run ends early.
@@ -184,16 +206,14 @@ impl Handler<'_, '_> {
     }
 
     fn check_init(&mut self) -> Result<(), Stop> {
-        let Some((request, _)) = self.life.awaited.filter(|_| !self.life.has_asked_peer) else { return Ok(()) };
+        let may_wait_for_peer = self.life.has_asked_peer && !self.shared.is_faultless;
+        let Some((request, _)) = self.life.awaited.filter(|_| !may_wait_for_peer) else { return Ok(()) };
         // The timer is late if the node was paused.
         if self.now > self.life.init_deadline + MICROSECOND {
             self.set_init_deadline();
             return Ok(());
         }
-        let remedy = match self.life.output.unfinished_message() {
-            Some(text) => format!("it wrote {text} without a newline; end each message with one"),
-            None => format!("reply with {request}_ok, and flush standard output after each message"),
-        };
+        let remedy = self.life.setup_remedy(request);
         Err(self.violation(INITIALISES, &format!("did not answer {request} within {}; {remedy}", format_duration(INIT_TIMEOUT))))
     }
 
@@ -245,7 +265,13 @@ impl Handler<'_, '_> {
         }
         match slice.next {
             Next::Ended(how) => {
-                return Err(self.violation(KEEPS_RUNNING, &format!("{how}; a node must run until its input ends")));
+                let remedy = match self.life.awaited {
+                    Some(("init", _)) => {
+                        " before it answered init; it starts in an empty folder, so it needs full paths to its files"
+                    }
+                    _ => "; a node must run until its input ends",
+                };
+                return Err(self.violation(KEEPS_RUNNING, &format!("{how}{remedy}")));
             }
             Next::Stuck => {
                 let limit = format_duration(shared.options.compute_limit.as_nanos() as u64);

@@ -48,7 +48,7 @@ const fn duration(name: &'static str, low: Nanos, default: Nanos, doc: &'static 
 
 #[rustfmt::skip]
 pub(crate) const FIELDS: &[Field] = &[
-    Field::words(COMMAND, "", "The program and its arguments. Words that name a file in `folder` become absolute paths."),
+    Field::words(COMMAND, "", "The program and its arguments. Words that name a file in `folder`, or a folder with a slash, become absolute paths."),
     Field::text(FOLDER, ".", "Where the files of `command` are, relative to the scenario. Each node runs in an empty folder of its own."),
     Field::words("environment", "", "Further environment variables: \"NAME=value\", or \"NAME\" to pass on that of quorate."),
     one_of(WORKLOAD, WORKLOADS, "lin-kv", "What clients ask, and what is checked."),

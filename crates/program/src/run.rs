@@ -1,14 +1,15 @@
 //! The entry of the registry: validates a job, simulates it, and builds its report.
 
 use crate::cluster::Shared;
-use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, WELL_FORMED, YIELDS};
+use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, WELL_FORMED, YIELDS};
 use crate::judge::{self, format_time, separate_sessions, unjudged_checks};
 use crate::node::Node;
 use crate::options::{FIELDS, Options, invalid};
 use crate::trace::{add_clocks, describe_operations, rewrite, with_room_for_logs};
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
-use quorate_engine::fault::Fault;
+use quorate_engine::Fact;
+use quorate_engine::fault::{Behaviour, Corruption, Fault};
 use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::{self, Run};
 use quorate_engine::trace::{Trace, TraceSelection};
@@ -36,7 +37,7 @@ pub static PROTOCOLS: [Protocol; 1] = [Protocol {
     checks: &CHECKS,
     kinds: &[],
     records: true,
-    facts: &[],
+    facts: NodeFact::KINDS,
     metrics: &judge::METRICS,
     scenarios: &[],
     run,
@@ -99,6 +100,20 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
             "a program's folder is a real one; remove [disks], and the faults of disks other than wipe",
         ));
     }
+    fn is_undetected(corruption: &Option<Corruption>) -> bool {
+        corruption.is_some_and(|corruption| !corruption.undetected.is_never())
+    }
+    let forges = |fault: &Fault| match fault {
+        Fault::Byzantine(_, behaviour) => matches!(behaviour, Behaviour::Forging(_) | Behaviour::Equivocating),
+        Fault::Degrade(_, degradation) => is_undetected(&degradation.corruption),
+        _ => false,
+    };
+    if has_fault(forges) || job.setup.network.links.iter().any(|link| is_undetected(&link.corruption)) {
+        return Err(invalid(
+            COMMAND,
+            "a program's messages cannot be falsified; remove forging, equivocating and undetected corruption",
+        ));
+    }
     if options.is_real_time && (!clocks.is_empty() || has_fault(|fault| matches!(fault, Fault::ClockJump(..) | Fault::Drift(..))))
     {
         return Err(invalid(
@@ -122,7 +137,6 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
 fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, JobError> {
     let Run { mut outcome, replicas, answers: calls, facts, depths, monitor } = run;
     let state = &mut *shared.state.borrow_mut();
-    state.lives.clear();
     if let Some(error) = state.error.take() {
         return Err(JobError::Options(error));
     }
@@ -147,8 +161,11 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         calls: &calls,
         history: &history,
         is_up: &is_up,
-        last_errors: &state.clients.last_errors,
+        state,
+        setup: job.setup,
+        is_faultless: shared.is_faultless,
     };
+    let readiness = if outcome.violations.is_empty() { run.judge_readiness() } else { Verdict::Ok };
     let (checks, metrics, convergence) = match outcome.violations.is_empty() {
         true => (run.checks(), run.metrics(state.clients.message_count), run.convergence(job.setup.round)),
         false => (unjudged_checks(options.workload), Vec::new(), None),
@@ -164,7 +181,11 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
     let judge_conduct = |name: &'static str| {
         let violation = violation.as_ref().filter(|violation| violation.broken.property == name);
         let evidence = violation.map(|violation| format!("at {}, {}", format_time(violation.at), violation.broken.evidence));
-        Check { name, verdict: evidence.map_or(Verdict::Ok, Verdict::Violation) }
+        Check {
+            name,
+            verdict: evidence
+                .map_or_else(|| if name == INITIALISES.name { readiness.clone() } else { Verdict::Ok }, Verdict::Violation),
+        }
     };
     let checks = CONDUCT.map(judge_conduct).into_iter().chain(checks).collect();
     let history = (job.keep >= ReportDetail::History).then_some(history);

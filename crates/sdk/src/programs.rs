@@ -2,7 +2,7 @@
 //! to real time, and confirm that a failure repeats.
 
 use crate::files::protect_input;
-use crate::output::CliError;
+use crate::output::{CliError, json_text};
 use crate::scenario_file::warn_once;
 use quorate_engine::Time;
 use quorate_engine::outcome::{Digest, Outcome};
@@ -66,6 +66,12 @@ pub(crate) fn prepare(plan: &mut Plan, base: &Path) -> Result<(), String> {
     Ok(())
 }
 
+/// The canonical path of a folder that need not exist yet.
+fn resolve(folder: &Path) -> Option<PathBuf> {
+    let folder = std::path::absolute(folder).ok()?;
+    folder.canonicalize().ok().or_else(|| Some(resolve(folder.parent()?)?.join(folder.file_name()?)))
+}
+
 fn folder_text(folder: &Path) -> String {
     if folder.as_os_str().is_empty() { ".".to_string() } else { folder.to_string_lossy().into_owned() }
 }
@@ -76,10 +82,18 @@ pub(crate) fn folder_seen_from(plan: &Plan, file: &Path) -> Option<String> {
         PathBuf::from(plan.is_hosted().then(|| plan.options.text(FOLDER)).filter(|folder| Path::new(folder).is_relative())?);
     let base =
         file.parent().filter(|parent| !parent.as_os_str().is_empty() && !file.starts_with("/dev")).unwrap_or(Path::new("."));
-    let (folder, base) = (folder.canonicalize().ok()?, base.canonicalize().ok()?);
+    let (folder, base) = (folder.canonicalize().ok()?, resolve(base)?);
     let shared = folder.components().zip(base.components()).take_while(|(one, other)| one == other).count();
     let upwards = base.components().skip(shared).map(|_| Component::ParentDir);
     Some(folder_text(&upwards.chain(folder.components().skip(shared)).collect::<PathBuf>()))
+}
+
+/// The JSON report as the result folder `out` stores it: its scenario finds the program from there.
+pub(crate) fn stored_report(plan: &Plan, document: &str, out: Option<&Path>) -> String {
+    let Some(folder) = out.and_then(|out| folder_seen_from(plan, &out.join("report.json"))) else { return document.to_string() };
+    let mut report: serde_json::Value = serde_json::from_str(document).expect("a report is JSON");
+    report["scenario"]["protocol"][plan.protocol.name][FOLDER] = folder.into();
+    json_text(&report)
 }
 
 fn is_real_time(plan: &Plan) -> bool {
@@ -119,7 +133,7 @@ pub(crate) fn confirm_failure(plan: &Plan, seed: u64, digest: Digest) -> Option<
 }
 
 pub(crate) const REMEDY: &str =
-    "Look for what a seed cannot decide: files outside the node's folder, /proc, or the instruction RDRAND";
+    "Look for what a seed cannot decide: files outside the node's folder, the path of that folder, or the instruction RDRAND";
 
 /// Traces the seed twice, and describes the first event that differs.
 pub(crate) fn describe_difference(plan: &Plan, seed: u64) -> Option<String> {

@@ -1,6 +1,6 @@
 //! `quorate replay`: reruns a schedule (a scenario with all random choices recorded), and verifies that the digest is unchanged.
 
-use crate::command_line::{file_argument, program};
+use crate::command_line::command_start;
 use crate::flags::{ReplayFlags, RunFlags};
 use crate::output::{CliError, Status};
 use crate::run::{run_error, run_scenario};
@@ -18,10 +18,11 @@ pub(crate) fn replay_schedule(registry: &Registry, flags: &ReplayFlags) -> Resul
     };
     let digest = simulate(&plan, plan.seed).map_err(|failure| run_error(&flags.file, &[], plan.seed, &failure))?.digest;
     if digest != recorded {
+        let (changed, command) =
+            (if plan.is_hosted() { "the file or the program" } else { "the file" }, command_start("run", &flags.file));
         return Err(CliError::Input(format!(
-            "{file}: the run has digest {digest}, but {recorded} was recorded: the file has changed, or another version of quorate wrote it; inspect the run with {} run {}",
-            program(),
-            file_argument(&flags.file)
+            "{file}: the run has digest {digest}, but {recorded} was recorded: {changed} has changed, or another version of quorate wrote it; inspect the run with {}",
+            command.join(" ")
         )));
     }
     run_scenario(registry, &RunFlags::of_file(flags.file.clone(), flags.full, flags.format))

@@ -61,7 +61,7 @@ fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style, out: Option<N
         write_junit(path, flags, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
     }
     if let Some(out) = out {
-        out.finish_one(&document, history_text(&report).as_deref())?;
+        out.finish_one(&programs::stored_report(plan, &document, flags.out.as_deref()), history_text(&report).as_deref())?;
     }
     if let Some(path) = &flags.record {
         write_schedule(flags, plan, &report, path)?;
@@ -162,7 +162,7 @@ fn run_many(
     let failure = (summary.verdict == VerdictStatus::Failed).then_some((reproduction.seed, digest_of(reproduction.seed)?));
     let (document, doubt) = confirmed_document(plan, summary.to_json(), failure);
     if let Some(out) = out {
-        out.finish_many(&document)?;
+        out.finish_many(&programs::stored_report(plan, &document, flags.out.as_deref()))?;
     }
     flags.junit.iter().try_for_each(|path| write_junit(path, flags, &summary, &digest_of, doubt.as_deref()))?;
     let text = || match flags.full {

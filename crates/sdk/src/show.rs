@@ -4,6 +4,8 @@ use crate::flags::{ScenarioFormat, ShowFlags};
 use crate::library;
 use crate::output::{CliError, Status, json_text, print, print_raw, print_to_stderr};
 use crate::scenario_file::{self, SourceTexts};
+use quorate_harness::hosted::FOLDER;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape;
@@ -22,6 +24,13 @@ pub(crate) fn print_scenario(registry: &Registry, flags: &ShowFlags) -> Result<S
         sets.push(format!("seed={seed}"));
     }
     let (mut plan, texts) = scenario_file::load_with_texts(registry, &flags.file, &sets)?;
+    // The copy must find a program from any folder, unless the scenario is in the current one.
+    let folder = flags.file.parent().filter(|folder| !folder.as_os_str().is_empty() && !library::is_built_in(&flags.file));
+    if let Some(folder) = folder.filter(|_| plan.is_hosted() && !sets.iter().any(|set| set.starts_with("protocol.program."))) {
+        let folder = portable_path(&folder.join(plan.options.text(FOLDER)));
+        sets.push(format!("protocol.program.{FOLDER}={}", serde_json::Value::from(folder.as_str())));
+        plan.options.set_value(FOLDER, OptionValue::Text(folder));
+    }
     let overrides = scenario_file::overrides(&sets)?;
     let invalid = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
     let format_plan = |plan: &Plan| match flags.format {

@@ -35,6 +35,8 @@ fn main() {
         clocks_follow_the_scenario,
         misconduct_names_the_node_the_line_and_the_remedy,
         errors_are_definite_or_not,
+        a_node_that_evades_the_checks_does_not_hold,
+        copies_find_the_program_and_notice_a_change,
         a_program_that_does_not_repeat_is_told_so,
         a_file_needs_permission_and_finds_its_program,
         convergence_can_be_bounded,
@@ -233,6 +235,43 @@ fn errors_are_definite_or_not() {
     assert!(metric(&report, "ops.refused") + metric(&report, "ops.unknown") > 20.0);
 }
 
+fn a_node_that_evades_the_checks_does_not_hold() {
+    let one_node =
+        |workload, variable| test_store(workload, &format!("--node-count 1 --time-limit 3 --rate 50 --env {variable}"), "memory");
+    assert_says(&one_node("lin-kv", "NODE_REFUSES=cas"), 1, &["no cas succeeded", "the expected value"]);
+    assert_says(&one_node("kafka", "NODE_REFUSES=commit_offsets"), 1, &["no commit_offsets succeeded", "error 22"]);
+    assert_says(&one_node("kafka", "NODE_SKIPS=1"), 1, &["returned 999", "no client had committed"]);
+    let never_ready = test(&folder(), "-w echo --node-count 1 --time-limit 1 --rate 0", "misbehave silent");
+    assert_says(&never_ready, 3, &["initialises is undecided", "reply with init_ok"]);
+    let one_reader = test(&folder(), &format!("{BROADCAST} --set workload.reads.from=0"), "gossip retries");
+    assert_says(&one_reader, 3, &["n1 is up, but got no final read"]);
+}
+
+fn copies_find_the_program_and_notice_a_change() {
+    let folder = folder();
+    let scenario = test(&folder, "-w unique-ids --node-count 1 --time-limit 1 --show", "misbehave huge").success();
+    folder.write("sub/ids.toml", scenario.replace("./node", "./wrapper").replace("\"--node\", \"misbehave\", \"huge\"", ""));
+    let write_wrapper = |how: &str| {
+        folder.write("sub/wrapper", format!("#!/bin/sh\nexec {} --node misbehave {how}\n", folder.path("node").display()));
+        #[cfg(unix)]
+        std::fs::set_permissions(folder.path("sub/wrapper"), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    };
+    write_wrapper("huge");
+    folder.write("shown.toml", folder.line("show sub/ids.toml").success());
+    folder.line("run shown.toml --allow-programs").success();
+    folder.line("run sub/ids.toml --allow-programs --out deep/result").success();
+    let report = common::capture(
+        folder.command(&["report", "result", "--allow-programs", "--out", "page.html"]).current_dir(folder.path("deep")),
+    );
+    check(&report, 0, &[]);
+    let sweep = || folder.line("sweep sub/ids.toml --allow-programs --vary parameters.n=1,2 --seeds 2 --out sweep");
+    if cfg!(feature = "parquet") {
+        check(&sweep(), 0, &[]);
+        write_wrapper("clock");
+        assert_says(&sweep(), 2, &["the program has changed"]);
+    }
+}
+
 fn a_program_that_does_not_repeat_is_told_so() {
     let folder = folder();
     folder.write("outside", "");
@@ -283,6 +322,8 @@ fn convergence_can_be_bounded() {
     };
     assert_says(&bounded("0.7"), 0, &["reads show that 3 live replicas agreed at most"]);
     assert_says(&bounded("0.02"), 1, &["convergence.time"]);
+    let single = "-w broadcast --node-count 1 --time-limit 3 --rate 1 --converges-within 0.11 --seeds 5";
+    assert_says(&test(&folder(), single, "gossip retries"), 0, &["HELD"]);
     let report =
         test(&folder(), &format!("{BROADCAST} --format json").replace("--rate 10", "--rate 100"), "gossip retries").json();
     assert!((0.05..0.3).contains(&metric(&report, "stable.latency_p50")) && metric(&report, "stable.latency_max") < 0.42);
@@ -299,7 +340,9 @@ fn kinds_of_message_serve_triggers_and_bounds() {
     let folder = folder();
     let scenario = test(&folder, &format!("{BROADCAST} --show"), "gossip once").success();
     let additions = "[[faults]]\nwhen = { sent = \"gossip\" }\ncrash = \"there\"\nfor = \"1s\"\n[expect]\nsome = \"messages(kind = gossip) > 5\"\n";
-    folder.write("trigger.toml", scenario + additions);
+    folder.write("trigger.toml", scenario.clone() + additions);
+    folder.write("fact.toml", scenario + "[[faults]]\nwhen = \"acknowledged\"\ncrash = \"there\"\nfor = \"1ms\"\n");
+    assert_says(&folder.line("run fact.toml --allow-programs"), 1, &["acknowledged 0 at"]);
     let report = folder.line("run trigger.toml --allow-programs --format json").json();
     assert_eq!((&report["expectations"][0]["verdict"], &report["faults"][0]["times"]), (&"held".into(), &1.into()), "{report:#}");
 }
@@ -348,6 +391,7 @@ fn wrong_input_is_refused() {
         ("--bin ./node --nodes a,a", "already the name"),
         ("--bin ./node -w txn-rw-register --consistency-models linearizable", "not an isolation level"),
         ("--bin ./node -w g-set --set workload.clients[0].mix.cas=1", "has only reads and updates"),
+        ("--bin ./node --set network.corruption={probability=0.5,undetected=1}", "cannot be falsified"),
         ("--bin ./node --set disks.sync=1ms", "remove [disks]"),
     ];
     for (flags, message) in cases {

@@ -65,6 +65,9 @@ fn apply(workload: &str, state: &mut Value, body: &Value) -> Value {
         ("broadcast", _) => drop(push(&mut state["set"], &body["message"])),
         ("add", "g-set") => drop(push(&mut state["set"], &body["element"])),
         ("add", _) => state["sum"] = (state["sum"].as_i64().unwrap_or(0) + body["delta"].as_i64().unwrap()).into(),
+        (kind, _) if std::env::var("NODE_REFUSES").is_ok_and(|refused| refused == kind) => {
+            return json!({ "type": "error", "code": 22 });
+        }
         ("write", _) => state[&key] = body["value"].clone(),
         ("cas", _) if state[&key] != body["from"] => return json!({ "type": "error", "code": 22 }),
         ("cas", _) => state[&key] = body["to"].clone(),
@@ -90,6 +93,9 @@ fn apply(workload: &str, state: &mut Value, body: &Value) -> Value {
         }
         ("commit_offsets", _) => {
             body["offsets"].as_object().unwrap().iter().for_each(|(key, offset)| state["committed"][key] = offset.clone());
+        }
+        ("list_committed_offsets", _) if std::env::var("NODE_SKIPS").is_ok() => {
+            return json!({ "offsets": { body["keys"][0].as_str().unwrap(): 999 } });
         }
         ("list_committed_offsets", _) => return json!({ "offsets": state["committed"] }),
         _ => {}

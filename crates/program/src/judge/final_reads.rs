@@ -5,9 +5,10 @@ use super::Run;
 use quorate_check::Verdict;
 use quorate_check::checks::Check;
 use quorate_check::history::{Call, History, Operation};
-use quorate_engine::Time;
 use quorate_engine::fault::Fault;
 use quorate_engine::time::{MILLISECOND, format_duration};
+use quorate_engine::{NodeId, NodeSet, Time};
+use std::cmp::Reverse;
 
 pub(super) fn is_read(operation: &Operation) -> bool {
     matches!(operation.call, Call::Read | Call::Poll)
@@ -28,6 +29,13 @@ impl Run<'_> {
         if begun > count(|fault| matches!(fault, Fault::Heal(_)), |record| record.touched) {
             return Err("a partition lasts until the end, so no read is final; let it end".to_string());
         }
+        let is_cut = |fault: &Fault| matches!(fault, Fault::Degrade(_, degradation) if degradation.loss.is_always());
+        let degraded = count(|fault| matches!(fault, Fault::Degrade(..)), |record| record.touched.min(record.times.into()));
+        if count(is_cut, |record| record.touched) > 0
+            && degraded > count(|fault| matches!(fault, Fault::Mend(_)), |record| record.touched)
+        {
+            return Err("links may lose every message until the end, so no read is final; let that end".to_string());
+        }
         let last_of = |is_selected: fn(&Fault) -> bool| {
             let selected = records.iter().filter(|record| is_selected(&record.planned.fault));
             selected.filter_map(|record| Some(record.instants.last()?.0)).max()
@@ -37,7 +45,8 @@ impl Run<'_> {
         {
             return Err("a pause lasts until the end, so no read is final; let it end".to_string());
         }
-        Ok(last_of(|_| true).max(self.last_update()).unwrap_or(Time::ZERO) + self.options.settle)
+        let last_change = self.setup.network.changes.last().map(|change| change.at);
+        Ok(last_of(|_| true).max(last_change).max(self.last_update()).unwrap_or(Time::ZERO) + self.options.settle)
     }
 
     /// The final reads that were answered. The error says why they do not suffice.
@@ -46,16 +55,18 @@ impl Run<'_> {
         let is_final = |read: &&Operation| is_read(read) && self.outcome_of(read).invoked() >= Some(settled_at);
         let (answered, failed): (Vec<&Operation>, Vec<&Operation>) =
             self.history.operations.iter().filter(is_final).partition(|read| read.is_ok());
-        let node_of = |read: &&Operation| self.outcome_of(read).to;
-        let silent = failed
-            .iter()
-            .map(node_of)
-            .find(|node| self.is_up[node.index()] && !answered.iter().any(|read| node_of(read) == *node));
-        let doubt = silent.map(|node| format!("{} is up, but answered no final read", self.options.node_names[node.index()]));
+        let is_among = |node: NodeId, reads: &[&Operation]| reads.iter().any(|read| self.outcome_of(read).to == node);
+        let contacts = self.setup.settings().contacts.clone().unwrap_or_else(|| NodeSet::range(0, self.setup.nodes));
+        let unread = contacts.iter().filter(|node| self.is_up[node.index()] && !is_among(*node, &answered));
+        let doubt = unread.max_by_key(|node| (is_among(*node, &failed), Reverse(*node))).map(|node| {
+            let problem =
+                if is_among(node, &failed) { "answered no final read" } else { "got no final read; read from = \"all\"" };
+            format!("{} is up, but {problem}", self.options.node_names[node.index()])
+        });
         if answered.is_empty() {
             let (at, settle) =
                 (format_duration(settled_at.0.next_multiple_of(100 * MILLISECOND)), format_duration(self.options.settle));
-            return Err(doubt.unwrap_or_else(|| {
+            return Err(doubt.filter(|_| !failed.is_empty()).unwrap_or_else(|| {
                 format!(
                     "no read starts {settle} after the last update and fault, so none is final; add [workload.reads] with \
                      from = \"all\" and at = \"{at}\" or later, within the duration, or lower the option settle"
@@ -87,6 +98,9 @@ impl Run<'_> {
 
     /// A message that no poll returned is lost if a final search missed it too.
     pub(super) fn judge_logs(&self, check: &Check) -> Verdict {
+        if let Some(evidence) = &self.state.clients.consumers.false_commit {
+            return Verdict::Violation(evidence.clone());
+        }
         let is_search =
             |read: &&Operation| self.calls[read.id as usize].0.poll.as_ref().is_some_and(|poll| poll.session.is_none());
         match (self.judge(check, self.history), self.final_reads()) {

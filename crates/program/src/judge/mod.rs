@@ -5,14 +5,18 @@ mod evidence;
 mod final_reads;
 mod stability;
 
+use crate::cluster::State;
 use crate::options::Options;
-use crate::workloads::{Request, Response};
+use crate::workloads::{Request, Response, Tally};
 pub(crate) use evidence::format_time;
 use quorate_check::Verdict;
 use quorate_check::budget::Budget;
 use quorate_check::checks::{Check as HistoryCheck, find_check};
 use quorate_check::history::{Call, History, Operation};
-use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
+use quorate_engine::NodeId;
+use quorate_engine::outcome::{OperationOutcome, Outcome};
+use quorate_engine::setup::Setup;
+use quorate_engine::time::SECOND;
 use quorate_harness::registry::{Check, CheckInfo, MetricInfo};
 use std::collections::BTreeMap;
 
@@ -57,8 +61,9 @@ pub(crate) struct Run<'a> {
     pub(crate) history: &'a History,
     /// Whether each node is up at the end.
     pub(crate) is_up: &'a [bool],
-    /// The last error with which a node answered each kind of operation.
-    pub(crate) last_errors: &'a BTreeMap<String, String>,
+    pub(crate) state: &'a State,
+    pub(crate) setup: &'a Setup,
+    pub(crate) is_faultless: bool,
 }
 
 /// The check of a workload.
@@ -100,7 +105,13 @@ impl Run<'_> {
             Some(check) if [NOTHING_LOST.name, FINAL_READS.name].contains(&name) => self.judge_final_reads(check),
             Some(check) => self.judge(check, self.history),
         };
-        [Check { name: SUCCEEDS.name, verdict: self.judge_successes() }, Check { name, verdict }]
+        // Requests that wait for a node to become ready say nothing about their kinds.
+        let successes = if self.judge_readiness() == Verdict::Ok {
+            self.judge_successes()
+        } else {
+            Verdict::NotJudged("a node is not ready".into())
+        };
+        [Check { name: SUCCEEDS.name, verdict: successes }, Check { name, verdict }]
     }
 
     /// `client_messages` is the number of requests and replies.
@@ -139,20 +150,44 @@ impl Run<'_> {
     }
 
     fn judge_successes(&self) -> Verdict {
-        let mut statuses: BTreeMap<&str, Vec<OperationStatus>> = BTreeMap::new();
-        for operation in &self.history.operations {
-            statuses
-                .entry(self.calls[operation.id as usize].0.operation_name())
-                .or_default()
-                .push(self.outcome_of(operation).status);
-        }
-        let failing = statuses.iter().filter(|(_, statuses)| !statuses.contains(&OperationStatus::Ok));
-        let Some((kind, statuses)) = failing.max_by_key(|(_, statuses)| statuses.len()) else { return Verdict::Ok };
-        let reason = match self.last_errors.get(*kind) {
-            Some(error) => format!("the last error was {error}"),
-            None => format!("reply with {kind}_ok, and flush standard output"),
+        let tallies = &self.state.clients.tallies.by_kind;
+        // A compare-and-set may fail because of a write whose outcome is unknown.
+        let is_failing =
+            |(kind, tally): &(&String, &Tally)| !tally.has_succeeded && tally.attempts > if *kind == "cas" { 4 } else { 0 };
+        let Some((kind, tally)) = tallies.iter().filter(is_failing).max_by_key(|(_, tally)| tally.attempts) else {
+            return Verdict::Ok;
         };
-        let evidence = format!("none of {} requests of the kind {kind} succeeded; {reason}", statuses.len());
-        if statuses.len() >= ATTEMPTS_FOR_VIOLATION { Verdict::Violation(evidence) } else { Verdict::Unknown(evidence) }
+        let quote =
+            |node: NodeId| Some(self.state.lives[node.index()].as_ref()?.quote_errors(&self.options.node_names[node.index()]));
+        let reason = match &tally.last_error {
+            Some(error) => format!("the last error was {error}"),
+            None => {
+                format!("reply with {kind}_ok, and flush standard output{}", tally.last_node.and_then(quote).unwrap_or_default())
+            }
+        };
+        let evidence = format!("no {kind} succeeded, of {} that reached a node; {reason}", tally.attempts);
+        let has_no_excuse = self.is_faultless && self.has_failed_early();
+        if tally.attempts >= ATTEMPTS_FOR_VIOLATION || has_no_excuse {
+            Verdict::Violation(evidence)
+        } else {
+            Verdict::Unknown(evidence)
+        }
+    }
+
+    /// Whether all operations failed, and the first had a second to succeed.
+    fn has_failed_early(&self) -> bool {
+        let operations = &self.history.operations;
+        let first = operations.first().and_then(|operation| self.outcome_of(operation).invoked());
+        first.is_some_and(|first| first + SECOND <= self.outcome.ended) && !operations.iter().any(Operation::is_ok)
+    }
+
+    /// The verdict on `initialises` in a run that no deadline has ended.
+    pub(crate) fn judge_readiness(&self) -> Verdict {
+        let mut lives = self.state.lives.iter().zip(&self.options.node_names);
+        let evidence = lives.find_map(|(life, name)| {
+            let life = life.as_ref()?;
+            Some(format!("{name} {}{}", life.describe_unready()?, life.quote_errors(name)))
+        });
+        evidence.map_or(Verdict::Ok, Verdict::Unknown)
     }
 }

@@ -40,7 +40,7 @@ impl Handler<'_, '_> {
 
     pub(super) fn receive_request(&mut self, operation: OpId, request: Request) {
         let (client, body) = (request.client, request.body.clone());
-        let message_id = self.state.clients.register(operation, request);
+        let message_id = self.state.clients.register(operation, request, self.ctx.node());
         self.life.held.push(Input::from_client(client, body, message_id));
         self.release_input();
     }
@@ -111,6 +111,9 @@ impl Handler<'_, '_> {
         };
         let kind = self.state.kinds.index_of(field_value(&envelope.fields, "type").as_str());
         self.ctx.send(to, Packet { kind, source: envelope.source.into(), body: envelope.body.into(), route });
+        if matches!(route, Route::ToService(..)) {
+            self.ctx.fact(NodeFact::AskedService);
+        }
         self.life.has_asked_peer |= route == Route::ToPeer;
         if !std::mem::replace(&mut self.life.has_sent, true) {
             self.release_input();
@@ -138,9 +141,14 @@ impl Handler<'_, '_> {
             };
         };
         match self.state.clients.read_reply(&request, envelope)? {
-            Reply::Answer(response) => self.ctx.reply(operation, response),
+            Reply::Answer(response) => {
+                let is_update = !request.is_read() && response != Response::Mismatch;
+                self.ctx.reply(operation, response);
+                if is_update {
+                    self.ctx.fact(NodeFact::Acknowledged);
+                }
+            }
             Reply::Error { is_definite, text } => {
-                self.state.clients.last_errors.insert(request.operation_name().to_string(), text.clone());
                 self.ctx.fact(NodeFact::Noted(format!("answers operation {} with {text}", operation.0)));
                 if is_definite { self.ctx.refuse(operation) } else { self.ctx.reply(operation, Response::Indefinite) }
             }

@@ -52,6 +52,10 @@ pub(crate) struct Consumers {
     /// The (key, offset) of the messages that were acknowledged or polled.
     acknowledged: BTreeSet<(String, i64)>,
     polled: BTreeSet<(String, i64)>,
+    /// The highest offset of each key that a client has asked to commit.
+    committed: Offsets,
+    /// The evidence that a node listed an offset at which consumers would skip a message that none has processed.
+    pub(crate) false_commit: Option<String>,
 }
 
 impl Poll {
@@ -96,6 +100,7 @@ impl Consumers {
             "list_committed_offsets" => {
                 let committed = response.field("offsets");
                 poll.offsets.iter_mut().for_each(|(key, offset)| *offset = offset.or(committed[key].as_i64()).or(Some(0)));
+                poll.offsets.iter().for_each(|(key, offset)| self.check_listed(key, offset.unwrap_or(0)));
                 Some(poll.request())
             }
             "poll" => self.add_messages(&mut poll, &response.field("msgs")),
@@ -107,8 +112,19 @@ impl Consumers {
         }
     }
 
+    fn check_listed(&mut self, key: &str, listed: i64) {
+        let highest = self.committed.get(key).copied();
+        let mut unprocessed =
+            self.acknowledged.range((key.to_string(), highest.map_or(i64::MIN, |offset| offset.saturating_add(1)))..);
+        if let Some((_, skipped)) = unprocessed.next().filter(|(other, offset)| other == key && *offset < listed) {
+            self.false_commit.get_or_insert(format!(
+                "list_committed_offsets returned {listed} for log {key:?}, but no client had committed the message at offset {skipped}"
+            ));
+        }
+    }
+
     /// Advances the offsets, and returns the next request if the read needs one.
-    fn add_messages(&self, poll: &mut Poll, logs: &Value) -> Option<Value> {
+    fn add_messages(&mut self, poll: &mut Poll, logs: &Value) -> Option<Value> {
         let mut highest = Offsets::new();
         for (key, pairs) in logs.as_object().into_iter().flatten().filter(|(key, _)| poll.offsets.contains_key(*key)) {
             for pair in pairs.as_array().into_iter().flatten() {
@@ -124,6 +140,9 @@ impl Consumers {
             let has_more = |next: i64| self.acknowledged.range((key.clone(), next)..=(key.clone(), i64::MAX)).next().is_some();
             !is_search || next.is_some_and(has_more)
         });
+        for (key, offset) in highest.iter().filter(|_| !is_search) {
+            self.committed.entry(key.clone()).and_modify(|committed| *committed = *offset.max(committed)).or_insert(*offset);
+        }
         match is_search {
             true => (!poll.offsets.is_empty()).then(|| poll.request()),
             false => (!highest.is_empty()).then(|| json!({ "type": "commit_offsets", "offsets": highest })),

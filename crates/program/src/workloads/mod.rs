@@ -3,6 +3,7 @@
 mod history;
 mod kafka;
 mod replies;
+mod tallies;
 
 use crate::envelope::{Envelope, field_value};
 use crate::node::Node;
@@ -17,6 +18,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
+pub(crate) use tallies::{Tallies, Tally};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Request {
@@ -158,11 +160,10 @@ pub(crate) struct Clients {
     open: BTreeMap<(u32, u64), (OpId, Request)>,
     /// The number of requests and replies so far, including those of the set-up.
     pub(crate) message_count: u64,
-    /// The last error with which a node answered each kind of operation.
-    pub(crate) last_errors: BTreeMap<String, String>,
+    pub(crate) tallies: Tallies,
     update_count: u64,
     keys: Keys,
-    consumers: Consumers,
+    pub(crate) consumers: Consumers,
 }
 
 /// Maps the keys of a scenario to those of the requests. A key is replaced after some writes, so that values stay small.
@@ -219,7 +220,7 @@ impl Clients {
             message_ids: BTreeMap::new(),
             open: BTreeMap::new(),
             message_count: 0,
-            last_errors: BTreeMap::new(),
+            tallies: Tallies::default(),
             update_count: 0,
             keys: Keys { write_counts: BTreeMap::new(), writes_per_key_max: options.writes_per_key_max, stride: stride(job) },
             consumers: Consumers::default(),
@@ -243,7 +244,8 @@ impl Clients {
     }
 
     /// Notes that a request has reached a node, and returns its `msg_id`.
-    pub(crate) fn register(&mut self, operation: OpId, request: Request) -> u64 {
+    pub(crate) fn register(&mut self, operation: OpId, request: Request, node: NodeId) -> u64 {
+        self.tallies.add_request(&request, node);
         let message_id = self.next_message_id(request.client);
         self.open.insert((request.client, message_id), (operation, request));
         message_id
@@ -313,18 +315,15 @@ impl Clients {
         // A client of the engine goes on waiting if only a later round is refused.
         let is_first_round = request.poll.as_ref().is_none_or(|poll| !poll.has_begun);
         let field = replies::result_field(self.workload, request.kind());
-        Ok(
-            match (
-                check_reply(request.kind(), field.map(|field| (field, &request.body)), envelope)?,
-                self.workload,
-                request.kind(),
-            ) {
-                (None, ..) => Reply::Answer(Response::Body(envelope.body.into())),
-                (Some((20, _)), "lin-kv", "read") => Reply::Answer(Response::Absent),
-                (Some((20 | 22, _)), "lin-kv", "cas") => Reply::Answer(Response::Mismatch),
-                (Some((code, text)), ..) => Reply::Error { is_definite: replies::is_definite(code) && is_first_round, text },
-            },
-        )
+        let error = check_reply(request.kind(), field.map(|field| (field, &request.body)), envelope)?;
+        let reply = match (error, self.workload, request.kind()) {
+            (None, ..) => Reply::Answer(Response::Body(envelope.body.into())),
+            (Some((20, _)), "lin-kv", "read") => Reply::Answer(Response::Absent),
+            (Some((20 | 22, _)), "lin-kv", "cas") => Reply::Answer(Response::Mismatch),
+            (Some((code, text)), ..) => Reply::Error { is_definite: replies::is_definite(code) && is_first_round, text },
+        };
+        self.tallies.add_reply(request, &reply);
+        Ok(reply)
     }
 
     pub(crate) fn next_step(&mut self, request: &Request, response: &Response) -> ClientStep<Node> {

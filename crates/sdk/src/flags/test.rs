@@ -43,7 +43,7 @@ pub(crate) struct TestFlags {
     /// Run every seed twice and fail if the results differ.
     #[arg(long, help_heading = RUNS)]
     pub(crate) twice: bool,
-    /// Copy the nodes' standard error to that of quorate, with simulated times.
+    /// Copy the nodes' standard error to that of quorate, each line with the node's monotonic clock.
     #[arg(long, help_heading = RUNS)]
     pub(crate) log_stderr: bool,
     /// Likewise log each message that a node sends.

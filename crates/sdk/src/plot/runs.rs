@@ -91,8 +91,12 @@ impl RunResult {
         };
         let text = report["scenario"].to_string();
         let source = Source { name: path.display().to_string(), bytes: text.as_bytes() };
-        let plan = parse_with(registry, &source, &[], &Files::default())
+        let mut plan = parse_with(registry, &source, &[], &Files::default())
             .map_err(|_| input_error(&format!("this version of quorate cannot parse the stored scenario; {RERUN_HINT}")))?;
+        if plan.is_hosted() {
+            crate::programs::prepare(&mut plan, path.parent().unwrap_or(Path::new("")))
+                .map_err(|problem| input_error(&problem))?;
+        }
         Ok(RunResult {
             path: path.to_path_buf(),
             plan,
@@ -118,9 +122,7 @@ impl RunResult {
             return Ok(());
         }
         if self.plan.is_hosted() {
-            return Err(
-                self.error("the runs now have different digests: the program has changed, or was tested from another folder")
-            );
+            return Err(self.error("the runs now have different digests: the program has changed, or does not repeat"));
         }
         let commit_text = self.commit.as_ref().map_or(String::new(), |commit| format!(" ({commit})"));
         Err(self.error(&format!(

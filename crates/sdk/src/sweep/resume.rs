@@ -1,5 +1,6 @@
 //! Continues a sweep that another build of quorate began. That build may have had fewer metrics and another hash of the same plan,
 //! and its results may differ. The sweep therefore keeps the columns of the folder, and first repeats some of the stored runs.
+//! A sweep of a real program always does so, because the program may have changed.
 
 use super::folder::Folder;
 use super::part::Part;
@@ -7,6 +8,7 @@ use super::scenario_copy;
 use crate::command_line::{program, shell_quoted};
 use crate::output::{CliError, print_to_stderr};
 use quorate_harness::registry::Registry;
+use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Manifest, Rows, Sweep};
 use rayon::prelude::*;
 use std::collections::BTreeSet;
@@ -20,15 +22,18 @@ pub(super) struct Earlier<'f> {
     pub(super) manifest: Manifest,
     /// The version and commit of that build.
     build: String,
+    is_hosted: bool,
 }
 
 impl<'f> Earlier<'f> {
-    /// Returns `None` if the folder has no sweep, or one that this build began.
+    /// Returns `None` if the folder has no sweep, or one of a built-in protocol that this build began.
     ///
     /// # Errors
     /// If another build began a different sweep in the folder.
     pub(super) fn find(registry: &Registry, folder: &'f Folder, sweep: &Sweep) -> Result<Option<Earlier<'f>>, CliError> {
-        let Some((manifest, build)) = folder.manifest()?.zip(folder.other_build()) else { return Ok(None) };
+        let is_hosted = sweep.plans().iter().any(Plan::is_hosted);
+        let build = folder.other_build().or_else(|| is_hosted.then(|| crate::version::version_text().to_string()));
+        let Some((manifest, build)) = folder.manifest()?.zip(build) else { return Ok(None) };
         if manifest.plan != sweep.manifest.plan {
             let comparable = Manifest { columns: manifest.columns.clone(), plan: manifest.plan, ..sweep.manifest.clone() };
             let mut differences = comparable.differences(&manifest);
@@ -39,7 +44,7 @@ impl<'f> Earlier<'f> {
                 return Err(folder.another_sweep(&differences));
             }
         }
-        Ok(Some(Earlier { folder, manifest, build }))
+        Ok(Some(Earlier { folder, manifest, build, is_hosted }))
     }
 
     /// Returns the sweep with the columns and parts of the folder. `adds_runs` says whether any part is left to run.
@@ -51,7 +56,7 @@ impl<'f> Earlier<'f> {
             return Err(self.refusal(&format!("this is version {}, whose results may differ", sweep.manifest.quorate)));
         }
         let has_same_hash = self.manifest.plan == sweep.manifest.plan;
-        if has_same_hash && !adds_runs {
+        if has_same_hash && !adds_runs && !self.is_hosted {
             return sweep.continuing(&self.manifest, |_| true).map_err(|reason| self.refusal(&reason));
         }
         let samples = self.samples()?;
@@ -73,7 +78,7 @@ impl<'f> Earlier<'f> {
             let consequence = if adds_runs { "the added rows leave it empty" } else { "the summaries show the stored ones" };
             print_to_stderr(&format!("warning: {change}; {consequence}\n"));
         }
-        if adds_runs {
+        if adds_runs && self.folder.other_build().is_some() {
             print_to_stderr(&format!(
                 "note: quorate {} began {}. This build repeated {} of the stored runs with the same digests, and adds rows with \
                  the same columns.\n",
@@ -139,6 +144,13 @@ impl<'f> Earlier<'f> {
         let (point, seed) = self.manifest.point_and_seed(row);
         let settings: String =
             super::varied_set_args(&self.manifest, point).iter().map(|setting| format!(", {setting}")).collect();
+        if self.is_hosted {
+            let path = self.folder.path.display();
+            return Err(CliError::Input(format!(
+                "cannot continue {path}: a stored run (seed {seed}{settings}) now {change}, so the program has changed or does not \
+                 repeat; choose another folder with --out"
+            )));
+        }
         let cause = "quorate, the scenario or a file that it refers to has changed";
         Err(self.refusal(&format!("a stored run (seed {seed}{settings}) now {change}, so {cause}")))
     }

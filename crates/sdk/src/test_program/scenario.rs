@@ -8,7 +8,7 @@ use serde_json::Value;
 /// Maelstrom's latency of 0 is that of real pipes and threads: it varies, but keeps the order of messages.
 const PIPE_LATENCY: &str = "latency = { uniform = [\"20us\", \"300us\"] }\nordered = true";
 const TIME_LIMIT: Nanos = 60 * SECOND;
-/// The time between the end of the requests and the final reads. It equals the default of the option `settle`.
+/// The default of the option `settle`.
 const SETTLE: Nanos = 10 * SECOND;
 const READ_INTERVAL: Nanos = 100 * MILLISECOND;
 
@@ -19,6 +19,8 @@ struct Test {
     node_count: u32,
     /// How long clients wait for a reply.
     timeout: Nanos,
+    /// The time from the end of the requests to the final reads.
+    settle: Nanos,
     /// The time from the end of the requests to the end of the run.
     tail: Nanos,
 }
@@ -33,8 +35,9 @@ pub(super) fn scenario_text(flags: &ProgramTest, seed: Option<u64>) -> (String, 
     let workload = flags.workload.clone().unwrap_or_else(|| "lin-kv".to_string());
     let node_count = flags.node_count.unwrap_or(if flags.nodes.is_empty() { 5 } else { flags.nodes.len() as u32 });
     let timeout = if workload == "lin-kv" { SECOND.max(flags.latency.unwrap_or(0).saturating_mul(10)) } else { 5 * SECOND };
-    let mut test = Test { flags, workload, node_count, timeout, tail: timeout };
-    test.tail += if test.has_final_reads() { SETTLE } else { 0 };
+    let settle = SETTLE.max(flags.converges_within.unwrap_or(0).next_multiple_of(READ_INTERVAL));
+    let mut test = Test { flags, workload, node_count, timeout, settle, tail: timeout };
+    test.tail += if test.has_final_reads() { settle } else { 0 };
     let sections =
         [test.header(seed), test.protocol(), test.network(), test.clients(), test.reads(), test.nemesis(), test.expect(limits)];
     (sections.into_iter().flatten().collect::<Vec<_>>().join("\n"), test.warnings())
@@ -44,9 +47,12 @@ fn duration(nanos: Nanos) -> String {
     format!("\"{}\"", format_duration(nanos))
 }
 
-/// JSON's strings are valid in TOML.
+/// JSON's strings are valid in TOML, except for the character DEL.
 fn list(words: &[String]) -> String {
-    format!("[{}]", words.iter().map(|word| Value::from(word.as_str()).to_string()).collect::<Vec<_>>().join(", "))
+    format!(
+        "[{}]",
+        words.iter().map(|word| Value::from(word.as_str()).to_string().replace('\x7f', "\\u007f")).collect::<Vec<_>>().join(", ")
+    )
 }
 
 impl Test {
@@ -84,6 +90,7 @@ impl Test {
         let options = [
             Some(format!("command = {}", list(&command))),
             Some(format!("workload = \"{}\"", self.workload)),
+            (self.settle != SETTLE).then(|| format!("settle = {}", duration(self.settle))),
             flags.topology.as_ref().map(|name| format!("topology = \"{name}\"")),
             (!flags.consistency_models.is_empty())
                 .then(|| format!("consistency-models = {}", trimmed(&flags.consistency_models))),
@@ -132,20 +139,21 @@ impl Test {
     }
 
     fn reads(&self) -> Option<String> {
-        let (settle, interval) = (format_duration(SETTLE), duration(READ_INTERVAL));
-        let repetition = format!("at = \"limit\"\ncount = {}\nevery = {interval}", SETTLE / READ_INTERVAL + 1);
-        let times = match (self.flags.converges_within, self.has_convergent_state()) {
-            (Some(_), true) => repetition,
+        let (settle, timeout) = (format_duration(self.settle), duration(self.timeout));
+        let reads = |times: String| format!("[workload.reads]\nfrom = \"all\"\n{times}\ntimeout = {timeout}\n");
+        let repetition =
+            format!("at = \"limit\"\ncount = {}\nevery = {}", self.settle / READ_INTERVAL + 1, duration(READ_INTERVAL));
+        self.has_final_reads().then(|| match (self.flags.converges_within, self.has_convergent_state()) {
+            (Some(_), true) => format!(
+                "# A last update, so that no idle time before the reads counts as convergence.time.\n\
+                 [workload.updates]\nfrom = 0\nat = \"limit\"\ntimeout = {timeout}\n\n{}",
+                reads(repetition)
+            ),
             (None, true) => {
-                format!(
-                    "at = \"limit + {settle}\"\n# To measure convergence.time, write instead: {}",
-                    repetition.replace('\n', ", ")
-                )
+                reads(format!("at = \"limit + {settle}\" # --converges-within repeats them, to measure convergence.time"))
             }
-            (_, false) => format!("at = \"limit + {settle}\""),
-        };
-        self.has_final_reads()
-            .then(|| format!("[workload.reads]\nfrom = \"all\"\n{times}\ntimeout = {}\n", duration(self.timeout)))
+            (_, false) => reads(format!("at = \"limit + {settle}\"")),
+        })
     }
 
     fn nemesis(&self) -> Option<String> {
@@ -197,6 +205,7 @@ impl Test {
             ("--key-count", flags.key_count.is_some() && !self.has_keys(), &workload),
             ("--max-writes-per-key", flags.max_writes_per_key.is_some() && !self.has_keys(), &workload),
             ("--converges-within", flags.converges_within.is_some() && !self.has_convergent_state(), &workload),
+            ("--latency-dist", flags.latency_dist.is_some() && flags.latency.unwrap_or(0) == 0, "without --latency"),
             ("--nemesis-interval", flags.nemesis_interval.is_some() && flags.nemesis.is_empty(), "without --nemesis"),
             ("--nemesis partition", flags.nemesis.contains(&NemesisKind::Partition) && self.node_count == 1, "on a single node"),
         ];

@@ -4,6 +4,7 @@ use super::numbers::{format_number, format_value};
 use crate::metrics::Unit;
 use crate::plan::Plan;
 use crate::report::escape::one_line;
+use quorate_engine::workload::{LoadModel, Population};
 use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD};
 
 /// Names the command and the workload.
@@ -27,5 +28,23 @@ pub(super) fn facts(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Vec<
         value_of(&format!("stable.latency_{suffix}")).map(|value| format!("{word} {}", format_value(value, Unit::Seconds)))
     });
     let latencies = quantiles.collect::<Option<Vec<_>>>().map(|parts| ("Stable after", parts.join(", ")));
-    messages.into_iter().chain(latencies).collect()
+    let sent: f64 = ["ops.ok", "ops.refused", "ops.unknown"].into_iter().filter_map(&value_of).sum();
+    let asked = requests_at_full_rate(plan);
+    let shortfall = (asked > REQUESTS_MIN && sent < asked / 2.0 && messages.is_some()).then(|| {
+        ("Load", format!("clients waited so long that they sent {sent} of about {} requests", format_number(libm::round(asked))))
+    });
+    shortfall.into_iter().chain(messages).chain(latencies).collect()
+}
+
+/// Fewer requests could be half as many by chance.
+const REQUESTS_MIN: f64 = 40.0;
+
+/// The number of requests that the clients with `one-at-a-time` send if they never wait.
+fn requests_at_full_rate(plan: &Plan) -> f64 {
+    let populations = plan.populations.iter().filter(|entry| entry.odds.is_always()).map(|entry| &entry.population);
+    let count = |population: &Population| match &population.load_model {
+        LoadModel::Open { interval } => population.until.since(population.from) as f64 / interval.distribution().mean(),
+        _ => 0.0,
+    };
+    populations.filter(|population| plan.links.settings().one_at_a_time.contains(&population.number)).map(count).sum()
 }
