@@ -107,13 +107,15 @@ fn replace_kinds(trace: &mut Trace, slot_count: usize, kinds: &[MessageKind]) {
     trace.kinds = kinds.to_vec();
 }
 
-/// Keeps as many other events as were selected, and the last half as many lines of standard error among them. Drops the fact of a
-/// violation, which the next event repeats.
+/// Keeps as many other events as were selected, and the last half as many lines of standard error among them. Drops the facts
+/// that repeat a neighbouring event: a violation, a reply or a request to a service.
 fn limit_events(trace: &mut Trace) {
     let is_fact =
         |event: &TraceEvent, name: &str| matches!(event.kind, TraceEventKind::Fact(_)) && trace.text(event).starts_with(name);
     let (events, events_max) = (&trace.events, trace.selection.events_max);
-    let end = (0..events.len()).filter(|index| !is_fact(&events[*index], "Logged")).nth(events_max).unwrap_or(events.len());
+    let is_repetition = |event: &TraceEvent| ["Broke", "Acknowledged", "AskedService"].iter().any(|name| is_fact(event, name));
+    let is_counted = |index: &usize| !is_fact(&events[*index], "Logged") && !is_repetition(&events[*index]);
+    let end = (0..events.len()).filter(is_counted).nth(events_max).unwrap_or(events.len());
     let last_dropped_line = (0..end).rev().filter(|index| is_fact(&events[*index], "Logged")).nth(events_max / 2);
     let (mut kept, mut new_indices) = (Vec::with_capacity(end), Vec::with_capacity(end));
     let mut omitted_count = events.len() - end;
@@ -122,7 +124,7 @@ fn limit_events(trace: &mut Trace) {
         new_indices.push(kept.len() as u32);
         if Some(index) <= last_dropped_line && is_fact(event, "Logged") {
             omitted_count += 1;
-        } else if !is_fact(event, "Broke") {
+        } else if !is_repetition(event) {
             kept.push(TraceEvent { cause: event.cause.map(|cause| new_indices[cause as usize]), ..*event });
         }
     }

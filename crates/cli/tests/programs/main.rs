@@ -365,7 +365,7 @@ fn real_time_runs_but_does_not_repeat() {
 fn every_challenge_and_starter_is_a_valid_scenario() {
     let folder = folder();
     for name in "1 2 3a 3b 3c 3d 3e 4 5a 5b 5c 6a 6b 6c".split(' ') {
-        for faults in ["", "--nemesis kill,pause --latency-dist uniform"] {
+        for faults in ["", "--nemesis kill,pause --latency 5 --latency-dist uniform"] {
             folder.write("challenge.toml", test(&folder, &format!("--challenge {name} {faults} --show"), "any").success());
             folder.line("validate challenge.toml").success();
             assert_eq!(
