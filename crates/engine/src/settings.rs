@@ -4,6 +4,7 @@
 use crate::id::{NodeId, NodeSet};
 use crate::latency::RandomDuration;
 use crate::meter::{MeteredPeriod, WindowMargins};
+use crate::nemesis::ReactiveNemesis;
 use crate::roles::Roles;
 use crate::setup::{Network, Setup};
 use crate::wire::ValueSize;
@@ -47,6 +48,8 @@ pub struct Settings {
     /// The numbers of the open-loop populations whose clients send one operation at a time. Each arrival goes to a random idle
     /// client. While all are busy, the arrivals pause.
     pub one_at_a_time: BTreeSet<u32>,
+    /// Random faults in addition to [`Setup::faults`], which depend on the protocol.
+    pub nemesis: Option<ReactiveNemesis>,
 }
 
 /// How a group of hosts serves one kind of message.
@@ -153,6 +156,12 @@ impl Network {
 impl Setup {
     pub fn settings(&self) -> &Settings {
         self.network.settings()
+    }
+
+    /// Whether the run has faults, or may get some from a [`ReactiveNemesis`].
+    pub fn may_have_faults(&self) -> bool {
+        let is_active = |nemesis: &ReactiveNemesis| nemesis.preset.is_some() || !nemesis.kinds.is_empty();
+        !self.faults.is_empty() || self.settings().nemesis.as_ref().is_some_and(is_active)
     }
 
     /// Replaces the settings. They belong to [`Setup::network`], so assign that field first.

@@ -8,6 +8,7 @@ use crate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protoco
 use crate::run::{self, CONVERGES, DIGESTS_MATCH_STATES, RunView};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::Model;
+use quorate_engine::nemesis::FaultModel;
 use quorate_engine::{Actor, Fact, Message};
 
 /// The options type of a declared protocol.
@@ -76,6 +77,11 @@ pub trait Declaration: 'static {
         Self::CONVERGES
     }
 
+    /// The faults under which the protocol keeps its guarantees with these options. The nemesis's preset injects no others.
+    fn fault_model(_options: &OptionsOf<Self>, _nodes: u32) -> FaultModel {
+        FaultModel::CRASH_RECOVERY
+    }
+
     /// Whether a scenario may set the size of values. Return `true` if clients write values, and all messages and records mark
     /// them with `#[wire(value)]`.
     fn counts_values(_options: &OptionsOf<Self>) -> bool {
@@ -119,8 +125,7 @@ impl Protocol {
             variants: D::VARIANTS,
             checks: CheckList::<D>::ALL.split_at(CheckList::<D>::COUNT).0,
             kinds: <<D::Actor as Actor>::Message as Message>::KINDS,
-            // An actor that never writes to disk has a zero-sized record type.
-            records: size_of::<<D::Actor as Actor>::Record>() > 0,
+            records: run::has_disk::<D>(),
             facts: <<D::Actor as Actor>::Fact as Fact>::KINDS,
             metrics: MetricList::<D>::ALL,
             scenarios: D::SCENARIOS,

@@ -20,6 +20,7 @@ pub use quorate_derive::{Choice, Fact, Message, Metric, Options, Timer, Variant,
 pub use quorate_engine::convergence::UpdateGuarantee;
 pub use quorate_engine::disk::Damage;
 pub use quorate_engine::latency::{Distribution, RandomDuration};
+pub use quorate_engine::nemesis::{FaultClass, FaultModel};
 pub use quorate_engine::{
     Actor, Certificate, ClientStep, Context, Embeds, Fact, FactKind, Forger, Leadership, Message, MessageKind, MessagePurpose,
     Metric, Monitor, Nanos, NoMessage, NoTimer, NodeId, NodeSet, OpId, PropertyViolation, Roles, SignatureCosts, Signed,

@@ -14,6 +14,7 @@ use quorate_check::{Verdict, eventual};
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage, UpdateGuarantee};
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::monitor::UNIQUE_UPDATES;
+use quorate_engine::nemesis::{ProtocolProfile, expand_preset};
 use quorate_engine::outcome::{OperationOutcome, Outcome, VIOLATIONS_KEPT_MAX};
 use quorate_engine::setup::{PlannedOperation, Population, Setup, Workload};
 use quorate_engine::simulate::{self, Run};
@@ -81,7 +82,7 @@ pub const DIGESTS_MATCH_STATES: CheckInfo =
 /// Simulates a job on an engine that is monomorphised for the protocol.
 #[inline(never)]
 pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
-    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
+    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let run = simulate::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
     Ok(report::<D>(job, &options, run))
@@ -90,7 +91,7 @@ pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 /// Simulates a job and records the selected events.
 #[inline(never)]
 pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
-    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
+    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
     let (run, trace) =
@@ -102,7 +103,7 @@ pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result
 /// Like [`run`], but on the type-erased engine that all protocols share.
 #[inline(never)]
 pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
-    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
+    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let run = erased::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
     Ok(report::<D>(job, &options, run))
@@ -111,7 +112,7 @@ pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 /// Like [`trace`], but on the type-erased engine that all protocols share.
 #[inline(never)]
 pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
-    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
+    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
     let (run, trace) =
@@ -200,7 +201,7 @@ fn attach_history(job: &Job<'_>, report: &mut Report, history: &dyn Fn(&Report) 
 
 /// Explores all schedules of a job within the bounds.
 pub fn explore<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
-    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
+    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     Ok(erased::explore::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload, bounds))
 }
@@ -217,11 +218,28 @@ pub(crate) fn explore_if_possible<D: Declaration>(job: &Job<'_>, bounds: &Search
 /// Simulates a job, replays its schedule, and compares the two executions.
 #[inline(never)]
 pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
-    let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
+    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let (record, difference) =
         erased::replay::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
     Ok(Replayed { steps: record.len() as u64, difference })
+}
+
+/// The job's setup, with the protocol's roles and the faults of the nemesis's preset.
+fn complete_setup<'a, D: Declaration>(job: &Job<'a>) -> Result<Cow<'a, Setup>, JobError> {
+    let setup = roles::assign(job.setup, D::ROLES)?;
+    if setup.settings().nemesis.as_ref().is_none_or(|nemesis| nemesis.preset.is_none()) {
+        return Ok(setup);
+    }
+    let options = D::options(&Job { setup: &setup, ..*job }).map_err(JobError::Options)?;
+    let (facts, messages) = (D::Actor::fact_kinds(&options), D::Actor::message_kinds(&options));
+    let profile = ProtocolProfile::new(facts, messages, has_disk::<D>(), D::fault_model(&options, setup.nodes));
+    Ok(expand_preset(&setup, profile).map_or(setup, Cow::Owned))
+}
+
+/// An actor that never writes to disk has a zero-sized record type.
+pub(crate) const fn has_disk<D: Declaration>() -> bool {
+    size_of::<<D::Actor as Actor>::Record>() > 0
 }
 
 /// Builds the options and the workload.

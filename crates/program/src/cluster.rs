@@ -73,7 +73,7 @@ impl Shared {
             seed: setup.seed,
             is_traced,
             service_latency: setup.network.links[0].latency.clone().into(),
-            is_faultless: setup.faults.is_empty()
+            is_faultless: !setup.may_have_faults()
                 && setup.network.changes.is_empty()
                 && setup
                     .network
@@ -190,7 +190,9 @@ const NAME_LENGTH_MAX: usize = 40;
 impl Kinds {
     /// Starts with the kinds that triggers and service times name, because the engine looks them up before the run.
     fn named_in(setup: &Setup) -> Kinds {
-        let triggering = setup.faults.iter().filter_map(|fault| match fault.trigger.as_ref()?.event {
+        let patterns = setup.settings().nemesis.iter().flat_map(|nemesis| &nemesis.kinds);
+        let events = setup.faults.iter().filter_map(|fault| Some(fault.trigger.as_ref()?.event));
+        let triggering = events.chain(patterns.flat_map(|kind| kind.events.iter().copied())).filter_map(|event| match event {
             TriggerEvent::Sent(name) | TriggerEvent::Received(name) => Some(name),
             _ => None,
         });

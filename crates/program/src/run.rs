@@ -10,6 +10,7 @@ use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
 use quorate_engine::Fact;
 use quorate_engine::fault::{Behaviour, Corruption, Fault};
+use quorate_engine::nemesis::{FaultClass, FaultModel, ProtocolProfile, expand_preset};
 use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::{self, Run};
 use quorate_engine::trace::{Trace, TraceSelection};
@@ -55,12 +56,14 @@ pub fn allow_programs() {
 }
 
 fn run(job: &Job<'_>) -> Result<Report, JobError> {
+    let job = &Job { setup: &with_preset(job)?, ..*job };
     let (shared, workload) = prepare(job, false)?;
     let run = simulate::simulate::<Node>(job.setup, &shared, workload).map_err(JobError::Run)?;
     report(job, &shared, run)
 }
 
 fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
+    let job = &Job { setup: &with_preset(job)?, ..*job };
     let (shared, workload) = prepare(job, true)?;
     let describe = |calls: &[_]| describe_operations(shared.options.workload, calls);
     let recorded = with_room_for_logs(&selection);
@@ -69,6 +72,14 @@ fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), Jo
     rewrite(&mut trace, &shared, &report.outcome, selection);
     add_clocks(&mut trace, job.setup);
     Ok((report, trace))
+}
+
+/// The job's setup with the faults of the nemesis's preset. A program declares no messages, so only its facts trigger faults.
+fn with_preset(job: &Job<'_>) -> Result<Setup, JobError> {
+    let is_real_time = Options::of_job(job).map_err(JobError::Options)?.is_real_time;
+    let model =
+        if is_real_time { FaultModel::CRASH_RECOVERY.without(FaultClass::ClockJumps) } else { FaultModel::CRASH_RECOVERY };
+    Ok(expand_preset(job.setup, ProtocolProfile::new(NodeFact::KINDS, &[], false, model)).unwrap_or_else(|| job.setup.clone()))
 }
 
 fn prepare(job: &Job<'_>, is_traced: bool) -> Result<(Rc<Shared>, Workload<Request>), JobError> {

@@ -6,8 +6,8 @@
 use super::NemesisContext;
 use super::partitions::PlannedPartition;
 use super::planned_fault::{Aspect, DiskDamage, FaultEffect, NodeState, PlannedFault};
-use super::scenario_faults::ScenarioFaults;
-use crate::fault::{Degradation, Partition};
+use super::scenario_faults::{ScenarioFaults, state_of};
+use crate::fault::{Degradation, Fault, Partition};
 use crate::id::{NodeId, NodeSet};
 use crate::partitions::PARTITION_CLASSES_MAX;
 use crate::time::Time;
@@ -43,18 +43,10 @@ pub(super) enum AdmittedEffect {
 pub(super) fn admit_faults(
     faults: Vec<PlannedFault>,
     context: &NemesisContext<'_>,
+    scenario: &ScenarioFaults,
     max_unavailable: Option<u32>,
 ) -> Vec<AdmittedFault> {
-    let mut admission = Admission {
-        context,
-        max_unavailable: max_unavailable.map(u64::from),
-        scenario: ScenarioFaults::new(context.scenario_faults),
-        expiries: BinaryHeap::new(),
-        claimed: BTreeSet::new(),
-        unavailable: BTreeMap::new(),
-        partitions: Vec::new(),
-        dynamic_reservations: Vec::new(),
-    };
+    let mut admission = Admission::new(scenario, (context.node_count, context.has_clients), max_unavailable);
     let admit = |planned: PlannedFault| {
         admission.expire(planned.start);
         let PlannedFault { start, end, kind, index_in_kind, repetition, effect } = planned;
@@ -64,11 +56,31 @@ pub(super) fn admit_faults(
     faults.into_iter().filter_map(admit).collect()
 }
 
+/// Whether a fault of a triggered pattern, with its start and end, may join the `known` faults as a whole. `cluster` is the number
+/// of nodes, and whether there are clients.
+pub(super) fn admits(
+    known: &ScenarioFaults,
+    cluster: (u32, bool),
+    max_unavailable: Option<u32>,
+    (start, end, fault): &(Time, Time, Fault),
+) -> bool {
+    let mut admission = Admission::new(known, cluster, max_unavailable);
+    match (state_of(fault), fault) {
+        (Some((aspect, nodes)), _) => {
+            let admitted = admission.claim(*start, *end, 0, aspect, nodes.iter().collect(), true);
+            !admitted.is_empty() && admitted.len() as u64 == nodes.len()
+        }
+        (_, Fault::Partition(_, partition)) => admission.has_room_for(*start, *end, partition),
+        _ => true,
+    }
+}
+
 /// Tracks the admitted faults that are still active.
 struct Admission<'a> {
-    context: &'a NemesisContext<'a>,
+    node_count: u32,
+    has_clients: bool,
     max_unavailable: Option<u64>,
-    scenario: ScenarioFaults<'a>,
+    scenario: &'a ScenarioFaults,
     /// A min-heap of active node states as (end time, fault kind, node, whether the state makes the node unavailable).
     expiries: BinaryHeap<Reverse<(Time, u32, NodeId, bool)>>,
     /// The (fault kind, node) pairs with an active fault. A kind affects each node at most once at a time.
@@ -82,6 +94,20 @@ struct Admission<'a> {
 }
 
 impl Admission<'_> {
+    fn new(scenario: &ScenarioFaults, (node_count, has_clients): (u32, bool), max_unavailable: Option<u32>) -> Admission<'_> {
+        Admission {
+            node_count,
+            has_clients,
+            max_unavailable: max_unavailable.map(u64::from),
+            scenario,
+            expiries: BinaryHeap::new(),
+            claimed: BTreeSet::new(),
+            unavailable: BTreeMap::new(),
+            partitions: Vec::new(),
+            dynamic_reservations: Vec::new(),
+        }
+    }
+
     /// Forgets the faults that end at or before `now`.
     fn expire(&mut self, now: Time) {
         while let Some(Reverse((end, kind, node, makes_unavailable))) = self.expiries.pop() {
@@ -132,7 +158,7 @@ impl Admission<'_> {
                 is_admitted.then_some(AdmittedEffect::SetState(state, nodes))
             }
             FaultEffect::Partition(planned) => {
-                let partition = planned.partition(self.context.node_count, self.unavailability_budget(start, end))?;
+                let partition = planned.partition(self.node_count, self.unavailability_budget(start, end))?;
                 self.reserve_dynamic(start, end, count_isolated(&partition)).then_some(AdmittedEffect::Partition(partition))
             }
             effect => self.admit(start, end, kind, effect),
@@ -141,8 +167,7 @@ impl Admission<'_> {
 
     /// Claims and returns as many unclaimed `nodes` as the unavailability limit allows. With `atomic`, claims all or none.
     fn claim(&mut self, start: Time, end: Time, kind: u32, aspect: Aspect, nodes: Vec<NodeId>, atomic: bool) -> Vec<NodeId> {
-        let scenario_states = self.scenario.states(start, end).filter(|(scenario_aspect, _)| *scenario_aspect == aspect);
-        let scenario_nodes = NodeSet::from_ranges(scenario_states.flat_map(|(_, nodes)| nodes.ranges()).copied());
+        let scenario_nodes = self.scenario.nodes(aspect, start, end);
         let is_free = |node: &NodeId| !self.claimed.contains(&(kind, *node)) && !scenario_nodes.contains(*node);
         let free_nodes: Vec<NodeId> = nodes.into_iter().filter(is_free).collect();
         let makes_unavailable = aspect.affects_availability();
@@ -185,12 +210,16 @@ impl Admission<'_> {
 
     /// Admits a partition, shrinking its isolated side if the limit requires it.
     fn admit_partition(&mut self, start: Time, end: Time, planned_partition: &PlannedPartition) -> Option<Partition> {
-        let partition = planned_partition.partition(self.context.node_count, self.unavailability_budget(start, end))?;
-        if self.exceeds_limit(start, end, Some(&partition)) || self.has_too_many_classes(start, end, &partition) {
+        let partition = planned_partition.partition(self.node_count, self.unavailability_budget(start, end))?;
+        if !self.has_room_for(start, end, &partition) {
             return None;
         }
         self.partitions.push((end, partition.clone()));
         Some(partition)
+    }
+
+    fn has_room_for(&self, start: Time, end: Time, partition: &Partition) -> bool {
+        !self.exceeds_limit(start, end, Some(partition)) && !self.has_too_many_classes(start, end, partition)
     }
 
     /// Whether too many nodes could be unavailable at once during the interval, if `extra_partition` were admitted too.
@@ -210,25 +239,26 @@ impl Admission<'_> {
         let unavailable_states = self.scenario.states(start, end).filter(|(aspect, _)| aspect.affects_availability());
         let scenario_nodes = NodeSet::from_ranges(unavailable_states.flat_map(|(_, nodes)| nodes.ranges()).copied());
         let partitions = self.partitions_during(start, end, extra_partition);
-        let node_count = u64::from(self.context.node_count);
+        let node_count = u64::from(self.node_count);
         let is_available = |node| !scenario_nodes.contains(node) && !self.unavailable.contains_key(&node);
         let available_count = if partitions.is_empty() {
             let other_unavailable = self.unavailable.keys().filter(|node| !scenario_nodes.contains(**node));
             node_count - scenario_nodes.len() - other_unavailable.count() as u64
         } else {
-            count_reachable(self.context.node_count, &partitions, is_available)
+            count_reachable(self.node_count, &partitions, is_available)
         };
-        node_count - available_count + self.dynamic_reservations.iter().map(|(_, nodes)| nodes).sum::<u64>()
+        let reserved_count: u64 = self.dynamic_reservations.iter().map(|(_, nodes)| nodes).sum();
+        node_count - available_count + reserved_count + self.scenario.targeted_count(start, end)
     }
 
     /// Whether the partition would create more classes (see [`group_by_sides`]) than the engine supports.
     fn has_too_many_classes(&self, start: Time, end: Time, extra_partition: &Partition) -> bool {
-        if (self.context.node_count as usize) < PARTITION_CLASSES_MAX {
+        if (self.node_count as usize) < PARTITION_CLASSES_MAX {
             return false;
         }
         let partitions = self.partitions_during(start, end, Some(extra_partition));
-        let mut classes = group_by_sides(self.context.node_count, &partitions);
-        if self.context.has_clients {
+        let mut classes = group_by_sides(self.node_count, &partitions);
+        if self.has_clients {
             classes.entry(vec![0; partitions.len()]).or_default();
         }
         classes.len() > PARTITION_CLASSES_MAX
@@ -237,7 +267,7 @@ impl Admission<'_> {
 
 /// The maximum number of nodes that the partition can isolate for any dynamic target: the size of the smallest side, not
 /// counting nodes that are on several sides.
-fn count_isolated(partition: &Partition) -> u64 {
+pub(super) fn count_isolated(partition: &Partition) -> u64 {
     let sets = partition.sets();
     let exclusive_size = |side: usize| {
         let others = sets.iter().enumerate().filter(|(other, _)| *other != side).flat_map(|(_, set)| set.ranges()).copied();

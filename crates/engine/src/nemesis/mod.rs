@@ -5,6 +5,8 @@
 //! change the draws of other kinds. Second, `admission` drops faults that conflict or would make too many nodes unavailable.
 //! Third, `timeline` turns the remaining, possibly overlapping intervals into start and end events that do not undo each other.
 //!
+//! The patterns of `triggered` wait for events of the protocol instead, and `preset` draws patterns of both sorts.
+//!
 //! To add a pattern, add a variant in `pattern.rs` and a generator in the file of its family, such as `crashes.rs`. The compiler
 //! points out the remaining places.
 
@@ -13,12 +15,16 @@ mod churn;
 mod crashes;
 mod draws;
 mod links;
+mod model;
 mod nodes;
 mod partitions;
 mod pattern;
 mod planned_fault;
+mod preset;
+mod reaction;
 mod scenario_faults;
 mod timeline;
+mod triggered;
 
 use crate::fault::ScheduledFault;
 use crate::id::{NodeId, NodeSet};
@@ -27,9 +33,15 @@ use crate::random::{Purpose, RandomStreams, StreamKey};
 use crate::setup::ClockGroup;
 use crate::time::Time;
 use draws::EpisodeDraws;
+pub use model::{FaultClass, FaultModel};
 pub use partitions::{PartitionShape, RING_MAX};
 pub use pattern::{Absence, PATTERNS, Pattern, TargetNodes};
 use planned_fault::{FaultEffect, PlannedFault};
+pub use preset::{Preset, ProtocolProfile, all_disks_have_latency, expand_preset};
+pub use reaction::Reaction;
+use scenario_faults::ScenarioFaults;
+pub(crate) use triggered::Reactor;
+pub use triggered::{ReactiveNemesis, TriggeredKind, protocol_events};
 
 #[doc(hidden)]
 pub use crate::released::nemesis::*;
@@ -89,13 +101,23 @@ pub struct NemesisContext<'a> {
 impl Nemesis {
     /// Generates the faults of the run with this seed, in ascending order of time.
     pub fn schedule(&self, seed: u64, context: &NemesisContext<'_>) -> Vec<ScheduledFault> {
+        self.schedule_around(seed, context, &ScenarioFaults::new(context.scenario_faults))
+    }
+
+    /// Like [`Nemesis::schedule`], but the scenario's faults with a dynamic target count towards the limit too.
+    fn schedule_around_targets(&self, seed: u64, context: &NemesisContext<'_>) -> Vec<ScheduledFault> {
+        let faults = context.scenario_faults;
+        self.schedule_around(seed, context, &ScenarioFaults::new(faults).with_targeted(faults, context.node_count))
+    }
+
+    fn schedule_around(&self, seed: u64, context: &NemesisContext<'_>, scenario: &ScenarioFaults) -> Vec<ScheduledFault> {
         assert!(self.from < self.until, "a nemesis must start before it ends, but runs from {} until {}", self.from, self.until);
         let key = RandomStreams::from_seed(seed).stream(Purpose::Nemesis);
         let mut planned_faults: Vec<PlannedFault> = Vec::new();
         for kind in &self.kinds {
             let number = kind.number;
             assert!(number < FAULT_KINDS_MAX, "fault kind id {number} exceeds the maximum of {}", FAULT_KINDS_MAX - 1);
-            if let Some(interval_factor) = self.interval_factor(key, kind) {
+            if let Some(interval_factor) = if self.swarm { swarm_factor(key, number) } else { Some(IntervalFactor::ONE) } {
                 let (from, until) = (self.from, self.until);
                 let mut generator =
                     PatternGenerator { kind, context, from, until, key, interval_factor, planned_faults: Vec::new() };
@@ -106,18 +128,14 @@ impl Nemesis {
         }
         planned_faults.sort_by_key(|fault| (fault.start, fault.kind));
         assign_indices(&mut planned_faults);
-        timeline::build(&admission::admit_faults(planned_faults, context, self.max_unavailable), context, seed)
+        timeline::build(&admission::admit_faults(planned_faults, context, scenario, self.max_unavailable), context, seed)
     }
+}
 
-    /// Draws the kind's interval factor for this run. Returns `None` if the run disables the kind.
-    fn interval_factor(&self, key: StreamKey, kind: &FaultKind) -> Option<IntervalFactor> {
-        if !self.swarm {
-            return Some(IntervalFactor::ONE);
-        }
-        let draws = EpisodeDraws::once_per_run(key, kind.number);
-        (draws.below(draws::ENABLED_LANE, 2) == 1)
-            .then(|| IntervalFactor::ALL[draws.below(draws::INTERVAL_FACTOR_LANE, IntervalFactor::ALL.len() as u64) as usize])
-    }
+/// Draws a kind's interval factor in a run with swarm testing. Returns `None` if the run disables the kind.
+fn swarm_factor(key: StreamKey, kind: u32) -> Option<IntervalFactor> {
+    let draws = EpisodeDraws::once_per_run(key, kind);
+    (draws.below(draws::ENABLED_LANE, 2) == 1).then(|| *draws.pick(draws::INTERVAL_FACTOR_LANE, &IntervalFactor::ALL))
 }
 
 /// Indexes the faults of each kind separately, so that adding a kind does not change the indices of the others.

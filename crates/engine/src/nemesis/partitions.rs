@@ -139,7 +139,7 @@ fn node_set(nodes: &[NodeId]) -> NodeSet {
 /// In each episode, plans a partition with a shape chosen at random from `shapes`.
 pub(super) fn generate(generator: &mut PatternGenerator<'_>, shapes: &[PartitionShape]) {
     generator.for_each_episode(|generator, draws, start, end| {
-        let shape = shapes[draws.below(draws::SHAPE_LANE, shapes.len() as u64) as usize];
+        let shape = *draws.pick(draws::SHAPE_LANE, shapes);
         if let Some(partition) = plan_partition(generator, draws, shape) {
             generator.plan(start, end, FaultEffect::Partition(partition));
         }
@@ -190,7 +190,7 @@ fn plan_pair(generator: &PatternGenerator<'_>, draws: EpisodeDraws) -> Option<Pl
 /// Chooses a random non-empty region.
 pub(super) fn random_region<'a>(generator: &PatternGenerator<'a>, draws: EpisodeDraws) -> Option<&'a NodeSet> {
     let regions: Vec<&NodeSet> = generator.context.regions.iter().filter(|region| !region.is_empty()).collect();
-    (!regions.is_empty()).then(|| regions[draws.below(draws::SIDE_LANE, regions.len() as u64) as usize])
+    (!regions.is_empty()).then(|| *draws.pick(draws::SIDE_LANE, &regions))
 }
 
 /// In each episode, the link between two random nodes repeatedly fails and recovers.

@@ -1,30 +1,79 @@
 //! Converts the scenario's own faults into time intervals, so that the random faults of a nemesis can avoid them.
 
+use super::admission::count_isolated;
 use super::planned_fault::Aspect;
 use crate::fault::{Fault, Partition, ScheduledFault};
-use crate::id::NodeSet;
+use crate::id::{NodeId, NodeSet};
 use crate::time::Time;
+use std::collections::BTreeMap;
 
 /// The scenario's faults whose times and nodes are known in advance. Each tuple begins with the start and end time.
-#[derive(Debug, Default)]
-pub(super) struct ScenarioFaults<'a> {
+#[derive(Clone, Debug, Default)]
+pub(super) struct ScenarioFaults {
     states: Vec<(Time, Time, Aspect, NodeSet)>,
-    partitions: Vec<(Time, Time, &'a Partition)>,
+    partitions: Vec<(Time, Time, Partition)>,
+    /// How many nodes each fault with a dynamic target makes unavailable.
+    targeted: Vec<(Time, Time, u64)>,
 }
 
 /// The end time of a fault that is never repaired.
 const FOREVER: Time = Time(u64::MAX);
 
-impl<'a> ScenarioFaults<'a> {
-    pub(super) fn new(faults: &'a [ScheduledFault]) -> ScenarioFaults<'a> {
+impl ScenarioFaults {
+    pub(super) fn new(faults: &[ScheduledFault]) -> ScenarioFaults {
         let mut builder = IntervalBuilder::default();
-        for scheduled_fault in faults.iter().filter(|fault| fault.trigger.is_none() && fault.target.is_none()) {
-            builder.add(scheduled_fault);
-        }
+        let mut fixed: Vec<_> = faults.iter().filter(|fault| fault.trigger.is_none() && fault.target.is_none()).collect();
+        fixed.sort_by_key(|fault| fault.at);
+        fixed.into_iter().for_each(|fault| builder.add(fault));
         let IntervalBuilder { closed: mut intervals, open_states, open_partitions } = builder;
         intervals.states.extend(open_states.into_iter().map(|(start, aspect, nodes)| (start, FOREVER, aspect, nodes)));
-        intervals.partitions.extend(open_partitions.into_iter().map(|(start, _, partition)| (start, FOREVER, partition)));
+        intervals.partitions.extend(open_partitions.into_iter().map(|(start, _, partition)| (start, FOREVER, partition.clone())));
         intervals
+    }
+
+    /// Adds the faults that have a fixed time but a dynamic target. Each lasts until the last fault with the same target.
+    pub(super) fn with_targeted(mut self, faults: &[ScheduledFault], node_count: u32) -> ScenarioFaults {
+        let mut by_target: BTreeMap<u32, (Time, Time, u64)> = BTreeMap::new();
+        for ScheduledFault { at, target, fault, .. } in faults.iter().filter(|fault| fault.trigger.is_none()) {
+            let Some(target) = target else { continue };
+            let unavailable_count = || match fault.with_target(target, NodeId(0), node_count) {
+                Fault::Partition(_, partition) => count_isolated(&partition),
+                Fault::Crash(nodes, _) | Fault::Pause(nodes) | Fault::Leave(nodes) | Fault::Byzantine(nodes, _) => nodes.len(),
+                _ => 0,
+            };
+            by_target
+                .entry(target.number)
+                .and_modify(|(_, end, _)| *end = *at)
+                .or_insert_with(|| (*at, FOREVER, unavailable_count()));
+        }
+        self.targeted.extend(by_target.into_values());
+        self
+    }
+
+    /// Adds a fault of a triggered pattern.
+    pub(super) fn add(&mut self, start: Time, end: Time, fault: Fault) {
+        match (state_of(&fault), fault) {
+            (Some((aspect, nodes)), _) => self.states.push((start, end, aspect, nodes)),
+            (_, Fault::Partition(_, partition)) => self.partitions.push((start, end, partition)),
+            _ => {}
+        }
+    }
+
+    pub(super) fn forget_ended(&mut self, now: Time) {
+        self.states.retain(|(_, end, ..)| *end > now);
+        self.partitions.retain(|(_, end, _)| *end > now);
+        self.targeted.retain(|(_, end, _)| *end > now);
+    }
+
+    /// The nodes that are faulty in `aspect` at some time in `start..end`.
+    pub(super) fn nodes(&self, aspect: Aspect, start: Time, end: Time) -> NodeSet {
+        let states = self.states(start, end).filter(|(other, _)| *other == aspect);
+        NodeSet::from_ranges(states.flat_map(|(_, nodes)| nodes.ranges()).copied())
+    }
+
+    /// An upper bound on the nodes that faults with a dynamic target make unavailable in `start..end`.
+    pub(super) fn targeted_count(&self, start: Time, end: Time) -> u64 {
+        self.targeted.iter().filter(|(from, to, _)| *from < end && *to > start).map(|(.., count)| count).sum()
     }
 
     /// The faulty nodes and the affected aspect, for each fault that overlaps `start..end`.
@@ -34,16 +83,34 @@ impl<'a> ScenarioFaults<'a> {
     }
 
     /// The partitions that overlap `start..end`.
-    pub(super) fn partitions(&self, start: Time, end: Time) -> impl Iterator<Item = &'a Partition> {
-        self.partitions.iter().filter(move |&&(from, to, _)| from < end && to > start).map(|&(_, _, partition)| partition)
+    pub(super) fn partitions(&self, start: Time, end: Time) -> impl Iterator<Item = &Partition> {
+        self.partitions.iter().filter(move |&&(from, to, _)| from < end && to > start).map(|(_, _, partition)| partition)
     }
+}
+
+/// The state into which a fault of a triggered pattern puts nodes, if any.
+pub(super) fn state_of(fault: &Fault) -> Option<(Aspect, NodeSet)> {
+    match fault {
+        Fault::Crash(nodes, _) | Fault::Pause(nodes) => Some((Aspect::Presence, nodes.clone())),
+        Fault::SlowDisk(nodes, _) => Some((Aspect::DiskSpeed, nodes.clone())),
+        _ => None,
+    }
+}
+
+/// An id above those of all partitions, degradations and dynamic targets among the faults.
+pub(super) fn first_free_number(faults: &[ScheduledFault]) -> u32 {
+    let highest = |scheduled: &ScheduledFault| match scheduled.fault {
+        Fault::Partition(id, _) | Fault::Degrade(id, _) => Some(id),
+        _ => scheduled.target.as_ref().map(|target| target.number),
+    };
+    faults.iter().filter_map(highest).max().map_or(0, |highest| highest + 1)
 }
 
 /// Pairs start and end faults into intervals. Faults must be added in time order.
 #[derive(Default)]
 struct IntervalBuilder<'a> {
     /// The intervals whose end is known.
-    closed: ScenarioFaults<'a>,
+    closed: ScenarioFaults,
     /// The node states that have not ended yet, with their start times.
     open_states: Vec<(Time, Aspect, NodeSet)>,
     /// The partitions that have not healed yet, with their start times and ids.
@@ -57,7 +124,7 @@ impl<'a> IntervalBuilder<'a> {
             Fault::Partition(id, partition) => self.open_partitions.push((at, *id, partition)),
             Fault::Heal(id) => {
                 let healed = self.open_partitions.extract_if(.., |(_, open_id, _)| open_id == id);
-                self.closed.partitions.extend(healed.map(|(start, _, partition)| (start, at, partition)));
+                self.closed.partitions.extend(healed.map(|(start, _, partition)| (start, at, partition.clone())));
             }
             Fault::Crash(nodes, _) | Fault::Pause(nodes) | Fault::Leave(nodes) => self.start(at, Aspect::Presence, nodes),
             Fault::Restart(nodes) | Fault::Resume(nodes) => self.end(at, Aspect::Presence, nodes),

@@ -2,24 +2,35 @@
 //! fact such as "elected". A trigger counts the occurrences of its action, and fires at the configured one, or at each. Where
 //! possible the fault is applied immediately, so that a node can crash between two sends of one handler.
 
-use super::{TimelineEvent, World};
+use super::{NodeStatus, TimelineEvent, World};
 use crate::actor::{Actor, FactKind, MessageKind};
 use crate::fault::{Fault, TriggerEvent};
 use crate::id::NodeId;
 use crate::ledger::Observer;
+use crate::nemesis::Reactor;
+use crate::outcome::FaultRecord;
 use crate::schedule::Schedule;
 use crate::setup::Setup;
 
-/// The faults that each action triggers, as indices into the setup's faults. Outer vectors are indexed by fact or message kind.
+/// What waits for each action. Outer vectors are indexed by fact or message kind.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Triggers {
-    by_fact: Vec<Vec<usize>>,
-    by_sent_message: Vec<Vec<usize>>,
-    by_received_message: Vec<Vec<usize>>,
-    by_started_sync: Vec<usize>,
-    by_completed_sync: Vec<usize>,
+    by_fact: Vec<Vec<Waiter>>,
+    by_sent_message: Vec<Vec<Waiter>>,
+    by_received_message: Vec<Vec<Waiter>>,
+    by_started_sync: Vec<Waiter>,
+    by_completed_sync: Vec<Waiter>,
     /// For each fault, how often its action has occurred.
     occurrence_counts: Vec<u32>,
+    reactor: Option<Box<Reactor>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Waiter {
+    /// An index into the setup's faults.
+    Fault(usize),
+    /// An index into the triggered kinds of the nemesis.
+    Pattern(usize),
 }
 
 /// An action of a replica that can trigger a fault. The numbers are indices into the protocol's kinds of fact or message.
@@ -38,20 +49,22 @@ impl Triggers {
     /// # Panics
     /// If a trigger names a fact or a message that the protocol does not have.
     pub(super) fn new(setup: &Setup, message_kinds: &[MessageKind], fact_kinds: &[FactKind]) -> Triggers {
-        let mut triggers = Triggers { occurrence_counts: vec![0; setup.faults.len()], ..Triggers::default() };
+        let (mut triggers, reactor) = (Triggers::default(), Reactor::new(setup));
         let message_names: Vec<&str> = message_kinds.iter().map(|kind| kind.name).collect();
         let fact_names: Vec<&str> = fact_kinds.iter().map(|kind| kind.name).collect();
-        for (index, scheduled_fault) in setup.faults.iter().enumerate() {
-            let Some(trigger) = &scheduled_fault.trigger else { continue };
-            match trigger.event {
-                TriggerEvent::Fact(name) => register(&mut triggers.by_fact, &fact_names, name, index),
-                TriggerEvent::Sent(name) => register(&mut triggers.by_sent_message, &message_names, name, index),
-                TriggerEvent::Received(name) => register(&mut triggers.by_received_message, &message_names, name, index),
-                TriggerEvent::SyncStarted => triggers.by_started_sync.push(index),
-                TriggerEvent::SyncCompleted => triggers.by_completed_sync.push(index),
+        let faults = setup.faults.iter().enumerate();
+        let faults = faults.filter_map(|(index, fault)| Some((Waiter::Fault(index), fault.trigger.as_ref()?.event)));
+        let patterns = (0..).map(Waiter::Pattern).zip(reactor.iter().flat_map(|reactor| reactor.events()));
+        for (waiter, event) in faults.chain(patterns) {
+            match event {
+                TriggerEvent::Fact(name) => register(&mut triggers.by_fact, &fact_names, name, waiter),
+                TriggerEvent::Sent(name) => register(&mut triggers.by_sent_message, &message_names, name, waiter),
+                TriggerEvent::Received(name) => register(&mut triggers.by_received_message, &message_names, name, waiter),
+                TriggerEvent::SyncStarted => triggers.by_started_sync.push(waiter),
+                TriggerEvent::SyncCompleted => triggers.by_completed_sync.push(waiter),
             }
         }
-        triggers
+        Triggers { occurrence_counts: vec![0; setup.faults.len()], reactor, ..triggers }
     }
 
     pub(super) fn has_send_triggers(&self) -> bool {
@@ -62,7 +75,7 @@ impl Triggers {
         !self.by_received_message.is_empty()
     }
 
-    fn faults_waiting_for(&self, action: NodeAction) -> &[usize] {
+    fn waiting_for(&self, action: NodeAction) -> &[Waiter] {
         match action {
             NodeAction::Fact(kind) => self.by_fact.get(kind).map_or(&[], Vec::as_slice),
             NodeAction::Sent(kind) => self.by_sent_message.get(kind).map_or(&[], Vec::as_slice),
@@ -73,12 +86,12 @@ impl Triggers {
     }
 }
 
-/// Registers a fault under the kind of fact or message with this name.
-fn register(faults_by_kind: &mut Vec<Vec<usize>>, names: &[&str], name: &str, fault: usize) {
+/// Registers a waiter under the kind of fact or message with this name.
+fn register(by_kind: &mut Vec<Vec<Waiter>>, names: &[&str], name: &str, waiter: Waiter) {
     let index = names.iter().position(|candidate| *candidate == name);
     let index = index.unwrap_or_else(|| panic!("a trigger waits for \"{name}\", but the protocol has only {names:?}"));
-    faults_by_kind.resize(names.len(), Vec::new());
-    faults_by_kind[index].push(fault);
+    by_kind.resize(names.len(), Vec::new());
+    by_kind[index].push(waiter);
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
@@ -86,33 +99,54 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline]
     pub(super) fn notify_triggers(&mut self, node: NodeId, action: NodeAction) {
         // Exploration injects its own faults.
-        if !self.triggers.faults_waiting_for(action).is_empty() && self.exploration_script.is_none() {
+        if !self.triggers.waiting_for(action).is_empty() && self.exploration_script.is_none() {
             self.fire_triggers(node, action);
         }
     }
 
-    /// Counts the action for each fault that waits for it, and applies or schedules the faults that fire.
+    /// Counts the action for everything that waits for it, and applies or schedules the faults that fire.
     #[cold]
     #[inline(never)]
     fn fire_triggers(&mut self, node: NodeId, action: NodeAction) {
-        for position in 0..self.triggers.faults_waiting_for(action).len() {
-            let index = self.triggers.faults_waiting_for(action)[position];
-            let scheduled_fault = &self.setup.faults[index];
-            let trigger = scheduled_fault.trigger.as_ref().expect("only faults with a trigger are registered");
-            if self.now < scheduled_fault.at || trigger.nodes.as_ref().is_some_and(|nodes| !nodes.contains(node)) {
-                continue;
+        for position in 0..self.triggers.waiting_for(action).len() {
+            match self.triggers.waiting_for(action)[position] {
+                Waiter::Fault(index) => self.count_for_fault(index, node),
+                Waiter::Pattern(index) => self.count_for_pattern(index, node),
             }
-            self.triggers.occurrence_counts[index] = self.triggers.occurrence_counts[index].saturating_add(1);
-            if trigger.occurrence.is_some_and(|occurrence| occurrence != self.triggers.occurrence_counts[index]) {
-                continue;
-            }
-            // A recovery, such as a restart, runs a handler, which must not happen while another handler's effects are being
-            // applied. It therefore goes through the timeline even without a delay.
-            if trigger.delay == 0 && !is_recovery(&scheduled_fault.fault) {
-                self.handle_timeline_event(TimelineEvent::TriggeredFault(index, node));
-            } else {
-                self.timeline.add(self.now + trigger.delay, TimelineEvent::TriggeredFault(index, node));
-            }
+        }
+    }
+
+    fn count_for_fault(&mut self, index: usize, node: NodeId) {
+        let scheduled_fault = &self.setup.faults[index];
+        let trigger = scheduled_fault.trigger.as_ref().expect("only faults with a trigger are registered");
+        if self.now < scheduled_fault.at || trigger.nodes.as_ref().is_some_and(|nodes| !nodes.contains(node)) {
+            return;
+        }
+        self.triggers.occurrence_counts[index] = self.triggers.occurrence_counts[index].saturating_add(1);
+        if trigger.occurrence.is_none_or(|occurrence| occurrence == self.triggers.occurrence_counts[index]) {
+            self.fire(index, node);
+        }
+    }
+
+    /// Appends the faults of a strike to the setup's faults, and fires them.
+    fn count_for_pattern(&mut self, index: usize, node: NodeId) {
+        let reactor = self.triggers.reactor.as_mut().expect("only a reactor registers patterns");
+        for fault in reactor.react(index, self.now, node, &|node| self.nodes[node.index()].status == NodeStatus::Up) {
+            self.fault_records.push(FaultRecord::new(&fault));
+            self.setup.faults.push(fault);
+            self.fire(self.setup.faults.len() - 1, node);
+        }
+    }
+
+    fn fire(&mut self, index: usize, node: NodeId) {
+        let scheduled_fault = &self.setup.faults[index];
+        let delay = scheduled_fault.trigger.as_ref().map_or(0, |trigger| trigger.delay);
+        // A recovery, such as a restart, runs a handler, which must not happen while another handler's effects are being applied.
+        // It therefore goes through the timeline even without a delay.
+        if delay == 0 && !is_recovery(&scheduled_fault.fault) {
+            self.handle_timeline_event(TimelineEvent::TriggeredFault(index, node));
+        } else {
+            self.timeline.add(self.now + delay, TimelineEvent::TriggeredFault(index, node));
         }
     }
 }

@@ -156,6 +156,10 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
         report::report(run, report);
     }
 
+    fn fault_model(options: &Options, _nodes: u32) -> FaultModel {
+        FaultModel::CRASH_RECOVERY.with_byzantine(options.faulty_max())
+    }
+
     fn counts_values(options: &Options) -> bool {
         options.object.has_values()
     }

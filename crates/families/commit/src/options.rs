@@ -40,7 +40,7 @@ impl CommonOptions {
         }
         self.node_count = node_count;
         let is_lossless = job.setup.network.links.iter().all(|link| link.loss == Probability::never());
-        self.is_failure_free = is_lossless && job.setup.faults.is_empty();
+        self.is_failure_free = is_lossless && !job.setup.may_have_faults();
         Ok(())
     }
 

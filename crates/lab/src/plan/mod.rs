@@ -202,7 +202,7 @@ impl Plan {
             duration: self.duration,
             until: self.until,
             ties: self.ties,
-            network: self.metered_network(&populations),
+            network: self.with_nemesis_of(seed, self.metered_network(&populations)),
             populations,
             hosts: self.hosts.clone(),
             disks: self.disks.clone(),
@@ -238,9 +238,21 @@ impl Plan {
         faults
     }
 
-    /// The random faults of the run with this seed, in ascending order of time.
+    /// Leaves in the network's settings only those triggered patterns, and that preset, which the run with this seed uses. They
+    /// belong to `nemesis`, so a plan without one has neither.
+    fn with_nemesis_of(&self, seed: u64, network: Network) -> Network {
+        let Some(reactive) = &network.settings().nemesis else { return network };
+        let mut settings = network.settings().clone();
+        settings.nemesis = self.nemesis.as_ref().map(|nemesis| reactive.for_seed(seed, nemesis).0);
+        network.with_settings(settings)
+    }
+
+    /// The faults of the nemesis's timed patterns in the run with this seed, in ascending order of time.
     pub(crate) fn nemesis_faults(&self, seed: u64) -> Vec<ScheduledFault> {
         let Some(nemesis) = &self.nemesis else { return Vec::new() };
+        if self.links.settings().nemesis.as_ref().is_some_and(|reactive| !reactive.for_seed(seed, nemesis).1) {
+            return Vec::new();
+        }
         let context = NemesisContext {
             node_count: self.nodes,
             has_clients: self.clients > 0 || !self.populations.is_empty(),

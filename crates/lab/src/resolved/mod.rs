@@ -118,7 +118,12 @@ impl Plan {
             .with_groups("disks", &self.disks, self.nodes, |group| &group.nodes, disks_json)
             .with_groups("clocks", &self.clocks, self.nodes, |group| &group.nodes, clocks_json)
             .with("faults", self.faults.iter().map(|entry| faults::fault_json(entry, self.nodes)).collect::<Vec<_>>())
-            .with_some("nemesis", self.nemesis.as_ref().map(|nemesis| nemesis::nemesis_json(nemesis, self.duration)))
+            .with_some(
+                "nemesis",
+                self.nemesis
+                    .as_ref()
+                    .map(|nemesis| nemesis::nemesis_json(nemesis, self.links.settings().nemesis.as_ref(), self.duration)),
+            )
             .with("workload", workload_json(self))
             .with_some("window", self.window_margins().map(window_json))
             .with_some("schedule", schedule::schedule_json(&self.schedule, self.nodes))

@@ -5,21 +5,56 @@ use super::latency::random_duration_json;
 use super::{JsonTable, nodes_json, ppm_json, spread_json};
 use crate::text::schema::words::{TAILS, keyword_for};
 use crate::units::format_signed_duration;
+use quorate_engine::fault::TriggerEvent;
 use quorate_engine::nemesis::{Absence, FaultKind, Nemesis, PATTERNS, PartitionShape, Pattern, TargetNodes};
+use quorate_engine::nemesis::{FaultClass, Preset, Reaction, ReactiveNemesis, TriggeredKind};
 use quorate_engine::time::{Nanos, format_duration};
 use serde_json::Value;
 
-pub(super) fn nemesis_json(nemesis: &Nemesis, run_duration: Nanos) -> JsonTable {
+pub(super) fn nemesis_json(nemesis: &Nemesis, reactive: Option<&ReactiveNemesis>, run_duration: Nanos) -> JsonTable {
     let table = JsonTable::default()
         .with("from", format_duration(nemesis.from.0))
         .with("quiet", format_duration(run_duration - nemesis.until.0))
         .with("swarm", nemesis.swarm)
         .with("spare", nemesis.max_unavailable.map_or("none".into(), Value::from));
-    PATTERNS.iter().fold(table, |table, (name, _)| {
+    let table = reactive.iter().filter_map(|reactive| reactive.preset.as_ref()).fold(table, with_preset);
+    let table = PATTERNS.iter().fold(table, |table, (name, _)| {
         let kinds = nemesis.kinds.iter().filter(|kind| kind.pattern.name() == *name);
-        let mut entries: Vec<JsonTable> = kinds.map(pattern_json).collect();
-        if entries.len() == 1 { table.with(name, entries.remove(0)) } else { table.with_items(name, entries) }
-    })
+        with_entries(table, name, kinds.map(pattern_json).collect())
+    });
+    with_entries(table, "triggered", reactive.iter().flat_map(|reactive| &reactive.kinds).map(triggered_json).collect())
+}
+
+fn with_entries(table: JsonTable, name: &str, mut entries: Vec<JsonTable>) -> JsonTable {
+    if entries.len() == 1 { table.with(name, entries.remove(0)) } else { table.with_items(name, entries) }
+}
+
+fn with_preset(table: JsonTable, preset: &Preset) -> JsonTable {
+    let without: Vec<&str> = preset.without.iter().map(|class| keyword_for(FaultClass::NAMES, *class)).collect();
+    table.with("preset", "harsh").with_items("without", without).with_some("timescale", preset.timescale.map(format_duration))
+}
+
+fn triggered_json(kind: &TriggeredKind) -> JsonTable {
+    let (mut facts, mut sent, mut received) = (Vec::new(), Vec::new(), Vec::new());
+    for event in &kind.events {
+        match *event {
+            TriggerEvent::Fact(name) => facts.push(name),
+            TriggerEvent::Sent(name) => sent.push(name),
+            TriggerEvent::Received(name) => received.push(name),
+            TriggerEvent::SyncStarted | TriggerEvent::SyncCompleted => {}
+        }
+    }
+    let reactions: Vec<&str> = kind.reactions.iter().map(|reaction| keyword_for(Reaction::NAMES, *reaction)).collect();
+    JsonTable::default()
+        .with("every", random_duration_json(&kind.interval))
+        .with("lasts", random_duration_json(&kind.duration))
+        .with_items("facts", facts)
+        .with_items("sent", sent)
+        .with_items("received", received)
+        .with_some("sync", kind.events.contains(&TriggerEvent::SyncStarted).then_some(true))
+        .with_some("synced", kind.events.contains(&TriggerEvent::SyncCompleted).then_some(true))
+        .with("reactions", reactions)
+        .with("strikes", kind.strikes_max)
 }
 
 fn pattern_json(kind: &FaultKind) -> JsonTable {

@@ -4,14 +4,34 @@
 use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::text::ending_fault;
 use quorate_engine::fault::{Fault, ScheduledFault};
+use quorate_engine::outcome::{FaultRecord, Outcome};
+use quorate_engine::setup::Setup;
 use quorate_engine::time::Time;
 use std::mem::discriminant;
 
-/// Returns the faults that the plan's nemesis draws for `seed`, as `[[faults]]` entries.
-pub(super) fn to_entries(plan: &Plan, seed: u64) -> Vec<FaultEntry> {
+/// Returns the faults that the plan's nemesis drew in the run with this seed, as `[[faults]]` entries.
+pub(super) fn to_entries(plan: &Plan, seed: u64, outcome: &Outcome) -> Vec<FaultEntry> {
     let setup = plan.setup(seed);
+    // The faults of the preset and of triggered patterns depend on the protocol, so only the outcome has them.
+    let as_drawn = |record: &FaultRecord| {
+        let fault = record.template.as_ref().unwrap_or(&record.planned.fault).clone();
+        ScheduledFault { fault, ..record.planned.clone() }
+    };
+    let added = outcome.strikes.iter().skip(setup.faults.len()).map(as_drawn);
+    let (triggered, preset): (Vec<_>, Vec<_>) = added.partition(|fault| fault.trigger.is_some());
+    let timed = [plan.nemesis_faults(seed), preset].into_iter().flat_map(|faults| timed_entries(faults, &setup));
+    timed.chain(triggered.chunks_exact(2).map(|pair| triggered_entry(&pair[0], &pair[1]))).collect()
+}
+
+fn triggered_entry(start: &ScheduledFault, end: &ScheduledFault) -> FaultEntry {
+    let duration = end.trigger.as_ref().zip(start.trigger.as_ref()).map(|(end, start)| end.delay - start.delay);
+    let ScheduledFault { at, trigger, target, fault } = start.clone();
+    FaultEntry { at, trigger, duration, target, flapping: None, action: FaultAction::Single(fault) }
+}
+
+fn timed_entries(faults: Vec<ScheduledFault>, setup: &Setup) -> Vec<FaultEntry> {
     let mut entries: Vec<PairedFault> = Vec::new();
-    for (event_index, scheduled) in plan.nemesis_faults(seed).into_iter().enumerate() {
+    for (event_index, scheduled) in faults.into_iter().enumerate() {
         let ScheduledFault { at, target, mut fault, .. } = scheduled;
         // A nemesis ends a drift by setting the clock's original drift again. Recognise that as the end of a fault.
         if let Fault::Drift(nodes, ppb) = &fault

@@ -53,7 +53,7 @@ pub fn write_out(plan: &Plan, seed: u64, scope: ScheduleScope) -> Result<Plan, R
         let margins = warm_up.zip(cool_down).map(|(warm_up, cool_down)| WindowMargins::new(warm_up, cool_down));
         explicit_plan = with_margins(unlimited, margins);
     }
-    explicit_plan.faults.extend(faults::to_entries(plan, seed));
+    explicit_plan.faults.extend(faults::to_entries(plan, seed, &outcome));
     if scope == ScheduleScope::Run {
         explicit_plan.schedule = Schedule { digest: Some(outcome.digest), script: Arc::new(record.script) };
     }

@@ -198,7 +198,10 @@ fn starting_points(plan: &Plan, seed: u64, may_stay_random: bool) -> Result<Vec<
     let mut explicit = write_out(plan, seed, ScheduleScope::Plan)?;
     remove_idle_clients(&mut explicit);
     let with_clients = |base: &Plan| Plan { populations: plan.populations.clone(), ..base.clone() };
-    let with_nemesis = Plan { faults: plan.faults.clone(), nemesis: plan.nemesis.clone(), ..explicit.clone() };
+    let mut settings = explicit.links.settings().clone();
+    settings.nemesis.clone_from(&plan.links.settings().nemesis);
+    let links = explicit.links.clone().with_settings(settings);
+    let with_nemesis = Plan { faults: plan.faults.clone(), nemesis: plan.nemesis.clone(), links, ..explicit.clone() };
     let others = [with_clients(&explicit), with_nemesis.clone(), with_clients(&with_nemesis)];
     let mut starts = vec![rebuild(&explicit).unwrap_or(explicit)];
     for start in others.iter().filter(|_| may_stay_random).filter_map(|start| rebuild(start).ok()) {

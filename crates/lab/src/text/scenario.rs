@@ -71,7 +71,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let has_clients = !planned_operations.is_empty() || editing_session.is_some() || !populations.is_empty();
     let timeline_context = timeline::TimelineContext { nodes, has_clients, hosts: &hosts, disks: &disks };
     let timeline = timeline::build_timeline(&parsed_faults, &timeline_context, problems);
-    let nemesis = nemesis::parse_nemesis(root.get("nemesis"), context, problems);
+    let (nemesis, reactive_nemesis) = nemesis::parse_nemesis(root.get("nemesis"), context, problems).unzip();
+    settings.nemesis = reactive_nemesis.flatten();
     let schedule = parse_schedule(root.get("schedule"), nodes, problems);
     let protocol::ProtocolChoice { protocol, options, random_options } = protocol?;
     // Expectations can use only the options that are the same for all seeds.

@@ -1,8 +1,9 @@
 //! Parses `[nemesis]`, which injects random faults. Each pattern, such as `crash` or `partition`, describes one recurring kind of
 //! fault. This module parses the time window and each pattern's nodes and frequency; `pattern` parses the remaining options. A
-//! pattern that can never cause a fault is rejected.
+//! pattern that can never cause a fault is rejected. `reactive` parses the triggered patterns and the preset.
 
 mod pattern;
+mod reactive;
 
 use super::error::{ParseResult, Problems};
 use super::faults::FaultContext;
@@ -16,7 +17,7 @@ use pattern::parse_pattern;
 use quorate_engine::fault::TargetSelector;
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::latency::RandomDuration;
-use quorate_engine::nemesis::{FaultKind, Nemesis, PATTERNS, Pattern, TargetNodes};
+use quorate_engine::nemesis::{FaultKind, Nemesis, PATTERNS, Pattern, ReactiveNemesis, TargetNodes};
 use quorate_engine::time::{Nanos, Time, format_duration};
 
 /// Maximum number of entries per pattern.
@@ -47,7 +48,7 @@ pub(crate) fn parse_nemesis(
     section: Option<SpannedValue<'_>>,
     context: FaultContext<'_>,
     problems: &mut Problems,
-) -> Option<Nemesis> {
+) -> Option<(Nemesis, Option<ReactiveNemesis>)> {
     let section = section?;
     let (from, until) = problems.record(parse_window(&section, context.duration))?;
     let swarm = problems.optional(&section, "swarm", SpannedValue::boolean).unwrap_or(false);
@@ -64,30 +65,51 @@ pub(crate) fn parse_nemesis(
     for name in schema::NEMESIS.iter().map(|key| key.name) {
         let Some(pattern_index) = PATTERNS.iter().position(|(pattern, _)| *pattern == name) else { continue };
         let Some(value) = section.get(name) else { continue };
-        let entries = value.items();
-        if let Some(excess_entry) = entries.get(ENTRIES_PER_PATTERN_MAX) {
-            problems.add(excess_entry.problem(format!("too many entries; write at most {ENTRIES_PER_PATTERN_MAX} for {name}")));
-        }
-        for (entry_index, value) in entries.iter().enumerate().take(ENTRIES_PER_PATTERN_MAX) {
-            let number = (pattern_index + ENTRY_NUMBER_STRIDE * entry_index) as u32;
-            kinds.extend(problems.record(parse_pattern_entry(value, name, number, &context)));
+        for (number, entry) in numbered_entries(&value, name, pattern_index, problems) {
+            kinds.extend(problems.record(parse_pattern_entry(&entry, name, number, &context)));
         }
     }
-    if kinds.is_empty() && problems.list.is_empty() {
+    let nemesis = Nemesis { from, until, swarm, max_unavailable, kinds };
+    let reactive = reactive::parse(&section, &nemesis, &context, problems);
+    if nemesis.kinds.is_empty() && reactive.is_none() && problems.list.is_empty() {
         let names: Vec<&str> = PATTERNS.iter().map(|(name, _)| *name).collect();
-        problems.add(section.problem(format!("has no pattern; add one of {}", names.join(", "))));
+        problems.add(
+            section.problem(format!("has no pattern; write preset = \"harsh\", or add one of {}, triggered", names.join(", "))),
+        );
     }
-    Some(Nemesis { from, until, swarm, max_unavailable, kinds })
+    Some((nemesis, reactive))
+}
+
+/// The entries of the pattern `name`, each with its ID.
+fn numbered_entries<'a>(
+    value: &SpannedValue<'a>,
+    name: &str,
+    pattern_index: usize,
+    problems: &mut Problems,
+) -> Vec<(u32, SpannedValue<'a>)> {
+    let entries = value.items();
+    if let Some(excess_entry) = entries.get(ENTRIES_PER_PATTERN_MAX) {
+        problems.add(excess_entry.problem(format!("too many entries; write at most {ENTRIES_PER_PATTERN_MAX} for {name}")));
+    }
+    (pattern_index as u32..).step_by(ENTRY_NUMBER_STRIDE).zip(entries).take(ENTRIES_PER_PATTERN_MAX).collect()
 }
 
 /// Returns the start and end of the period in which the nemesis injects faults.
 fn parse_window(section: &SpannedValue<'_>, run_duration: Nanos) -> ParseResult<(Time, Time)> {
     let from = section.optional("from", SpannedValue::duration)?.unwrap_or(0);
-    let quiet_value = section.require("quiet")?;
-    let quiet = quiet_value.duration()?;
+    let quiet_value = section.get("quiet");
+    let quiet = match &quiet_value {
+        Some(value) => value.duration()?,
+        None if section.get("preset").is_some() => run_duration / 2,
+        None => {
+            return Err(
+                section.problem("needs \"quiet\", the period without faults at the end of the run, such as quiet = \"5s\"")
+            );
+        }
+    };
     match run_duration.checked_sub(quiet).filter(|until| *until > from) {
         Some(until) => Ok((Time(from), Time(until))),
-        None => Err(quiet_value.problem(format!(
+        None => Err(quiet_value.as_ref().unwrap_or(section).problem(format!(
             "no time is left for faults: the run ends at {}, its last {} are quiet, and the nemesis starts at {}; shorten \"quiet\"",
             format_duration(run_duration),
             format_duration(quiet),
@@ -135,7 +157,13 @@ fn parse_pattern_entry(
         node_count: count,
         pattern,
     };
-    check_frequency(value, &kind, context)?;
+    match &kind.pattern {
+        Pattern::Byzantine(_) => {}
+        Pattern::Churn { up, .. } => {
+            check_frequency(&value.require("up")?, up, pattern::expected_faults(&kind, context), context)?
+        }
+        _ => check_frequency(&value.require("every")?, &kind.interval, pattern::expected_faults(&kind, context), context)?,
+    }
     pattern::check_possible(value, &kind, nodes.len(), context)?;
     Ok(kind)
 }
@@ -187,13 +215,12 @@ fn parse_count(value: &SpannedValue<'_>, set_size: u32) -> ParseResult<u32> {
 }
 
 /// Fails if the pattern would cause too many faults, or none within the nemesis's window.
-fn check_frequency(value: &SpannedValue<'_>, kind: &FaultKind, context: &NemesisContext<'_>) -> ParseResult<()> {
-    let (key, time_between_faults) = match &kind.pattern {
-        Pattern::Churn { up, .. } => ("up", up),
-        Pattern::Byzantine(_) => return Ok(()),
-        _ => ("every", &kind.interval),
-    };
-    let interval_value = value.require(key)?;
+fn check_frequency(
+    interval_value: &SpannedValue<'_>,
+    time_between_faults: &RandomDuration,
+    fault_count: f64,
+    context: &NemesisContext<'_>,
+) -> ParseResult<()> {
     // Treat the 1e-9 quantile as the shortest possible interval.
     let shortest = time_between_faults.distribution().quantile(1e-9);
     if shortest >= context.window as f64 {
@@ -203,7 +230,6 @@ fn check_frequency(value: &SpannedValue<'_>, kind: &FaultKind, context: &Nemesis
             format_duration(context.window)
         )));
     }
-    let fault_count = pattern::expected_faults(kind, context);
     if fault_count > FAULTS_MAX {
         return Err(interval_value.problem(format!(
             "would cause about {fault_count:.0} faults in a run; the maximum is {FAULTS_MAX}, so write a longer interval"

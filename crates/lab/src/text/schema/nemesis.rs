@@ -8,9 +8,16 @@ use super::{Key, key, latency_key, types};
 /// The keys of `[nemesis]`: its time window, its limits, and one key per pattern of random faults.
 pub const NEMESIS: &[Key] = &[
     key("from", types::DURATION, "Time of the first possible fault. Default: \"0s\"."),
-    key("quiet", types::DURATION, "Fault-free period at the end of the run, in which the system can recover.").required(),
+    key("quiet", types::DURATION,
+        "Fault-free period at the end of the run, in which the system can recover. Required without `preset`. Default: half of the run."),
+    key("preset", types::PRESET,
+        "Each seed draws up to three triggered and three timed patterns from those that the protocol's fault model allows."),
+    key("without", types::FAULT_CLASSES,
+        "Faults that the preset omits: \"crashes\", \"loss\" (with partitions), \"duplicates\", \"delays\" (with pauses and slow disks), \"clock-jumps\" or \"byzantine\". Default: none."),
+    key("timescale", types::DURATION,
+        "Typical duration of the preset's faults; choose one near the protocol's timeouts. Default: each seed draws one, from 1/96 to 1/8 of the time with faults."),
     key("swarm", types::FLAG,
-        "Whether each seed uses a random half of the patterns, each with its rate scaled by a factor from 1/4 to 4. Default: false."),
+        "Whether each seed uses a random half of the patterns, each with its rate scaled by a factor from 1/4 to 4. Beside patterns, a preset then runs alone in a third of the seeds, and not at all in another third. Default: false."),
     key("spare", types::SPARE_COUNT,
         "Maximum number of nodes that are down, paused, removed, byzantine or cut off at the same time. Default: \"none\", no limit."),
     pattern("partition", types::table("{ every = \"10s\", lasts = \"2s\" }"), "Partitions, each of a random kind from a list.", PARTITION),
@@ -38,6 +45,8 @@ pub const NEMESIS: &[Key] = &[
         "Clocks run too fast or too slow, each by its own random amount.", DRIFT),
     pattern("byzantine", types::table("{ count = 1, behaviour = \"silent\" }"),
         "A fixed set of nodes deviates from the protocol until the quiet period.", BYZANTINE),
+    pattern("triggered", types::table("{ every = \"2s\", lasts = \"500ms\", facts = [\"elected\"], reactions = [\"isolate\"] }"),
+        "Strikes the node at which an event of the protocol occurs. Each seed draws one event and one reaction.", TRIGGERED),
 ];
 
 /// Declares a pattern, whose value is one table or a list of tables.
@@ -56,6 +65,18 @@ const COUNT: Key = key("count", types::AFFECTED_COUNT, "How many of the nodes to
 /// The keys of patterns whose faults end automatically and need no further options.
 const TEMPORARY: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT];
 const CRASH: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT, TAIL_KEY];
+const TRIGGERED: &[Key] = &[
+    latency_key("every", "Time from the end of one episode, or from the start of the nemesis, until the pattern waits for its event again.").required(),
+    LASTS,
+    key("facts", types::FACT_NAMES, "Facts to draw the event from. Without `facts`, `sent`, `received`, `sync` and `synced`, every event of the protocol can be drawn."),
+    key("sent", types::KIND_NAMES, "Kinds of message whose sending can be drawn."),
+    key("received", types::KIND_NAMES, "Kinds of message whose handling can be drawn."),
+    key("sync", types::TRUE, "The start of a forced write can be drawn."),
+    key("synced", types::TRUE, "The completion of a forced write can be drawn."),
+    key("reactions", types::REACTIONS,
+        "Reactions to draw from: \"isolate\", \"one-way\", \"split\" (the node and some others are cut off), \"pause\", \"crash\", \"outage\" (all nodes crash), \"crash-before-sync\" and \"outage-before-sync\" (disks stall before the crash), \"hold\" (the node's next messages arrive late) or \"restart-and-hold\". Default: all that are possible."),
+    key("strikes", types::INTEGER, "An episode strikes at one to this many occurrences of the event in a row. Default: 1."),
+];
 const PARTITION: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
     key("count", types::AFFECTED_COUNT, "How many nodes to cut off, for \"isolate\" and \"one-way\" partitions. Default: 1."),

@@ -140,6 +140,10 @@ types! {
     REGION_NAMES = plain("[\"eu\", \"us\"]", List(&Text));
     NETWORK_REGION_NAMES = plain("[\"ireland\", …]", List(&Text));
     PARTITION_KINDS = plain("[\"halves\", \"bridge\"]", List(&Text));
+    FAULT_CLASSES = plain("[\"crashes\", …]", List(&Text));
+    REACTIONS = plain("[\"isolate\", …]", List(&Text));
+    FACT_NAMES = plain("[FACT, …]", List(&Text));
+    KIND_NAMES = plain("[KIND, …]", List(&Text));
     COLUMN_NAMES = plain("[\"n = 100\", …]", List(&Text));
     MECHANISM_NAMES = plain("[\"Raft\", …]", List(&Text));
     QUANTITY_NAMES = plain("[\"time\", …]", List(&Text));
@@ -147,6 +151,7 @@ types! {
     PROTOCOL_NAMES = plain("[\"raft\", …]", List(&Text));
 
     EVERYTHING = word!("all");
+    PRESET = word!("harsh");
     MATRIX_FIGURES = word!("rtt ms");
     STOP_CONDITION = words!["duration", "converged"];
     TIE_BREAK = words!["permuted", "source"];

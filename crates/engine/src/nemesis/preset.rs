@@ -1,0 +1,239 @@
+//! The preset `harsh`: a few patterns for each seed, drawn from all that the protocol's fault model allows.
+//!
+//! The preset does not know the protocol's timeouts. Each seed therefore draws a *timescale*, and all its durations and intervals
+//! are multiples of that.
+
+use super::draws::{self, EpisodeDraws};
+use super::scenario_faults::first_free_number;
+use super::{FaultClass, FaultKind, FaultModel, Nemesis, NemesisContext, PartitionShape, Pattern, TargetNodes};
+use super::{Reaction, ReactiveNemesis, TriggeredKind, protocol_events};
+use crate::actor::{FactKind, MessageKind};
+use crate::clock::Spread;
+use crate::fault::{Behaviour, Degradation, Fault, TriggerEvent, UnsyncedTail};
+use crate::id::NodeSet;
+use crate::latency::{Distribution, RandomDuration};
+use crate::random::{Probability, Purpose, RandomStreams, StreamKey};
+use crate::setup::{DiskGroup, Reordering, Setup};
+use crate::time::Nanos;
+
+/// The settings of the preset.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct Preset {
+    /// Classes of faults to omit although the protocol tolerates them.
+    pub without: Vec<FaultClass>,
+    /// The typical duration of a fault. If `None`, each seed draws one from 1/96 to 1/8 of the nemesis's period.
+    pub timescale: Option<Nanos>,
+}
+
+/// What the preset must know about a protocol.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct ProtocolProfile<'a> {
+    pub facts: &'a [FactKind],
+    pub messages: &'a [MessageKind],
+    pub has_disk: bool,
+    pub model: FaultModel,
+}
+
+impl<'a> ProtocolProfile<'a> {
+    pub fn new(facts: &'a [FactKind], messages: &'a [MessageKind], has_disk: bool, model: FaultModel) -> ProtocolProfile<'a> {
+        ProtocolProfile { facts, messages, has_disk, model }
+    }
+}
+
+/// Whether forced writes take time on every node, so that a fault can slow them down.
+pub fn all_disks_have_latency(disks: &[DiskGroup], node_count: u32) -> bool {
+    disks.iter().filter(|group| group.sync.is_some()).map(|group| group.nodes.len()).sum::<u64>() == u64::from(node_count)
+}
+
+/// A seed has at most this many triggered patterns, and at least one. It has at most as many timed patterns.
+const PATTERNS_MAX: u32 = 3;
+
+/// Replaces the setup's preset with the faults that it draws for the setup's seed. The timed faults follow the setup's own in
+/// [`Setup::faults`]. `None` if the setup has no preset.
+pub fn expand_preset(setup: &Setup, protocol: ProtocolProfile<'_>) -> Option<Setup> {
+    let nemesis = setup.settings().nemesis.as_ref()?;
+    let preset = nemesis.preset.as_ref()?;
+    let key = RandomStreams::from_seed(setup.seed).stream(Purpose::Nemesis);
+    let draws = EpisodeDraws::once_per_run(key, draws::PRESET_KIND);
+    let period = nemesis.until.since(nemesis.from);
+    let timescale =
+        preset.timescale.unwrap_or_else(|| period / draws.pick(draws::TIMESCALE_LANE, &[8, 12, 16, 24, 32, 48, 64, 96]));
+    let model = preset.without.iter().fold(protocol.model, |model, class| model.without(*class));
+    let drawer = Drawer { setup, nemesis, protocol: ProtocolProfile { model, ..protocol }, key, timescale: timescale.max(1_000) };
+
+    let triggered_count = 1 + draws.below(draws::TRIGGERED_COUNT_LANE, u64::from(PATTERNS_MAX)) as u32;
+    let triggered: Vec<TriggeredKind> =
+        (0..triggered_count).filter_map(|slot| drawer.triggered_kind(kind_number(slot))).collect();
+    let timed_count =
+        (draws.below(draws::TIMED_COUNT_LANE, u64::from(PATTERNS_MAX) + 1) as u32).max(u32::from(triggered.is_empty()));
+    let timed = (0..timed_count).filter_map(|slot| drawer.timed_kind(kind_number(PATTERNS_MAX + slot)));
+    // The liars come first, so that the limit on unavailable nodes admits them.
+    let kinds = drawer.liars(kind_number(2 * PATTERNS_MAX)).into_iter().chain(timed).collect();
+
+    let ReactiveNemesis { from, until, max_unavailable, .. } = *nemesis;
+    let context = NemesisContext {
+        node_count: setup.nodes,
+        has_clients: setup.clients > 0 || !setup.populations.is_empty(),
+        regions: &[],
+        clocks: &setup.clocks,
+        scenario_faults: &setup.faults,
+        first_number: first_free_number(&setup.faults),
+    };
+    let timed_faults =
+        Nemesis { from, until, swarm: false, max_unavailable, kinds }.schedule_around_targets(setup.seed, &context);
+    let mut settings = setup.settings().clone();
+    settings.nemesis = Some(ReactiveNemesis { kinds: [&nemesis.kinds[..], &triggered].concat(), preset: None, ..*nemesis });
+    let mut expanded = setup.clone().with_settings(settings);
+    expanded.faults.extend(timed_faults);
+    Some(expanded)
+}
+
+/// The numbers of a scenario's own kinds are at most 20 modulo 32.
+fn kind_number(slot: u32) -> u32 {
+    31 + 32 * slot
+}
+
+/// Draws the patterns of one seed.
+struct Drawer<'a> {
+    setup: &'a Setup,
+    nemesis: &'a ReactiveNemesis,
+    protocol: ProtocolProfile<'a>,
+    key: StreamKey,
+    timescale: Nanos,
+}
+
+impl Drawer<'_> {
+    /// Uniform between two multiples of the timescale, given in 64ths.
+    fn between(&self, low: u64, high: u64) -> RandomDuration {
+        let scaled = |sixty_fourths| (self.timescale / 64).saturating_mul(sixty_fourths);
+        Distribution::Uniform { low_ns: scaled(low), high_ns: scaled(high) }.into()
+    }
+
+    /// The interval and the duration of a kind. Half of the crashes are brief, so that the node returns in the same round.
+    fn timing(&self, draws: EpisodeDraws, is_crash: bool) -> (RandomDuration, RandomDuration) {
+        let is_brief = is_crash && draws.below(draws::BREVITY_LANE, 2) == 0;
+        let interval = self.between(0, *draws.pick(draws::INTERVAL_FACTOR_LANE, &[64, 128, 256, 512]));
+        (interval, if is_brief { self.between(1, 8) } else { self.between(16, 160) })
+    }
+
+    fn tolerates(&self, class: FaultClass) -> bool {
+        self.protocol.model.tolerates(class)
+    }
+
+    fn has_slow_disks(&self) -> bool {
+        self.protocol.has_disk && all_disks_have_latency(&self.setup.disks, self.setup.nodes)
+    }
+
+    fn leader_facts(&self) -> impl Iterator<Item = &'static str> + '_ {
+        self.protocol.facts.iter().filter(|fact| fact.leads).map(|fact| fact.name)
+    }
+
+    fn triggered_kind(&self, number: u32) -> Option<TriggeredKind> {
+        use Reaction::*;
+        let ProtocolProfile { facts, messages, has_disk, .. } = self.protocol;
+        let events = protocol_events(facts, messages, has_disk);
+        let (facts, messages) = (protocol_events(facts, &[], false), protocol_events(&[], messages, false));
+        let (leaders, syncs) = (self.leader_facts().map(TriggerEvent::Fact).collect(), protocol_events(&[], &[], has_disk));
+        let any_reaction: Vec<Reaction> = Reaction::NAMES.iter().map(|(_, reaction)| *reaction).collect();
+        // Each theme has its events, its reactions, and the most strikes in a row.
+        let themes: [(&Vec<TriggerEvent>, &[Reaction], u32); 8] = [
+            (&leaders, &[Isolate, OneWay, Split, Crash], 5),
+            (&facts, &[Isolate, OneWay, Split, Pause], 4),
+            (&messages, &[Isolate, OneWay, Split], 4),
+            (&syncs, &[Crash, Outage, CrashBeforeSync, OutageBeforeSync], 2),
+            (&events, &[CrashBeforeSync, OutageBeforeSync], 2),
+            (&events, &[Crash, Outage], 3),
+            (&events, &[Hold, RestartAndHold], 3),
+            (&events, &any_reaction, 3),
+        ];
+        let is_possible = |reaction: &Reaction| {
+            reaction.classes().iter().all(|class| self.tolerates(*class))
+                && reaction.obstacle(self.setup.nodes, self.has_slow_disks(), self.nemesis.max_unavailable).is_none()
+        };
+        let possible =
+            themes.map(|(events, reactions, most)| (events, reactions.iter().copied().filter(is_possible).collect(), most));
+        let possible: Vec<(_, Vec<Reaction>, _)> = possible
+            .into_iter()
+            .filter(|(events, reactions, _): &(_, Vec<_>, _)| !events.is_empty() && !reactions.is_empty())
+            .collect();
+        if possible.is_empty() {
+            return None;
+        }
+        let draws = EpisodeDraws::once_per_run(self.key, number);
+        let (events, reactions, strikes_max) = draws.pick(draws::THEME_LANE, &possible);
+        let reaction = *draws.pick(draws::REACTION_LANE, reactions);
+        let timing = self.timing(draws, matches!(reaction, Crash | Outage | CrashBeforeSync | OutageBeforeSync));
+        let mut kind = TriggeredKind::new(number, timing, (*events).clone(), vec![reaction]);
+        kind.strikes_max = *strikes_max;
+        Some(kind)
+    }
+
+    fn timed_kind(&self, number: u32) -> Option<FaultKind> {
+        use PartitionShape::*;
+        let draws = EpisodeDraws::once_per_run(self.key, number);
+        let node_count = self.setup.nodes;
+        let (anyone, minority) = (TargetNodes::Nodes(NodeSet::range(0, node_count)), ((node_count - 1) / 2).max(1));
+        let leader = self.leader_facts().next().map_or(anyone.clone(), TargetNodes::LastToState);
+        let links = Degradation::without_effect(NodeSet::default(), NodeSet::default());
+        let late = Reordering { probability: percent(10), extra: self.between(8, 256) };
+        let jump = (self.timescale.min(1 << 58) * 4) as i64;
+        let is_linked = node_count > 1;
+        let (loss, delays) = (is_linked && self.tolerates(FaultClass::Loss), self.tolerates(FaultClass::Delays));
+        let (crashes, tail) = (self.tolerates(FaultClass::Crashes), UnsyncedTail::Torn);
+        // A jump would break the bound that the scenario promises for a clock.
+        let jumps = self.tolerates(FaultClass::ClockJumps) && self.setup.clocks.iter().all(|group| group.bound_ns.is_none());
+        let duplicates = Degradation { duplication: percent(20), reordering: delays.then(|| late.clone()), ..links.clone() };
+        let patterns = [
+            (loss, Pattern::Partition(vec![Halves, Isolate, OneWay, Bridge, Partial]), &anyone, 1),
+            (loss, Pattern::Partition(vec![Isolate, Halves, OneWay]), &leader, 1),
+            (loss, Pattern::Degrade(Degradation { loss: percent(30), ..links.clone() }), &anyone, node_count),
+            (crashes, Pattern::Crash(tail), &anyone, *draws.pick(draws::REACTION_LANE, &[1, minority])),
+            (crashes, Pattern::Crash(tail), &leader, 1),
+            (crashes && self.nemesis.max_unavailable.is_none(), Pattern::Outage { of_region: false, tail }, &anyone, 1),
+            (delays, Pattern::Pause, *draws.pick(draws::REACTION_LANE, &[&anyone, &leader]), 1),
+            (delays && is_linked, Pattern::Degrade(Degradation { reordering: Some(late), ..links }), &anyone, node_count),
+            (delays && self.has_slow_disks(), Pattern::SlowDisk(30_000), &anyone, node_count / 2 + 1),
+            (is_linked && self.tolerates(FaultClass::Duplicates), Pattern::Degrade(duplicates), &anyone, node_count),
+            (jumps, Pattern::ClockJump { by_ns: Spread::Uniform(-jump, jump), back: true }, &anyone, 1),
+        ];
+        let possible: Vec<_> = patterns.into_iter().filter(|(is_possible, ..)| *is_possible).collect();
+        if possible.is_empty() {
+            return None;
+        }
+        let (_, pattern, targets, node_count) = draws.pick(draws::THEME_LANE, &possible).clone();
+        let (interval, duration) = self.timing(draws, matches!(pattern, Pattern::Crash(_) | Pattern::Outage { .. }));
+        Some(FaultKind { number, interval, duration, targets: targets.clone(), node_count, pattern })
+    }
+
+    /// As many byzantine nodes as the protocol tolerates, unless the scenario has its own.
+    fn liars(&self, number: u32) -> Option<FaultKind> {
+        let has_own = self.setup.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Byzantine(..)));
+        if has_own || !self.tolerates(FaultClass::Byzantine) {
+            return None;
+        }
+        let behaviours = [
+            Behaviour::Equivocating,
+            Behaviour::Forging(percent(20)),
+            Behaviour::Forging(percent(80)),
+            Behaviour::Replaying(percent(50)),
+            Behaviour::Delaying(self.between(0, 128)),
+            Behaviour::Silent,
+        ];
+        Some(FaultKind {
+            number,
+            interval: RandomDuration::constant(0),
+            duration: RandomDuration::constant(0),
+            targets: TargetNodes::Nodes(NodeSet::range(0, self.setup.nodes)),
+            node_count: self.protocol.model.byzantine_count,
+            pattern: Pattern::Byzantine(
+                EpisodeDraws::once_per_run(self.key, number).pick(draws::THEME_LANE, &behaviours).clone(),
+            ),
+        })
+    }
+}
+
+fn percent(value: u32) -> Probability {
+    Probability::from_f64(f64::from(value) / 100.0).expect("the percentage is at most 100")
+}

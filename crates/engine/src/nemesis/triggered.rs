@@ -1,0 +1,242 @@
+//! Random faults that fire on the protocol's own events. Their times are unknown before the run, so a [`Reactor`] creates them
+//! during the run.
+//!
+//! Each *strike* becomes ordinary [`ScheduledFault`]s with a trigger: "the third `vote` that is sent after 2.1 s". A scenario that
+//! lists these faults therefore has the same run, and can be shrunk.
+
+use super::admission::admits;
+use super::draws::{self, EpisodeDraws};
+use super::planned_fault::Aspect;
+use super::reaction::{Occasion, Step};
+use super::scenario_faults::{ScenarioFaults, first_free_number};
+use super::{IntervalFactor, Preset, Reaction, add_duration, swarm_factor};
+use crate::actor::{FactKind, MessageKind};
+use crate::fault::{DynamicTarget, Fault, ScheduledFault, TargetSelector, Trigger, TriggerEvent};
+use crate::id::NodeId;
+use crate::latency::RandomDuration;
+use crate::random::{Purpose, RandomStreams, StreamKey};
+use crate::setup::Setup;
+use crate::time::Time;
+
+/// The part of a nemesis that depends on the protocol. The other part is a [`super::Nemesis`].
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct ReactiveNemesis {
+    /// See [`super::Nemesis::from`], and likewise for the next two fields.
+    pub from: Time,
+    pub until: Time,
+    pub max_unavailable: Option<u32>,
+    pub kinds: Vec<TriggeredKind>,
+    /// The engine ignores a preset, until [`super::expand_preset`] replaces it with faults.
+    pub preset: Option<Preset>,
+}
+
+/// A kind of fault that waits for an event, again and again.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct TriggeredKind {
+    /// See [`super::FaultKind::number`].
+    pub number: u32,
+    /// Time from the end of one episode, or from the start of the nemesis, until the kind waits for its event again.
+    pub interval: RandomDuration,
+    /// How long each strike lasts.
+    pub duration: RandomDuration,
+    /// Each run draws one of these. Not empty.
+    pub events: Vec<TriggerEvent>,
+    /// Each run draws one of these. Not empty, and none has an [obstacle](Reaction::obstacle).
+    pub reactions: Vec<Reaction>,
+    /// An episode has from one to this many strikes, each at a later occurrence of the event.
+    pub strikes_max: u32,
+    interval_factor: IntervalFactor,
+}
+
+impl TriggeredKind {
+    /// A kind with one strike in each episode.
+    pub fn new(
+        number: u32,
+        (interval, duration): (RandomDuration, RandomDuration),
+        events: Vec<TriggerEvent>,
+        reactions: Vec<Reaction>,
+    ) -> TriggeredKind {
+        TriggeredKind { number, interval, duration, events, reactions, strikes_max: 1, interval_factor: IntervalFactor::ONE }
+    }
+}
+
+/// All events of a protocol that can trigger a fault.
+pub fn protocol_events(facts: &[FactKind], messages: &[MessageKind], has_disk: bool) -> Vec<TriggerEvent> {
+    let facts = facts.iter().map(|fact| TriggerEvent::Fact(fact.name));
+    let messages = messages.iter().flat_map(|kind| [TriggerEvent::Sent(kind.name), TriggerEvent::Received(kind.name)]);
+    let syncs = [TriggerEvent::SyncStarted, TriggerEvent::SyncCompleted].into_iter().filter(|_| has_disk);
+    facts.chain(messages).chain(syncs).collect()
+}
+
+impl ReactiveNemesis {
+    /// A reactive part without faults, for the period and the limit of `nemesis`.
+    pub fn beside(nemesis: &super::Nemesis) -> ReactiveNemesis {
+        let super::Nemesis { from, until, max_unavailable, .. } = *nemesis;
+        ReactiveNemesis { from, until, max_unavailable, kinds: Vec::new(), preset: None }
+    }
+
+    /// Applies [swarm testing](super::Nemesis::swarm) for a seed. Returns what remains, and whether the run also uses the kinds of
+    /// `nemesis`. A preset beside other patterns runs alone in a third of the seeds, and not at all in another third.
+    pub fn for_seed(&self, seed: u64, nemesis: &super::Nemesis) -> (ReactiveNemesis, bool) {
+        if !nemesis.swarm {
+            return (self.clone(), true);
+        }
+        let key = RandomStreams::from_seed(seed).stream(Purpose::Nemesis);
+        let has_both = self.preset.is_some() && !(self.kinds.is_empty() && nemesis.kinds.is_empty());
+        let mix = has_both.then(|| EpisodeDraws::once_per_run(key, draws::PRESET_KIND).below(draws::MIX_LANE, 3));
+        let (uses_patterns, uses_preset) = (mix != Some(0), mix != Some(1));
+        let enable =
+            |kind: &TriggeredKind| Some(TriggeredKind { interval_factor: swarm_factor(key, kind.number)?, ..kind.clone() });
+        let kinds = self.kinds.iter().filter(|_| uses_patterns).filter_map(enable).collect();
+        (ReactiveNemesis { kinds, preset: self.preset.clone().filter(|_| uses_preset), ..*self }, uses_patterns)
+    }
+}
+
+/// Decides which events of a run are struck.
+#[derive(Clone, Debug)]
+pub(crate) struct Reactor {
+    nemesis: ReactiveNemesis,
+    key: StreamKey,
+    node_count: u32,
+    has_clients: bool,
+    /// One for each of the nemesis's kinds.
+    waits: Vec<Wait>,
+    /// The faults of the setup and the earlier strikes.
+    known_faults: ScenarioFaults,
+    /// The id of the next strike's partition, degradation and target.
+    next_number: u32,
+}
+
+/// The next strike of a kind.
+#[derive(Clone, Debug)]
+struct Wait {
+    event: TriggerEvent,
+    reaction: Reaction,
+    /// Counts the kind's strikes, and selects their random draws.
+    strike_index: u32,
+    /// Strikes of this episode after the next one.
+    strikes_left: u32,
+    armed_at: Time,
+    /// Occurrences of the event since `armed_at`.
+    seen: u32,
+}
+
+impl Reactor {
+    /// `None` if the setup has no triggered kinds.
+    pub(crate) fn new(setup: &Setup) -> Option<Box<Reactor>> {
+        let nemesis = setup.settings().nemesis.as_ref().filter(|nemesis| !nemesis.kinds.is_empty())?;
+        let key = RandomStreams::from_seed(setup.seed).stream(Purpose::Nemesis);
+        let first_wait = |kind: &TriggeredKind| {
+            let draws = EpisodeDraws::once_per_run(key, kind.number);
+            let (event, reaction) =
+                (*draws.pick(draws::EVENT_LANE, &kind.events), *draws.pick(draws::REACTION_LANE, &kind.reactions));
+            let mut wait = Wait { event, reaction, strike_index: 0, strikes_left: 0, armed_at: nemesis.from, seen: 0 };
+            wait.begin_episode(kind, key, nemesis.from);
+            wait
+        };
+        Some(Box::new(Reactor {
+            nemesis: nemesis.clone(),
+            key,
+            node_count: setup.nodes,
+            has_clients: setup.clients > 0 || !setup.populations.is_empty(),
+            waits: nemesis.kinds.iter().map(first_wait).collect(),
+            known_faults: ScenarioFaults::new(&setup.faults).with_targeted(&setup.faults, setup.nodes),
+            next_number: first_free_number(&setup.faults),
+        }))
+    }
+
+    /// The event that each kind waits for.
+    pub(crate) fn events(&self) -> impl Iterator<Item = TriggerEvent> + '_ {
+        self.waits.iter().map(|wait| wait.event)
+    }
+
+    /// Counts an occurrence of the event of the kind with this index. Returns the faults that it triggers, each followed by its end.
+    pub(crate) fn react(&mut self, index: usize, now: Time, node: NodeId, is_up: &dyn Fn(NodeId) -> bool) -> Vec<ScheduledFault> {
+        let (kind, wait) = (&self.nemesis.kinds[index], &mut self.waits[index]);
+        if now < wait.armed_at || now >= self.nemesis.until {
+            return Vec::new();
+        }
+        let draws = EpisodeDraws::new(self.key, kind.number, wait.strike_index);
+        wait.seen += 1;
+        // Letting some messages pass strikes in the middle of a broadcast, or at the answer that completes a quorum.
+        let is_message = matches!(wait.event, TriggerEvent::Sent(_) | TriggerEvent::Received(_));
+        if is_message && u64::from(wait.seen) <= draws.below(draws::OCCURRENCE_LANE, u64::from(self.node_count)) {
+            return Vec::new();
+        }
+        let fired = wait.clone();
+        let duration = kind.duration.sample(draws.lane(draws::DURATION_LANE)).max(1);
+        wait.advance(kind, self.key, now, duration);
+
+        let (time_left, id) = (self.nemesis.until.since(now), self.next_number);
+        let running = || {
+            let claimed = self.known_faults.nodes(Aspect::Presence, now, add_duration(now, duration.saturating_mul(2)));
+            (0..self.node_count).map(NodeId).filter(|node| is_up(*node) && !claimed.contains(*node)).collect()
+        };
+        let occasion = Occasion { draws, duration, time_left, node_count: self.node_count, running: &running, id };
+        let Some(steps) = fired.reaction.steps(&occasion).filter(|_| is_up(node)) else { return Vec::new() };
+        if !self.admit(&steps, now, node) {
+            return Vec::new();
+        }
+        self.next_number += 1;
+        steps.into_iter().flat_map(|step| fired.schedule(step, id)).collect()
+    }
+
+    /// Records the steps as known faults, unless one conflicts with a known fault or exceeds the limit on unavailable nodes.
+    fn admit(&mut self, steps: &[Step], now: Time, node: NodeId) -> bool {
+        let resolve = |step: &Step| {
+            let fault = match step.target(0) {
+                Some(target) => step.fault.with_target(&target, node, self.node_count),
+                None => step.fault.clone(),
+            };
+            (now + step.delay, now + step.delay + step.duration, fault)
+        };
+        let faults: Vec<(Time, Time, Fault)> = steps.iter().map(resolve).collect();
+        let cluster = (self.node_count, self.has_clients);
+        let is_admitted = faults.iter().all(|fault| admits(&self.known_faults, cluster, self.nemesis.max_unavailable, fault));
+        if is_admitted {
+            self.known_faults.forget_ended(now);
+            faults.into_iter().for_each(|(start, end, fault)| self.known_faults.add(start, end, fault));
+        }
+        is_admitted
+    }
+}
+
+impl Wait {
+    fn begin_episode(&mut self, kind: &TriggeredKind, key: StreamKey, after: Time) {
+        let draws = EpisodeDraws::new(key, kind.number, self.strike_index);
+        self.armed_at = add_duration(after, kind.interval_factor.scale(kind.interval.sample(draws.lane(draws::INTERVAL_LANE))));
+        self.strikes_left = draws.below(draws::STRIKES_LANE, u64::from(kind.strikes_max)) as u32;
+    }
+
+    /// Prepares the strike after the one that begins now and lasts for `duration`.
+    fn advance(&mut self, kind: &TriggeredKind, key: StreamKey, now: Time, duration: u64) {
+        (self.strike_index, self.seen) = (self.strike_index + 1, 0);
+        if self.strikes_left == 0 {
+            return self.begin_episode(kind, key, add_duration(now, duration));
+        }
+        self.strikes_left -= 1;
+        // The gap skips the echoes of the same event at other nodes, but not the work of the struck node's successor.
+        let halvings = EpisodeDraws::once_per_run(key, kind.number).below(draws::GAP_LANE, 5);
+        self.armed_at = add_duration(now, duration >> halvings);
+    }
+
+    /// The start and the end of a step, as faults whose trigger fires at the latest occurrence.
+    fn schedule(&self, step: Step, id: u32) -> [ScheduledFault; 2] {
+        let target = step.target(id);
+        [(step.delay, step.fault), (step.delay + step.duration, step.end)].map(|(delay, fault)| ScheduledFault {
+            at: self.armed_at,
+            trigger: Some(Trigger { event: self.event, nodes: None, occurrence: Some(self.seen), delay }),
+            target: target.clone(),
+            fault,
+        })
+    }
+}
+
+impl Step {
+    fn target(&self, number: u32) -> Option<DynamicTarget> {
+        let members = self.members.clone();
+        (!members.is_empty()).then_some(DynamicTarget { selector: TargetSelector::TriggeringNode, number, members })
+    }
+}
