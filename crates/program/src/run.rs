@@ -114,6 +114,9 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
             "a program's messages cannot be falsified; remove forging, equivocating and undetected corruption",
         ));
     }
+    if has_fault(|fault| matches!(fault, Fault::Byzantine(_, behaviour) if behaviour.as_twins().is_some())) {
+        return Err(invalid(COMMAND, "a running program cannot be copied; remove twins"));
+    }
     if options.is_real_time && (!clocks.is_empty() || has_fault(|fault| matches!(fault, Fault::ClockJump(..) | Fault::Drift(..))))
     {
         return Err(invalid(

@@ -40,7 +40,7 @@ pub(crate) fn describe_event(trace: &Trace, event: &TraceEvent) -> String {
             format!("{property} is violated: {evidence}")
         }
     };
-    one_line(&text).into_owned()
+    one_line(&if trace.is_by_twin(event) { format!("as its twin, {text}") } else { text }).into_owned()
 }
 
 /// The name of an event's kind in exported files.

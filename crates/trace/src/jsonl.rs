@@ -103,6 +103,9 @@ fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Value {
         TraceEventKind::Sync(count) | TraceEventKind::Synced(count) => insert("records", json!(count)),
         TraceEventKind::Crash | TraceEventKind::Restart | TraceEventKind::Pause | TraceEventKind::Resume => {}
     }
+    if trace.is_by_twin(event) {
+        insert("twin", json!(true));
+    }
     if let Some(cause) = event.cause {
         insert("cause", json!(cause));
     }

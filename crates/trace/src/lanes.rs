@@ -1,6 +1,7 @@
 //! Determines which nodes have a line (a lane) in the diagram, and in which order.
 
 use crate::arrows::Arrow;
+use crate::twins::original_of;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, NodeSet, Time};
@@ -103,7 +104,10 @@ pub(crate) fn order_lanes(
 /// Returns the lanes that have a bar of this partition directly above them. Returns `None` if the sides are interleaved, so that
 /// bars cannot separate them. Only the first `node_count` nodes have a side.
 pub(crate) fn bar_lanes(bar: &PartitionBar, lanes: &[NodeId], node_count: u32) -> Option<Vec<usize>> {
-    let sides_of = |node: NodeId| if node.0 < node_count { bar.partition.containing_sets(node) } else { 0 };
+    let sides_of = |node: NodeId| match original_of(node).unwrap_or(node) {
+        node if node.0 < node_count => bar.partition.containing_sets(node),
+        _ => 0,
+    };
     let first_replica = lanes.iter().position(|node| node.0 < node_count)?;
     let mut bar_positions = Vec::new();
     for lane in (first_replica + 1..lanes.len()).filter(|lane| lanes[*lane].0 < node_count) {

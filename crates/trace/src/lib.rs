@@ -20,6 +20,7 @@ pub mod shiviz;
 mod states;
 pub mod story;
 mod svg;
+mod twins;
 pub mod violation;
 mod words;
 
@@ -42,6 +43,9 @@ pub struct RunInfo {
 
 /// Returns the display name of a node. Ids from `trace.nodes` upwards are clients.
 pub(crate) fn node_name(trace: &Trace, node: quorate_engine::NodeId) -> String {
+    if let Some(original) = twins::original_of(node) {
+        return format!("{original}'");
+    }
     match (node.0.checked_sub(trace.nodes), trace.program_names()) {
         (None, None) => node.to_string(),
         (None, Some(program_names)) => program_names.names[node.index()].clone(),

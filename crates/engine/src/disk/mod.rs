@@ -140,6 +140,10 @@ impl<R: Wire> Disk<R> {
         }
     }
 
+    pub(crate) fn has_pending_syncs(&self) -> bool {
+        self.syncs_pending > 0
+    }
+
     pub(crate) fn durable_count(&self) -> usize {
         self.durable_count as usize
     }

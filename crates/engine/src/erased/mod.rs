@@ -19,6 +19,7 @@ use crate::trace::{OperationTexts, Trace, TraceSelection};
 use actor::ErasedActor;
 use protocol::ErasedProtocol;
 use std::rc::Rc;
+pub(crate) use values::ErasedMessage;
 use values::ErasedValue;
 
 /// An operation's request, and its response if the client got one.

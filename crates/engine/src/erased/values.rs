@@ -143,13 +143,17 @@ impl<M: Message> MessageValue for M {
 
 /// A message, with the index of its kind. The index is cached because the engine reads it several times per message.
 #[derive(Clone)]
-pub(super) struct ErasedMessage(Rc<dyn MessageValue>, usize);
+pub(crate) struct ErasedMessage(Rc<dyn MessageValue>, usize);
 
 impl ErasedMessage {
     #[inline(never)]
-    pub(super) fn new<M: Message>(message: M) -> ErasedMessage {
+    pub(crate) fn new<M: Message>(message: M) -> ErasedMessage {
         let kind = message.kind();
         ErasedMessage(Rc::new(message), kind)
+    }
+
+    pub(crate) fn as_any(&self) -> &dyn Any {
+        &*self.0
     }
 
     pub(super) fn into_inner<M: Message>(self) -> M {

@@ -2,6 +2,7 @@
 
 use crate::latency::RandomDuration;
 use crate::random::Probability;
+use crate::time::{MILLISECOND, Nanos};
 use std::fmt;
 
 /// How a byzantine node alters the messages that its protocol sends.
@@ -9,7 +10,8 @@ use std::fmt;
 pub enum Behaviour {
     /// Sends nothing and answers no client.
     Silent,
-    /// Delays each message by a random duration.
+    /// Delays each message by a random duration. This variant also carries [`Behaviour::twins`], so ask
+    /// [`Behaviour::as_twins`] first.
     Delaying(RandomDuration),
     /// Sends forged messages ([`crate::Message::forge`]) to half of the nodes and the real messages to the other half. A random
     /// draw at the start of the fault decides whether the even or the odd nodes get the forgeries.
@@ -21,10 +23,35 @@ pub enum Behaviour {
 }
 
 impl Behaviour {
+    /// The period of `behaviour = "twins"` in a scenario.
+    pub const TWINS_PERIOD_DEFAULT: Nanos = 500 * MILLISECOND;
+
+    /// The node runs as two copies of its actor, with one identity (Twins, Bano et al.). Each other node and each client talks to
+    /// one copy or to both. These sides are drawn again at each multiple of `period`.
+    ///
+    /// ```
+    /// # use quorate_engine::fault::Behaviour;
+    /// let twins = Behaviour::twins(Behaviour::TWINS_PERIOD_DEFAULT);
+    /// assert_eq!((twins.name(), twins.as_twins()), ("twins", Some(500_000_000)));
+    /// ```
+    ///
+    /// # Panics
+    /// If `period` is 0.
+    pub fn twins(period: Nanos) -> Behaviour {
+        assert!(period > 0, "the period of twins must not be 0");
+        Behaviour::Delaying(RandomDuration::for_twins(period))
+    }
+
+    /// The period, if this is [`Behaviour::twins`].
+    pub fn as_twins(&self) -> Option<Nanos> {
+        if let Behaviour::Delaying(duration) = self { duration.twins_period() } else { None }
+    }
+
     /// The name in scenario files and reports.
     pub fn name(&self) -> &'static str {
         match self {
             Behaviour::Silent => "silent",
+            Behaviour::Delaying(_) if self.as_twins().is_some() => "twins",
             Behaviour::Delaying(_) => "delaying",
             Behaviour::Equivocating => "equivocating",
             Behaviour::Replaying(_) => "replaying",

@@ -9,16 +9,30 @@ use std::sync::{Arc, OnceLock};
 pub struct RandomDuration {
     distribution: Distribution,
     sampler: Arc<OnceLock<Sampler>>,
+    /// Set only by [`crate::fault::Behaviour::twins`], because that enum is released and cannot get a variant.
+    stands_for_twins: bool,
 }
 
 impl RandomDuration {
     /// The distribution must be valid.
     pub fn new(distribution: Distribution) -> RandomDuration {
-        RandomDuration { distribution, sampler: Arc::default() }
+        RandomDuration { distribution, sampler: Arc::default(), stands_for_twins: false }
     }
 
     pub fn constant(ns: u64) -> RandomDuration {
         RandomDuration::new(Distribution::Constant { ns })
+    }
+
+    pub(crate) fn for_twins(period: u64) -> RandomDuration {
+        RandomDuration { stands_for_twins: true, ..RandomDuration::constant(period) }
+    }
+
+    /// The argument of [`RandomDuration::for_twins`]; `None` for all other values.
+    pub(crate) fn twins_period(&self) -> Option<u64> {
+        match self.distribution {
+            Distribution::Constant { ns } if self.stands_for_twins => Some(ns),
+            _ => None,
+        }
     }
 
     pub fn distribution(&self) -> &Distribution {
@@ -49,6 +63,6 @@ impl From<Distribution> for RandomDuration {
 
 impl PartialEq for RandomDuration {
     fn eq(&self, other: &RandomDuration) -> bool {
-        self.distribution == other.distribution
+        self.distribution == other.distribution && self.stands_for_twins == other.stands_for_twins
     }
 }

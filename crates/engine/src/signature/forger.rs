@@ -1,17 +1,24 @@
 //! The interface through which a byzantine node forges signed messages.
 
+use super::messages::{Addition, AnySeenMessages};
 use super::{Certificate, Signatures, Signed};
+use crate::actor::Message;
 use crate::id::NodeId;
+use crate::random::mix;
 use crate::wire::Wire;
+use std::cell::RefCell;
 
-/// What a byzantine node can sign, passed to [`crate::Message::forge_signed`]. Byzantine nodes collude: they share their keys and
-/// the signatures that they have verified. The adversary can therefore replay an honest node's signature, but cannot attach it to
-/// different content.
+/// What a byzantine node can sign, passed to [`crate::Message::forge_signed`]. Byzantine nodes collude: they share their keys,
+/// their messages and the signatures that they have verified. The adversary can therefore replay an honest node's signature, but
+/// cannot attach it to different content.
 pub struct Forger<'a> {
     pub(crate) sender: NodeId,
     pub(crate) recipient: NodeId,
     pub(crate) nodes: u32,
     pub(crate) signatures: &'a Signatures,
+    pub(crate) seen_messages: &'a dyn AnySeenMessages,
+    pub(crate) shared_seed: u64,
+    pub(crate) additions: &'a RefCell<Vec<(NodeId, Addition)>>,
 }
 
 impl Forger<'_> {
@@ -58,6 +65,29 @@ impl Forger<'_> {
     /// The signed values of type `T` that byzantine nodes have recently verified, most recent first.
     pub fn overheard<T: 'static>(&self) -> impl Iterator<Item = &T> {
         self.signatures.observed_values.iter().filter_map(|observed| observed.content.downcast_ref())
+    }
+
+    /// The distinct messages that byzantine nodes have received or that their actors have sent: the latest 32 of each kind, most
+    /// recent first within the kind. Their signatures and certificates can be reused in other messages. Empty unless `M` is the
+    /// protocol's message type.
+    pub fn seen_messages<M: Message>(&self) -> Vec<&M> {
+        self.seen_messages.all().into_iter().filter_map(|message| message.downcast_ref()).collect()
+    }
+
+    /// Sends a further message after the forged one, for example a vote for a forged proposal. If `to` is the sender, its own
+    /// actor gets the message, and can so be led to support a lie. Has no effect unless `M` is the protocol's message type.
+    ///
+    /// # Panics
+    /// If `to` is not a replica.
+    pub fn also_send<M: Message>(&self, to: NodeId, message: M) {
+        assert!(to.0 < self.nodes, "{} forged a message to {to}, but there are only {} replicas", self.sender, self.nodes);
+        self.additions.borrow_mut().push((to, Addition::new(message)));
+    }
+
+    /// A random number that depends only on the run's seed and on `topic`, such as a view. With it, all byzantine nodes follow
+    /// one plan over several messages.
+    pub fn shared_choice(&self, topic: &impl Wire) -> u64 {
+        mix(topic.wire_digest(), self.shared_seed)
     }
 
     fn can_sign<T: 'static>(&self, signer: NodeId, digest: u64) -> bool {

@@ -8,6 +8,7 @@
 #![warn(missing_docs)]
 
 mod forger;
+mod messages;
 mod signed;
 mod state;
 
@@ -17,6 +18,7 @@ use crate::id::{NodeId, OpId};
 use crate::time::Nanos;
 use crate::wire::Wire;
 pub use forger::Forger;
+pub(crate) use messages::{Addition, SeenMessages};
 pub use signed::{Certificate, Signed};
 pub(crate) use state::Signatures;
 

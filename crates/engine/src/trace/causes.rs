@@ -31,6 +31,8 @@ pub(super) struct Cause {
     pub(super) index: u32,
     /// The client operation that led to the event, if any.
     pub(super) operation: Option<OpId>,
+    /// Whether the node's twin handles the event.
+    pub(super) is_at_twin: bool,
 }
 
 /// The recorded events that may still cause later events. The size of this set does not grow with the length of the run.

@@ -5,6 +5,7 @@
 mod causes;
 mod recorder;
 mod text;
+mod twins;
 
 use crate::actor::MessageKind;
 use crate::fault::Fault;
@@ -184,6 +185,7 @@ struct EventDetails {
     /// The descriptions of replicated states, by digest.
     state_texts: BTreeMap<u64, Option<String>>,
     violations: Vec<PropertyViolation>,
+    twins: twins::TwinEvents,
 }
 
 /// The state of a node at the start of a trace.

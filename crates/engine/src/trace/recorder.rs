@@ -3,6 +3,7 @@
 
 use super::causes::{Cause, MessageKey, PendingCauses};
 use super::text::{LazyTexts, truncated_debug_text};
+use super::twins::TwinEvents;
 use super::{
     EVENTS_MAX, EventDetails, InitialState, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, TracedOperation,
 };
@@ -89,6 +90,7 @@ pub(crate) struct Recording<A: Actor> {
     /// The current state of each node. Empty while all states are the default.
     current_states: Vec<StateSummary>,
     faults: Vec<(Time, Fault)>,
+    twins: TwinEvents,
 }
 
 impl<A: Actor> Recorder<A> {
@@ -111,6 +113,7 @@ impl<A: Actor> Recorder<A> {
                 initial_states: Vec::new(),
                 current_states: Vec::new(),
                 faults: Vec::new(),
+                twins: TwinEvents::default(),
                 selection,
             })
         }))
@@ -174,7 +177,7 @@ impl<A: Actor> Recording<A> {
         let operation = operation.or(cause.and_then(|cause| cause.operation));
         let index = self.events.len() as u32;
         self.events.push(TraceEvent { at, node, kind, cause: cause.map(|cause| cause.index), operation });
-        Cause { index, operation }
+        Cause { index, operation, is_at_twin: false }
     }
 
     /// Appends an event whose cause is the event that the node is handling.
@@ -221,6 +224,9 @@ impl<A: Actor> Recording<A> {
         };
         let message = self.causes.next_message_id();
         let cause = self.causes.handled_event(from, at);
+        if cause.is_some_and(|cause| cause.is_at_twin) {
+            self.twins.sent.insert(message);
+        }
         let send_event = self.push(at, from, TraceEventKind::Send { message, to, kind, fate, content }, cause, operation);
         if fate.is_ok() {
             self.causes.sent.insert(key, (message, send_event));
@@ -265,6 +271,23 @@ impl<A: Actor> Recording<A> {
         }
     }
 
+    /// Attributes the further effects of the event that `node` is handling to its twin.
+    #[cold]
+    pub(crate) fn start_twin_handler(&mut self, at: Time, node: NodeId) {
+        if let Some(cause) = self.causes.handled_event(node, at) {
+            self.causes.start_handler(node, at, Cause { is_at_twin: true, ..cause });
+        }
+    }
+
+    /// Records that the twin of `node` gets the message that has just arrived, and whether the original gets it too.
+    #[cold]
+    pub(crate) fn add_twin_receipt(&mut self, at: Time, node: NodeId, is_shared: bool) {
+        let handled = self.causes.handled_event(node, at).map(|cause| self.events[cause.index as usize].kind);
+        if let Some(TraceEventKind::Receive { message, .. }) = handled {
+            self.twins.received.entry(message).or_insert(is_shared);
+        }
+    }
+
     #[cold]
     pub(crate) fn add_loss(&mut self, at: Time, to: NodeId, key: MessageKey, cause: DropCause) {
         // Losses of messages that were sent before the trace begins are left out.
@@ -306,6 +329,9 @@ impl<A: Actor> Recording<A> {
     pub(crate) fn add_fact(&mut self, at: Time, node: NodeId, fact: &A::Fact) {
         if !self.precedes_trace(at, node) && self.should_store(at, node, node) {
             let fact = push_detail(&mut self.facts, fact.clone());
+            if self.causes.handled_event(node, at).is_some_and(|cause| cause.is_at_twin) {
+                self.twins.facts.insert(fact);
+            }
             self.push_effect(at, node, TraceEventKind::Fact(fact));
         }
     }
@@ -432,6 +458,7 @@ impl<A: Actor> Recording<A> {
                 states: self.states,
                 state_texts: self.state_texts,
                 violations: self.violations,
+                twins: self.twins,
             }),
         }
     }

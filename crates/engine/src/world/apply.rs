@@ -1,5 +1,7 @@
 //! Applies the effects that a handler has requested, such as sends, timers and log appends. No other code interprets effects.
 
+mod twin;
+
 use super::World;
 use super::operations::ReplyBody;
 use super::triggers::NodeAction;

@@ -1,7 +1,9 @@
 //! Byzantine nodes. The protocol code on such a node is unchanged; a filter between the protocol and the network alters what the
 //! node sends. A node that was byzantine at any time is excluded from convergence until the end of the run.
 
+use super::hosts::Envelope;
 use super::operations::{ClientReply, ReplyBody};
+use super::twins::{TwinEvent, Twins};
 use super::{NodeStatus, World};
 use crate::actor::{Actor, Message};
 use crate::fault::Behaviour;
@@ -13,9 +15,10 @@ use crate::outcome::RunError;
 use crate::queue::Key;
 use crate::random::{Draw, StreamKey, lane, mix};
 use crate::schedule::{Event, Schedule};
-use crate::signature::Forger;
+use crate::signature::{Addition, Forger, SeenMessages};
 use crate::time::Nanos;
 use crate::wire::Wire;
+use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The byzantine nodes, and all delayed sends. A send is delayed by a byzantine sender, or while any sender signs or verifies.
@@ -30,6 +33,8 @@ pub(crate) struct ByzantineNodes<A: Actor> {
     /// The number of random values that each node has drawn.
     draw_counts: BTreeMap<NodeId, u32>,
     ever_byzantine: Vec<NodeId>,
+    seen_messages: SeenMessages<A::Message>,
+    pub(super) twins: Twins<A>,
 }
 
 #[derive(Clone)]
@@ -42,6 +47,8 @@ pub(super) enum DelayedSend<A: Actor> {
     UnfilteredMessage(NodeId, u16, A::Message),
     /// Like `UnfilteredMessage`, for a response to a client.
     UnfilteredReply(ClientReply<A>, u16),
+    /// An event of the node's twin. Like a send, it waits while the node is paused, and a crash cancels it.
+    Twin(TwinEvent<A::Message>),
 }
 
 #[derive(Clone, Debug)]
@@ -58,6 +65,9 @@ struct ActiveBehaviour<M> {
 
 const RECENT_MESSAGES_MAX: usize = 32;
 
+/// Takes the place of a node's id in the draws that all byzantine nodes share.
+const SHARED_STREAM: u32 = u32::MAX;
+
 impl<A: Actor> ByzantineNodes<A> {
     pub(super) fn new(key: StreamKey) -> ByzantineNodes<A> {
         ByzantineNodes {
@@ -67,6 +77,8 @@ impl<A: Actor> ByzantineNodes<A> {
             next_send_number: 0,
             draw_counts: BTreeMap::new(),
             ever_byzantine: Vec::new(),
+            seen_messages: SeenMessages::new(),
+            twins: Twins::new(key.draw(SHARED_STREAM, 0)),
         }
     }
 
@@ -79,7 +91,7 @@ impl<A: Actor> ByzantineNodes<A> {
         !self.active.contains_key(&node)
     }
 
-    fn draw(&mut self, node: NodeId) -> u64 {
+    pub(super) fn draw(&mut self, node: NodeId) -> u64 {
         let count = self.draw_counts.entry(node).or_insert(0);
         *count = count.wrapping_add(1);
         self.key.draw(node.0, *count)
@@ -105,6 +117,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.signatures.compromise_key(id);
             self.monitor.byzantine(id);
         }
+        self.set_twins(id, behaviour.as_twins(), fault_index);
+        // From now on `deliver_to_byzantine` must see each delivery, even of messages that are in flight.
+        self.partitions.exhaust_epochs();
         self.update_message_inspection();
         previous_behaviour.is_none_or(|previous| previous.behaviour != *behaviour)
     }
@@ -112,27 +127,50 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Ends a node's byzantine behaviour. Returns whether it was byzantine.
     pub(super) fn set_honest(&mut self, id: NodeId) -> bool {
         let was_byzantine = self.byzantine.active.remove(&id).is_some();
+        self.byzantine.twins.remove(id);
         self.update_message_inspection();
         was_byzantine
+    }
+
+    /// Shows a message to the adversary, and runs the handler of its byzantine receiver.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn deliver_to_byzantine(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
+        self.byzantine.seen_messages.add(&envelope.message);
+        if self.byzantine.twins.contains(to) {
+            return self.deliver_to_twins(envelope, to, depth);
+        }
+        self.run_handler(to, depth, |actor, ctx| actor.message(ctx, envelope.origin, envelope.message));
     }
 
     /// Sends a byzantine node's message through its filter.
     #[cold]
     #[inline(never)]
     pub(super) fn send_byzantine(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
-        if let Some(message) = self.filter_message(from, to, depth, message) {
+        self.byzantine.seen_messages.add(&message);
+        let (original, additions) = (message.clone(), RefCell::default());
+        if let Some(message) = self.filter_message(from, to, depth, message, &additions) {
             self.route_message(from, to, depth, message);
+        }
+        for (to, addition) in additions.into_inner() {
+            // A send may have triggered a fault that crashed the node or ended its behaviour.
+            let is_up = self.nodes[from.index()].status != NodeStatus::Down;
+            let Some(active_behaviour) = self.byzantine.active.get(&from).filter(|_| is_up) else { return };
+            let Some(message) = addition.into_type_of(&original) else { continue };
+            self.fault_records[active_behaviour.fault_index].messages_changed += 1;
+            if to == from { self.send_loopback(from, depth, message) } else { self.route_message(from, to, depth, message) }
         }
     }
 
     /// Applies the behaviour of `from` to an outgoing message, and returns the message that the caller must route, if any. A
-    /// replaying node routes the original here, and returns the replayed message.
-    fn filter_message(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) -> Option<A::Message> {
+    /// replaying node routes the original here, and returns the replayed message. `additions` collects [`Forger::also_send`].
+    fn filter_message(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message, additions: &RefCell<Vec<(NodeId, Addition)>>) -> Option<A::Message> {
         let draw = self.byzantine.draw(from);
         let active_behaviour = self.byzantine.active.get_mut(&from).expect("only messages of byzantine nodes are filtered");
         let record = &mut self.fault_records[active_behaviour.fault_index];
-        let forger = Forger { sender: from, recipient: to, nodes: self.setup.nodes, signatures: &self.signatures };
+        let forger = Forger { sender: from, recipient: to, nodes: self.setup.nodes, signatures: &self.signatures, seen_messages: &self.byzantine.seen_messages, shared_seed: self.byzantine.key.draw(SHARED_STREAM, 1), additions };
         match &active_behaviour.behaviour {
+            twins if twins.as_twins().is_some() => Some(message),
             Behaviour::Silent => {
                 record.messages_lost += 1;
                 None
@@ -181,7 +219,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(from)) };
         let number = self.byzantine.next_send_number;
         self.byzantine.next_send_number += 1;
-        if matches!(send, DelayedSend::UnfilteredMessage(..) | DelayedSend::UnfilteredReply(..)) {
+        if matches!(send, DelayedSend::UnfilteredMessage(..) | DelayedSend::UnfilteredReply(..) | DelayedSend::Twin(_)) {
             self.recorder.record(|trace| trace.suspend_send(self.now, from, number));
         }
         self.byzantine.delayed.insert(number, (node.incarnation, send));
@@ -197,6 +235,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let active_behaviour = &self.byzantine.active[&from];
         let fault_index = active_behaviour.fault_index;
         match &active_behaviour.behaviour {
+            twins if twins.as_twins().is_some() => self.send_reply(reply, depth),
             Behaviour::Silent => self.fault_records[fault_index].messages_lost += 1,
             Behaviour::Delaying(_) => {
                 self.fault_records[fault_index].messages_changed += 1;
@@ -238,6 +277,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             DelayedSend::Reply(reply, depth) => self.send_reply(reply, depth),
             DelayedSend::UnfilteredMessage(to, depth, message) => self.filter_and_route(from, to, depth, message),
             DelayedSend::UnfilteredReply(reply, depth) => self.filter_and_reply(reply, depth),
+            DelayedSend::Twin(event) => self.handle_twin_event(from, event),
         }
     }
 }

@@ -7,6 +7,7 @@
 use super::World;
 use super::byzantine::DelayedSend;
 use super::operations::{ClientReply, ReplyBody};
+use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
@@ -83,7 +84,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         NodeId(self.setup.nodes + client)
     }
 
-    fn client_node_of(&self, operation: OpId) -> NodeId {
+    pub(super) fn client_node_of(&self, operation: OpId) -> NodeId {
         self.client_node(self.operations.outcomes[operation.index()].client)
     }
 
@@ -249,6 +250,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 request
             }
         };
+        if self.byzantine.twins.contains(id) {
+            return self.pass_request_to_twins(id, depth, operation, request);
+        }
+        self.run_request_handler(id, depth, operation, request);
+    }
+
+    #[inline]
+    pub(super) fn run_request_handler(&mut self, id: NodeId, depth: u16, operation: OpId, request: A::Request) {
         self.signatures.start_request(self.client_node_of(operation), operation, &request);
         self.run_handler(id, depth, |actor, ctx| {
             actor.request(ctx, operation, request);
@@ -277,8 +286,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Sends a replica's reply, once the replica has finished its pending signature work.
     pub(super) fn reply(&mut self, id: NodeId, operation: OpId, depth: u16, body: ReplyBody<A::Response>) {
+        if !self.byzantine.twins.contains(id) || self.admit_twin_reply(id, Side::Original, operation) {
+            self.reply_after_signing(id, operation, depth, body);
+        }
+    }
+
+    /// Sends a replica's reply, once the replica has finished its pending signature work.
+    pub(super) fn reply_after_signing(&mut self, id: NodeId, operation: OpId, depth: u16, body: ReplyBody<A::Response>) {
         if let ReplyBody::Redirect(to) = &body {
             assert!(to.0 < self.setup.nodes, "{id} redirected a client to {to}, which is not a replica");
         } else {

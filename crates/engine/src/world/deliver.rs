@@ -81,8 +81,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Runs the receiver's message handler.
     #[inline(always)]
     pub(super) fn deliver(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
-        let Envelope { key, class, origin, message } = envelope;
-        self.record_delivery(key, class, origin, to, depth, &message);
+        self.record_delivery(envelope.key, envelope.class, envelope.origin, to, depth, &envelope.message);
+        if !self.byzantine.is_honest(to) {
+            return self.deliver_to_byzantine(envelope, to, depth);
+        }
+        let Envelope { origin, message, .. } = envelope;
         self.run_handler(to, depth, |actor, ctx| actor.message(ctx, origin, message));
     }
 

@@ -75,6 +75,11 @@ impl<R: Wire> DiskStates<R> {
         Some(waits)
     }
 
+    /// The time of a forced write on a node's disk at normal speed; `None` if writes take no time.
+    pub(super) fn sync_latency(&self, id: NodeId) -> Option<&Sampler> {
+        self.kinds[self.by_node.get(id.index())?.kind as usize].sync_latency.as_ref()
+    }
+
     /// A random draw for a fault. Faults use odd counters and forced writes even ones, so that a fault does not change the
     /// durations of writes.
     fn draw_fault(&mut self, id: NodeId) -> Draw {

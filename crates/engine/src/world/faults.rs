@@ -300,6 +300,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             (ctx.damage, ctx.disk_is_new) = (damage, is_new);
             actor.recover(ctx, &records);
         });
+        self.restart_twin(id, records, damage, is_new);
         true
     }
 }

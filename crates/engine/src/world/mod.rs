@@ -21,6 +21,7 @@ mod relay;
 mod send;
 mod timeline;
 mod triggers;
+mod twins;
 mod unsent;
 
 use crate::actor::{Actor, Message, Timer};

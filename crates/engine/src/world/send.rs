@@ -4,6 +4,7 @@
 use super::World;
 use super::byzantine::DelayedSend;
 use super::triggers::NodeAction;
+use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use crate::actor::{Actor, Message};
 use crate::hint::cold_path;
@@ -47,7 +48,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Sends a loopback message, which is never lost. It is free and immediate, unless it has an [`Message::outside_delay`].
-    fn send_loopback(&mut self, id: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn send_loopback(&mut self, id: NodeId, depth: u16, message: A::Message) {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         let bytes = || self.links.value_size.wire_len(&message);
@@ -67,6 +68,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return self.send_loopback(from, depth, message);
         }
         assert!(to.index() < self.nodes.len(), "{from} sent a message to {to}, but there are only {} replicas", self.nodes.len());
+        if !self.byzantine.twins.contains(from) || self.admit_twin_message(from, Side::Original, to, &message) {
+            self.send_after_signing(from, to, depth, message);
+        }
+    }
+
+    /// Sends a message to another replica, once the sender has finished its pending signature work.
+    #[inline]
+    pub(super) fn send_after_signing(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
         if let Some(backlog) = self.signature_backlog(from) {
             return self.delay_send(from, depth, backlog, DelayedSend::UnfilteredMessage(to, depth, message));
         }

@@ -135,6 +135,9 @@ pub(super) fn with_link_effects(table: JsonTable, degradation: &Degradation) -> 
 }
 
 pub(super) fn behaviour_json(behaviour: &Behaviour) -> Value {
+    if let Some(period) = behaviour.as_twins() {
+        return json!({ "twins": format_duration(period) });
+    }
     match behaviour {
         Behaviour::Silent | Behaviour::Equivocating => behaviour.name().into(),
         Behaviour::Delaying(by) => json!({ "delaying": random_duration_json(by) }),

@@ -6,6 +6,7 @@ use crate::colours::{ArrowHead, ArrowStyle, arrow_styles};
 use crate::describe::describe_content;
 use crate::lanes::{PartitionBar, bar_lanes};
 use crate::node_name;
+use crate::twins::split_among_twins;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::time::Nanos;
 
@@ -20,8 +21,8 @@ impl Diagram<'_> {
         let median_delay = delays.get(delays.len() / 2).copied().unwrap_or(1_000_000);
         let is_dense = self.spacing < 20.0;
         let (stroke_width, head_size) = if is_dense { (0.7, 4.5) } else { (1.5, 9.0) };
-        for index in self.excerpt.arrow_indices.clone() {
-            let arrow = self.arrows[index].clone();
+        let split = |index: &usize| split_among_twins(self.trace, &self.arrows[*index]).into_iter().zip(std::iter::repeat(*index));
+        for (arrow, index) in self.excerpt.arrow_indices.iter().flat_map(split).collect::<Vec<_>>() {
             let (Some(y1), Some(y2)) = (self.y(arrow.from), self.y(arrow.to)) else { continue };
             let style = styles[arrow.kind];
             let x1 = self.x(arrow.sent_at);

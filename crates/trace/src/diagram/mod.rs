@@ -22,6 +22,7 @@ use crate::states::{has_epoch, highlighted_roles, is_status_change, state_labels
 use crate::svg::{Anchor, Svg, text_width};
 use crate::words::without_debug_text;
 use crate::{RunInfo, node_name, with_reported_violations};
+use crate::twins::{original_of, with_twin_lanes};
 pub(crate) use faults::is_drawn_elsewhere;
 use labels::Label;
 use nodes::StateTag;
@@ -104,6 +105,7 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
     let excerpt = choose_excerpt(trace, &arrows);
     let partitions = partition_bars(trace, excerpt.from, excerpt.until);
     let lanes = order_lanes(trace, &clients, &replicas.nodes, partitions.first(), excerpt.from);
+    let lanes = with_twin_lanes(trace, lanes, excerpt.from, excerpt.until);
     let spacing = match lanes.len() {
         0..=8 => 66.0,
         9..=14 => 46.0,
@@ -265,6 +267,8 @@ impl Diagram<'_> {
             let nodes: Vec<String> = nodes.iter().take(6).map(|node| node_name(self.trace, *node)).collect();
             sentences.push(format!("{}: {role} for up to {}", nodes.join(", "), format_rounded_duration(longest)));
         }
+        let twins = self.lanes.iter().filter_map(|lane| Some((original_of(*lane)?, node_name(self.trace, *lane))));
+        sentences.extend(twins.take(3).map(|(original, twin)| format!("{twin} is a second copy of {original}, with the same identity")));
         let (from, until) = (self.excerpt.from, self.excerpt.until);
         let ended = format_rounded_duration(self.trace.ended.0);
         let period = self.excerpt.focus_name.map(|name| format!("{} of {ended}, around {name}", format_period(from.0, until.0)));

@@ -11,6 +11,7 @@ use crate::program::focus::labelled_notes;
 use crate::program::has_programs;
 use crate::states::{StateInterval, has_epoch, highlighted_roles, is_status_change, role_label, state_intervals, state_labels};
 use crate::svg::{Anchor, text_width};
+use crate::twins::{acting_node, original_of, twin_periods};
 use quorate_engine::trace::TraceEventKind;
 use quorate_engine::{NodeId, Time};
 use std::collections::BTreeSet;
@@ -68,6 +69,10 @@ impl Diagram<'_> {
                 let size = if self.spacing < 20.0 { 10 } else { 13 };
                 self.svg.text((MARGIN, y + 4.5), &name, TEXT_COLOUR, size, Anchor::Start, " font-weight=\"600\"");
             }
+            if let Some(original) = original_of(node) {
+                self.draw_twin_line(original, y);
+                continue;
+            }
             let intervals = intervals_by_node.remove(&node).unwrap_or_default();
             let line_ends = (self.left, WIDTH - MARGIN);
             let interval_count = intervals.len();
@@ -94,6 +99,15 @@ impl Diagram<'_> {
                     }
                 }
             }
+        }
+    }
+
+    /// Draws the line of a twin for the periods in which the twin exists.
+    fn draw_twin_line(&mut self, original: NodeId, y: f64) {
+        for (from, until) in twin_periods(self.trace, original, self.excerpt.from, self.excerpt.until) {
+            let left = if from <= self.excerpt.from { self.left } else { self.x(from) };
+            let right = if until >= self.excerpt.until { WIDTH - MARGIN } else { self.x(until) };
+            self.svg.line((left, y), (right, y), FAULT_COLOUR, (self.spacing / 12.0).clamp(0.6, 1.6), "");
         }
     }
 
@@ -141,7 +155,7 @@ impl Diagram<'_> {
     fn visible_facts(&self) -> Vec<(f64, f64, String)> {
         let visible_fact = |index: usize| {
             let event = &self.trace.events[index];
-            let y = self.y(event.node)?;
+            let y = self.y(acting_node(self.trace, event))?;
             let is_visible = self.is_in_excerpt(event.at) && self.spacing >= 26.0;
             is_visible.then_some((self.x(event.at), y, fact_label(self.trace, event)?))
         };

@@ -7,6 +7,7 @@ use crate::evidence::violating_facts;
 use crate::excerpt::{end_of_handler, handler_of};
 use crate::facts::fact_statement;
 use crate::node_name;
+use crate::twins::acting_name;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
@@ -81,9 +82,9 @@ impl Narrator<'_> {
         let (trace, event) = (self.trace, &self.trace.events[index]);
         let standalone = |sentence: String| Clause::standalone(event.at, index + 1, sentence);
         let about_node =
-            |statement: &str| Clause { subjects: vec![node_name(trace, event.node)], ..standalone(statement.to_string()) };
+            |statement: &str| Clause { subjects: vec![acting_name(trace, event)], ..standalone(statement.to_string()) };
         let about_message = |to: NodeId, fate: String| {
-            let (message, from, to) = (describe_message(trace, event), node_name(trace, event.node), node_name(trace, to));
+            let (message, from, to) = (describe_message(trace, event), acting_name(trace, event), node_name(trace, to));
             Clause { is_routine: true, ..standalone(format!("The message {message} from {from} to {to} is {fate}")) }
         };
         Some(match &event.kind {
@@ -145,7 +146,7 @@ impl Narrator<'_> {
 
     fn receive_clause(&self, receive: usize) -> Option<Clause> {
         let event = &self.trace.events[receive];
-        let sentence = format!("{} receives {}", node_name(self.trace, event.node), self.describe_receipt(receive)?);
+        let sentence = format!("{} receives {}", acting_name(self.trace, event), self.describe_receipt(receive)?);
         Some(Clause::standalone(event.at, receive + 1, sentence))
     }
 
@@ -159,6 +160,7 @@ impl Narrator<'_> {
             send = &trace.events[send.cause? as usize];
             remarks.push("duplicated by the network".to_string());
         }
+        let from = if trace.is_by_twin(send) { acting_name(trace, send) } else { from.to_string() };
         let age = event.at.since(send.at);
         remarks.extend((age > self.late_threshold).then(|| format!("sent {} earlier", format_rounded_duration(age))));
         let remarks = if remarks.is_empty() { String::new() } else { format!(", {}", join_names(remarks.into_iter())) };

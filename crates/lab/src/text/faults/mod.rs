@@ -203,6 +203,7 @@ pub(crate) fn parse_behaviour(value: &SpannedValue<'_>) -> ParseResult<Behaviour
         return match value.one_of(names)? {
             "silent" => Ok(Behaviour::Silent),
             "equivocating" => Ok(Behaviour::Equivocating),
+            "twins" => Ok(Behaviour::twins(Behaviour::TWINS_PERIOD_DEFAULT)),
             "delaying" => Err(value.problem("needs a delay; write { delaying = \"50ms\" }")),
             name => Err(value.problem(format!("needs a probability; write {{ {name} = 0.1 }}"))),
         };
@@ -218,6 +219,7 @@ pub(crate) fn parse_behaviour(value: &SpannedValue<'_>) -> ParseResult<Behaviour
         "equivocating" => Ok(Behaviour::Equivocating),
         "replaying" => positive_probability().map(Behaviour::Replaying),
         "forging" => positive_probability().map(Behaviour::Forging),
+        "twins" => option.positive_duration().map(Behaviour::twins),
         other => Err(value.problem(format!("unknown behaviour {}", quoted(other)))),
     }
 }

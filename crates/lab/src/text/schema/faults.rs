@@ -102,4 +102,7 @@ pub const BEHAVIOUR: &[Key] = &[
     key("equivocating", types::table("no options"), "The nodes send different messages to each half of the other nodes.").table(&[]),
     key("replaying", types::PROBABILITY, "Probability that a node resends an old message after sending a new one."),
     key("forging", types::PROBABILITY, "Probability that a message's content is forged."),
+    key("twins", types::DURATION,
+        "Each node runs as two copies with one identity. Every other node and client talks to one copy or to both, and these sides are \
+         drawn again after this time. The plain name means 500ms."),
 ];

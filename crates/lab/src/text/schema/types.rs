@@ -185,7 +185,7 @@ types! {
     BACKOFF = one_of![DURATION, table("{ first = \"10ms\", most = \"1s\" }")];
     TRIGGER = one_of![FACT, table("{ fact = \"wrote\", nth = 2 }")];
     CRASH = one_of![NODES, table("{ nodes = NODES, tail = \"torn\" }")];
-    BEHAVIOUR = one_of![word!("silent"), word!("equivocating"), table("{ delaying = \"50ms\" }")];
+    BEHAVIOUR = one_of![word!("silent"), word!("equivocating"), word!("twins"), table("{ delaying = \"50ms\" }")];
     PARTITION = one_of![table("{ groups = [NODES, NODES] }"), table("{ isolate = NODES }"), table("{ from = NODES, to = NODES }"),
         table("{ bridge = 2 }"), table("{ ring-of-majorities = SET }")];
 }

@@ -1,0 +1,60 @@
+//! The messages that the adversary has seen, and those that it adds. A [`super::Forger`] does not know the protocol's message
+//! type, and on the shared engine the protocol does not know the engine's, so both pass through [`Any`].
+
+use crate::actor::Message;
+use crate::erased::ErasedMessage;
+use std::any::Any;
+use std::collections::{BTreeMap, VecDeque};
+
+/// The limit applies to each kind, so that heartbeats do not displace the rare messages of a view change.
+const MESSAGES_PER_KIND_MAX: usize = 32;
+
+/// The latest distinct messages of each kind, most recent first.
+#[derive(Clone)]
+pub(crate) struct SeenMessages<M>(BTreeMap<usize, VecDeque<M>>);
+
+impl<M: Message> SeenMessages<M> {
+    pub(crate) fn new() -> SeenMessages<M> {
+        SeenMessages(BTreeMap::new())
+    }
+
+    pub(crate) fn add(&mut self, message: &M) {
+        let of_kind = self.0.entry(message.kind()).or_default();
+        if !of_kind.contains(message) {
+            of_kind.truncate(MESSAGES_PER_KIND_MAX - 1);
+            of_kind.push_front(message.clone());
+        }
+    }
+}
+
+pub(crate) trait AnySeenMessages {
+    /// The messages, as values of the protocol's own type.
+    fn all(&self) -> Vec<&dyn Any>;
+}
+
+impl<M: Message> AnySeenMessages for SeenMessages<M> {
+    fn all(&self) -> Vec<&dyn Any> {
+        let messages = self.0.values().flatten().map(|message| message as &dyn Any);
+        messages.map(|message| message.downcast_ref().map_or(message, ErasedMessage::as_any)).collect()
+    }
+}
+
+/// A message that [`super::Forger::also_send`] adds.
+pub(crate) struct Addition {
+    erased: ErasedMessage,
+}
+
+impl Addition {
+    pub(super) fn new<M: Message>(message: M) -> Addition {
+        Addition { erased: ErasedMessage::new(message) }
+    }
+
+    /// Converts to the type of `original`, the message that was forged. `None` if the protocol has another message type.
+    pub(crate) fn into_type_of<M: Message>(self, original: &M) -> Option<M> {
+        let Some(original) = (original as &dyn Any).downcast_ref::<ErasedMessage>() else {
+            return self.erased.as_any().downcast_ref().cloned();
+        };
+        let has_same_type = original.as_any().type_id() == self.erased.as_any().type_id();
+        (&self.erased as &dyn Any).downcast_ref().filter(|_| has_same_type).cloned()
+    }
+}

@@ -1,0 +1,66 @@
+//! Applies the effects of a node's [twin](crate::world::twins). Its messages and replies leave as the node's own. Its timers and
+//! records stay apart from the original's, and monitors and checks get none of its reports.
+
+use crate::actor::{Actor, Timer};
+use crate::context::Effect;
+use crate::id::{NodeId, OpId};
+use crate::ledger::Observer;
+use crate::random::Draw;
+use crate::schedule::Schedule;
+use crate::script::NodeDraw;
+use crate::time::Nanos;
+use crate::world::twins::Side;
+use crate::world::{ReplyBody, World};
+use std::collections::BTreeSet;
+
+impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
+    pub(in crate::world) fn apply_twin_effects(&mut self, id: NodeId, mut depth: u16, effects: Vec<Effect<A>>) {
+        let incarnation = self.nodes[id.index()].incarnation;
+        let mut recipients = BTreeSet::new();
+        for effect in effects {
+            // A send may have triggered a fault that crashed the node or ended its behaviour.
+            let has_crashed = self.nodes[id.index()].incarnation != incarnation;
+            let Some(twin) = self.running_twin(id).filter(|_| !has_crashed) else { return };
+            match effect {
+                Effect::Send(to, message) => self.send_as_twin(id, to, depth.saturating_add(1), message),
+                Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.setup.nodes).map(NodeId), depth, &message),
+                Effect::AddRecipient(to) => _ = recipients.insert(to),
+                Effect::Multicast(message) => self.multicast_as_twin(id, std::mem::take(&mut recipients), depth, &message),
+                Effect::SetTimer(timer, low, high) => self.set_twin_timer(id, timer, low, high),
+                Effect::CancelTimer(timer) => _ = twin.timers.remove(&timer.index()),
+                Effect::Append(record) => twin.records.push(record),
+                Effect::Sync => self.sync_twin(id, depth),
+                Effect::Reply(operation, response) => self.reply_as_twin(id, operation, depth, ReplyBody::Response(response)),
+                Effect::Refuse(operation) => self.reply_as_twin(id, operation, depth, ReplyBody::Refusal),
+                Effect::Redirect(operation, to) => self.reply_as_twin(id, operation, depth, ReplyBody::Redirect(to)),
+                Effect::AddCause(operation) => depth = depth.max(self.operations.outcomes[operation.index()].depth),
+                Effect::Fact(fact) => self.recorder.record(|trace| trace.add_fact(self.now, id, &fact)),
+                Effect::Halt => twin.actor = None,
+                Effect::Publish(_) | Effect::Withdraw | Effect::Accept(..) | Effect::Holds(..) | Effect::Supersede(..) => {}
+            }
+        }
+    }
+
+    fn multicast_as_twin(&mut self, id: NodeId, to: impl IntoIterator<Item = NodeId>, depth: u16, message: &A::Message) {
+        for to in to.into_iter().filter(|to| *to != id) {
+            self.send_as_twin(id, to, depth.saturating_add(1), message.clone());
+        }
+    }
+
+    fn reply_as_twin(&mut self, id: NodeId, operation: OpId, depth: u16, body: ReplyBody<A::Response>) {
+        if self.admit_twin_reply(id, Side::Twin, operation) {
+            self.reply_after_signing(id, operation, depth, body);
+        }
+    }
+
+    fn set_twin_timer(&mut self, id: NodeId, timer: A::Timer, low: Nanos, high: Nanos) {
+        let delay = if low == high {
+            low
+        } else {
+            let drawn = low + Draw(self.byzantine.draw(id)).below((high - low).saturating_add(1));
+            self.resolve_draw(NodeDraw::Timer, id, drawn, low..=high)
+        };
+        let deadline = self.clocks.get(id.index()).map_or(self.now + delay, |clock| clock.deadline_after(self.now, delay));
+        self.arm_twin_timer(id, timer.index(), deadline);
+    }
+}
