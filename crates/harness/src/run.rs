@@ -83,7 +83,8 @@ pub const DIGESTS_MATCH_STATES: CheckInfo =
 pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
-    let run = simulate::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
+    let run = simulate::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS, D::VARIANTS), &options, workload)
+        .map_err(JobError::Run)?;
     Ok(report::<D>(job, &options, run))
 }
 
@@ -93,9 +94,14 @@ pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result
     let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
-    let (run, trace) =
-        simulate::trace::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload, selection, describe_operations)
-            .map_err(JobError::Run)?;
+    let (run, trace) = simulate::trace::<D::Actor>(
+        &setup_with(job, D::ADDED_OPTIONS, D::VARIANTS),
+        &options,
+        workload,
+        selection,
+        describe_operations,
+    )
+    .map_err(JobError::Run)?;
     Ok((report::<D>(job, &options, run), trace))
 }
 
@@ -104,7 +110,8 @@ pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result
 pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
-    let run = erased::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
+    let run = erased::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS, D::VARIANTS), &options, workload)
+        .map_err(JobError::Run)?;
     Ok(report::<D>(job, &options, run))
 }
 
@@ -114,9 +121,14 @@ pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) ->
     let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
-    let (run, trace) =
-        erased::trace::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload, selection, &describe_operations)
-            .map_err(JobError::Run)?;
+    let (run, trace) = erased::trace::<D::Actor>(
+        &setup_with(job, D::ADDED_OPTIONS, D::VARIANTS),
+        &options,
+        workload,
+        selection,
+        &describe_operations,
+    )
+    .map_err(JobError::Run)?;
     Ok((report::<D>(job, &options, run), trace))
 }
 
@@ -202,7 +214,7 @@ fn attach_history(job: &Job<'_>, report: &mut Report, history: &dyn Fn(&Report) 
 pub fn explore<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
     let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
-    Ok(erased::explore::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload, bounds))
+    Ok(erased::explore::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS, D::VARIANTS), &options, workload, bounds))
 }
 
 /// Like [`explore`], but refuses a protocol that declares itself unexplorable.
@@ -220,7 +232,7 @@ pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
     let job = &Job { setup: &*roles::assign(job.setup, D::ROLES)?, ..*job };
     let (options, workload) = prepare::<D>(job)?;
     let (record, difference) =
-        erased::replay::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS), &options, workload).map_err(JobError::Run)?;
+        erased::replay::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS, D::VARIANTS), &options, workload).map_err(JobError::Run)?;
     Ok(Replayed { steps: record.len() as u64, difference })
 }
 
@@ -233,14 +245,17 @@ fn prepare<D: Declaration>(job: &Job<'_>) -> Result<(OptionsOf<D>, Workload<Requ
     Ok((options, workload))
 }
 
-/// The job's setup, with the job's values of the `added` options.
-fn setup_with<'a>(job: &Job<'a>, added: &[Field]) -> Cow<'a, Setup> {
-    if added.is_empty() {
+/// The job's setup, with the job's values of the `added` options. The job's planted mistake is among them, under its name with the
+/// value 1, because a released enum of mistakes cannot get variants.
+fn setup_with<'a>(job: &Job<'a>, added: &[Field], variants: &[crate::registry::Variant]) -> Cow<'a, Setup> {
+    let mistake = variants.iter().find(|variant| variant.name == job.variant);
+    if added.is_empty() && mistake.is_none() {
         return Cow::Borrowed(job.setup);
     }
     let values = job.options.iter().filter(|(name, _)| added.iter().any(|field| field.name == *name));
     let settings =
         values.fold(job.setup.settings().clone(), |settings, (name, value)| settings.with_added_option(name, value.to_number()));
+    let settings = mistake.iter().fold(settings, |settings, mistake| settings.with_added_option(mistake.name, 1));
     Cow::Owned(job.setup.clone().with_settings(settings))
 }
 

@@ -164,11 +164,26 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Applies the behaviour of `from` to an outgoing message, and returns the message that the caller must route, if any. A
     /// replaying node routes the original here, and returns the replayed message. `additions` collects [`Forger::also_send`].
-    fn filter_message(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message, additions: &RefCell<Vec<(NodeId, Addition)>>) -> Option<A::Message> {
+    fn filter_message(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        depth: u16,
+        message: A::Message,
+        additions: &RefCell<Vec<(NodeId, Addition)>>,
+    ) -> Option<A::Message> {
         let draw = self.byzantine.draw(from);
         let active_behaviour = self.byzantine.active.get_mut(&from).expect("only messages of byzantine nodes are filtered");
         let record = &mut self.fault_records[active_behaviour.fault_index];
-        let forger = Forger { sender: from, recipient: to, nodes: self.setup.nodes, signatures: &self.signatures, seen_messages: &self.byzantine.seen_messages, shared_seed: self.byzantine.key.draw(SHARED_STREAM, 1), additions };
+        let forger = Forger {
+            sender: from,
+            recipient: to,
+            nodes: self.setup.nodes,
+            signatures: &self.signatures,
+            seen_messages: &self.byzantine.seen_messages,
+            shared_seed: self.byzantine.key.draw(SHARED_STREAM, 1),
+            additions,
+        };
         match &active_behaviour.behaviour {
             twins if twins.as_twins().is_some() => Some(message),
             Behaviour::Silent => {

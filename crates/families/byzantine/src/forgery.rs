@@ -11,6 +11,58 @@ pub(super) fn select_forgery(original: &impl Wire, forgery_count: u64) -> u64 {
     original.wire_digest() % forgery_count
 }
 
+/// Selects an item with the random number `choice`; `None` if there are no items.
+pub(super) fn select<T>(items: impl IntoIterator<Item = T>, choice: u64) -> Option<T> {
+    let mut items: Vec<T> = items.into_iter().collect();
+    (!items.is_empty()).then(|| items.swap_remove((choice % items.len() as u64) as usize))
+}
+
+pub(super) fn byzantine_replicas(forger: &Forger<'_>) -> Vec<NodeId> {
+    (0..forger.nodes()).map(NodeId).filter(|node| forger.has_key_of(*node)).collect()
+}
+
+/// How byzantine replicas fill a certificate for which they have too few genuine signatures.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Padding {
+    /// The certificate stays too short.
+    None,
+    /// The genuine signers appear several times.
+    Repeated,
+    /// Honest replicas are named, with counterfeit signatures.
+    Counterfeit,
+}
+
+impl Padding {
+    pub(super) fn select(choice: u64) -> Padding {
+        [Padding::None, Padding::Repeated, Padding::Counterfeit][(choice % 3) as usize]
+    }
+
+    /// Returns at most `count` signers: those in `genuine`, and then the padding. Counterfeits are in the names of `candidates`.
+    pub(super) fn apply(self, genuine: &[NodeId], count: u32, candidates: impl Iterator<Item = NodeId>) -> Vec<NodeId> {
+        let signers = genuine.iter().copied();
+        match self {
+            Padding::None => signers.take(count as usize).collect(),
+            Padding::Repeated => signers.cycle().take(count as usize).collect(),
+            Padding::Counterfeit => {
+                signers.chain(candidates.filter(|node| !genuine.contains(node))).take(count as usize).collect()
+            }
+        }
+    }
+}
+
+/// Returns two of `votes` in which an honest replica contradicts itself. Byzantine replicas pass them on, because the
+/// `accountability` check sees only the votes that honest replicas have verified.
+pub(super) fn find_double_vote<'v>(votes: impl Iterator<Item = &'v Signed<Vote>>, forger: &Forger<'_>) -> Vec<Signed<Vote>> {
+    let mut first_votes = BTreeMap::new();
+    for vote in votes.filter(|vote| !forger.has_key_of(vote.signer())) {
+        let first = *first_votes.entry((vote.signer(), vote.phase, vote.view, vote.sequence)).or_insert(vote);
+        if first.digest != vote.digest {
+            return vec![first.clone(), vote.clone()];
+        }
+    }
+    Vec::new()
+}
+
 /// Messages between byzantine replicas are not forged, because those replicas must keep up with the protocol to mislead the
 /// honest replicas.
 pub(super) fn is_recipient_byzantine(forger: &Forger<'_>) -> bool {

@@ -28,7 +28,7 @@ pub mod vote;
 
 pub use family::FAMILY;
 use monitor::Fact;
-use options::{Algorithm, Mistake, Options};
+use options::{AddedMistake, Algorithm, Mistake, Options};
 use quorate::judge::history_adapter;
 use quorate::machine::{Request, Response};
 use quorate::options::{Field, OptionError};
@@ -77,10 +77,14 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
             Mistake::NoCommitPhase.variant_info(),
             Mistake::UncheckedNewView.variant_info(),
             Mistake::NoNullRequests.variant_info(),
+            AddedMistake::RepeatedSigner.variant_info(),
+            AddedMistake::StaleViewChange.variant_info(),
+            AddedMistake::VotesTwice.variant_info(),
         ],
         scenarios: &[
             "byzantine/pbft.toml",
             "byzantine/equivocation.toml",
+            "byzantine/twins.toml",
             "byzantine/pbft-swarm.toml",
             "byzantine/wan.toml",
             "museum/pbft-3f.toml",
@@ -99,6 +103,8 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
             Mistake::VoteAmnesia.variant_info(),
             Mistake::IgnoresLock.variant_info(),
             Mistake::UncheckedCertificate.variant_info(),
+            AddedMistake::LaggingLock.variant_info(),
+            AddedMistake::UncheckedParent.variant_info(),
         ],
         scenarios: &["byzantine/hotstuff.toml", "byzantine/hotstuff-swarm.toml"],
     },
@@ -114,6 +120,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
             Mistake::UncheckedCertificate.variant_info(),
             Mistake::DecidesOnOneChain.variant_info(),
             Mistake::RotateEveryView.variant_info(),
+            AddedMistake::UncheckedParent.variant_info(),
         ],
         scenarios: &["byzantine/chained-hotstuff.toml", "byzantine/chained-swarm.toml"],
     },

@@ -121,6 +121,41 @@ impl Mistake {
     }
 }
 
+/// Further planted mistakes. [`Mistake`] is released and cannot get variants, so these reach the replicas as added options.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+pub(crate) enum AddedMistake {
+    /// Replicas count the signatures of a certificate instead of its signers, so a byzantine replica can repeat its own.
+    #[variant(caught_by = AGREEMENT)]
+    #[exempt(worlds = "needs a replica that lies or stays down", search = "needs a liar, a view change or more nodes")]
+    RepeatedSigner,
+    /// Backups accept a new view that rests on view-change messages for earlier views, which omit what was prepared since.
+    #[variant(caught_by = AGREEMENT)]
+    #[exempt(worlds = "needs a replica that lies or stays down", search = "needs a liar, a view change or more nodes")]
+    StaleViewChange,
+    /// A replica votes for each proposal of a view, not only for the first.
+    #[variant(caught_by = ACCOUNTABILITY)]
+    #[exempt(worlds = "needs a replica that lies or stays down", search = "needs a liar, a view change or more nodes")]
+    VotesTwice,
+    /// A replica locks one block too low, so a leader can fork just below a decided block.
+    #[variant(caught_by = AGREEMENT)]
+    #[exempt(worlds = "needs a replica that lies or stays down", search = "needs a liar, a view change or more nodes")]
+    LaggingLock,
+    /// Replicas do not check that a proposal's certificate is for its parent, so the newest certificate justifies any fork.
+    #[variant(caught_by = AGREEMENT)]
+    #[exempt(worlds = "needs a replica that lies or stays down", search = "needs a liar, a view change or more nodes")]
+    UncheckedParent,
+}
+
+impl AddedMistake {
+    pub(super) const fn variant_info(self) -> PlantedVariant {
+        AddedMistake::VARIANTS[self as usize]
+    }
+
+    pub(super) fn is_planted<A: Actor>(self, ctx: &Context<'_, A>) -> bool {
+        ctx.added_option(self.variant_info().name).is_some()
+    }
+}
+
 impl Options {
     pub(super) const PBFT_FIELDS: &'static [Field] =
         &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, &[PIPELINE]]);
@@ -132,7 +167,12 @@ impl Options {
     pub(super) fn for_algorithm(job: &Job<'_>, algorithm: Algorithm) -> Result<Options, OptionError> {
         let mut values = Values::defaults(Options::FIELDS);
         job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
-        Ok(Options { algorithm, node_count: job.setup.nodes, ..Options::from_job(&Job { options: &values, ..job.clone() })? })
+        let variant = if AddedMistake::from_name(job.variant).is_some() { "right" } else { job.variant };
+        Ok(Options {
+            algorithm,
+            node_count: job.setup.nodes,
+            ..Options::from_job(&Job { options: &values, variant, ..job.clone() })?
+        })
     }
 
     pub fn has_mistake(&self, mistake: Mistake) -> bool {

@@ -21,7 +21,8 @@ impl Diagram<'_> {
         let median_delay = delays.get(delays.len() / 2).copied().unwrap_or(1_000_000);
         let is_dense = self.spacing < 20.0;
         let (stroke_width, head_size) = if is_dense { (0.7, 4.5) } else { (1.5, 9.0) };
-        let split = |index: &usize| split_among_twins(self.trace, &self.arrows[*index]).into_iter().zip(std::iter::repeat(*index));
+        let split =
+            |index: &usize| split_among_twins(self.trace, &self.arrows[*index]).into_iter().zip(std::iter::repeat(*index));
         for (arrow, index) in self.excerpt.arrow_indices.iter().flat_map(split).collect::<Vec<_>>() {
             let (Some(y1), Some(y2)) = (self.y(arrow.from), self.y(arrow.to)) else { continue };
             let style = styles[arrow.kind];

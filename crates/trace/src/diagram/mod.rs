@@ -20,9 +20,9 @@ use crate::program::focus::{failure_point, named_operations};
 use crate::program::{describe_clocks, has_programs, widest_gap};
 use crate::states::{has_epoch, highlighted_roles, is_status_change, state_labels};
 use crate::svg::{Anchor, Svg, text_width};
+use crate::twins::{original_of, with_twin_lanes};
 use crate::words::without_debug_text;
 use crate::{RunInfo, node_name, with_reported_violations};
-use crate::twins::{original_of, with_twin_lanes};
 pub(crate) use faults::is_drawn_elsewhere;
 use labels::Label;
 use nodes::StateTag;
@@ -268,7 +268,9 @@ impl Diagram<'_> {
             sentences.push(format!("{}: {role} for up to {}", nodes.join(", "), format_rounded_duration(longest)));
         }
         let twins = self.lanes.iter().filter_map(|lane| Some((original_of(*lane)?, node_name(self.trace, *lane))));
-        sentences.extend(twins.take(3).map(|(original, twin)| format!("{twin} is a second copy of {original}, with the same identity")));
+        sentences.extend(
+            twins.take(3).map(|(original, twin)| format!("{twin} is a second copy of {original}, with the same identity")),
+        );
         let (from, until) = (self.excerpt.from, self.excerpt.until);
         let ended = format_rounded_duration(self.trace.ended.0);
         let period = self.excerpt.focus_name.map(|name| format!("{} of {ended}, around {name}", format_period(from.0, until.0)));

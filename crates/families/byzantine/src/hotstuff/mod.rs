@@ -16,6 +16,7 @@
 
 mod blocks;
 mod forgery;
+mod fork;
 pub mod message;
 mod pacemaker;
 mod replica;

@@ -16,7 +16,7 @@ pub(super) type Ctx<'a> = Context<'a, Replica>;
 /// How many consecutive views each leader keeps in chained HotStuff. A block is decided once it and its next two descendants are
 /// certified in consecutive views, and a fourth block announces the decision. With four consecutive views, a leader can decide a
 /// block even if the previous and next leaders are faulty.
-const CHAINED_VIEWS_PER_LEADER: u32 = 4;
+pub(super) const CHAINED_VIEWS_PER_LEADER: u32 = 4;
 /// The (view, phase) that precedes every vote, because views count from 1.
 const NEVER_VOTED: (u32, Phase) = (0, Phase::Commit);
 

@@ -1,12 +1,16 @@
 //! Messages forged by a byzantine PBFT replica. Most forgeries replace the batch with the null request (an empty batch), so that
 //! forgeries by different replicas have matching digests.
 
+use super::forged_certificates::{forge_decision, replace_batch, seen_messages, seen_pre_prepares};
+use super::forged_view_change::{forge_new_view, forge_view_change};
 use super::message::*;
-use crate::forgery::{forge_vote, is_recipient_byzantine, select_forgery, tamper_with_batch, tamper_with_requests};
-use crate::options::quorum;
-use crate::vote::{Batch, Digest, Phase, Vote, empty_batch};
+use crate::forgery::{
+    byzantine_replicas, find_double_vote, forge_vote, is_recipient_byzantine, select, select_forgery, tamper_with_batch,
+    tamper_with_requests,
+};
+use crate::vote::{Digest, Phase, Vote, empty_batch};
 use quorate::machine::Machine;
-use quorate::prelude::{Forger, NodeId, Signed};
+use quorate::prelude::Forger;
 use quorate_engine::SharedContent;
 
 /// Returns a forged replacement for `message`, or `None` to send the original. `random` varies the forgery.
@@ -15,26 +19,27 @@ pub(super) fn forge(message: &Message, random: u64, forger: &Forger<'_>) -> Opti
         return None;
     }
     Some(match message {
-        Message::PrePrepare(pre_prepare) => {
-            // One pre-prepare in four gets altered requests; the others get the null request.
-            let batch =
-                if select_forgery(pre_prepare, 4) == 0 { tamper_with_batch(&pre_prepare.batch, forger) } else { empty_batch() };
-            Message::PrePrepare(replace_batch(pre_prepare, batch, forger))
+        Message::PrePrepare(pre_prepare) => Message::PrePrepare(forge_pre_prepare(pre_prepare, forger)),
+        Message::Vote(vote) => {
+            send_lie_about_slot(vote, random / 16, forger);
+            Message::Vote(forge_vote(**vote, Digest::of(&empty_batch()), random, forger))
         }
-        Message::Vote(vote) => Message::Vote(forge_vote(**vote, Digest::of(&empty_batch()), random, forger)),
         Message::ViewChange(view_change) => {
             Message::ViewChange(forger.sign_as(forger.sender(), forge_view_change(view_change, forger)))
         }
-        Message::NewView(new_view) => {
-            let pre_prepares =
-                new_view.pre_prepares.iter().map(|original| replace_batch(original, empty_batch(), forger)).collect();
-            Message::NewView(forger.sign_as(new_view.signer(), NewView { pre_prepares, ..(**new_view).clone() }))
+        Message::NewView(new_view) => Message::NewView(forger.sign_as(new_view.signer(), forge_new_view(new_view, forger))),
+        Message::Status(status) => {
+            let votes = seen_messages(forger).filter_map(|seen| if let Message::Vote(vote) = seen { Some(vote) } else { None });
+            find_double_vote(votes, forger)
+                .into_iter()
+                .for_each(|vote| forger.also_send(forger.recipient(), Message::Vote(vote)));
+            Message::Status(Status { view: status.view + 1, ..*status })
         }
-        Message::Status(status) => Message::Status(Status { view: status.view + 1, ..*status }),
         Message::Requests(requests) => Message::Requests(tamper_with_requests(requests, forger)),
         Message::Retransmitted(message) => Message::Retransmitted(Box::new(forge(message, random, forger)?)),
         Message::Decisions(decisions) => {
-            Message::Decisions(decisions.iter().map(|original| forge_decision(original, forger)).collect())
+            let forge = |real: &Committed| forge_decision(real.view, real.sequence, empty_batch(), random, forger);
+            Message::Decisions(decisions.iter().map(forge).collect())
         }
         Message::State(checkpoint) => {
             let snapshot = Snapshot::new(Machine::default());
@@ -45,48 +50,53 @@ pub(super) fn forge(message: &Message, random: u64, forger: &Forger<'_>) -> Opti
     })
 }
 
-fn replace_batch(PrePrepare { vote, .. }: &PrePrepare, batch: Batch, forger: &Forger<'_>) -> PrePrepare {
-    PrePrepare { vote: forger.sign_as(vote.signer(), Vote { digest: Digest::of(&batch), ..**vote }), batch }
-}
-
-/// Returns `signature_count` signatures on `vote`, none by `excluded_signer`. Uses valid signatures as far as the byzantine
-/// replicas can make or replay them. The remaining signatures are counterfeits, which fail verification.
-fn forge_certificate(
-    vote: Vote,
-    signature_count: u32,
-    excluded_signer: Option<NodeId>,
-    forger: &Forger<'_>,
-) -> Vec<Signed<Vote>> {
-    let valid_signers = forger.possible_signers(&vote);
-    let counterfeit_signers = (0..forger.nodes()).map(NodeId).filter(|node| !valid_signers.contains(node));
-    let signers = valid_signers.iter().copied().chain(counterfeit_signers).filter(|signer| Some(*signer) != excluded_signer);
-    signers.take(signature_count as usize).map(|signer| forger.sign_as(signer, vote)).collect()
-}
-
-fn forge_decision(original: &Committed, forger: &Forger<'_>) -> Committed {
-    let batch = empty_batch();
-    let commit = Vote { phase: Phase::Commit, view: original.view, sequence: original.sequence, digest: Digest::of(&batch) };
-    Committed { batch, commits: forge_certificate(commit, quorum(forger.nodes()), None, forger), ..*original }
-}
-
-/// Asks for a later view, claims that null requests were prepared in the previous view, or omits the prepared certificates.
-fn forge_view_change(original: &ViewChange, forger: &Forger<'_>) -> ViewChange {
-    let previous_view = original.view - 1;
-    let invent_null_certificate = |prepared: &Prepared| {
-        // Primaries rotate, so the signer of any pre-prepare tells the primary of every view.
-        let (known, nodes) = (&prepared.pre_prepare.vote, forger.nodes());
-        let primary = NodeId((known.signer().0 + previous_view % nodes + nodes - known.view % nodes) % nodes);
-        let batch = empty_batch();
-        let proposal = Vote { view: previous_view, digest: Digest::of(&batch), ..*prepared.pre_prepare.vote };
-        let prepares =
-            forge_certificate(Vote { phase: Phase::Prepare, ..proposal }, quorum(forger.nodes()) - 1, Some(primary), forger);
-        Prepared { pre_prepare: PrePrepare { vote: forger.sign_as(primary, proposal), batch }, prepares }
+/// Returns a rival of `original`, and supports it with the votes of all byzantine replicas.
+fn forge_pre_prepare(original: &PrePrepare, forger: &Forger<'_>) -> PrePrepare {
+    let rival = match select_forgery(original, 8) {
+        0 | 1 => replace_batch(&original.vote, tamper_with_batch(&original.batch, forger), forger),
+        // The signature is that of the real batch.
+        2 => PrePrepare { vote: original.vote.clone(), batch: empty_batch() },
+        _ => replace_batch(&original.vote, empty_batch(), forger),
     };
-    let (view, prepared) = match select_forgery(original, 4) {
-        // Primaries rotate, so adding the number of replicas to the view selects the same primary.
-        0 => (original.view + forger.nodes(), original.prepared.clone()),
-        1 => (original.view, original.prepared.iter().map(invent_null_certificate).collect()),
-        _ => (original.view, Vec::new()),
+    send_votes_for(&rival, forger);
+    if forger.shared_choice(original).is_multiple_of(4) {
+        forger.also_send(forger.recipient(), Message::PrePrepare(original.clone()));
+    }
+    rival
+}
+
+/// Sends the prepares and commits of all byzantine replicas. Includes a prepare of the primary, which must not count.
+pub(super) fn send_votes_for(pre_prepare: &PrePrepare, forger: &Forger<'_>) {
+    for signer in byzantine_replicas(forger) {
+        for phase in [Phase::Prepare, Phase::Commit] {
+            forger.also_send(forger.recipient(), Message::Vote(forger.sign_as(signer, Vote { phase, ..*pre_prepare.vote })));
+        }
+    }
+}
+
+/// Accompanies a prepare or commit with a claim that its slot is decided, or with a proposal that the sender may not make.
+fn send_lie_about_slot(vote: &Vote, random: u64, forger: &Forger<'_>) {
+    if vote.phase == Phase::Checkpoint {
+        return;
+    }
+    let (kind, choice) = (random % 8, random / 8);
+    let claim = |batch| Message::Decisions(vec![forge_decision(vote.view, vote.sequence, batch, choice / 64, forger)]);
+    let seen_batch = |is_wanted: &dyn Fn(&Vote) -> bool| {
+        select(seen_pre_prepares(forger).filter(|seen| is_wanted(&seen.vote)), choice).map(|seen| seen.batch.clone())
     };
-    ViewChange { view, checkpoint: original.checkpoint.clone(), prepared }
+    let lie = match kind {
+        0 => Some(claim(empty_batch())),
+        // The real batch, which may yet be lost in a view change.
+        1 => seen_batch(&|seen| seen.digest == vote.digest).map(claim),
+        // The batch of another slot or view, for which genuine votes exist.
+        2 => seen_batch(&|seen| seen.digest != vote.digest && (seen.view == vote.view || seen.sequence == vote.sequence))
+            .map(claim),
+        3 => {
+            let proposal = Vote { phase: Phase::Proposal, sequence: vote.sequence + (choice % 2) as u32, ..*vote };
+            let rival = replace_batch(&forger.sign_as(forger.sender(), proposal), empty_batch(), forger);
+            Some(Message::PrePrepare(rival))
+        }
+        _ => None,
+    };
+    lie.into_iter().for_each(|lie| forger.also_send(forger.recipient(), lie));
 }

@@ -11,6 +11,8 @@
 //! Unlike in the paper, clients send to all replicas, pre-prepares contain the requests, and reads are ordered like writes.
 
 mod checkpoints;
+mod forged_certificates;
+mod forged_view_change;
 mod forgery;
 pub mod message;
 mod normal_case;

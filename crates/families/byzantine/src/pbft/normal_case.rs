@@ -3,7 +3,7 @@
 use super::message::{Committed, Message, PrePrepare, Prepared, Record};
 use super::replica::{Ctx, Replica};
 use crate::monitor::Fact;
-use crate::options::{Mistake, PIPELINE};
+use crate::options::{AddedMistake, Mistake, PIPELINE};
 use crate::vote::{Batch, Digest, Phase, Vote, verify_vote};
 use quorate::prelude::{NodeId, Signed};
 
@@ -66,7 +66,8 @@ impl Replica {
         if accepted == Some(&pre_prepare) || !self.verify_pre_prepare(ctx, &pre_prepare) {
             return;
         }
-        let is_first_in_view = accepted.is_none_or(|accepted| accepted.vote.view < view);
+        let is_first_in_view =
+            accepted.is_none_or(|accepted| accepted.vote.view < view) || AddedMistake::VotesTwice.is_planted(ctx);
         if is_first_in_view && self.service.verify_and_enqueue(ctx, &pre_prepare.batch) {
             self.log_and_apply(ctx, Record::Accepted(pre_prepare));
             self.send_prepare(ctx, sequence);

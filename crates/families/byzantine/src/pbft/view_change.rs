@@ -6,7 +6,7 @@ use super::message::{Message, NewView, PrePrepare, Prepared, Record, ViewChange}
 use super::normal_case::sign_pre_prepare;
 use super::replica::{Ctx, Replica, TimerPurpose};
 use crate::monitor::Fact;
-use crate::options::{Mistake, Options};
+use crate::options::{AddedMistake, Mistake, Options};
 use crate::service::Timer;
 use crate::vote::{Batch, Phase, Vote, empty_batch, highest_view_reached_by, verify_votes};
 use quorate::prelude::{BTreeSet, NodeId, Signed};
@@ -114,11 +114,13 @@ impl Replica {
         let NewView { view, view_changes, pre_prepares } = &*new_view;
         let senders: BTreeSet<NodeId> = view_changes.iter().map(Signed::signer).collect();
         let proposed = pre_prepares.iter().map(|pre_prepare| (pre_prepare.vote.sequence, pre_prepare.batch.clone()));
+        let accepts_stale = AddedMistake::StaleViewChange.is_planted(ctx);
+        let is_for_view = |view_change: &ViewChange| view_change.view == *view || accepts_stale;
         let is_valid = self.can_enter_view(*view)
             && new_view.signer() == self.primary_of(*view)
             && senders.len() >= ctx.options().quorum() as usize
             && ctx.verify(&new_view)
-            && view_changes.iter().all(|view_change| view_change.view == *view && self.verify_view_change(ctx, view_change))
+            && view_changes.iter().all(|view_change| is_for_view(view_change) && self.verify_view_change(ctx, view_change))
             && pre_prepares.iter().all(|pre_prepare| pre_prepare.vote.view == *view && self.verify_pre_prepare(ctx, pre_prepare))
             && (ctx.options().has_mistake(Mistake::UncheckedNewView) || proposed.eq(reproposals(ctx.options(), view_changes)));
         if is_valid {
@@ -163,15 +165,18 @@ pub(super) fn highest_reproposed_sequence(view_changes: &[Signed<ViewChange>]) -
     sequences.fold(latest_checkpoint_sequence(view_changes), u32::max)
 }
 
+fn reproposals(options: &Options, view_changes: &[Signed<ViewChange>]) -> Vec<(u32, Batch)> {
+    implied_batches(view_changes, !options.has_mistake(Mistake::NoNullRequests))
+}
+
 /// Returns the batch to propose again for each sequence number above the latest checkpoint: the batch that was prepared in the
 /// highest view or, if none was prepared, the null request (an empty batch).
-fn reproposals(options: &Options, view_changes: &[Signed<ViewChange>]) -> Vec<(u32, Batch)> {
+pub(super) fn implied_batches(view_changes: &[Signed<ViewChange>], fills_gaps: bool) -> Vec<(u32, Batch)> {
     let repropose = |sequence: u32| {
         let candidates = prepared_pre_prepares(view_changes).filter(|pre_prepare| pre_prepare.vote.sequence == sequence);
         match candidates.max_by_key(|pre_prepare| pre_prepare.vote.view) {
             Some(latest) => Some((sequence, latest.batch.clone())),
-            None if options.has_mistake(Mistake::NoNullRequests) => None,
-            None => Some((sequence, empty_batch())),
+            None => fills_gaps.then(|| (sequence, empty_batch())),
         }
     };
     (latest_checkpoint_sequence(view_changes) + 1..=highest_reproposed_sequence(view_changes)).filter_map(repropose).collect()
