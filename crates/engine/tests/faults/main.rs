@@ -9,4 +9,5 @@ mod signatures;
 #[path = "../support/mod.rs"]
 mod support;
 mod triggers;
+mod twins;
 mod wire;
