@@ -15,8 +15,16 @@ fn repository_root() -> PathBuf {
 }
 
 /// The pages whose code blocks are scenarios. The first block of the first page is the base into which fragments are merged.
-const PAGES: [&str; 7] =
-    ["scenarios.md", "network.md", "clocks-and-disks.md", "workloads.md", "faults.md", "expectations.md", "reports.md"];
+const PAGES: [&str; 8] = [
+    "scenarios.md",
+    "network.md",
+    "clocks-and-disks.md",
+    "workloads.md",
+    "faults.md",
+    "random-faults.md",
+    "expectations.md",
+    "reports.md",
+];
 
 /// Returns `(location, language, text)` for each TOML or JSON code block in [`PAGES`].
 fn code_blocks() -> Vec<(String, String, String)> {

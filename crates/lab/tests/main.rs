@@ -28,5 +28,6 @@ mod shrink;
 mod spill;
 mod table;
 mod topology;
+mod triggered;
 mod valid;
 mod wan;

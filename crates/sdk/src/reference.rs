@@ -23,7 +23,7 @@ const TOPIC_PAGES: [(&str, &str); 9] = [
     ("disks", "clocks-and-disks.md"),
     ("clocks", "clocks-and-disks.md"),
     ("faults", "faults.md"),
-    ("nemesis", "faults.md#random-faults"),
+    ("nemesis", "random-faults.md"),
     ("workload", "workloads.md"),
     ("workload.clients", "workloads.md#client-populations"),
     ("ci", "ci.md"),

@@ -219,6 +219,7 @@ impl Drawer<'_> {
             Behaviour::Forging(percent(80)),
             Behaviour::Replaying(percent(50)),
             Behaviour::Delaying(self.between(0, 128)),
+            Behaviour::twins(self.timescale),
             Behaviour::Silent,
         ];
         Some(FaultKind {

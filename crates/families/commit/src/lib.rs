@@ -50,6 +50,11 @@ pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
 
     /// Returns the published cost (messages, message delays, forced writes) of a commit that writes on every participant.
     fn closed_form(options: &Self::Options) -> serde_json::Value;
+
+    /// See [`Declaration::fault_model`].
+    fn fault_model(_options: &Self::Options) -> FaultModel {
+        FaultModel::CRASH_RECOVERY
+    }
 }
 
 /// Implements [`Declaration`] for any [`CommitProtocol`].
@@ -69,6 +74,10 @@ impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
 
     fn request(options: &A::Options, number: u64, operation: &ClientOperation) -> Result<Transaction, String> {
         A::common(options).object.request(number, operation)
+    }
+
+    fn fault_model(options: &A::Options, _nodes: u32) -> FaultModel {
+        A::fault_model(options)
     }
 
     fn counts_values(options: &A::Options) -> bool {

@@ -40,6 +40,13 @@ pub struct Flapping {
     pub up: Nanos,
 }
 
+impl FaultEntry {
+    /// The earliest time at which the fault can begin, in ns.
+    pub(crate) fn earliest_start(&self) -> Nanos {
+        self.at.0.saturating_add(self.trigger.as_ref().map_or(0, |trigger| trigger.delay))
+    }
+}
+
 impl FaultAction {
     /// The key of this action in scenario files.
     pub fn name(&self) -> &'static str {

@@ -54,10 +54,11 @@ pub(super) fn round_up(nanos: Nanos) -> Nanos {
 /// Shortens the run to end at `end`, dropping all later faults, operations and network changes.
 pub(super) fn truncate_after(plan: &mut Plan, end: Nanos) {
     plan.duration = end;
-    plan.faults.retain(|entry| entry.at.0 < end);
+    plan.nemesis.iter_mut().for_each(|nemesis| nemesis.until = nemesis.until.min(Time(end)));
+    plan.faults.retain(|entry| entry.earliest_start() < end);
     for entry in &mut plan.faults {
         // A fault that would end after the run needs no duration.
-        entry.duration = entry.duration.filter(|duration| entry.at.0 + duration <= end);
+        entry.duration = entry.duration.filter(|duration| entry.earliest_start() + duration <= end);
     }
     plan.asks.retain(|entry| entry.at.0 < end);
     plan.network.changes.retain(|entry| entry.at.0 < end);
@@ -75,12 +76,16 @@ pub(super) fn truncate_before(plan: &mut Plan, from: Nanos) {
     let Some(shift) = from.checked_sub(WARM_UP) else { return };
     plan.duration -= shift;
     plan.faults.retain_mut(|entry| {
-        let end = entry.duration.map(|duration| entry.at.0 + duration);
-        if entry.trigger.is_none() && end.unwrap_or(entry.at.0) <= from {
+        let end = entry.duration.map(|duration| entry.earliest_start() + duration);
+        // A trigger that is armed during the run and fires once, as those of a nemesis do, has probably fired soon afterwards.
+        let is_timed = entry.trigger.as_ref().is_none_or(|trigger| trigger.occurrence.is_some() && entry.at > Time::ZERO);
+        if is_timed && end.unwrap_or(entry.at.0) <= from {
             return false;
         }
         entry.at = Time(entry.at.0.max(from) - shift);
-        entry.duration = end.map(|end| end.saturating_sub(shift + entry.at.0).max(1));
+        if entry.trigger.is_none() {
+            entry.duration = end.map(|end| end.saturating_sub(shift + entry.at.0).max(1));
+        }
         true
     });
     plan.asks.retain(|entry| entry.at.0 >= from);

@@ -89,7 +89,7 @@ impl OriginalRun<'_> {
         plan.faults = plan.faults.split_off(first);
         plan.faults.truncate(fault_count);
         let start = plan.faults.first().map_or_else(|| Time(rng.below(plan.duration)), |entry| entry.at);
-        let ends = plan.faults.iter().map(|entry| entry.at.0 + entry.duration.unwrap_or(0));
+        let ends = plan.faults.iter().map(|entry| entry.earliest_start() + entry.duration.unwrap_or(0));
         let end = ends.max().unwrap_or(start.0) + SECOND;
         truncate_after(&mut plan, end.min(self.plan.duration));
         truncate_before(&mut plan, start.0);

@@ -234,9 +234,10 @@ fn for_each_time(plan: &mut Plan, mut change: impl FnMut(usize, &mut Nanos)) {
         change_instant(&mut entry.at);
     }
     for entry in &mut plan.faults {
+        let time_left = end.saturating_sub(entry.earliest_start());
         if let Some(duration) = &mut entry.duration {
-            *duration = (*duration).min(end - entry.at.0);
-            change_next(duration, 1, end - entry.at.0);
+            *duration = (*duration).min(time_left);
+            change_next(duration, 1, time_left);
         }
     }
 }

@@ -67,6 +67,14 @@ impl CommitProtocol for Node {
 
     /// Each participant exchanges five messages and forces two records; the coordinator forces one. The key `asked` says which
     /// node the client must contact for the formula to hold: a coordinator that stores no keys.
+    /// Skeen's rule takes a silent node for a crashed one.
+    fn fault_model(options: &Self::Options) -> FaultModel {
+        match options.termination {
+            options::Termination::Skeen => FaultModel::CRASH_RECOVERY.without(FaultClass::Loss).without(FaultClass::Delays),
+            _ => FaultModel::CRASH_RECOVERY,
+        }
+    }
+
     fn closed_form(options: &Options) -> Value {
         let n = u64::from(options.common.participant_count);
         json!({ "messages": 5 * n, "delays": 5, "forced_writes": 2 * n + 1, "asked": "a coordinator" })

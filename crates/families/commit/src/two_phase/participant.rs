@@ -95,7 +95,13 @@ impl Node {
             return;
         }
         match self.participant_states.get(&tx).map(|state| state.stage) {
-            Some(Stage::Prepared) => self.send_yes_vote(ctx, tx),
+            Some(Stage::Prepared) => {
+                // The log has only this node's part of the work, so after a restart the chain's rest must come from the message.
+                if let Some(state) = self.participant_states.get_mut(&tx).filter(|_| options.topology == Topology::Linear) {
+                    (state.work, state.earlier_reads) = (work, earlier_reads);
+                }
+                self.send_yes_vote(ctx, tx);
+            }
             Some(Stage::Working) => self.prepare_to_commit(ctx, tx),
             Some(Stage::WaitingForLocks | Stage::Preparing) => {}
             // The node has lost the locks that it took for `Work`, so it must vote no.

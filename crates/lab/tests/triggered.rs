@@ -1,0 +1,164 @@
+//! Tests the random faults that wait for a protocol's events, and the preset.
+
+use crate::common::{Case, assert_round_trips, check_error_cases, load_plan, parse_scenario, scenarios_folder};
+use quorate_engine::fault::{Fault, Partition};
+use quorate_engine::id::{NodeId, NodeSet};
+use quorate_engine::nemesis::Reaction;
+use quorate_engine::outcome::Outcome;
+use quorate_engine::time::{MILLISECOND, SECOND, Time};
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::plan::Plan;
+use quorate_lab::run::{Verify, run_seed, simulate};
+use quorate_lab::schedule::{ScheduleScope, write_out};
+use quorate_lab::shrink::shrink;
+use std::collections::BTreeSet;
+
+const SCENARIO: &str = include_str!("data/triggered.toml");
+const PRESET: &str = r#"nemesis={ preset = "harsh" }"#;
+const ANY_EVENT: &str = r#"nemesis.triggered={ every = "50ms", lasts = "300ms", strikes = 3 }"#;
+const UNTIL: Time = Time(3 * SECOND);
+
+fn plan(flags: &[&str]) -> Plan {
+    parse_scenario(SCENARIO, flags).unwrap()
+}
+
+/// The faults that had an effect, in order of time.
+fn applied(outcome: &Outcome) -> Vec<(Time, Fault)> {
+    let effective = outcome.strikes.iter().filter(|record| record.touched > 0);
+    let mut faults: Vec<(Time, Fault)> =
+        effective.flat_map(|record| record.instants.iter().map(|(at, target)| (*at, record.fault_at(*target, 5)))).collect();
+    faults.sort_by_key(|(at, _)| *at);
+    faults
+}
+
+fn fault_names(plan: &Plan) -> BTreeSet<&'static str> {
+    (0..60).flat_map(|seed| applied(&simulate(plan, seed).unwrap())).map(|(_, fault)| fault.name()).collect()
+}
+
+#[test]
+fn several_leaders_in_a_row_are_cut_off() {
+    let plan = plan(&[]);
+    let mut overlap_count = 0;
+    for seed in 0..20 {
+        let outcome = simulate(&plan, seed).unwrap();
+        let cuts: Vec<(Time, NodeSet)> = (applied(&outcome).into_iter())
+            .filter_map(|(at, fault)| match fault {
+                Fault::Partition(_, Partition::Groups(groups)) => Some((at, groups[0].clone())),
+                _ => None,
+            })
+            .collect();
+        assert!(cuts.iter().all(|(_, side)| side.len() == 1), "seed {seed}");
+        overlap_count +=
+            cuts.windows(2).filter(|pair| pair[1].0.since(pair[0].0) < 600 * MILLISECOND && pair[0].1 != pair[1].1).count();
+    }
+    assert!(overlap_count >= 3, "{overlap_count} successors were cut off while their predecessors still were");
+}
+
+#[test]
+fn every_reaction_strikes_repeatedly_ends_in_time_and_can_be_written_out() {
+    for (name, _) in Reaction::NAMES {
+        let pattern = format!(r#"nemesis.triggered={{ every = "50ms", lasts = "300ms", sync = true, reactions = ["{name}"] }}"#);
+        let plan = plan(&[&pattern]);
+        assert_round_trips(&plan);
+        for seed in 0..4 {
+            let report = run_seed(&plan, seed, Verify::Always).unwrap();
+            let faults = applied(&report.outcome);
+            assert_eq!(report.verdict, VerdictStatus::Held, "{name}, seed {seed}");
+            assert!(faults.len() >= 4 && faults.iter().all(|(at, _)| *at <= UNTIL), "{name}, seed {seed}: {faults:?}");
+            let schedule = write_out(&plan, seed, ScheduleScope::Plan).unwrap();
+            assert_eq!(simulate(&schedule, seed).unwrap().digest, simulate(&plan, seed).unwrap().digest, "{name}, seed {seed}");
+            if name.ends_with("before-sync") {
+                assert!(report.outcome.strikes.iter().any(|record| record.records_lost > 0), "{name}, seed {seed}");
+            }
+        }
+    }
+}
+
+#[test]
+fn runs_under_the_preset_repeat_replay_and_can_be_written_out() {
+    for plan in [plan(&[PRESET]), plan(&[ANY_EVENT, "nemesis.preset=harsh"]), plan(&[PRESET, "protocol=pbft", "nodes=4"])] {
+        assert_round_trips(&plan);
+        for seed in 0..25 {
+            let outcome = simulate(&plan, seed).unwrap();
+            assert!(outcome.strikes.iter().flat_map(|record| &record.instants).all(|(at, _)| *at <= UNTIL), "seed {seed}");
+            let schedule = write_out(&plan, seed, ScheduleScope::Plan).unwrap();
+            assert_eq!(simulate(&schedule, seed).unwrap().digest, outcome.digest, "{:?}, seed {seed}", plan.protocol);
+            let (setup, options) = (plan.setup(seed), plan.options_of(seed));
+            assert_eq!((plan.protocol.replay)(&plan.job(&setup, &options)).unwrap().difference, None, "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn the_preset_keeps_to_the_fault_model() {
+    let all = fault_names(&plan(&[PRESET]));
+    assert!(
+        ["partition", "crash", "pause", "degrade", "slow-disk", "clock-jump"].iter().all(|name| all.contains(name)),
+        "{all:?}"
+    );
+    assert!(!all.contains("byzantine"));
+    assert!(fault_names(&plan(&[PRESET, "protocol=pbft"])).contains("byzantine"));
+    let only_crashes = plan(&[PRESET, r#"nemesis.without=["loss", "duplicates", "delays", "clock-jumps"]"#]);
+    assert_eq!(fault_names(&only_crashes), BTreeSet::from(["crash", "restart"]));
+    let skeen = fault_names(&plan(&[PRESET, r#"protocol={ three-phase-commit = { termination = "skeen" } }"#]));
+    assert!(skeen.contains("crash") && !skeen.contains("partition") && !skeen.contains("pause"), "{skeen:?}");
+}
+
+#[test]
+fn strikes_respect_the_limit_and_the_scenarios_own_faults() {
+    let own_crash = r#"faults=[{ at = "1s", crash = 4 }]"#;
+    let plan = plan(&[ANY_EVENT, "nemesis.preset=harsh", "nemesis.spare=2", own_crash]);
+    let mut most = 0;
+    for seed in 0..100 {
+        let mut stopped = NodeSet::default();
+        for (at, fault) in applied(&simulate(&plan, seed).unwrap()) {
+            match &fault {
+                Fault::Crash(nodes, _) | Fault::Pause(nodes) => stopped = stopped.union(nodes),
+                Fault::Restart(nodes) | Fault::Resume(nodes) => stopped = stopped.without(nodes),
+                _ => {}
+            }
+            most = most.max(stopped.len());
+            assert!(stopped.len() <= 2, "seed {seed}: {stopped} at {at}");
+        }
+        assert!(stopped.contains(NodeId(4)), "seed {seed}");
+    }
+    assert_eq!(most, 2);
+}
+
+#[test]
+fn a_failure_under_the_preset_shrinks() {
+    let plan = plan(&[PRESET, "variant=local-read"]);
+    let fails = |seed: &u64| run_seed(&plan, *seed, Verify::Always).unwrap().verdict == VerdictStatus::Failed;
+    let seed = (0..200).find(fails).expect("the preset must find the mistake");
+    let shrunk = shrink(&plan, seed, None, 600).unwrap();
+    assert!(shrunk.plan.nemesis.is_none() && shrunk.plan.faults.len() <= 3, "{:?}", shrunk.plan.faults);
+}
+
+/// A restarted participant of linear two-phase commit once passed a repeated request on without the later participants' work.
+#[test]
+fn a_linear_commit_is_atomic_although_voters_restart() {
+    let plan = load_plan(&scenarios_folder().join("../crates/lab/tests/data/linear-restart.toml"), &[]);
+    for seed in 1..=100 {
+        assert_eq!(run_seed(&plan, seed, Verify::Always).unwrap().verdict, VerdictStatus::Held, "seed {seed}");
+    }
+}
+
+#[test]
+fn wrong_patterns_and_presets_are_refused() {
+    let cases = [
+        Case("[\"elected\"]", "[\"electd\"]"),
+        Case("[\"elected\"]", "\"elected\""),
+        Case("[\"isolate\"]", "[]"),
+        Case("[\"isolate\"]", "[\"kill\"]"),
+        Case("strikes = 3", "strikes = 0"),
+        Case("strikes = 3", "sync = false"),
+        Case("every = \"100ms\"", "every = \"5s\""),
+        Case("spare = \"none\"", "spare = 0"),
+        Case("spare = \"none\"", "preset = \"hard\""),
+        Case("spare = \"none\"", "without = [\"crashes\"]"),
+        Case("spare = \"none\"", "preset = \"harsh\"\nwithout = [\"crash\"]"),
+        Case("spare = \"none\"", "preset = \"harsh\"\ntimescale = \"1m\""),
+        Case("quiet = \"3s\"", "swarm = true"),
+    ];
+    check_error_cases("triggered", SCENARIO, &cases);
+}
