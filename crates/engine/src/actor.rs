@@ -4,6 +4,7 @@
 
 #![warn(missing_docs)]
 
+use crate::actions::{ActionCheck, Checkers};
 use crate::context::Context;
 use crate::convergence::UpdateGuarantee;
 use crate::id::{NodeId, OpId};
@@ -39,6 +40,9 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     type Response: Wire + Clone + Eq + Hash + Debug + 'static;
     /// Checks safety properties against the facts during the run. Use `()` to check nothing.
     type Monitor: Monitor<Self>;
+
+    /// The [checks of what nodes send](crate::actions): that promises are durable, and that only a leader acts as one.
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[];
 
     /// Creates the initial state. [`Actor::recover`] is called next.
     fn new(node: NodeId, nodes: u32, options: &Self::Options) -> Self;
@@ -162,6 +166,19 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     #[doc(hidden)]
     fn new_monitor(_options: &Self::Options) -> Self::Monitor {
         Self::Monitor::default()
+    }
+
+    #[doc(hidden)]
+    const MAY_WATCH_ACTIONS: bool = !Self::ACTION_CHECKS.is_empty() || Self::Monitor::SEES_MESSAGES;
+
+    #[doc(hidden)]
+    fn new_checkers(_options: &Self::Options) -> Checkers<Self> {
+        Checkers::declared()
+    }
+
+    #[doc(hidden)]
+    fn monitor_sees_messages(_options: &Self::Options) -> bool {
+        Self::Monitor::SEES_MESSAGES
     }
 
     #[doc(hidden)]

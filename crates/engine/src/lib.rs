@@ -8,6 +8,7 @@
 //! This crate contains no protocols or reports, and uses no files, threads or real clocks. Nothing in it depends on a random hash
 //! seed or on the platform's maths library.
 
+pub mod actions;
 mod activations;
 pub mod actor;
 mod choices;
@@ -52,6 +53,7 @@ pub mod wire;
 pub mod workload;
 mod world;
 
+pub use actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim};
 pub use actor::{Actor, ClientStep, Fact, FactKind, Leadership, Message, MessageKind, MessagePurpose};
 pub use actor::{NoMessage, NoTimer, SingleTimer, Timer};
 pub use context::{Context, Effect, Embeds, Peers};

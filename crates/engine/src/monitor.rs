@@ -18,6 +18,9 @@ pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     /// The names of the properties that the monitor checks.
     const PROPERTIES: &'static [&'static str];
 
+    /// Whether the engine calls [`Monitor::message_sent`].
+    const SEES_MESSAGES: bool = false;
+
     /// Checks a fact that `node` has just announced.
     ///
     /// # Errors
@@ -28,6 +31,10 @@ pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     /// against the durable state. A later loss or corruption of the disk is not reported, because the protocol was right to rely
     /// on a durable record.
     fn durable(&mut self, _node: NodeId, _records: &[A::Record]) {}
+
+    /// Called for each recipient of each message as it leaves, if [`Monitor::SEES_MESSAGES`] is set. A report can then judge what
+    /// nodes did. Keep `at` out of `Hash`, or exploration never meets a state twice.
+    fn message_sent(&mut self, _at: Time, _from: NodeId, _to: NodeId, _message: &A::Message) {}
 
     /// Called when `node` becomes byzantine for the first time. Properties of honest nodes must ignore it from then on.
     fn byzantine(&mut self, _node: NodeId) {}
@@ -44,13 +51,13 @@ impl<A: Actor> Monitor<A> for () {
 /// A property that was violated.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct PropertyViolation {
-    /// One of [`Monitor::PROPERTIES`], or [`UNIQUE_UPDATES`].
+    /// One of [`Monitor::PROPERTIES`], [`UNIQUE_UPDATES`], or the name of a [check of actions](crate::actions).
     pub property: &'static str,
     /// A human-readable account of the facts that prove the violation.
     pub evidence: String,
 }
 
-/// The only property that the engine checks itself: no two operations share an update id (see [`crate::Context::report_accepted`]).
+/// The only property that the engine checks for every protocol: no two operations share an update id (see [`crate::Context::report_accepted`]).
 pub const UNIQUE_UPDATES: &str = "unique-updates";
 
 /// A violation, with the event at which it was found.

@@ -133,22 +133,27 @@ impl Protocol {
     }
 }
 
-/// Concatenates a protocol's checks at compile time: the convergence checks, its own checks, then its history checks.
+/// Concatenates a protocol's checks at compile time: the convergence checks, its own checks, its checks of actions, then its
+/// history checks.
 struct CheckList<D>(D);
 
 impl<D: Declaration> CheckList<D> {
     const CONVERGENCE: &'static [CheckInfo] = if D::CONVERGES { &[CONVERGES, DIGESTS_MATCH_STATES] } else { &[] };
-    const COUNT: usize = Self::CONVERGENCE.len() + D::CHECKS.len() + D::GUARANTEES.len();
+    const COUNT: usize = Self::CONVERGENCE.len() + D::CHECKS.len() + D::Actor::ACTION_CHECKS.len() + D::GUARANTEES.len();
     /// Only the first [`CheckList::COUNT`] entries are valid. The rest is padding, as an array's length cannot depend on `D`.
     const ALL: &'static [CheckInfo; CHECKS_MAX] = &{
         let mut joined = [CheckInfo::new("", ""); CHECKS_MAX];
         let mut index = 0;
         while index < Self::COUNT {
-            let first_guarantee = Self::CONVERGENCE.len() + D::CHECKS.len();
+            let first_action_check = Self::CONVERGENCE.len() + D::CHECKS.len();
+            let first_guarantee = first_action_check + D::Actor::ACTION_CHECKS.len();
             joined[index] = if index < Self::CONVERGENCE.len() {
                 Self::CONVERGENCE[index]
-            } else if index < first_guarantee {
+            } else if index < first_action_check {
                 D::CHECKS[index - Self::CONVERGENCE.len()]
+            } else if index < first_guarantee {
+                let check = &D::Actor::ACTION_CHECKS[index - first_action_check];
+                CheckInfo::new(check.name(), check.summary())
             } else {
                 history_check_info(D::GUARANTEES[index - first_guarantee], D::Object::MODEL)
             };

@@ -17,6 +17,7 @@ pub use crate::version_vector::VersionVector;
 pub use quorate_check::Verdict;
 pub use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 pub use quorate_derive::{Choice, Fact, Message, Metric, Options, Timer, Variant, Wire};
+pub use quorate_engine::actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim, PromiseResult, require_durable};
 pub use quorate_engine::convergence::UpdateGuarantee;
 pub use quorate_engine::disk::Damage;
 pub use quorate_engine::latency::{Distribution, RandomDuration};

@@ -141,6 +141,9 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
         request_of: &request_of,
     });
     let mut report = start_report(job, outcome, final_states, <D::Actor as Actor>::Monitor::PROPERTIES);
+    for check in D::Actor::ACTION_CHECKS {
+        report.checks.push(check_property(check.name(), &report));
+    }
     let history = |report: &Report| history::history(&D::history(options), &view, &report.outcome.operations);
     check_guarantees(&mut report, D::GUARANTEES, &history);
     D::report(&view, &mut report);

@@ -336,6 +336,7 @@ fn fingerprint<A: Actor>(state: &State<A>) -> u128 {
         }
         world.disks.by_node.hash(&mut hasher);
         world.monitor.hash(&mut hasher);
+        world.actions.hash_state(&mut hasher);
         state.budget.hash(&mut hasher);
         // Sum the hashes so that the order of the events does not matter. Sequence numbers depend on the path and are left out.
         let relevant_events = world.schedule.events.keys().filter(|(_, event)| world.is_relevant(*event));

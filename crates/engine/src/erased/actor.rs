@@ -3,6 +3,7 @@
 use super::monitor::ErasedMonitor;
 use super::protocol::ErasedProtocol;
 use super::values::{Comparable, ErasedFact, ErasedMessage, ErasedTimer, ErasedValue, compare_by_value, downcast};
+use crate::actions::Checkers;
 use crate::actor::{Actor, ClientStep, FactKind, MessageKind, Timer};
 use crate::context::{Context, Embeds};
 use crate::convergence::UpdateGuarantee;
@@ -104,6 +105,8 @@ impl Actor for ErasedActor {
     type Response = ErasedValue;
     type Monitor = ErasedMonitor;
 
+    const MAY_WATCH_ACTIONS: bool = true;
+
     fn new(node: NodeId, nodes: u32, protocol: &ErasedProtocol) -> ErasedActor {
         protocol.functions.new_actor(node, nodes)
     }
@@ -183,6 +186,14 @@ impl Actor for ErasedActor {
 
     fn new_monitor(protocol: &ErasedProtocol) -> ErasedMonitor {
         protocol.functions.new_monitor()
+    }
+
+    fn new_checkers(protocol: &ErasedProtocol) -> Checkers<ErasedActor> {
+        (protocol.new_checkers)()
+    }
+
+    fn monitor_sees_messages(protocol: &ErasedProtocol) -> bool {
+        protocol.monitor_sees_messages
     }
 
     fn forge_response_with(protocol: &ErasedProtocol, response: &ErasedValue, choice: u64) -> Option<ErasedValue> {

@@ -4,6 +4,7 @@
 //! seconds each time. The functions of this module erase the types instead: they wrap the actor, its messages and its other
 //! values in trait objects. The results are the same, but each message costs an allocation and a few indirect calls.
 
+mod actions;
 mod actor;
 mod monitor;
 mod protocol;

@@ -2,10 +2,11 @@
 
 use super::actor::ErasedActor;
 use super::protocol::ErasedProtocol;
-use super::values::{Comparable, ErasedFact, ErasedValue, compare_by_value, downcast};
+use super::values::{Comparable, ErasedFact, ErasedMessage, ErasedValue, compare_by_value, downcast};
 use crate::actor::Actor;
 use crate::id::NodeId;
 use crate::monitor::{Monitor, PropertyViolation};
+use crate::time::Time;
 use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
@@ -58,6 +59,10 @@ impl Monitor<ErasedActor> for ErasedMonitor {
         self.make_mut().on_durable(node, records);
     }
 
+    fn message_sent(&mut self, at: Time, from: NodeId, to: NodeId, message: &ErasedMessage) {
+        self.make_mut().on_message_sent(at, from, to, message);
+    }
+
     fn byzantine(&mut self, node: NodeId) {
         self.make_mut().on_byzantine(node);
     }
@@ -74,6 +79,8 @@ trait MonitorObject: Comparable {
     }
 
     fn on_durable(&mut self, _node: NodeId, _records: &[ErasedValue]) {}
+
+    fn on_message_sent(&mut self, _at: Time, _from: NodeId, _to: NodeId, _message: &ErasedMessage) {}
 
     fn on_byzantine(&mut self, _node: NodeId) {}
 }
@@ -103,6 +110,10 @@ impl<A: Actor> MonitorObject for TypedMonitor<A> {
         for record in records {
             self.0.durable(node, std::slice::from_ref(record.get()));
         }
+    }
+
+    fn on_message_sent(&mut self, at: Time, from: NodeId, to: NodeId, message: &ErasedMessage) {
+        self.0.message_sent(at, from, to, message.get());
     }
 
     fn on_byzantine(&mut self, node: NodeId) {

@@ -1,8 +1,10 @@
 //! Type erasure for the parts of an [`Actor`] that belong to no single node: its options and its associated functions.
 
+use super::actions::erased_checkers;
 use super::actor::ErasedActor;
 use super::monitor::ErasedMonitor;
 use super::values::{ErasedValue, downcast_ref};
+use crate::actions::Checkers;
 use crate::actor::{Actor, ClientStep, FactKind, MessageKind};
 use crate::context::Effect;
 use crate::convergence::UpdateGuarantee;
@@ -23,6 +25,8 @@ pub(super) struct ErasedProtocol {
     pub(super) update_guarantee: UpdateGuarantee,
     pub(super) signature_costs: SignatureCosts,
     pub(super) reads_clocks: bool,
+    pub(super) new_checkers: fn() -> Checkers<ErasedActor>,
+    pub(super) monitor_sees_messages: bool,
 }
 
 impl ErasedProtocol {
@@ -34,6 +38,8 @@ impl ErasedProtocol {
             update_guarantee: A::update_guarantee(&options),
             signature_costs: A::signature_costs(&options),
             reads_clocks: A::reads_clocks(&options),
+            new_checkers: erased_checkers::<A>,
+            monitor_sees_messages: A::monitor_sees_messages(&options),
             functions: Rc::new(TypedProtocol::<A> { options, effects: RefCell::default() }),
         }
     }

@@ -152,6 +152,10 @@ impl ErasedMessage {
         ErasedMessage(Rc::new(message), kind)
     }
 
+    pub(super) fn get<M: Message>(&self) -> &M {
+        downcast_ref(&*self.0)
+    }
+
     pub(super) fn into_inner<M: Message>(self) -> M {
         downcast(self.0)
     }

@@ -41,8 +41,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         // Effects may be large, so they are matched in place. A crash or a full disk clears the list, which ends the loop. The
         // list cannot grow: the only handler that can run here is `disk_full`, which starts and ends with an empty list.
         let mut index = 0;
+        let watches_actions = self.watches_actions();
         while let Some(effect) = self.effects.get_mut(index) {
             match *effect {
+                // One at a time, because a send can trigger a crash, after which the next message does not leave.
+                Effect::Send(to, _) if watches_actions => {
+                    self.check_action(id, index);
+                    let message = take_content!(&mut self.effects[index], Effect::Send(_, message) => message);
+                    self.send(id, to, depth.saturating_add(1), message);
+                }
                 Effect::Send(..) => {
                     index = self.apply_sends(id, depth, index);
                     continue;
@@ -85,7 +92,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn apply_few_effects(&mut self, id: NodeId, depth: u16) {
         match self.effects[..] {
             [] => {}
-            [Effect::Send(to, _)] => {
+            [Effect::Send(to, _)] if !self.watches_actions() => {
                 let message = take_content!(&mut self.effects[0], Effect::Send(_, message) => message);
                 self.forget_effects();
                 self.send(id, to, depth.saturating_add(1), message);
@@ -123,6 +130,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     #[inline(never)]
     fn apply_rare_effect(&mut self, id: NodeId, depth: u16, index: usize) {
+        if self.watches_actions() {
+            self.check_action(id, index);
+        }
         match take_effect(&mut self.effects[index]) {
             Effect::Broadcast(message) => self.broadcast(id, depth.saturating_add(1), &message),
             Effect::AddRecipient(to) => self.multicast_recipients.push(to),
@@ -205,7 +215,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     #[cold]
-    fn record_violation(&mut self, id: NodeId, violation: PropertyViolation) {
+    pub(super) fn record_violation(&mut self, id: NodeId, violation: PropertyViolation) {
         self.recorder.record(|trace| trace.add_violation(self.now, id, &violation));
         let is_first_of_property = || self.violations.iter().rev().all(|kept| kept.broken.property != violation.property);
         if self.violations.len() < VIOLATIONS_KEPT_MAX || is_first_of_property() {

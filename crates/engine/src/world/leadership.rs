@@ -8,6 +8,7 @@ use crate::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn record_leadership(&mut self, node: NodeId, change: Leadership) {
+        self.actions.for_each(|checker| checker.on_leadership(self.now, node, change));
         match change {
             Leadership::Begins { term } => {
                 self.leaders.first.get_or_insert((node, self.now));

@@ -4,6 +4,7 @@
 //! An event's causal `depth` is the number of messages in the chain that led to it. A *fact* is an event that an actor announces
 //! about itself. A *trigger* is a condition that starts a fault. A *population* is a group of clients that generate operations.
 
+mod actions;
 mod apply;
 mod attempts;
 mod byzantine;
@@ -34,7 +35,7 @@ use crate::id::{NodeId, NodeSet};
 use crate::leaders::LeaderTracker;
 use crate::ledger::{CLIENT_KINDS, LinkClass, Observer};
 use crate::meter::Meter;
-use crate::monitor::{Monitor, Violation};
+use crate::monitor::Violation;
 use crate::network::Links;
 use crate::observations::Observations;
 use crate::outcome::{DigestMismatch, FaultRecord, RunError};
@@ -50,6 +51,7 @@ use crate::time::Time;
 use crate::trace::Recorder;
 use crate::wire::Wire;
 use crate::workload::{RequestFactory, Workload};
+use actions::{Actions, report_durable};
 use byzantine::ByzantineNodes;
 pub(crate) use clients::Client;
 pub(crate) use clocks::configured_drift;
@@ -94,6 +96,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) recorder: Recorder<A>,
     pub(crate) convergence: Convergence,
     pub(crate) monitor: A::Monitor,
+    pub(crate) actions: Actions<A>,
     pub(crate) violations: Vec<Violation>,
     pub(crate) facts: Vec<(Time, NodeId, A::Fact)>,
     /// The causal depth of each entry of `facts`.
@@ -262,6 +265,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             recorder: Recorder::new(None),
             convergence: Convergence::new(setup.nodes, setup.round, A::update_guarantee(options)),
             monitor: A::new_monitor(options),
+            actions: Actions::new(options),
             violations: Vec::new(),
             facts: Vec::new(),
             fact_depths: Vec::new(),
@@ -329,7 +333,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         for node in (0..self.setup.nodes).filter(|node| !absent.contains(NodeId(*node))) {
             let records = self.initial_records(NodeId(node));
-            self.monitor.durable(NodeId(node), &records);
+            report_durable(&mut self.monitor, &mut self.actions, NodeId(node), &records);
             self.run_handler(NodeId(node), 0, |actor, ctx| actor.recover(ctx, &records));
         }
     }

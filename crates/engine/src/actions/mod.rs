@@ -1,0 +1,119 @@
+//! Checks of what nodes do. A [monitor](crate::Monitor) trusts the facts that a node reports, so it misses a node that sends a
+//! message too early, or acts without reporting. The checks of this module look at each message and reply as it leaves.
+//!
+//! A protocol describes what its messages mean, as a function of their content, and lists the checks in
+//! [`Actor::ACTION_CHECKS`]. The code that sends the messages takes no part.
+//!
+//! | check | the protocol implements | a node fails if it |
+//! |---|---|---|
+//! | [`DURABLE_PROMISES`] | [`DurableState`] | sends a promise whose records are not on its disk |
+//! | [`LEADER_ACTIONS`] | [`LeaderActions`] | acts as a leader that it has not announced to be, or is no longer |
+//!
+//! Byzantine nodes are exempt. Each check reports only the first violation of each node.
+
+#![warn(missing_docs)]
+
+mod leaders;
+mod promises;
+
+use crate::actor::{Actor, Leadership};
+use crate::id::{NodeId, OpId};
+use crate::time::Time;
+pub use leaders::{LeaderActions, LeaderClaim};
+pub use promises::{DurableState, PromiseResult, require_durable};
+use std::hash::Hasher;
+
+/// The name of the check that [`ActionCheck::durable_promises`] adds.
+pub const DURABLE_PROMISES: &str = "durable-promises";
+
+/// The name of the check that [`ActionCheck::leader_actions`] adds.
+pub const LEADER_ACTIONS: &str = "leader-actions";
+
+/// An entry of [`Actor::ACTION_CHECKS`].
+pub struct ActionCheck<A: Actor> {
+    name: &'static str,
+    summary: &'static str,
+    new_checker: fn() -> Box<dyn Checker<A>>,
+}
+
+impl<A: Actor> ActionCheck<A> {
+    /// Checks that the records behind each promise are durable when the promise leaves.
+    pub const fn durable_promises<D: DurableState<A>>() -> ActionCheck<A> {
+        ActionCheck {
+            name: DURABLE_PROMISES,
+            summary: "a node sends a vote, an acknowledgement or another promise only when the records that keep it are on its disk",
+            new_checker: || Box::new(promises::PromiseChecker::<D>::default()),
+        }
+    }
+
+    /// Checks that only an announced leader acts as one.
+    pub const fn leader_actions<L: LeaderActions<A>>() -> ActionCheck<A> {
+        ActionCheck {
+            name: LEADER_ACTIONS,
+            summary: "a node acts as the leader only between its election and its stepping down, and serves nothing under a lease or term that had ended before the request",
+            new_checker: || Box::new(leaders::LeaderChecker::<L>::new()),
+        }
+    }
+
+    /// The name in reports.
+    pub const fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// What the check requires, for help texts.
+    pub const fn summary(&self) -> &'static str {
+        self.summary
+    }
+}
+
+/// A node's response to a client, as it leaves the node.
+#[non_exhaustive]
+pub struct Reply<'a, A: Actor> {
+    /// The node that responds.
+    pub from: NodeId,
+    /// The client's operation.
+    pub operation: OpId,
+    /// The first request of the operation.
+    pub request: &'a A::Request,
+    /// The response.
+    pub response: &'a A::Response,
+    /// When the client began the operation.
+    pub(crate) invoked_at: Time,
+}
+
+/// The state of one check during a run. An error completes the sentence "n1 sends MESSAGE to n2, but …".
+pub(crate) trait Checker<A: Actor> {
+    fn boxed_clone(&self) -> Box<dyn Checker<A>>;
+    fn on_durable(&mut self, _node: NodeId, _records: &[A::Record]) {}
+    fn on_restart(&mut self, node: NodeId, recovered_count: usize);
+    fn on_leadership(&mut self, _now: Time, _node: NodeId, _change: Leadership) {}
+    fn check_message(&mut self, options: &A::Options, from: NodeId, to: NodeId, message: &A::Message) -> Result<(), String>;
+    fn check_reply(&self, options: &A::Options, reply: &Reply<'_, A>) -> Result<(), String>;
+    /// Hashes the state that exploration must distinguish, and that the disks do not determine.
+    fn hash_state(&self, _hasher: &mut dyn Hasher) {}
+}
+
+/// The checks of one run, each with its name.
+#[doc(hidden)]
+pub struct Checkers<A: Actor>(pub(crate) Vec<(&'static str, Box<dyn Checker<A>>)>);
+
+impl<A: Actor> Checkers<A> {
+    pub(crate) fn declared() -> Checkers<A> {
+        Checkers(A::ACTION_CHECKS.iter().map(|check| (check.name, (check.new_checker)())).collect())
+    }
+}
+
+impl<A: Actor> Clone for Checkers<A> {
+    fn clone(&self) -> Checkers<A> {
+        Checkers(self.0.iter().map(|(name, checker)| (*name, checker.boxed_clone())).collect())
+    }
+}
+
+/// The entry of `node`. The list grows on demand.
+#[inline]
+fn entry_of<T: Default>(by_node: &mut Vec<T>, node: NodeId) -> &mut T {
+    if by_node.len() <= node.index() {
+        by_node.resize_with(node.index() + 1, T::default);
+    }
+    &mut by_node[node.index()]
+}
