@@ -130,8 +130,9 @@ fn describe_overlap((earlier, later): (Tenure, Tenure)) -> Finding {
     (at, format!("{second_holder} acquired lock {key} at {at}, while {first_holder} held it from {from} to {to}"))
 }
 
-fn describe_interleaving(Interleaving { read, intruding, write }: Interleaving) -> Finding {
-    let ((read_at, _), (other_at, other_access), (written_at, write_access)) = (read, intruding, write);
+fn describe_interleaving(Interleaving { read_at, intruding, write }: Interleaving) -> Finding {
+    let ((other_at, other_access), (written_at, write_access)) = (intruding, write);
+    let read_at = read_at.map_or_else(|| "an earlier time".to_string(), |time| time.to_string());
     let (lease, intruder) = (write_access.lease, other_access.lease);
     let action = if other_access.write.is_some() { "wrote" } else { "read" };
     let evidence = format!(

@@ -48,7 +48,7 @@ pub enum Fact {
     #[fact(no_trigger)]
     #[story(skip)]
     Recovered { index: usize, access: Access },
-    /// A server read its clock at the start or the end of a lease.
+    /// A node read its clock at the start, a use or the end of a lease.
     #[fact(no_trigger)]
     #[story(skip)]
     ClockRead(Clock, i64),

@@ -2,6 +2,7 @@
 //! writes the counter back, and releases the lock. "Step 1" to "Step 5" refer to "The Redlock algorithm" in the Redis
 //! documentation. The other lock services use the same steps, but need a grant from only one server.
 
+use super::clocks::Clock;
 use super::fact::Fact;
 use super::message::{Lease, LeaseId, Message, Timer};
 use super::node::{Ctx, resource_node};
@@ -195,7 +196,10 @@ impl Holder {
             }
             Phase::Holding { lease, valid_until, step } => (*lease, *valid_until, step),
         };
-        let (operation, has_expired) = (self.pending_updates[0].operation, ctx.monotonic_clock() >= valid_until);
+        let now = ctx.monotonic_clock();
+        // The checks count the following access as a use of the lease, and need this reading to notice a slow clock.
+        ctx.fact(Fact::ClockRead(Clock::Elapsed, now.cast_signed()));
+        let (operation, has_expired) = (self.pending_updates[0].operation, now >= valid_until);
         match *step {
             SectionStep::Working(value) => {
                 *step = SectionStep::Writing(value);

@@ -16,6 +16,7 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
+mod actions;
 mod checks;
 mod clocks;
 mod declarations;
@@ -23,6 +24,7 @@ pub mod fact;
 mod family;
 mod faults;
 mod holder;
+mod lease_uses;
 pub mod message;
 pub mod node;
 mod observations;

@@ -135,7 +135,9 @@ impl Actor for RenewingNode {
     type Fact = Fact;
     type Request = Request;
     type Response = Response;
-    type Monitor = ();
+    type Monitor = super::lease_uses::LeaseUses;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn new(node: NodeId, node_count: u32, options: &Options) -> RenewingNode {
         RenewingNode { node: Node::new(node, node_count, options), watchdog: None }
