@@ -144,6 +144,20 @@ pub fn planted_variants_are_caught(suite: &Suite) {
     }
 }
 
+/// Asserts that each of the `mistakes`, as (protocol, variant), violates `check` in one of the first runs.
+pub fn assert_mistakes_violate(suite: &Suite, check: &str, mistakes: &[(&str, &str)]) {
+    for (name, variant) in mistakes {
+        let protocol = suite.protocol_named(name);
+        let options = suite.default_options(protocol);
+        let mut runs = (0..3).flat_map(|seed| FAULTY_WORLDS.map(|world| (world, seed)));
+        let is_caught = runs.any(|(world, seed)| {
+            let checks = world.run(protocol, seed, &options, variant).checks;
+            checks.iter().any(|result| result.name == check && matches!(result.verdict, Verdict::Violation(_)))
+        });
+        assert!(is_caught, "{variant} of {name} does not violate {check}");
+    }
+}
+
 /// Exhaustively explores the schedules of `node_count` replicas with skewed clocks. Nodes 0 and 1 each get one update. The
 /// search ignores timing.
 fn search(suite: &Suite, protocol: &Protocol, node_count: u32, variant: &str, bounds: &SearchBounds) -> SearchResult {

@@ -9,6 +9,7 @@ extern crate quorate_harness as quorate;
 
 mod actor;
 mod client_table;
+mod durable;
 mod family;
 pub mod monitor;
 mod options;

@@ -33,3 +33,14 @@ fn complete_variation(options: &mut Values) -> bool {
     }
     !is_skeen
 }
+
+#[test]
+fn a_promise_without_its_record_is_caught() {
+    let mistakes = [
+        ("two-phase-commit", "coordinator-forgets"),
+        ("two-phase-commit", "prepared-amnesia"),
+        ("three-phase-commit", "precommit-amnesia"),
+        ("paxos-commit", "acceptor-forgets"),
+    ];
+    quorate_testkit::conformance::assert_mistakes_violate(&SUITE, "durable-promises", &mistakes);
+}

@@ -15,3 +15,14 @@ const SUITE: Suite = Suite {
 };
 
 family_tests!(SUITE);
+
+#[test]
+fn a_promise_without_its_record_is_caught() {
+    let mistakes = [
+        ("raft", "ack-before-sync"),
+        ("raft", "vote-amnesia"),
+        ("paxos", "acceptor-amnesia"),
+        ("multi-paxos", "acceptor-amnesia"),
+    ];
+    quorate_testkit::conformance::assert_mistakes_violate(&SUITE, "durable-promises", &mistakes);
+}

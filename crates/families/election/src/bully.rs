@@ -232,6 +232,8 @@ impl Actor for BullyNode {
     type Response = Leader;
     type Monitor = ();
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::leader_actions::<crate::actions::Claims>()];
+
     fn new(_: NodeId, _: u32, _: &Options) -> BullyNode {
         BullyNode::default()
     }

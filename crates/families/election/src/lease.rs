@@ -247,6 +247,8 @@ impl Actor for LeaseNode {
     type Response = Leader;
     type Monitor = ();
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::leader_actions::<crate::actions::Claims>()];
+
     fn new(_: NodeId, _: u32, _: &Options) -> LeaseNode {
         LeaseNode::default()
     }

@@ -16,6 +16,7 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
+mod actions;
 pub mod bully;
 pub mod clients;
 pub mod consensus;

@@ -12,3 +12,9 @@ const SUITE: Suite = Suite {
 };
 
 family_tests!(SUITE);
+
+#[test]
+fn a_promise_without_its_record_is_caught() {
+    let mistakes = [("register", "answer-before-sync"), ("primary-backup", "answer-before-sync")];
+    quorate_testkit::conformance::assert_mistakes_violate(&SUITE, "durable-promises", &mistakes);
+}

@@ -14,6 +14,7 @@
 //! The paper does not specify the pacemaker, which synchronises views. Here replicas broadcast their timeouts, so a failed view
 //! costs O(n²) messages.
 
+mod actions;
 mod blocks;
 mod forgery;
 pub mod message;

@@ -9,6 +9,7 @@ use crate::shared_actor_methods;
 use crate::vote::{Phase, Vote, VoteTable};
 use quorate::machine::{Request, Response};
 use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed};
+use quorate_engine::ActionCheck;
 use quorate_engine::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
@@ -101,6 +102,8 @@ impl Actor for Replica {
     type Request = Request;
     type Response = Response;
     type Monitor = AgreementMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn new(id: NodeId, node_count: u32, options: &Options) -> Replica {
         let is_chained = options.algorithm == Algorithm::ChainedHotStuff;

@@ -10,6 +10,7 @@
 //!
 //! Unlike in the paper, clients send to all replicas, pre-prepares contain the requests, and reads are ordered like writes.
 
+mod actions;
 mod checkpoints;
 mod forgery;
 pub mod message;

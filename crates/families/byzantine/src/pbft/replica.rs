@@ -9,6 +9,7 @@ use crate::shared_actor_methods;
 use crate::vote::{Digest, VoteTable};
 use quorate::machine::{Machine, Request, Response};
 use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed};
+use quorate_engine::ActionCheck;
 use quorate_engine::{SharedContent, StateSummary};
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
@@ -156,6 +157,8 @@ impl Actor for Replica {
     type Request = Request;
     type Response = Response;
     type Monitor = AgreementMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn new(id: NodeId, node_count: u32, options: &Options) -> Replica {
         let snapshot = Snapshot::new(Machine::new(options.object));

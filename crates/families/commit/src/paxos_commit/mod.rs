@@ -24,6 +24,7 @@
 //! | co-located acceptors (ibid., §5) | the first nodes are the acceptors |
 
 mod acceptor;
+mod actions;
 mod leader;
 pub mod message;
 pub mod node;

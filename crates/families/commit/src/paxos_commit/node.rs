@@ -55,6 +55,8 @@ impl Actor for Node {
     type Response = Committed;
     type Monitor = CommitMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+
     fn summary(&self) -> StateSummary {
         let is_prepared = self.participant_states.values().any(|state| state.stage == Stage::Prepared);
         let role = if is_prepared { "prepared, locks held" } else { "" };

@@ -35,6 +35,7 @@
 //! | termination rules TR1 to TR4 (ibid., §7.5) | [`rules::next_step_without_quorum`] |
 //! | total failure (ibid., §7.5) | [`termination`] |
 
+mod actions;
 mod coordinator;
 pub mod message;
 pub mod node;

@@ -63,6 +63,8 @@ impl Actor for Node {
     type Response = Committed;
     type Monitor = CommitMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+
     fn summary(&self) -> StateSummary {
         let has_stage = |stages: &[Stage]| self.participant_states.values().any(|state| stages.contains(&state.stage));
         let role = if has_stage(&[Stage::Ready, Stage::Precommitting, Stage::Preaborting]) {

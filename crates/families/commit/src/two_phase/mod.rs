@@ -23,6 +23,7 @@
 //! | cooperative termination protocol (Bernstein, Hadzilacos and Goodman 1987, §7.4) | `cooperative`, [`message::Message::Inquire`] |
 //! | linear, decentralised two-phase commit (ibid., §7.4) | `form` |
 
+mod actions;
 mod coordinator;
 mod finished;
 mod forms;

@@ -15,6 +15,7 @@
 
 pub mod acceptor;
 pub mod ballot;
+pub mod durable;
 pub mod monitor;
 pub mod multi;
 pub mod options;

@@ -2,7 +2,8 @@
 //! the results from the server's state machine. Both write to the node's one log.
 //!
 //! The host has a variant `Raft` in its messages, timers and records, and the facts `Elected(u64)` and `Deposed`. It calls
-//! [`embed_raft!`](crate::embed_raft) once, keeps an [`EmbeddedRaft`], and passes Raft's events on to it.
+//! [`embed_raft!`](crate::embed_raft) once, keeps an [`EmbeddedRaft`], and passes Raft's events on to it. Its [`Actor::ACTION_CHECKS`]
+//! come from [`raft_action_checks!`](crate::raft_action_checks), or from [`super::actions`] if it has promises of its own.
 
 use super::message::{Message, Record, Timer};
 use super::options::{self, ELECTION_MAX, ELECTION_MIN, FIELDS, HEARTBEAT, Options};
@@ -73,10 +74,51 @@ macro_rules! embed_raft {
     };
 }
 
+/// The [`Actor::ACTION_CHECKS`] of a host, which check the messages of its Raft server.
+#[macro_export]
+macro_rules! raft_action_checks {
+    ($host:ty) => {{
+        use $crate::raft::actions::{OnDisk, claim_of};
+        use $crate::raft::embedded::macro_support::{Actor, NodeId, actions};
+        type HostMessage = <$host as Actor>::Message;
+        type HostRecord = <$host as Actor>::Record;
+        type HostOptions = <$host as Actor>::Options;
+
+        #[derive(Clone, Default)]
+        struct RaftPart(OnDisk);
+
+        impl actions::DurableState<$host> for RaftPart {
+            fn add_record(&mut self, record: &HostRecord) {
+                if let HostRecord::Raft(inner) = record {
+                    actions::DurableState::add_record(&mut self.0, inner);
+                }
+            }
+
+            fn check_message(&self, _: &HostOptions, from: NodeId, to: NodeId, message: &HostMessage) -> actions::PromiseResult {
+                if let HostMessage::Raft(inner) = message { self.0.check(from, to, inner) } else { Ok(()) }
+            }
+
+            fn note_incoming(&mut self, _: &HostOptions, message: &HostMessage) {
+                if let HostMessage::Raft(inner) = message {
+                    self.0.note(inner);
+                }
+            }
+        }
+
+        impl actions::LeaderActions<$host> for RaftPart {
+            fn claim_of_message(_: &HostOptions, message: &HostMessage) -> Option<actions::LeaderClaim> {
+                if let HostMessage::Raft(inner) = message { claim_of(inner) } else { None }
+            }
+        }
+
+        &[actions::ActionCheck::durable_promises::<RaftPart>(), actions::ActionCheck::leader_actions::<RaftPart>()]
+    }};
+}
+
 #[doc(hidden)]
 pub mod macro_support {
     pub use quorate::machine::Response;
-    pub use quorate_engine::{Actor, Embeds};
+    pub use quorate_engine::{Actor, Embeds, NodeId, actions};
 }
 
 /// The server, and its share of the node's log. The host and the server each count only their own records.

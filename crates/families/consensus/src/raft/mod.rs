@@ -15,6 +15,7 @@
 //! Figure 2 requires some state to be on stable storage before a server responds. The server appends that state to its on-disk
 //! journal, and defers the response until the write is durable (see `server::AfterSync`).
 
+pub mod actions;
 mod admin_check;
 mod by_index;
 #[cfg(test)]

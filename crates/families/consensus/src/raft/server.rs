@@ -11,6 +11,7 @@ use super::options::{Mistake, Options, ReadMode};
 use crate::first_election::FirstElection;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::{Command, Machine, Request, Response};
+use quorate_engine::ActionCheck;
 use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -98,6 +99,8 @@ impl Actor for Raft {
     type Request = Request;
     type Response = Response;
     type Monitor = super::monitor::Invariants;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let role = match self.role {

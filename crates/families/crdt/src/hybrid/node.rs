@@ -10,6 +10,7 @@ use crate::types::dot::Origin;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
+use quorate_engine::ActionCheck;
 use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 use std::collections::{BTreeMap, BTreeSet};
@@ -266,6 +267,8 @@ impl Actor for HybridReplica {
     type Request = Request;
     type Response = Response;
     type Monitor = TallyMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = quorate_consensus::raft_action_checks!(HybridReplica);
 
     fn summary(&self) -> StateSummary {
         let raft = self.raft.server().summary();

@@ -5,6 +5,7 @@
 //!
 //! An acceptor's promise covers all epochs. A node that has lost its disk has forgotten its promises, so it never votes again.
 
+mod durable;
 mod monitor;
 
 use super::clients::{Leader, Request};
@@ -244,6 +245,9 @@ impl Actor for ConsensusNode {
     type Request = Request;
     type Response = Leader;
     type Monitor = EpochLeaderMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        &[ActionCheck::durable_promises::<durable::OnDisk>(), ActionCheck::leader_actions::<crate::actions::Claims>()];
 
     fn new(_: NodeId, _: u32, _: &Options) -> ConsensusNode {
         ConsensusNode::default()

@@ -24,6 +24,7 @@
 //! Twitter's Snowflake keeps nothing on disk, so it can repeat an id if the clock steps back across a restart. Here each node
 //! also persists a high-water mark for its timestamps. A node whose disk was replaced or damaged stops issuing ids.
 
+mod actions;
 mod allocator;
 mod high_water_mark;
 pub mod message;

@@ -169,6 +169,8 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = UniquenessMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+
     fn summary(&self) -> StateSummary {
         let role = if self.allocator.is_some() { "allocator" } else { "" };
         StateSummary::new(role, [("given", self.issued_count)])

@@ -24,6 +24,7 @@
 //!
 //! A process logs a broadcast before sending it, a sequenced message before acknowledging it, and a delivery before reporting it.
 
+mod actions;
 mod channel;
 pub mod epoch;
 pub mod fact;

@@ -248,6 +248,8 @@ impl Actor for Process {
     type Response = Response;
     type Monitor = DeliveryMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+
     fn summary(&self) -> StateSummary {
         let is_sequencer = self.channels.iter().any(Channel::is_sequencer);
         let epoch = self.channels.iter().map(|channel| u64::from(channel.epoch.round)).max().unwrap_or(0);

@@ -199,6 +199,8 @@ impl Actor for Process {
     type Response = Response;
     type Monitor = DeliveryMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = quorate_consensus::raft_action_checks!(Process);
+
     fn summary(&self) -> StateSummary {
         self.raft.server().summary()
     }

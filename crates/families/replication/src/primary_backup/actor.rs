@@ -6,6 +6,7 @@ use super::options::{Mode, Options};
 use super::replica::Replica;
 use super::view_server::ViewServer;
 use quorate::machine::{Request, Response};
+use quorate_engine::ActionCheck;
 use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
 
@@ -26,6 +27,8 @@ impl Actor for PrimaryBackupNode {
     type Request = Request;
     type Response = Response;
     type Monitor = ViewMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn summary(&self) -> StateSummary {
         match self {

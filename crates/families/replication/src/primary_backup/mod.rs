@@ -41,6 +41,7 @@
 //! Viewstamped Replication decides by a majority of the replicas and needs no synchronous disk writes. Here a single view server
 //! decides, so two replicas suffice to tolerate one failure. A failure of the view server is harmless until another node fails.
 
+mod actions;
 pub mod actor;
 mod backup;
 pub mod log;

@@ -5,6 +5,7 @@ use quorate::journal::Journal;
 use quorate::judge::NOTHING_LOST;
 use quorate::machine::{Command, Machine, Request, Response};
 use quorate_derive::{Fact, Options, Variant, Wire};
+use quorate_engine::ActionCheck;
 use quorate_engine::{Actor, Context, Monitor, NoMessage, NoTimer, NodeId, OpId, PropertyViolation, StateSummary};
 use std::collections::VecDeque;
 
@@ -132,6 +133,8 @@ impl Actor for RegisterNode {
     type Request = Request;
     type Response = Response;
     type Monitor = DurabilityMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn summary(&self) -> StateSummary {
         StateSummary::without_role([("applied", self.applied_operations.len() as u64)])

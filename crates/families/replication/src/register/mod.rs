@@ -18,6 +18,7 @@
 //!
 //! Node 0 holds the registers; all other nodes redirect clients to node 0.
 
+mod actions;
 pub mod actor;
 mod report;
 

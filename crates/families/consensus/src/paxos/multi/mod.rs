@@ -13,6 +13,7 @@
 //!
 //! Multi-Paxos shares its requests, responses and state machine with Raft: see [`quorate::machine`].
 
+mod actions;
 mod catch_up;
 mod election;
 mod leader;

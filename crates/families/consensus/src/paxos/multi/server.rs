@@ -14,6 +14,7 @@ use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Machine, Request, Response};
 use quorate::retransmission::RepeatedRequest;
+use quorate_engine::ActionCheck;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -98,6 +99,8 @@ impl Actor for MultiPaxos {
     type Request = Request;
     type Response = Response;
     type Monitor = Invariants;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let (role, round) = match &self.role {

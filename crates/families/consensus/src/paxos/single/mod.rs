@@ -12,6 +12,7 @@
 //!
 //! Learners that missed chosen values fetch them from other learners in batches.
 
+mod actions;
 mod learner;
 pub mod message;
 pub mod node;

@@ -11,6 +11,7 @@ use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
 use quorate_derive::Fact;
+use quorate_engine::ActionCheck;
 use quorate_engine::{Actor, Context, Monitor, NodeId, OpId, PropertyViolation, StateSummary, Wire};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -96,6 +97,8 @@ impl Actor for Paxos {
     type Request = Request;
     type Response = Response;
     type Monitor = ConsensusMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let chosen = ("chosen", self.chosen_values.len() as u64);

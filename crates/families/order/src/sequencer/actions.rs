@@ -1,0 +1,87 @@
+//! What the messages of the sequencer protocols promise to be on disk.
+
+use super::epoch::Epoch;
+use super::message::{Envelope, Message, Record};
+use super::node::Process;
+use super::options::Options;
+use quorate_engine::NodeId;
+use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, require_durable};
+use std::collections::BTreeMap;
+
+pub(super) const CHECKS: &[ActionCheck<Process>] = &[ActionCheck::durable_promises::<OnDisk>()];
+
+#[derive(Clone, Default)]
+struct OnDisk {
+    /// The number of this process's latest message.
+    sent_upto: u32,
+    channels: BTreeMap<u32, ChannelOnDisk>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct ChannelOnDisk {
+    /// The latest epoch that the process has promised, or in which it has accepted a message.
+    epoch: Epoch,
+    highest_accepted: u64,
+    highest_granted: u64,
+}
+
+impl OnDisk {
+    fn channel(&self, channel: u32) -> ChannelOnDisk {
+        self.channels.get(&channel).copied().unwrap_or_default()
+    }
+
+    fn require_assigned(&self, channel: u32, number: u64) -> PromiseResult {
+        let ChannelOnDisk { highest_accepted, highest_granted, .. } = self.channel(channel);
+        require_durable(highest_accepted.max(highest_granted) >= number, format_args!("the assignment of number {number}"))
+    }
+}
+
+impl DurableState<Process> for OnDisk {
+    fn add_record(&mut self, record: &Record) {
+        match *record {
+            Record::Sent(envelope) => self.sent_upto = self.sent_upto.max(envelope.id.number),
+            Record::Promised { channel, epoch } => {
+                let state = self.channels.entry(channel).or_default();
+                state.epoch = state.epoch.max(epoch);
+            }
+            Record::Accepted(entry) => {
+                let state = self.channels.entry(entry.envelope.channel).or_default();
+                state.epoch = state.epoch.max(entry.epoch.unwrap_or_default());
+                state.highest_accepted = state.highest_accepted.max(entry.number);
+            }
+            Record::Granted { channel, number, .. } => {
+                let state = self.channels.entry(channel).or_default();
+                state.highest_granted = state.highest_granted.max(number);
+            }
+            Record::Delivered { .. } => {}
+        }
+    }
+
+    fn check_message(&self, options: &Options, from: NodeId, _: NodeId, message: &Message) -> PromiseResult {
+        // Without takeovers, a sequencer resumes its epoch after a restart, so it must remember the numbers that it has assigned.
+        let resumes = |epoch: Epoch| epoch.node == from && !options.allows_takeover();
+        match *message {
+            Message::Submit { envelope: Envelope { id, .. }, .. }
+            | Message::Body { envelope: Envelope { id, .. }, .. }
+            | Message::RequestNumber { id, .. }
+                if id.origin == from =>
+            {
+                require_durable(self.sent_upto >= id.number, format_args!("its message {}", id.number))
+            }
+            Message::Ack { channel, upto, .. } => {
+                require_durable(self.channel(channel).highest_accepted >= upto, format_args!("the message with number {upto}"))
+            }
+            Message::Sealed { channel, epoch, .. } => {
+                require_durable(self.channel(channel).epoch >= epoch, format_args!("the promise of {epoch:?}"))
+            }
+            Message::Grant { channel, epoch, number, .. } if resumes(epoch) => self.require_assigned(channel, number),
+            Message::Sequenced { channel, epoch, first, ref messages, .. } if resumes(epoch) => {
+                self.require_assigned(channel, first + messages.len() as u64 - 1)
+            }
+            Message::SequenceNumbers { channel, epoch, first, ref ids } if resumes(epoch) => {
+                self.require_assigned(channel, first + ids.len() as u64 - 1)
+            }
+            _ => Ok(()),
+        }
+    }
+}
