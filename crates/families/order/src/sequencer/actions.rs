@@ -23,6 +23,9 @@ struct ChannelOnDisk {
     epoch: Epoch,
     highest_accepted: u64,
     highest_granted: u64,
+    /// The highest number that other processes have reported to be on their disks, by a majority or to this sequencer. A process
+    /// may deliver such a message, and count it in its acknowledgements, before its own copy is durable.
+    highest_reported: u64,
 }
 
 impl OnDisk {
@@ -69,7 +72,8 @@ impl DurableState<Process> for OnDisk {
                 require_durable(self.sent_upto >= id.number, format_args!("its message {}", id.number))
             }
             Message::Ack { channel, upto, .. } => {
-                require_durable(self.channel(channel).highest_accepted >= upto, format_args!("the message with number {upto}"))
+                let ChannelOnDisk { highest_accepted, highest_reported, .. } = self.channel(channel);
+                require_durable(highest_accepted.max(highest_reported) >= upto, format_args!("the message with number {upto}"))
             }
             Message::Sealed { channel, epoch, .. } => {
                 require_durable(self.channel(channel).epoch >= epoch, format_args!("the promise of {epoch:?}"))
@@ -82,6 +86,19 @@ impl DurableState<Process> for OnDisk {
                 self.require_assigned(channel, first + ids.len() as u64 - 1)
             }
             _ => Ok(()),
+        }
+    }
+
+    fn note_incoming(&mut self, _: &Options, message: &Message) {
+        let mut note = |channel: u32, upto: u64| {
+            let state = self.channels.entry(channel).or_default();
+            state.highest_reported = state.highest_reported.max(upto);
+        };
+        match message {
+            Message::Ack { channel, upto, .. } => note(*channel, *upto),
+            Message::Stable(progress) => note(progress.channel, progress.stable_upto),
+            Message::Heartbeat(channels) => channels.iter().for_each(|progress| note(progress.channel, progress.stable_upto)),
+            _ => {}
         }
     }
 }

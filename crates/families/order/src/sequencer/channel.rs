@@ -11,6 +11,9 @@ use quorate::prelude::*;
 pub(super) struct Channel {
     /// The current epoch; `epoch.node` is the sequencer. Messages from earlier epochs are rejected.
     pub(super) epoch: Epoch,
+    /// The latest epoch that this process has logged in answer to a `Seal` since it started. `epoch` may be later, because a
+    /// process adopts an epoch from any message, without a record.
+    pub(super) sealed_epoch: Epoch,
     /// Delivered (sequence number, message) pairs in ascending order. The last few may not be durable yet.
     pub(super) deliveries: Vec<(u64, Envelope)>,
     /// Length of the prefix of `deliveries` that is durable and has been reported to the monitor.

@@ -109,8 +109,11 @@ impl Process {
         if epoch > current_epoch && from != current_epoch.node && is_sequencer_alive {
             return;
         }
-        if options.mistake != Some(Mistake::SkipsSeal) && epoch > current_epoch {
-            channel_state.follow_epoch(epoch);
+        if options.mistake != Some(Mistake::SkipsSeal) && epoch > channel_state.sealed_epoch {
+            channel_state.sealed_epoch = epoch;
+            if epoch > current_epoch {
+                channel_state.follow_epoch(epoch);
+            }
             self.log.append(ctx, Record::Promised { channel, epoch });
             ctx.fact(Fact::SealedEpoch { channel, epoch });
         }
