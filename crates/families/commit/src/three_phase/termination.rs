@@ -215,6 +215,11 @@ impl Node {
             return;
         }
         let state = self.participant_states.get(&tx);
+        // The node may have logged a new state while this report waited for an earlier record.
+        let is_changing = state.is_some_and(|state| matches!(state.stage, Stage::Precommitting | Stage::Preaborting));
+        if is_changing && !self.journal.is_durable() {
+            return self.when_durable(ctx, Task::SendState { to, tx, epoch });
+        }
         let report = StateReport {
             state: state.map_or(State::NotParticipant, |state| state.stage.reported_state()),
             has_crashed: state.is_some_and(|state| state.has_crashed),

@@ -33,9 +33,7 @@ impl DurableState<Node> for OnDisk {
             Message::Prepare(tx, _, ref reads) if reads.contains_key(&from) => steps.require(tx, Step::Prepared),
             Message::Prepare(tx, ..) if options.presumption == Presumption::Commit => steps.require(tx, Step::Collecting),
             // A participant that only reads logs nothing, and its messages do not show that it only reads.
-            Message::Vote(tx, Vote::No(_))
-                if !options.read_only && (options.requires_ack(false) || options.topology != Topology::Centralised) =>
-            {
+            Message::Vote(tx, Vote::No(_)) if !options.read_only && options.forces_no_votes() => {
                 steps.require_own_decision(tx, false)
             }
             Message::Acknowledge(tx) if !options.read_only || steps.has(tx, Step::Prepared) => {

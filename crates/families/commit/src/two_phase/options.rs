@@ -152,6 +152,11 @@ impl Options {
         self.common.coordinator(tx.origin, tx.operation)
     }
 
+    /// Whether a no vote is forced to disk before it is sent: always, except in the central form if aborts are not acknowledged.
+    pub(super) fn forces_no_votes(&self) -> bool {
+        self.requires_ack(false) || self.topology != Topology::Centralised
+    }
+
     /// Whether participants must acknowledge a commit (if `commit`) or an abort before the coordinator forgets the transaction.
     pub(super) fn requires_ack(&self, commit: bool) -> bool {
         match self.presumption {

@@ -84,7 +84,11 @@ impl Node {
                 (false, _) if self.unsent_no_votes.contains(&tx) => {}
                 // Make the abort durable first, because the coordinator takes a no vote as an acknowledgement and may forget the
                 // transaction. If this node then lost the abort in a crash and asked, the coordinator would presume a commit.
-                (false, _) if options.presumption == Presumption::Commit => {
+                // Likewise if an inquiry has caused an abort that is still being written: after a crash, this node could vote yes.
+                (false, _)
+                    if options.presumption == Presumption::Commit
+                        || (options.forces_no_votes() && self.unsynced_aborts.contains(&tx)) =>
+                {
                     let vote = Task::VoteNo { tx, participants: work.participants, abort_reason: AbortReason::Conflict };
                     self.when_durable(ctx, vote);
                 }
@@ -232,8 +236,7 @@ impl Node {
             ctx.fact(Fact::TimedOut(tx));
         }
         self.drop_transaction(ctx, tx);
-        // Force the no vote to disk first, except in the central form when aborts are not acknowledged.
-        if must_vote && (options.requires_ack(false) || options.topology != Topology::Centralised) {
+        if must_vote && options.forces_no_votes() {
             self.journal.append(ctx, Record::Applied { tx, commit: false });
             self.unsent_no_votes.insert(tx);
             return self.when_durable(ctx, Task::VoteNo { tx, participants, abort_reason });
