@@ -156,6 +156,10 @@ impl ErasedMessage {
         &*self.0
     }
 
+    pub(super) fn get<M: Message>(&self) -> &M {
+        downcast_ref(&*self.0)
+    }
+
     pub(super) fn into_inner<M: Message>(self) -> M {
         downcast(self.0)
     }
