@@ -38,9 +38,8 @@ fn schema_files_are_up_to_date() {
 /// protocol: tables run every protocol on them.
 #[test]
 fn the_registry_lists_all_scenarios() {
-    let protocols = common::json(&["list", "protocols", "--format", "json"]);
     let mut listed: Vec<String> = Vec::new();
-    for protocol in protocols.as_array().unwrap() {
+    for protocol in common::simulated_protocols() {
         let name = protocol["name"].as_str().unwrap();
         let scenarios = protocol["scenarios"].as_array().unwrap();
         assert!(!scenarios.is_empty(), "{name} has no scenario");

@@ -75,9 +75,8 @@ fn check_too_short(scenario: &str, settings: &[&str], name: &str) {
 
 #[test]
 fn no_protocol_is_accused_because_clients_ran_until_the_end() {
-    let protocols = common::json(&["list", "protocols", "--format", "json"]);
     let mut undecided_count = 0;
-    for protocol in items(&protocols) {
+    for protocol in common::simulated_protocols() {
         let name = protocol["name"].as_str().unwrap();
         // This type loses concurrent additions by design.
         if name == "read-add-write" {

@@ -35,8 +35,8 @@ fn assert_reports(folder: &TestFolder, arguments: &str, text: &str) {
     assert_contains(&collapse_whitespace(&run(folder, arguments).success()), &[text]);
 }
 
-fn protocols(folder: &TestFolder) -> Vec<String> {
-    items(&folder.json(&["list", "protocols"])).iter().map(|entry| entry["name"].as_str().unwrap().to_string()).collect()
+fn protocols() -> Vec<String> {
+    crate::common::simulated_protocols().iter().map(|entry| entry["name"].as_str().unwrap().to_string()).collect()
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn built_in_matrices_equal_their_files() {
 fn every_protocol_places_its_first_leader_or_refuses() {
     let folder = folder();
     let mut placing = Vec::new();
-    for protocol in protocols(&folder) {
+    for protocol in protocols() {
         let output = run(&folder, &format!("lan.toml --set protocol={protocol} --set first-leader=1"));
         if output.status == 2 {
             check(&output, 2, &["first-leader: ", "remove this key"]);
@@ -133,7 +133,7 @@ fn every_protocol_counts_the_size_of_values_or_refuses() {
     let exact =
         [("raft", [4.0, 5.0]), ("multi-paxos", [4.0, 5.0]), ("hotstuff", [4.0, 5.0]), ("flooding-broadcast", [16.0, 5.0])];
     let mut counting = Vec::new();
-    for protocol in protocols(&folder) {
+    for protocol in protocols() {
         let arguments = format!("lan.toml --set protocol={protocol} --set duration=6s");
         let output = run(&folder, &format!("{arguments} --set workload.value-size=1KB"));
         if output.status == 2 {

@@ -195,10 +195,10 @@ fn a_seed_that_shrinks_badly_is_reported_and_others_can_be_tried() {
     let bad = shrink("course/dinner --set nodes=30 --set expect.quiet=messages.total<1 --runs 0");
     assert_eq!(bad.json()["small"], false);
     assert_contains(&collapse_whitespace(&bad.stderr), &["seed 1 shrank badly", "budget of runs is spent", "--seeds 20"]);
-    // Seed 1 holds, and seed 2 fails.
-    let planted = "paxos/swarm --set variant=acceptor-amnesia --runs 200 --seed 1";
-    check(&shrink(planted), 2, &["choose a failing seed"]);
+    // Seed 5 holds, and seed 6 fails.
+    let planted = "paxos/swarm --set variant=acceptor-amnesia --property promise-monotone --runs 200 --seed 5";
+    check(&shrink(planted), 2, &["\"promise-monotone\" does not fail"]);
     let result = shrink(&format!("{planted} --seeds 5")).json();
-    assert_eq!((&result["original_seed"], &result["small"]), (&json!(2), &json!(true)));
+    assert_eq!((&result["original_seed"], &result["small"]), (&json!(6), &json!(true)));
     check(&shrink("gossip/push --seeds 3"), 2, &["The seeds up to 3 have no failure"]);
 }

@@ -37,7 +37,8 @@ fn fault_names(plan: &Plan) -> BTreeSet<&'static str> {
 
 #[test]
 fn several_leaders_in_a_row_are_cut_off() {
-    let plan = plan(&[]);
+    // The pattern must be armed before the first election, because a stable cluster has no second one.
+    let plan = plan(&["nemesis.from=0s", "nemesis.triggered.every=1ms"]);
     let mut overlap_count = 0;
     for seed in 0..20 {
         let outcome = simulate(&plan, seed).unwrap();

@@ -5,6 +5,8 @@ use crate::arrows::Arrow;
 use crate::lanes::{LANES_MAX, partition_bars};
 use crate::program::{has_programs, is_logged_line, replica_count};
 use crate::states::{count_states, is_status_change};
+use quorate_engine::Violation;
+use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::Outcome;
@@ -32,7 +34,9 @@ pub fn selection_for(outcome: &Outcome, nodes: Option<NodeSet>) -> TraceSelectio
     if outcome.events <= events_max {
         return whole_run;
     }
-    let violation = outcome.violations.first().map(|violation| violation.at);
+    // A message that left too early may long precede the harm, which reports name first.
+    let is_action = |violation: &&Violation| [DURABLE_PROMISES, LEADER_ACTIONS].contains(&violation.broken.property);
+    let violation = outcome.violations.iter().min_by_key(is_action).map(|violation| violation.at);
     let first_fault = outcome.strikes.iter().filter_map(|strike| strike.first).min();
     let first_operation = outcome.operations.iter().filter_map(|operation| operation.invoked()).min();
     // Estimate how much time fits into the trace, assuming a constant event rate.

@@ -221,3 +221,9 @@ fn toml_files() -> Vec<String> {
     names.sort_unstable();
     names
 }
+
+/// The entries of `list protocols`, without the one that needs a program to start. `tests/programs` covers that.
+pub(crate) fn simulated_protocols() -> Vec<serde_json::Value> {
+    let protocols = json(&["list", "protocols", "--format", "json"]);
+    items(&protocols).iter().filter(|protocol| protocol["name"] != "program").cloned().collect()
+}

@@ -48,6 +48,7 @@ use crate::plan::Plan;
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_check::Verdict;
 use quorate_check::history::History;
+use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
 use quorate_engine::setup::Setup;
@@ -256,7 +257,13 @@ fn run_with_checks(
 ) -> Result<Report, RunFailure> {
     let mut report = run_protocol(plan, || run(job))?;
     expected_checks::judge(plan, job, &mut report);
+    report.checks.sort_by_key(|check| is_action_check(check.name));
     Ok(report)
+}
+
+/// Whether a check judges what a node sends, rather than the harm that follows. Reports name the harm first.
+pub(crate) fn is_action_check(name: &str) -> bool {
+    [DURABLE_PROMISES, LEADER_ACTIONS].contains(&name)
 }
 
 /// Runs one seed and returns only the engine's outcome.

@@ -22,6 +22,7 @@ mod trials;
 
 use crate::expect::VerdictStatus;
 use crate::plan::{FaultAction, Plan};
+use crate::run::is_action_check;
 use crate::run::{RunFailure, RunReport};
 use crate::schedule::parse_json_scenario;
 use crate::text::{Override, Source};
@@ -125,14 +126,21 @@ fn count_operations(plan: &Plan) -> usize {
 }
 
 /// Returns the property that failed first: the earliest timed violation, or else the first failed check, or else the first failed
-/// expectation. `converges` comes last among the checks, because its failure is often a consequence of another.
+/// expectation. `converges` comes last among the checks, because its failure is often a consequence of another. The checks of
+/// actions come after all these, because a story of the harm says more than one of a message that left too early.
 pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
-    let violation = report.outcome.violations.first().map(|violation| violation.broken.property.to_string());
+    let mut violations = report.outcome.violations.iter().map(|violation| violation.broken.property);
+    let violation = violations.clone().find(|name| !is_action_check(name));
     let failed_checks = report.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
-    let check = failed_checks.map(|check| check.name).min_by_key(|name| *name == "converges").map(str::to_string);
+    let check =
+        failed_checks.map(|check| check.name).filter(|name| !is_action_check(name)).min_by_key(|name| *name == "converges");
     let mut expectations = report.plan.expectations.iter().zip(&report.expectations);
     let expectation = expectations.find(|(_, result)| result.standing == VerdictStatus::Failed);
-    violation.or(check).or_else(|| Some(expectation?.0.name.clone()))
+    violation
+        .or(check)
+        .or(expectation.map(|(expectation, _)| &*expectation.name))
+        .or_else(|| violations.next())
+        .map(str::to_string)
 }
 
 /// Shrinks the run with this seed, within a budget of roughly `runs_max` runs. `property` names the check or expectation that
