@@ -37,6 +37,7 @@ families! {
     quorate_operations as operations,
     quorate_voting as voting,
     quorate_ledgers as ledgers,
+    quorate_trust as trust,
 }
 
 /// The registry of the built-in protocols.
