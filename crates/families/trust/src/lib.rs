@@ -3,6 +3,18 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
+mod channel;
 mod family;
+mod judging;
+mod reputation;
+mod requests;
+mod sharing;
+mod transparency;
 
 pub use family::FAMILY;
+use quorate::prelude::*;
+
+pub const SECURE_CHANNEL: Protocol = Protocol::on_shared_engine::<channel::Node>();
+pub const TRANSPARENCY_LOG: Protocol = Protocol::on_shared_engine::<transparency::Node>();
+pub const SECRET_SHARING: Protocol = Protocol::on_shared_engine::<sharing::Node>();
+pub const REPUTATION: Protocol = Protocol::on_shared_engine::<reputation::Peer>();

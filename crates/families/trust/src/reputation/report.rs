@@ -1,0 +1,139 @@
+//! The declaration of `reputation`, and its checks.
+
+use super::eigentrust::global_trust;
+use super::options::{Attack, Settings};
+use super::view::{Ratings, Standing};
+use super::{Fact, Peer, metrics};
+use crate::judging::{NO_LEADER, add_check, dishonesty, excuse, obstacle, require};
+use crate::requests::Requests;
+use quorate::prelude::*;
+
+pub(super) const COLLUSION_BOUNDED: CheckInfo = CheckInfo::new(
+    "collusion-bounded",
+    "attackers end with at most (1 - a)e / (a + (1 - a)e) of the trust, where e is the most that an honest peer ever gave them",
+);
+pub(super) const BANS_TRUE: CheckInfo = CheckInfo::new("bans-true", "a peer bans only attackers that equivocate");
+pub(super) const ECLIPSE_ESCAPED: CheckInfo =
+    CheckInfo::new("eclipse-escaped", "in the end, no honest peer has only contacts that withhold the ratings of others");
+const RATINGS_AGREE: CheckInfo = CheckInfo::new(
+    "ratings-agree",
+    "in the end, the running honest peers hold the same ratings of each running peer, or have all banned it",
+);
+
+/// The number of honest peers whose final view of the trust is computed. All of them would take quadratic time.
+const JUDGED_VIEWS_MAX: usize = 16;
+/// Covers the rounding and the tolerance of the iteration.
+const BOUND_SLACK: f64 = 1e-6;
+
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub(crate) struct RatingsMonitor {
+    /// The honest ratings that gave attackers the largest share.
+    most_misplaced: Option<Signed<Ratings>>,
+}
+
+fn misplaced_share(settings: &Settings, ratings: Option<&Ratings>) -> f64 {
+    let points = || ratings.into_iter().flat_map(|ratings| &ratings.points);
+    let misplaced: f64 = points().filter(|(peer, _)| settings.is_attacker(**peer)).map(|(_, points)| *points as f64).sum();
+    misplaced / points().map(|(_, points)| *points as f64).sum::<f64>().max(1.0)
+}
+
+impl Monitor<Peer> for RatingsMonitor {
+    const PROPERTIES: &'static [&'static str] = &[BANS_TRUE.name];
+
+    fn fact(&mut self, settings: &Settings, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
+        match fact {
+            Fact::Banned { peer } => {
+                let is_guilty = settings.is_attacker(*peer) && settings.attack == Attack::Equivocate;
+                return require(is_guilty, BANS_TRUE, || format!("{node} banned {peer}, which is no equivocating attacker"));
+            }
+            Fact::Rated { ratings } if !settings.is_attacker(node) => {
+                if misplaced_share(settings, Some(ratings)) > misplaced_share(settings, self.most_misplaced.as_deref()) {
+                    self.most_misplaced = Some(ratings.clone());
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+impl Declaration for Peer {
+    type Actor = Peer;
+    type Object = Requests;
+
+    const NAME: &'static str = "reputation";
+    const FAMILY: &'static str = "trust";
+    const SUMMARY: &'static str =
+        "EigenTrust over gossiped ratings, against colluders and false identities; peers detect equivocation and eclipses";
+    const SOURCE: &'static str =
+        "Kamvar, Schlosser and Garcia-Molina, \"The EigenTrust algorithm for reputation management in P2P networks\", 2003";
+    const CHECKS: &'static [CheckInfo] = &[COLLUSION_BOUNDED, BANS_TRUE, RATINGS_AGREE, ECLIPSE_ESCAPED];
+    const METRICS: &'static [MetricInfo] = metrics::METRICS;
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
+    const SCENARIOS: &'static [&'static str] = &[
+        "trust/colluders.toml",
+        "trust/equivocation.toml",
+        "trust/eclipse.toml",
+        "trust/eclipse-odds.toml",
+        "trust/reputation-swarm.toml",
+    ];
+
+    fn report(run: &RunView<'_, Peer>, report: &mut Report) {
+        let settings = run.options;
+        let running = run.live().map(|(node, peer)| (NodeId(node), peer));
+        let honest: Vec<(NodeId, &Peer)> = running.filter(|(node, _)| !settings.is_attacker(*node)).collect();
+        let judged = honest.iter().take(JUDGED_VIEWS_MAX);
+        let views: Vec<(NodeId, Vec<f64>)> = judged.map(|(node, peer)| (*node, global_trust(settings, &peer.view))).collect();
+        let eclipsed = honest.iter().find(|(_, peer)| metrics::is_eclipse(settings, &peer.table.contacts));
+        add_check(report, COLLUSION_BOUNDED, find_excess_trust(run, &views));
+        add_check(report, RATINGS_AGREE, find_disagreement(run, &honest));
+        add_check(report, ECLIPSE_ESCAPED, eclipsed.map(|(node, _)| format!("all contacts of {node} are attackers")));
+        excuse_broken_assumptions(run, report);
+        metrics::add(run, report, &honest, &views);
+    }
+}
+
+fn find_excess_trust(run: &RunView<'_, Peer>, views: &[(NodeId, Vec<f64>)]) -> Option<String> {
+    let settings = run.options;
+    let misplaced = misplaced_share(settings, run.monitor.most_misplaced.as_deref());
+    let inflow = (1.0 - settings.pre_trust_weight) * misplaced;
+    let bound = inflow / (settings.pre_trust_weight + inflow);
+    let mut shares = views.iter().map(|(node, trust)| (node, metrics::attackers_share(settings, trust)));
+    let (node, share) = shares.find(|(_, share)| *share > bound + BOUND_SLACK)?;
+    Some(format!("{node} gives the attackers {share:.4} of the trust; ratings of at most {misplaced:.4} allow {bound:.4}"))
+}
+
+fn find_disagreement(run: &RunView<'_, Peer>, honest: &[(NodeId, &Peer)]) -> Option<String> {
+    let ((first, first_peer), others) = honest.split_first()?;
+    let describe = |standing: Option<&Standing>| match standing {
+        None => "no ratings".to_string(),
+        Some(Standing::Rates(ratings)) => {
+            let rated: Vec<String> = ratings.points.keys().map(NodeId::to_string).collect();
+            format!("version {} with ratings for {}", ratings.version, rated.join(" "))
+        }
+        Some(Standing::Banned(..)) => "a ban".to_string(),
+    };
+    run.live().find_map(|(author, _)| {
+        let author = NodeId(author);
+        let expected = first_peer.view.get(author);
+        let agrees =
+            |peer: &Peer| peer.view.get(author) == expected || peer.view.is_banned(author) && first_peer.view.is_banned(author);
+        let (second, peer) = others.iter().find(|(_, peer)| !agrees(peer))?;
+        Some(format!("of {author}, {first} has {}, and {second} has {}", describe(expected), describe(peer.view.get(author))))
+    })
+}
+
+fn excuse_broken_assumptions(run: &RunView<'_, Peer>, report: &mut Report) {
+    let settings = run.options;
+    excuse(report, Peer::CHECKS, dishonesty(&report.outcome));
+    excuse(report, &[COLLUSION_BOUNDED], (settings.pre_trusted == 0).then_some("attackers have pre-trust too"));
+    excuse(report, &[RATINGS_AGREE, ECLIPSE_ESCAPED], obstacle(run.job, &report.outcome));
+    let is_unchallenged = settings.attack == Attack::Equivocate && !settings.ban_equivocators;
+    excuse(report, &[RATINGS_AGREE], is_unchallenged.then_some("ban-equivocators is off"));
+    let is_brief = run.job.setup.duration <= settings.interval;
+    excuse(report, &[RATINGS_AGREE, ECLIPSE_ESCAPED], is_brief.then_some("the run ends within the first interval"));
+    let beacon_count = run.live().take_while(|(node, _)| *node < settings.pre_trusted).count();
+    let is_blind = settings.attackers_withhold() && (settings.suspect_rounds == 0 || beacon_count < 2);
+    let reason = "detecting an eclipse needs suspect-rounds and two running pre-trusted peers";
+    excuse(report, &[RATINGS_AGREE, ECLIPSE_ESCAPED], is_blind.then_some(reason));
+}

@@ -1,0 +1,73 @@
+//! The declaration of `secret-sharing`, the test of secrecy, and the metrics of a finished run.
+
+use super::Node;
+use super::monitor::{RECOVERED_RIGHT, SHARES_DURABLE};
+use super::shamir::interpolate;
+use crate::judging::{NO_LEADER, add_check, add_mean, excuse};
+use crate::requests::Requests;
+use quorate::prelude::*;
+
+pub(super) const SECRECY: CheckInfo = CheckInfo::new(
+    "secrecy",
+    "interpolating k - 1 shares gives a byte of the key neither more nor less often than a blind guess, by a statistical test",
+);
+
+const RECOVERED: MetricInfo = MetricInfo::count("sharing.recovered", "Recoveries that gave the right key");
+const WRONG: MetricInfo = MetricInfo::count("sharing.wrong", "Recoveries that gave a wrong key");
+const STOLEN: MetricInfo = MetricInfo::ratio("sharing.stolen", "Share of the keys that the attackers guessed from their shares");
+const BYTES_TESTED: MetricInfo = MetricInfo::bytes(
+    "sharing.bytes_tested",
+    "Bytes of keys in the test of secrecy, which needs 5,300 to notice an excluded value",
+);
+
+const BLIND_GUESS: f64 = 1.0 / 256.0;
+/// The highest probability that correct shares fail the test on either side.
+const FALSE_ALARM_RATE: f64 = 1e-9;
+
+impl Declaration for Node {
+    type Actor = Node;
+    type Object = Requests;
+
+    const NAME: &'static str = "secret-sharing";
+    const FAMILY: &'static str = "trust";
+    const SUMMARY: &'static str = "an update splits a new key among n holders, and a read recovers it from k signed shares";
+    const SOURCE: &'static str = "Shamir, \"How to share a secret\", 1979";
+    const CHECKS: &'static [CheckInfo] = &[RECOVERED_RIGHT, SHARES_DURABLE, SECRECY];
+    const METRICS: &'static [MetricInfo] = &[RECOVERED, WRONG, STOLEN, BYTES_TESTED];
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
+    const SCENARIOS: &'static [&'static str] = &["trust/shares.toml", "trust/shares-survival.toml", "trust/shares-swarm.toml"];
+
+    fn report(run: &RunView<'_, Node>, report: &mut Report) {
+        let (hits, trials) = count_guessed_bytes(run);
+        let evidence = || {
+            let (count, expected) = (run.options.threshold - 1, trials * BLIND_GUESS);
+            format!("with {count} of the shares, {hits} of {trials} bytes of keys are guessed; chance gives about {expected:.1}")
+        };
+        add_check(report, SECRECY, is_implausible(hits, trials).then(evidence));
+        excuse(report, &[RECOVERED_RIGHT], (!run.options.verify_shares).then_some("verify-shares is off"));
+        excuse(report, Self::CHECKS, (!run.byzantine_nodes.is_empty()).then_some("a node was byzantine"));
+
+        let monitor = run.monitor;
+        report.metrics.extend([(RECOVERED.name, monitor.recovered_count as f64), (WRONG.name, monitor.wrong_count as f64)]);
+        add_mean(report, STOLEN, monitor.keys.keys().map(|dealing| monitor.stolen.contains(dealing)));
+        report.metrics.push((BYTES_TESTED.name, trials));
+    }
+}
+
+/// The bytes of keys that k - 1 stored shares give away, and the bytes tried.
+fn count_guessed_bytes(run: &RunView<'_, Node>) -> (f64, f64) {
+    let (count, mut hits, mut trials) = (run.options.threshold as usize - 1, 0.0, 0.0);
+    for (dealing, shares) in run.monitor.stored.iter().filter(|(_, shares)| shares.len() >= count) {
+        let key = &run.monitor.keys[dealing].0;
+        let points: Vec<_> = shares.values().take(count).map(|share| share.to_point()).collect();
+        hits += interpolate(&points, key.len()).iter().zip(key).filter(|(guess, byte)| guess == byte).count() as f64;
+        trials += key.len() as f64;
+    }
+    (hits, trials)
+}
+
+/// Applies Chernoff's bound for the binomial distribution: a tail has at most the probability exp(-trials * divergence).
+fn is_implausible(hits: f64, trials: f64) -> bool {
+    let term = |count: f64, probability: f64| if count == 0.0 { 0.0 } else { count * libm::log(count / (trials * probability)) };
+    term(hits, BLIND_GUESS) + term(trials - hits, 1.0 - BLIND_GUESS) > -libm::log(FALSE_ALARM_RATE)
+}

@@ -1,0 +1,84 @@
+//! Judges what auditors accept by the lists of entries behind the heads. It uses no proofs.
+
+use super::options::Settings;
+use super::tree::{Head, Root};
+use super::{Entry, Fact, Node, Record};
+use crate::judging::require;
+use quorate::prelude::*;
+use std::iter;
+
+pub(super) const APPEND_ONLY: CheckInfo =
+    CheckInfo::new("append-only", "each head that an auditor trusts extends its earlier ones, also after a restart");
+pub(super) const ENTRIES_INCLUDED: CheckInfo =
+    CheckInfo::new("entries-included", "an auditor confirms an entry only if it is in the list whose head the auditor trusts");
+pub(super) const ACCUSATIONS_TRUE: CheckInfo =
+    CheckInfo::new("accusations-true", "no auditor exposes a log that has not cheated");
+
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub(crate) struct LogMonitor {
+    /// For the root of each list that the log ever had: its last entry, and the root of the list without that entry.
+    lists: BTreeMap<Root, (Entry, Root)>,
+    trusted: BTreeMap<NodeId, Head>,
+    durable: BTreeMap<NodeId, Head>,
+    has_attacked: bool,
+    /// Heads and confirmations that auditors have wrongly accepted.
+    pub(super) deception_count: u64,
+}
+
+pub(super) fn describe(head: Head) -> String {
+    format!("the head of size {} with root {:?}", head.size, head.root)
+}
+
+impl LogMonitor {
+    /// The root of the first `size` entries below a head.
+    fn prefix(&self, head: Head, size: u64) -> Option<Root> {
+        let mut roots = iter::successors(Some(head.root), |root| Some(self.lists.get(root)?.1));
+        roots.nth(head.size.checked_sub(size)? as usize)
+    }
+
+    pub(super) fn extends(&self, new: Head, old: Head) -> bool {
+        self.prefix(new, old.size) == Some(old.root)
+    }
+}
+
+impl Monitor<Node> for LogMonitor {
+    const PROPERTIES: &'static [&'static str] = &[APPEND_ONLY.name, ENTRIES_INCLUDED.name, ACCUSATIONS_TRUE.name];
+
+    fn fact(&mut self, _: &Settings, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
+        match *fact {
+            Fact::Appended { entry, parent, root } => _ = self.lists.insert(root, (entry, parent)),
+            Fact::Attacked => self.has_attacked = true,
+            Fact::Restarted => {
+                self.trusted.remove(&node);
+                self.trusted.extend(self.durable.get(&node).map(|head| (node, *head)));
+            }
+            Fact::Trusted { head } => {
+                let Some(old) = self.trusted.insert(node, head).filter(|old| !self.extends(head, *old)) else { return Ok(()) };
+                self.deception_count += 1;
+                return require(false, APPEND_ONLY, || {
+                    format!("{node} trusts {}, which does not extend {}", describe(head), describe(old))
+                });
+            }
+            Fact::Confirmed { entry, index, head } => {
+                let last = self.prefix(head, index + 1).and_then(|root| self.lists.get(&root));
+                let is_included = last.is_some_and(|(last, _)| *last == entry);
+                self.deception_count += u64::from(!is_included);
+                return require(is_included, ENTRIES_INCLUDED, || {
+                    format!("{node} confirmed the entry {entry:?}, which is not at index {index} of {}", describe(head))
+                });
+            }
+            Fact::Exposed { .. } => {
+                return require(self.has_attacked, ACCUSATIONS_TRUE, || format!("{node} has evidence against an honest log"));
+            }
+        }
+        Ok(())
+    }
+
+    fn durable(&mut self, node: NodeId, records: &[Record]) {
+        for record in records {
+            if let Record::Head(head) = record {
+                self.durable.insert(node, **head);
+            }
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! The declaration of `transparency-log`, and the checks and metrics of a finished run.
+
+use super::auditor::Auditor;
+use super::monitor::{ACCUSATIONS_TRUE, APPEND_ONLY, ENTRIES_INCLUDED, describe};
+use super::{Fact, LOG, Node};
+use crate::judging::{NO_LEADER, add_check, add_mean, dishonesty, excuse, obstacle};
+use crate::requests::Requests;
+use quorate::prelude::*;
+use quorate_engine::time::seconds;
+
+pub(super) const SPLIT_EXPOSED: CheckInfo =
+    CheckInfo::new("split-exposed", "in the end, the running auditors trust prefixes of one list, or all have exposed the log");
+
+const EXPOSED: MetricInfo =
+    MetricInfo::ratio("transparency.exposed", "Share of the running auditors that have evidence against the log in the end");
+const DETECTION_TIME: MetricInfo =
+    MetricInfo::seconds("transparency.detection_time", "Time from the start of the log's attack until an auditor has evidence");
+const RESPONSE_TIME: MetricInfo = MetricInfo::seconds(
+    "transparency.response_time",
+    "Time from the start of the log's attack until all running auditors have stopped using it",
+);
+const DECEPTIONS: MetricInfo =
+    MetricInfo::count("transparency.deceptions", "Rewritten heads and confirmations of missing entries that auditors accepted");
+
+impl Declaration for Node {
+    type Actor = Node;
+    type Object = Requests;
+
+    const NAME: &'static str = "transparency-log";
+    const FAMILY: &'static str = "trust";
+    const SUMMARY: &'static str =
+        "an append-only log signs its heads and proves inclusion and consistency; auditors gossip to expose a split view";
+    const SOURCE: &'static str = "Laurie, Langley and Kasper, RFC 6962, \"Certificate Transparency\", 2013";
+    const CHECKS: &'static [CheckInfo] = &[APPEND_ONLY, ENTRIES_INCLUDED, ACCUSATIONS_TRUE, SPLIT_EXPOSED];
+    const METRICS: &'static [MetricInfo] = &[EXPOSED, DETECTION_TIME, RESPONSE_TIME, DECEPTIONS];
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
+    const SCENARIOS: &'static [&'static str] =
+        &["trust/log.toml", "trust/log-split-view.toml", "trust/log-spot-checks.toml", "trust/log-swarm.toml"];
+
+    fn report(run: &RunView<'_, Node>, report: &mut Report) {
+        let auditors: Vec<(NodeId, &Auditor)> = run.live().filter_map(as_auditor).collect();
+        add_check(report, SPLIT_EXPOSED, find_split(run, &auditors));
+        excuse(report, Self::CHECKS, dishonesty(&report.outcome));
+        excuse(report, Self::CHECKS, (!run.options.verify_proofs).then_some("verify-proofs is off"));
+        excuse(report, &[SPLIT_EXPOSED], (!run.options.gossip).then_some("gossip is off"));
+        excuse(report, &[SPLIT_EXPOSED], run.replicas[LOG.index()].is_none().then_some("the log is down"));
+        excuse(report, &[SPLIT_EXPOSED], obstacle(run.job, &report.outcome));
+
+        let exposed = || auditors.iter().map(|(_, auditor)| auditor.evidence.is_some());
+        add_mean(report, EXPOSED, exposed());
+        let start = run.facts.iter().find(|(.., fact)| *fact == Fact::Attacked).map(|(at, ..)| *at);
+        let exposures = || run.facts.iter().filter(|(at, _, fact)| matches!(fact, Fact::Exposed { .. }) && Some(*at) >= start);
+        let delay = |(at, ..): &(Time, NodeId, Fact)| Some(seconds(at.since(start?)));
+        add_mean(report, DETECTION_TIME, exposures().next().and_then(delay));
+        add_mean(report, RESPONSE_TIME, exposures().next_back().filter(|_| exposed().all(|has| has)).and_then(delay));
+        report.metrics.push((DECEPTIONS.name, run.monitor.deception_count as f64));
+    }
+}
+
+fn as_auditor((node, replica): (u32, &Node)) -> Option<(NodeId, &Auditor)> {
+    if let Node::Auditor(auditor) = replica { Some((NodeId(node), auditor)) } else { None }
+}
+
+fn find_split(run: &RunView<'_, Node>, auditors: &[(NodeId, &Auditor)]) -> Option<String> {
+    let (trusting, _) = auditors.iter().find(|(_, auditor)| auditor.evidence.is_none())?;
+    if let Some((accuser, _)) = auditors.iter().find(|(_, auditor)| auditor.evidence.is_some()) {
+        return Some(format!("{accuser} has evidence against the log, but {trusting} still uses it"));
+    }
+    let heads = || auditors.iter().filter_map(|(node, auditor)| Some((node, **auditor.trusted.as_ref()?)));
+    let (first, longest) = heads().max_by_key(|(_, head)| head.size)?;
+    let (second, other) = heads().find(|(_, head)| !run.monitor.extends(longest, *head))?;
+    Some(format!("{first} trusts {}, which does not extend {} of {second}", describe(longest), describe(other)))
+}
