@@ -3,6 +3,10 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
+mod chsh;
+mod coordinator;
 mod family;
 
+pub use chsh::CHSH;
+pub use coordinator::GLOBAL_COORDINATOR;
 pub use family::FAMILY;

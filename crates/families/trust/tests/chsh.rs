@@ -1,0 +1,42 @@
+use crate::SUITE;
+use quorate_harness::options::Value;
+use quorate_harness::registry::Report;
+use quorate_testkit::script::{Key, Overrides, ToNode, assert_no_violation, metric, setup_with_faults, write_at};
+
+const GAME_COUNT: u64 = 2_000;
+
+/// Asserts that the share of games won is within five standard errors of `expected`.
+#[track_caller]
+fn check(overrides: &Overrides, expected: f64) -> Report {
+    let workload: Vec<_> = (0..GAME_COUNT).map(|game| write_at(game / 2, ToNode(1), Key(0))).collect();
+    let report = SUITE.run_protocol("chsh", overrides, &setup_with_faults(3, Vec::new()), &workload);
+    assert_no_violation(&report);
+    assert_eq!(metric(&report, "games.played"), GAME_COUNT as f64);
+    let error = metric(&report, "games.won") - expected;
+    assert!(error * error <= 25.0 * expected * (1.0 - expected) / GAME_COUNT as f64, "{overrides:?}: off by {error}");
+    report
+}
+
+#[test]
+fn each_classical_strategy_wins_one_or_three_of_four_games() {
+    for answers in 0..16u64 {
+        let wins = |&(x, y): &(u64, u64)| (answers >> x ^ answers >> (2 + y)) & 1 == x & y;
+        let win_count = [(0, 0), (0, 1), (1, 0), (1, 1)].into_iter().filter(wins).count();
+        assert!(win_count == 1 || win_count == 3);
+        check(&[("strategy", Value::Choice("classical")), ("answers", Value::Integer(answers))], win_count as f64 / 4.0);
+    }
+}
+
+#[test]
+fn an_entangled_pair_reaches_the_quantum_bound_without_a_signal() {
+    let report = check(&[], 0.853_55);
+    assert!(metric(&report, "signal.shift").abs() < metric(&report, "signal.margin") && metric(&report, "signal.margin") < 0.25);
+}
+
+#[test]
+fn a_signal_helps_only_if_it_arrives_in_time() {
+    for (wait_ns, won, shift) in [(1_000_000_000, 1.0, 1.0), (1, 0.75, 0.0)] {
+        let report = check(&[("strategy", Value::Choice("signalling")), ("answer-within", Value::Duration(wait_ns))], won);
+        assert_eq!(metric(&report, "signal.shift"), shift);
+    }
+}

@@ -1,0 +1,61 @@
+use crate::SUITE;
+use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::registry::{Job, JobError, Report};
+use quorate_testkit::script::{Key, ToNode, assert_no_violation, job, metric, setup_with_faults, verdict, write_at};
+
+fn choice(name: &'static str) -> OptionValue {
+    OptionValue::Basic(Value::Choice(name))
+}
+
+/// Runs one round, which the last node organises.
+fn run(nodes: u32, overrides: &[(&'static str, OptionValue)], variant: &str) -> Result<Report, JobError> {
+    let mut options = SUITE.options_with("global-coordinator", &[]);
+    overrides.iter().for_each(|(name, value)| options.set_value(name, value.clone()));
+    let (setup, workload) = (setup_with_faults(nodes, Vec::new()), [write_at(10, ToNode(nodes - 1), Key(0))]);
+    (SUITE.protocol_named("global-coordinator").run)(&Job { variant, ..job(&setup, &options, &workload) })
+}
+
+#[test]
+fn real_and_ideal_proofs_give_the_same_metrics_and_reject_every_cheat() {
+    for nodes in [1, 2, 3, 5] {
+        for cheat in ["none", "exceed-supply", "negative-share"] {
+            let options = |proofs| [("proofs", choice(proofs)), ("cheat", choice(cheat))];
+            let [real, ideal] = ["real", "ideal"].map(|proofs| run(nodes, &options(proofs), "right").unwrap());
+            assert_no_violation(&real);
+            assert_eq!(real.metrics, ideal.metrics, "{cheat} among {nodes}");
+            let counts = ["certificates.sealed", "certificates.rejected"].map(|name| metric(&real, name));
+            assert_eq!(counts, [1.0, f64::from(cheat != "none" && nodes > 1)], "{cheat} among {nodes}");
+        }
+    }
+}
+
+#[test]
+fn each_part_of_the_real_cryptography_is_needed() {
+    for (variant, cheat, check, is_violated) in [
+        ("ignores-constraints", "exceed-supply", "within-supply", true),
+        ("ignores-constraints", "negative-share", "within-supply", false),
+        ("ignores-range-proof", "exceed-supply", "within-supply", false),
+        ("ignores-range-proof", "negative-share", "within-supply", true),
+        ("unblinded-commitments", "none", "shares-hidden", true),
+    ] {
+        let verdict = verdict(&run(3, &[("cheat", choice(cheat))], variant).unwrap(), check);
+        assert_eq!(verdict.starts_with("violation"), is_violated, "{variant}, {cheat}: {verdict}");
+    }
+}
+
+#[test]
+fn impossible_options_are_refused() {
+    let text = |text: &str| OptionValue::Text(text.to_string());
+    for (field, value) in [
+        ("values", text("")),
+        ("values", text("3")),
+        ("values", text("0:1")),
+        ("values", text("1:1001")),
+        ("values", text("1:1 1:1 1:1 1:1")),
+        ("coordinators", OptionValue::Basic(Value::Integer(4))),
+        ("soundness-error", OptionValue::Float(0.1)),
+    ] {
+        let error = run(3, &[(field, value)], "right").err();
+        assert!(matches!(&error, Some(JobError::Options(error)) if error.field == field), "{field}: {error:?}");
+    }
+}
