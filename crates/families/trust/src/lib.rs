@@ -6,6 +6,7 @@ extern crate quorate_harness as quorate;
 mod chsh;
 mod coordinator;
 mod family;
+mod streams;
 
 pub use chsh::CHSH;
 pub use coordinator::GLOBAL_COORDINATOR;

@@ -26,6 +26,8 @@ type Ctx<'a> = Context<'a, Node>;
 const ALICE: usize = 0;
 const BOB: usize = 1;
 
+const ANSWER_LABELS: [[&str; 2]; 2] = [["asked 0, says 0", "asked 0, says 1"], ["asked 1, says 0", "asked 1, says 1"]];
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 enum Message {
     Question {
@@ -69,8 +71,8 @@ struct Node {
     deadlines: VecDeque<(u64, u32)>,
     /// Signals that arrived while their question was not pending.
     signals: BTreeMap<u32, u8>,
-    /// The referee's games since its start, and those of them that were won.
-    score: (u64, u64),
+    /// The latest answer or verdict, for diagrams.
+    label: &'static str,
 }
 
 fn player(ctx: &Ctx<'_>, side: usize) -> NodeId {
@@ -85,7 +87,7 @@ impl Node {
     fn answer(&mut self, ctx: &mut Ctx<'_>, referee: NodeId, game: u32, question: u8) {
         let (settings, side) = (ctx.options(), side_of(ctx.node()));
         let bit = match (settings.strategy, side) {
-            (Strategy::Classical, _) => settings.answers >> (2 * side as u32 + u32::from(question)) & 1,
+            (Strategy::Classical, _) => (settings.answers >> (2 * side as u32 + u32::from(question))) & 1,
             (Strategy::Quantum, _) => sampler::outcomes(settings, game)[side].into(),
             (Strategy::Signalling, ALICE) => {
                 ctx.send(player(ctx, BOB), Message::Signal { bit: question, game });
@@ -93,7 +95,12 @@ impl Node {
             }
             (Strategy::Signalling, _) => return self.await_signal(ctx, game, Pending { referee, bit: question }),
         };
-        ctx.send(referee, Message::Answer { bit: bit as u8, game });
+        self.send_answer(ctx, referee, game, question, bit as u8);
+    }
+
+    fn send_answer(&mut self, ctx: &mut Ctx<'_>, referee: NodeId, game: u32, question: u8, bit: u8) {
+        self.label = ANSWER_LABELS[usize::from(question)][usize::from(bit)];
+        ctx.send(referee, Message::Answer { bit, game });
     }
 
     fn await_signal(&mut self, ctx: &mut Ctx<'_>, game: u32, question: Pending) {
@@ -109,7 +116,7 @@ impl Node {
 
     fn answer_pending(&mut self, ctx: &mut Ctx<'_>, game: u32, alices_question: u8) {
         if let Some(Pending { referee, bit }) = self.pending.remove(&game) {
-            ctx.send(referee, Message::Answer { bit: bit & alices_question, game });
+            self.send_answer(ctx, referee, game, bit, bit & alices_question);
         }
     }
 
@@ -119,8 +126,8 @@ impl Node {
         let [Some(a), Some(b)] = *answers else { return };
         self.answers.remove(&game);
         let [x, y] = sampler::questions(ctx.options(), game);
-        let is_won = a ^ b == x & y;
-        self.score = (self.score.0 + 1, self.score.1 + u64::from(is_won));
+        let is_won = (a ^ b) == (x & y);
+        self.label = if is_won { "won" } else { "lost" };
         ctx.fact(Fact::Judged { game, x, y, a, b, is_won });
         ctx.reply(OpId(game), Response::Done);
     }
@@ -169,8 +176,7 @@ impl Actor for Node {
     }
 
     fn summary(&self) -> StateSummary {
-        let (games, won) = self.score;
-        if games == 0 { StateSummary::default() } else { StateSummary::without_role([("games", games), ("won", won)]) }
+        StateSummary::new(self.label, []).highlighted_if(!self.label.is_empty())
     }
 
     fn reads_clocks(settings: &Settings) -> bool {

@@ -16,12 +16,14 @@ pub(super) const WINS_BOUNDED: CheckInfo = CheckInfo::new(
 
 const PLAYED: MetricInfo = MetricInfo::count("games.played", "Games in which the referee got both answers");
 const WON: MetricInfo = MetricInfo::ratio("games.won", "Share of the played games that Alice and Bob won");
-const SHIFT: MetricInfo = MetricInfo::count(
-    "signal.shift",
-    "How much more often Bob answers 1 to the question 1 if Alice's question is 1 and not 0, from -1 to 1",
+const REVEALED: MetricInfo = MetricInfo::ratio(
+    "signal.revealed",
+    "Share of Bob's answers to the question 1 that equal Alice's question; without a signal, half of them do",
 );
-const MARGIN: MetricInfo =
-    MetricInfo::ratio("signal.margin", "The largest shift that no-signalling puts down to chance; it is 1 with too few games");
+const MARGIN: MetricInfo = MetricInfo::ratio(
+    "signal.margin",
+    "The largest change in a player's share of 1s that no-signalling puts down to chance; it is 1 with too few games",
+);
 
 /// Each check accuses a correct run with at most this probability.
 const LEVEL: f64 = 1e-9;
@@ -40,14 +42,15 @@ impl Declaration for Node {
         "a Bell test: entangled players win more, but pass no signal; the correlation is sampled centrally";
     const SOURCE: &'static str = "Clauser, Horne, Shimony and Holt 1969; Tsirelson 1980";
     const CHECKS: &'static [CheckInfo] = &[NO_SIGNALLING, WINS_BOUNDED];
-    const METRICS: &'static [MetricInfo] = &[PLAYED, WON, SHIFT, MARGIN];
+    const METRICS: &'static [MetricInfo] = &[PLAYED, WON, REVEALED, MARGIN];
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("it has no leader");
     const SCENARIOS: &'static [&'static str] = &["trust/chsh.toml", "trust/chsh-signal.toml", "trust/chsh-swarm.toml"];
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let (tally, strategy) = (Tally::of(run), run.options.strategy);
         let shifts = [(BOB, 1), (BOB, 0), (ALICE, 1), (ALICE, 0)].map(|(side, question)| tally.shift(side, question));
-        let signal = shifts.iter().flatten().find(|shift| shift.size().abs() > shift.margin).map(Shift::describe);
+        let signal =
+            shifts.iter().flatten().find(|shift| (shift.rates[1] - shift.rates[0]).abs() > shift.margin).map(Shift::describe);
         let bound = if strategy == Strategy::Quantum { QUANTUM_BOUND } else { CLASSICAL_BOUND };
         for (check, violation) in [(NO_SIGNALLING, signal), (WINS_BOUNDED, tally.excess_wins(bound))] {
             let verdict = match violation.map(Verdict::Violation) {
@@ -58,7 +61,9 @@ impl Declaration for Node {
         }
         report.metrics.push((PLAYED.name, tally.played));
         report.metrics.extend((tally.played > 0.0).then(|| (WON.name, tally.won / tally.played)));
-        report.metrics.extend(shifts[0].as_ref().map(|shift| (SHIFT.name, shift.size())));
+        let [(games_if_0, ones_if_0), (games_if_1, ones_if_1)] = tally.cells[BOB][1];
+        let (games, equal) = (games_if_0 + games_if_1, games_if_0 - ones_if_0 + ones_if_1);
+        report.metrics.extend((games > 0.0).then(|| (REVEALED.name, equal / games)));
         let margins = shifts.iter().map(|shift| shift.as_ref().map_or(1.0, |shift| shift.margin.min(1.0)));
         report.metrics.push((MARGIN.name, margins.fold(0.0, f64::max)));
         report.evidence = run.details_if_requested(|| {
@@ -66,7 +71,8 @@ impl Declaration for Node {
                 Strategy::Quantum => "The simulator samples the correlation centrally, from both questions. No node could.",
                 _ => "The players use only their own state and their messages.",
             };
-            json!({ "sampling": sampling, "answers": shifts.iter().flatten().map(Shift::describe).collect::<Vec<_>>() })
+            let answers: Vec<String> = shifts.iter().flatten().map(Shift::describe).collect();
+            json!({ "sampling": sampling, "answers": answers.join("; ") })
         });
     }
 }
@@ -122,10 +128,6 @@ impl Tally {
 }
 
 impl Shift {
-    fn size(&self) -> f64 {
-        self.rates[1] - self.rates[0]
-    }
-
     fn describe(&self) -> String {
         let (player, other, [if_zero, if_one]) =
             (PLAYERS[self.side], PLAYERS[1 - self.side], self.rates.map(|rate| 100.0 * rate));

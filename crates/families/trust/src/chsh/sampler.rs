@@ -5,11 +5,11 @@
 
 use super::options::{Mistake, Settings};
 use super::{ALICE, BOB};
-use quorate::prelude::*;
-use quorate_engine::random::{Probability, StreamKey};
+use crate::streams::stream;
+use quorate_engine::random::Probability;
 
 fn draw(settings: &Settings, purpose: &str, game: u32) -> u64 {
-    StreamKey::new(settings.seed, purpose.wire_digest()).draw(0, game)
+    stream(settings.seed, purpose).draw(0, game)
 }
 
 fn draw_bit(settings: &Settings, purpose: &str, game: u32) -> u8 {
@@ -30,6 +30,6 @@ pub(super) fn outcomes(settings: &Settings, game: u32) -> [u8; 2] {
     match settings.mistake {
         None => [alice, alice ^ differ],
         Some(Mistake::InstantCommunication) => [0, differ],
-        Some(Mistake::PerfectCorrelation) => [alice, alice ^ x & y],
+        Some(Mistake::PerfectCorrelation) => [alice, alice ^ (x & y)],
     }
 }

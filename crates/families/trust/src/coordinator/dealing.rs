@@ -98,7 +98,7 @@ impl Dealing {
         let mut allocation = if settings.has(Mistake::AssumesEfficiency) {
             market::split_evenly(values.len(), settings.supply())
         } else {
-            market::clear(&values, settings.supply(), if settings.has(Mistake::AssumesFairness) { 1 } else { usize::MAX })
+            market::clear(&values, settings.supply(), !settings.has(Mistake::AssumesFairness))
         };
         if self.attempts == 1 {
             cheat(settings.cheat, &mut allocation.shares, bids.keys().position(|node| *node == ctx.node()));

@@ -6,6 +6,7 @@
 
 use quorate::prelude::*;
 use std::cmp::Ordering;
+use std::ops::Range;
 
 /// Amounts of both resources. Only a cheating organiser makes a negative one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
@@ -66,17 +67,35 @@ struct Market {
 }
 
 impl Market {
-    fn candidates(&self) -> impl Iterator<Item = Candidate> {
+    /// The candidates in which nobody envies another by more than one unit, each with its largest envy.
+    fn fair_candidates(&self) -> impl Iterator<Item = (Candidate, i64)> {
         // With more than an even part of a resource, the pivot would be envied by more than one unit.
         let amounts = |supply: i64, others: usize| match others as i64 {
-            0 => supply..=supply,
-            others => 0..=(supply + others) / (others + 1),
+            0 => supply..supply + 1,
+            others => 0..(supply + others) / (others + 1) + 1,
         };
-        (0..self.sorted_bids.len()).flat_map(move |pivot| {
-            let memories = amounts(self.supply.memory, self.sorted_bids.len() - 1 - pivot);
-            let shares =
-                amounts(self.supply.cpus, pivot).flat_map(move |cpus| memories.clone().map(move |memory| Share { cpus, memory }));
-            shares.map(move |pivot_share| Candidate { pivot, pivot_share })
+        let count = self.sorted_bids.len();
+        let pivots = (0..count).flat_map(move |pivot| amounts(self.supply.cpus, pivot).map(move |cpus| (pivot, cpus)));
+        pivots.flat_map(move |(pivot, cpus)| {
+            let with_memory = move |memory| Candidate { pivot, pivot_share: Share { cpus, memory } };
+            // The fair amounts of memory form an interval. A binary search finds its start.
+            let Range { start: mut low, end } = amounts(self.supply.memory, count - 1 - pivot);
+            let mut high = end;
+            while low < high {
+                let middle = (low + high) / 2;
+                if self.pivot_needs_memory(with_memory(middle)) { low = middle + 1 } else { high = middle }
+            }
+            (low..end).map(with_memory).map_while(|candidate| Some((candidate, self.largest_envy(candidate)?)))
+        })
+    }
+
+    /// Whether there is envy of more than one unit that would shrink if the pivot had more memory.
+    fn pivot_needs_memory(&self, candidate: Candidate) -> bool {
+        let [far_before, before, pivot, after, _] = self.representatives(candidate);
+        let mut pairs = [(pivot, before), (pivot, after), (before, after), (far_before, after)].into_iter();
+        pairs.any(|(rank, envied)| {
+            let (values, own, other) = (self.sorted_bids[rank], self.share(candidate, rank), self.share(candidate, envied));
+            envied != pivot && values.of(other) - values.of(own) > values.of_best_unit(other)
         })
     }
 
@@ -92,27 +111,45 @@ impl Market {
         }
     }
 
-    /// Whether some envy exceeds one unit, and the largest envy, in billionths of the value of the supply.
-    fn envy(&self, candidate: Candidate) -> (bool, i64) {
-        // Among participants with equal shares, the one next to the pivot envies most. So five stand for all.
-        let Candidate { pivot, pivot_share } = candidate;
-        let (before, after) = (pivot as i64, (self.sorted_bids.len() - 1 - pivot) as i64);
-        let odd_cpus = (self.supply.cpus - pivot_share.cpus).checked_rem(before).unwrap_or(0) as usize;
-        let odd_memory = (self.supply.memory - pivot_share.memory).checked_rem(after).unwrap_or(0) as usize;
+    /// Among participants with equal shares, the one next to the pivot envies most. So these five stand for all.
+    fn representatives(&self, Candidate { pivot, pivot_share }: Candidate) -> [usize; 5] {
         let last = self.sorted_bids.len() - 1;
-        let ranks = [pivot.saturating_sub(1 + odd_cpus), pivot.saturating_sub(1), pivot, pivot + 1, pivot + 1 + odd_memory];
-        let holders = ranks.map(|rank| (self.sorted_bids[rank.min(last)], self.share(candidate, rank.min(last))));
-        let (mut exceeds_unit, mut largest) = (false, 0);
+        let odd_cpus = (self.supply.cpus - pivot_share.cpus).checked_rem(pivot as i64).unwrap_or(0) as usize;
+        let odd_memory = (self.supply.memory - pivot_share.memory).checked_rem((last - pivot) as i64).unwrap_or(0) as usize;
+        [
+            pivot.saturating_sub(1 + odd_cpus),
+            pivot.saturating_sub(1),
+            pivot,
+            last.min(pivot + 1),
+            last.min(pivot + 1 + odd_memory),
+        ]
+    }
+
+    /// The largest envy, in billionths of the value of the supply. `None` if some envy exceeds one unit.
+    fn largest_envy(&self, candidate: Candidate) -> Option<i64> {
+        let holders = self.representatives(candidate).map(|rank| (self.sorted_bids[rank], self.share(candidate, rank)));
+        let mut largest = 0;
         for (values, own) in holders {
             for (_, other) in holders {
                 let envy = values.of(other) - values.of(own);
-                if envy > 0 {
-                    exceeds_unit |= envy > values.of_best_unit(other);
-                    largest = largest.max(envy * 1_000_000_000 / values.of(self.supply));
+                if envy > values.of_best_unit(other) {
+                    return None;
                 }
+                largest = largest.max(envy * 1_000_000_000 / values.of(self.supply));
             }
         }
-        (exceeds_unit, largest)
+        Some(largest)
+    }
+
+    fn fairest(&self) -> Candidate {
+        let mut best: Option<(Candidate, i64)> = None;
+        for (candidate, envy) in self.fair_candidates() {
+            if envy == 0 {
+                return candidate;
+            }
+            best = best.filter(|(_, least)| *least <= envy).or(Some((candidate, envy)));
+        }
+        best.expect("some equilibrium is envy-free up to one unit").0
     }
 }
 
@@ -121,18 +158,17 @@ fn even_part(amount: i64, count: usize, index: usize) -> i64 {
     amount / count as i64 + i64::from((index as i64) < amount % count as i64)
 }
 
-/// Returns the equilibrium with the least envy among the first `candidate_count_max`. There must be a bid.
-pub(super) fn clear(bids: &[UnitValues], supply: Share, candidate_count_max: usize) -> Allocation {
+/// Returns the equilibrium with the least envy or, unless `is_fair`, one that gives everything to one bidder. There must be a bid.
+pub(super) fn clear(bids: &[UnitValues], supply: Share, is_fair: bool) -> Allocation {
     let mut order: Vec<usize> = (0..bids.len()).collect();
     order.sort_by(|a, b| bids[*b].compare_rate(bids[*a]));
     let market = Market { sorted_bids: order.iter().map(|index| bids[*index]).collect(), supply };
-    let best = market.candidates().take(candidate_count_max).min_by_key(|candidate| market.envy(*candidate));
-    let best = best.expect("each bidder is the pivot of a candidate");
+    let best = if is_fair { market.fairest() } else { Candidate { pivot: 0, pivot_share: supply } };
     let mut shares = vec![supply; bids.len()];
     for (rank, index) in order.into_iter().enumerate() {
         shares[index] = market.share(best, rank);
     }
-    Allocation { price: market.sorted_bids[best.pivot], shares, is_envy_free: market.envy(best).1 == 0 }
+    Allocation { price: market.sorted_bids[best.pivot], shares, is_envy_free: market.largest_envy(best) == Some(0) }
 }
 
 /// An allocation that ignores the bids.

@@ -21,7 +21,7 @@ pub(super) struct Deal {
 
 impl fmt::Debug for Deal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Round").field(&self.round).finish()
+        f.debug_struct("Deal").field("round", &self.round).finish()
     }
 }
 

@@ -25,6 +25,7 @@ mod welfare;
 pub(crate) use options::Mistake;
 
 use certificate::Acceptance;
+use market::Share;
 use messages::{Fact, Message, Offer, Record, Timer};
 use options::Settings;
 use organiser::Organiser;
@@ -41,6 +42,8 @@ type Ctx<'a> = Context<'a, Node>;
 struct Node {
     organiser: Organiser,
     server: Option<Box<Server>>,
+    /// The share that this participant accepted last, for diagrams.
+    accepted: Option<Share>,
 }
 
 quorate_consensus::embed_raft!(Node, |settings| &settings.raft.0);
@@ -52,17 +55,19 @@ impl Node {
             server.apply_committed(ctx);
         }
     }
-}
 
-/// A participant accepts a share that it would not trade at the price.
-fn consider_offer(ctx: &mut Ctx<'_>, offer: &Offer) {
-    let (settings, Offer { share, price, deal, .. }) = (ctx.options(), *offer);
-    let is_content = settings.values(ctx.node(), deal.round).is_content(share, price);
-    // An organiser accepts its own offer, even one with which it cheats.
-    if is_content || deal.organiser == ctx.node() || settings.has(Mistake::AssumesEfficiency) {
-        ctx.fact(Fact::Accepted { share, deal });
-        let acceptance = ctx.sign(Acceptance { deal, price, commitments: settings.proofs.commit(&offer.opening()) });
-        ctx.send(deal.organiser, Message::Accept(acceptance));
+    /// A participant accepts a share that it would not trade at the price.
+    fn consider_offer(&mut self, ctx: &mut Ctx<'_>, offer: &Offer) {
+        let (settings, Offer { share, price, deal, .. }) = (ctx.options(), *offer);
+        let is_content = settings.values(ctx.node(), deal.round).is_content(share, price);
+        // An organiser accepts its own offer, even one with which it cheats.
+        if is_content || deal.organiser == ctx.node() || settings.has(Mistake::AssumesEfficiency) {
+            self.accepted = Some(share);
+            ctx.report_digest(share.wire_digest());
+            ctx.fact(Fact::Accepted { share, deal });
+            let acceptance = ctx.sign(Acceptance { deal, price, commitments: settings.proofs.commit(&offer.opening()) });
+            ctx.send(deal.organiser, Message::Accept(acceptance));
+        }
     }
 }
 
@@ -80,7 +85,7 @@ impl Actor for Node {
 
     fn new(node: NodeId, nodes: u32, settings: &Settings) -> Node {
         let server = (node.0 < settings.coordinators).then(|| Box::new(Server::new(node, nodes, settings)));
-        Node { organiser: Organiser::default(), server }
+        Node { organiser: Organiser::default(), server, accepted: None }
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
@@ -96,7 +101,7 @@ impl Actor for Node {
             Message::Raft(inner) => self.as_coordinator(ctx, |server, ctx| server.raft.message(ctx, from, inner)),
             Message::Submit(command) => self.as_coordinator(ctx, |server, ctx| server.submit(ctx, from, &command)),
             Message::Ask(deal) => ctx.send(from, Message::Bid { values: ctx.options().values(ctx.node(), deal.round), deal }),
-            Message::Offer(offer) => consider_offer(ctx, &offer),
+            Message::Offer(offer) => self.consider_offer(ctx, &offer),
             Message::Decided { decision, operation } => self.organiser.handle_decision(ctx, from, operation, decision),
             Message::Bid { values, deal } => self.organiser.handle_bid(ctx, from, deal, values),
             Message::Accept(acceptance) => self.organiser.handle_acceptance(ctx, acceptance),
@@ -115,7 +120,17 @@ impl Actor for Node {
         self.as_coordinator(ctx, |server, ctx| server.raft.synced(ctx, upto));
     }
 
+    fn describe_state(&self, _: &Settings) -> Option<String> {
+        self.accepted.map(|share| format!("{} CPUs, {} GB", share.cpus, share.memory))
+    }
+
+    /// Shares are meant to differ, so the metrics of convergence do not apply.
+    fn keeps_state(_: &Settings, _: NodeId, _: u32) -> bool {
+        false
+    }
+
+    /// A diagram with a leader's band would not show the shares.
     fn summary(&self) -> StateSummary {
-        self.server.as_ref().map(|server| server.raft.server().summary()).unwrap_or_default()
+        self.server.as_ref().map(|server| server.raft.server().summary().highlighted_if(false)).unwrap_or_default()
     }
 }

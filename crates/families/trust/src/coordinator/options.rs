@@ -3,10 +3,10 @@
 use super::checks::{ENVY_BOUNDED, PARETO_EFFICIENT, SHARES_HIDDEN, TERMINATION, WITHIN_SUPPLY};
 use super::market::{Share, UnitValues};
 use super::proofs::Scheme;
+use crate::streams::stream;
 use quorate::options::Value as Setting;
 use quorate::prelude::*;
 use quorate_consensus::raft::{self, embedded};
-use quorate_engine::random::StreamKey;
 
 const DEFAULT_COORDINATORS: u32 = 3;
 const RANDOM_VALUE_MAX: u64 = 9;
@@ -61,7 +61,7 @@ impl Settings {
         if !listed.is_empty() {
             return listed[node.index() % listed.len()];
         }
-        let draw = |good: &str| 1 + StreamKey::new(self.seed, good.wire_digest()).below(node.0, round, RANDOM_VALUE_MAX) as u32;
+        let draw = |good: &str| 1 + stream(self.seed, good).below(node.0, round, RANDOM_VALUE_MAX) as u32;
         UnitValues { cpu: draw("cpu"), memory: draw("memory") }
     }
 }
@@ -168,7 +168,7 @@ pub(crate) enum Mistake {
     #[variant(caught_by = PARETO_EFFICIENT.name)]
     #[exempt(search = "a round takes more than eight steps")]
     AssumesEfficiency,
-    /// The organiser takes the first equilibrium that it finds, however unequal.
+    /// The organiser takes the simplest equilibrium, in which one participant has everything.
     #[variant(caught_by = ENVY_BOUNDED.name)]
     #[exempt(search = "a round takes more than eight steps")]
     AssumesFairness,

@@ -87,8 +87,10 @@ impl Declaration for Node {
             report.metrics.extend((!samples.is_empty()).then(|| (metric.name, mean(&samples))));
         }
         report.evidence = run.details_if_requested(|| {
-            let proofs = if run.options.proofs == Scheme::Real { "Bulletproofs+ on Ristretto255" } else { "ideal" };
-            json!({ "proofs": proofs, "last_round": rounds.last().map(|round| describe(round, supply)) })
+            let mut evidence = rounds.last().map_or_else(|| json!({}), |round| describe(round, supply));
+            evidence["proofs"] =
+                json!(if run.options.proofs == Scheme::Real { "Bulletproofs+ on Ristretto255" } else { "ideal" });
+            evidence
         });
     }
 }
@@ -101,17 +103,16 @@ fn lowest_to_highest(values: &[f64]) -> f64 {
     values.iter().copied().fold(f64::INFINITY, f64::min) / values.iter().copied().fold(0.0, f64::max)
 }
 
+/// The certificate of a round, and the secrets that it hides.
 fn describe(round: &Round<'_>, supply: Share) -> serde_json::Value {
     let evidence = &round.certificate.evidence;
     let holder = |(Holder { node, values, share }, utility): (&Holder, f64)| {
-        json!({
-            "node": node.to_string(), "values": format!("{}:{}", values.cpu, values.memory),
-            "cpus": share.cpus, "memory": share.memory, "relative_utility": libm::round(utility * 1e3) / 1e3,
-        })
+        let (Share { cpus, memory }, rate) = (share, format!("{}:{}", values.cpu, values.memory));
+        (node.to_string(), format!("values {rate}, {cpus} CPUs, {memory} GB, utility {utility:.2}").into())
     };
     let holders = round.holders.iter().zip(welfare::relative_utilities(&round.holders, supply)).take(HOLDERS_SHOWN_MAX);
     json!({
-        "certificate": {
+        "last_certificate": {
             "state": format!("pool {} has {} CPUs and {} GB", evidence.pool, supply.cpus, supply.memory),
             "consensus": format!("round {} of the log, organised by {}", evidence.deal.round, evidence.deal.organiser),
             "equilibrium": format!("signed by each participant, at the price {}:{}", evidence.price.cpu, evidence.price.memory),
@@ -121,6 +122,6 @@ fn describe(round: &Round<'_>, supply: Share) -> serde_json::Value {
             "liveness": format!("finished in attempt {}", evidence.attempts),
             "root": round.certificate.root.to_hex(),
         },
-        "hidden_from_the_verifier": holders.map(holder).collect::<Vec<_>>(),
+        "secrets": holders.map(holder).collect::<serde_json::Map<_, _>>(),
     })
 }

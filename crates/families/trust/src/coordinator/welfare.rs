@@ -75,7 +75,7 @@ pub(super) fn relative_utilities(holders: &[Holder], supply: Share) -> impl Iter
 mod tests {
     use super::*;
     use crate::coordinator::market::clear;
-    use quorate_engine::random::StreamKey;
+    use crate::streams::stream;
 
     fn holders(values: &[UnitValues], shares: &[Share]) -> Vec<Holder> {
         (0..).zip(values).zip(shares).map(|((node, &values), &share)| Holder { node: NodeId(node), values, share }).collect()
@@ -94,7 +94,7 @@ mod tests {
     }
 
     fn random_case(seed: u64, count_max: u64, supply_max: u64, value_max: u64) -> (Vec<UnitValues>, Share) {
-        let draw = |index, purpose, bound| StreamKey::new(seed, 1).below(index, purpose, bound) as u32;
+        let draw = |index, purpose, bound| stream(seed, "market").below(index, purpose, bound) as u32;
         let values = |index| UnitValues { cpu: 1 + draw(index, 0, value_max), memory: 1 + draw(index, 1, value_max) };
         let supply = Share { cpus: (1 + draw(0, 2, supply_max)).into(), memory: draw(0, 3, supply_max + 1).into() };
         ((0..=draw(0, 4, count_max)).map(values).collect(), supply)
@@ -123,7 +123,7 @@ mod tests {
         for (count_max, supply_max, value_max) in [(4, 5, 3), (6, 8, 9), (40, 60, 9), (10, 30, 1_000)] {
             for seed in 0..1_000 {
                 let (values, supply) = random_case(seed, count_max, supply_max, value_max);
-                let allocation = clear(&values, supply, usize::MAX);
+                let allocation = clear(&values, supply, true);
                 let holders = holders(&values, &allocation.shares);
                 let total = |amount: fn(&Share) -> i64| allocation.shares.iter().map(amount).sum();
                 assert_eq!(Share { cpus: total(|share| share.cpus), memory: total(|share| share.memory) }, supply);
