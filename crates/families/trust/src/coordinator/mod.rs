@@ -124,9 +124,9 @@ impl Actor for Node {
         self.accepted.map(|share| format!("{} CPUs, {} GB", share.cpus, share.memory))
     }
 
-    /// Shares are meant to differ, so the metrics of convergence do not apply.
-    fn keeps_state(_: &Settings, _: NodeId, _: u32) -> bool {
-        false
+    /// Shares are meant to differ, so the digests serve only diagrams.
+    fn replica_digest(&self) -> Option<u64> {
+        self.accepted.map(|share| share.wire_digest())
     }
 
     /// A diagram with a leader's band would not show the shares.

@@ -46,6 +46,7 @@ impl Declaration for Node {
         checks::ENVY_BOUNDED,
         checks::SHARES_HIDDEN,
         checks::TERMINATION,
+        quorate::run::DIGESTS_MATCH_STATES,
     ];
     const METRICS: &'static [MetricInfo] =
         &[SEALED, REJECTED, FALSE, CERTIFICATE_BYTES, PROOF_BYTES, MULTIPLICATIONS, PARTICIPATION, ENVY_FREE, UTILITY, EQUITY];
