@@ -11,6 +11,8 @@ pub static FAMILY: Family = Family::new("trust", env!("CARGO_PKG_DESCRIPTION"), 
         crate::transparency::Mistake::EXEMPTIONS,
         crate::sharing::Mistake::EXEMPTIONS,
         crate::reputation::Mistake::EXEMPTIONS,
+        crate::coordinator::Mistake::EXEMPTIONS,
+        crate::chsh::Mistake::EXEMPTIONS,
     ])
     .with_footprint(|protocol| match protocol.name {
         "reputation" => Footprint::SMALL.and_per_peer(32),
@@ -18,7 +20,7 @@ pub static FAMILY: Family = Family::new("trust", env!("CARGO_PKG_DESCRIPTION"), 
     });
 
 #[cfg(not(test))]
-const PROTOCOLS: &[Protocol] = &[crate::SECURE_CHANNEL, crate::TRANSPARENCY_LOG, crate::SECRET_SHARING, crate::REPUTATION];
+const PROTOCOLS: &[Protocol] = &[crate::SECURE_CHANNEL, crate::TRANSPARENCY_LOG, crate::SECRET_SHARING, crate::REPUTATION, crate::GLOBAL_COORDINATOR, crate::CHSH];
 
 /// The unit tests do not use the registry, and compile much faster if the list is empty.
 #[cfg(test)]

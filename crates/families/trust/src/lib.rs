@@ -4,13 +4,18 @@
 extern crate quorate_harness as quorate;
 
 mod channel;
+mod chsh;
+mod coordinator;
 mod family;
 mod judging;
 mod reputation;
 mod requests;
 mod sharing;
+mod streams;
 mod transparency;
 
+pub use chsh::CHSH;
+pub use coordinator::GLOBAL_COORDINATOR;
 pub use family::FAMILY;
 use quorate::prelude::*;
 

@@ -4,32 +4,12 @@ use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_harness::options::Value::{Choice, Flag, Integer};
-use quorate_harness::options::{OptionValue, Values};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{JobError, Report, ScheduledOperation};
 use quorate_testkit::script::{
     Key, Overrides, ToNode, assert_no_violation, assert_passed, crash_at, job, metric, read_at, restart_at, setup_with_faults,
     statuses, verdict, write_at,
 };
-
-pub(crate) const OPTIONS_FOR_MISTAKES: &[(&str, &Overrides)] = &[
-    ("reuses-key-share", &[("attack", Choice("replay"))]),
-    ("accepts-any-certificate", &[("attack", Choice("impersonate"))]),
-    ("authorizes-once", &[("read-only", Integer(1))]),
-    ("skips-inclusion-proof", &[("attack", Choice("omit"))]),
-    ("forgets-head", &[("attack", Choice("rewrite")), ("attack-after", Integer(30))]),
-    ("compares-equal-sizes", &[("attack", Choice("split-view"))]),
-    ("nonzero-coefficients", &[("key-bytes", Integer(512))]),
-    ("no-pretrust", &[("attackers", Integer(3))]),
-    ("trusts-any-beacon", &[("attackers", Integer(2)), ("attack", Choice("eclipse")), ("contacts", Integer(2))]),
-];
-
-/// Gives an attacker to each variation of a protocol that counts them.
-pub(crate) fn add_attacker(options: &mut Values) -> bool {
-    if options.get("attackers").is_some() {
-        options.set("attackers", Integer(1));
-    }
-    true
-}
 
 fn run(protocol: &str, options: &Overrides, nodes: u32, faults: Vec<ScheduledFault>, workload: &[ScheduledOperation]) -> Report {
     SUITE.run_protocol(protocol, options, &setup_with_faults(nodes, faults), workload)

@@ -1,13 +1,36 @@
 //! Tests the family's protocols through the registry, as users run them.
 
 mod attacks;
+mod chsh;
+mod coordinator;
 
+use quorate_harness::options::Value::{Choice, Integer};
+use quorate_harness::options::{OptionValue, Values};
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
-    options_for_mistakes: attacks::OPTIONS_FOR_MISTAKES,
-    complete_variation: attacks::add_attacker,
+    options: &[("proofs", Choice("ideal"))],
+    options_for_mistakes: &[
+    ("reuses-key-share", &[("attack", Choice("replay"))]),
+    ("accepts-any-certificate", &[("attack", Choice("impersonate"))]),
+    ("authorizes-once", &[("read-only", Integer(1))]),
+    ("skips-inclusion-proof", &[("attack", Choice("omit"))]),
+    ("forgets-head", &[("attack", Choice("rewrite")), ("attack-after", Integer(30))]),
+    ("compares-equal-sizes", &[("attack", Choice("split-view"))]),
+    ("nonzero-coefficients", &[("key-bytes", Integer(512))]),
+    ("no-pretrust", &[("attackers", Integer(3))]),
+    ("trusts-any-beacon", &[("attackers", Integer(2)), ("attack", Choice("eclipse")), ("contacts", Integer(2))]),
+        ("ignores-constraints", &[("cheat", Choice("exceed-supply"))]),
+        ("ignores-range-proof", &[("cheat", Choice("negative-share"))]),
+    ],
+    complete_variation,
     ..Suite::of(&quorate_trust::FAMILY)
 };
 
-family_tests!(SUITE);
+/// Gives an attacker to each protocol that counts them. Real proofs take milliseconds each, and have tests of their own.
+fn complete_variation(options: &mut Values) -> bool {
+    if options.get("attackers").is_some() {
+        options.set("attackers", Integer(1));
+    }
+    options.get("proofs") != Some(OptionValue::Basic(Choice("real")))
+}
