@@ -142,6 +142,19 @@ pub fn not_promised(verdict: &Verdict, reason: &str) -> Verdict {
     })
 }
 
+/// Begins the reason of a check that a protocol has run and found to hold, but does not promise.
+#[doc(hidden)]
+pub const HELD_WITHOUT_PROMISE: &str = "held, but not promised";
+
+/// Like [`not_promised`], for a check whose pass is meaningful even without the promise. An expectation or a rate that names the
+/// check then counts the run as one in which it held.
+pub fn judged_without_promise(verdict: &Verdict, reason: &str) -> Verdict {
+    match verdict {
+        Verdict::Ok => Verdict::NotJudged(format!("{HELD_WITHOUT_PROMISE} because {reason}")),
+        _ => not_promised(verdict, reason),
+    }
+}
+
 /// Returns the reason and the evidence if the verdict is a violation that [`not_promised`] has excused.
 pub fn unpromised_violation(verdict: &Verdict) -> Option<&str> {
     let Verdict::NotJudged(reason) = verdict else { return None };

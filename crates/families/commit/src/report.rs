@@ -274,9 +274,10 @@ fn check_money_conserved<A: CommitActor>(run: &RunView<'_, A>, undecided_writer_
     let verdict = check_balances(run);
     match costs.wrong_guess_count {
         0 => verdict,
-        count => {
-            quorate::judge::not_promised(&verdict, &format!("heuristic decisions were wrong ({WRONG_HEURISTICS} = {count})"))
-        }
+        count => quorate::judge::judged_without_promise(
+            &verdict,
+            &format!("heuristic decisions were wrong ({WRONG_HEURISTICS} = {count})"),
+        ),
     }
 }
 

@@ -14,7 +14,7 @@ use super::types::numbers::{BoundedOperation, ResettableOperation};
 use super::types::sets::{ElementUpdate, TombstoneOperation, TwoPhaseOperation};
 use super::types::{Clock, Crdt, CrdtConfig, Dot, Origin, Request, Value, VersionVector, Winner};
 use disk_loss::was_disk_destroyed;
-use quorate::judge::not_promised;
+use quorate::judge::judged_without_promise;
 use quorate::registry::{CheckInfo, Report};
 use quorate::run::RunView;
 use quorate_check::Verdict;
@@ -159,11 +159,11 @@ pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     let config = &run.options.config;
     let verdict = find_lost_update(run);
     if config.winner == Winner::First {
-        return not_promised(&verdict, "first-writer-wins keeps the first write, even if a causally later one exists");
+        return judged_without_promise(&verdict, "first-writer-wins keeps the first write, even if a causally later one exists");
     }
     // Wall clocks may lose updates, so excuse a violation. Exception: a planted mistake (any variant but "right") must be caught.
     if config.clock == Clock::Wall && run.job.variant == "right" {
-        return not_promised(&verdict, "wall-clock timestamps do not respect causality");
+        return judged_without_promise(&verdict, "wall-clock timestamps do not respect causality");
     }
     verdict
 }

@@ -220,7 +220,7 @@ pub(crate) fn add_to_report<A: BroadcastActor>(run: &RunView<'_, A>, report: &mu
     if !guarantees.forbids_duplicates {
         let check = report.checks.iter_mut().find(|check| check.name == NO_DUPLICATION);
         let check = check.expect("the monitor always reports no-duplication");
-        check.verdict = quorate::judge::not_promised(&check.verdict, "the protocol may deliver duplicates");
+        check.verdict = quorate::judge::judged_without_promise(&check.verdict, "the protocol may deliver duplicates");
     }
     if guarantees.order == Order::Any {
         report.checks.retain(|check| check.name != ORDERED);

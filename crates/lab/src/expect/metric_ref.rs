@@ -47,6 +47,17 @@ impl MetricRef {
         MetricRef { name: Arc::from(name), unit, of: MetricSource::Metric(name) }
     }
 
+    /// The verdict of a check as a number: 1 if it holds, and 0 if it is violated, whether or not the protocol promises it.
+    pub(crate) fn of_check(name: &'static str) -> MetricRef {
+        MetricRef { name: format!("rate({name})").into(), unit: Unit::Ratio, of: MetricSource::Metric(name) }
+    }
+
+    /// The inverse of [`MetricRef::of_check`].
+    pub(crate) fn check(&self) -> Option<&'static str> {
+        let MetricSource::Metric(name) = self.of else { return None };
+        (self.name.strip_prefix("rate(")?.strip_suffix(')')? == name).then_some(name)
+    }
+
     /// Whether this is a filtered message count or the metric of a named table, which runs keep only on request.
     pub(crate) fn is_filtered(&self) -> bool {
         matches!(self.of, MetricSource::Messages(_)) || self.name.ends_with(')')

@@ -184,7 +184,8 @@ impl Plan {
             || self.populations.iter().any(|entry| entry.population.mix.updates == 0)
     }
 
-    /// Makes every run measure `metric` if it is a filtered message count or a rate of events. Ignores other metrics and duplicates.
+    /// Makes every run measure `metric` if it is a filtered message count, a rate of events or a check. Ignores other metrics and
+    /// duplicates.
     pub(crate) fn add_message_count(&mut self, metric: &MetricRef) {
         if (metric.is_filtered() || metric.is_event_rate()) && !self.slices.contains(metric) {
             self.slices.push(metric.clone());

@@ -1,17 +1,15 @@
-//! Judges the checks that a scenario expects although the protocol does not promise them.
+//! Judges the checks that a scenario expects, or that a measure names, although the protocol does not promise them.
 
 use super::answered::{self, ANSWERED};
-use super::{has_expectation_on, run_protocol};
+use super::{has_expectation_on, run_protocol, too_short};
+use crate::expect::{Claim, Expectation};
 use crate::plan::Plan;
 use quorate_check::Verdict;
 use quorate_check::checks::find_check;
 use quorate_engine::convergence::ConvergenceOutcome;
-use quorate_harness::judge::{run_history_check, unpromised_violation};
+use quorate_harness::judge::{HELD_WITHOUT_PROMISE, run_history_check, unpromised_violation};
 use quorate_harness::registry::{Check, Job, Report, ReportDetail};
 use quorate_harness::run::CONVERGES;
-
-/// Begins the reason of a check that a protocol has run and found to hold, but does not promise.
-const HELD_WITHOUT_PROMISE: &str = "held, but not promised";
 
 /// Adds the expected checks that the protocol lacks, and decides those that it left unjudged.
 pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
@@ -35,6 +33,25 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
         if let Some(verdict @ (Verdict::Ok | Verdict::Violation(_))) = verdict {
             check.verdict = verdict;
         }
+    }
+}
+
+/// Returns 1 if the check holds and 0 if it is violated, as an expectation on it would find. The report keeps its verdicts: unlike
+/// an expectation, a measure does not make a violation fail the run.
+pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'static str) -> Option<f64> {
+    let mut check = report.checks.iter().find(|check| check.name == name).cloned();
+    if check.as_ref().is_none_or(|check| matches!(check.verdict, Verdict::NotJudged(_))) {
+        let expectation = Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) };
+        let plan = Plan { expectations: vec![expectation], ..plan.clone() };
+        let reported = std::mem::replace(&mut report.checks, Vec::from_iter(check));
+        judge(&plan, job, report);
+        too_short::withdraw_premature_violations(&plan, job, report);
+        check = std::mem::replace(&mut report.checks, reported).pop();
+    }
+    match check?.verdict {
+        Verdict::Ok => Some(1.0),
+        Verdict::Violation(_) => Some(0.0),
+        Verdict::Unknown(_) | Verdict::NotJudged(_) => None,
     }
 }
 

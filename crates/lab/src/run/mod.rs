@@ -209,18 +209,22 @@ fn measure_run(
     run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
 ) -> Result<RunReport<'_>, RunFailure> {
     let mut setup = plan.setup(seed);
-    setup.verify = verify == Verify::Always || has_expectation_on(plan, "verified");
+    let measures_verified = plan.slices.iter().any(|slice| slice.check() == Some("verified"));
+    setup.verify = verify == Verify::Always || measures_verified || has_expectation_on(plan, "verified");
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
     let mut report = run_with_checks(plan, &job, run)?;
     too_short::withdraw_premature_violations(plan, &job, &mut report);
     meter_final_window(plan, &job, &mut report.outcome)?;
-    let history = report.history.map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
+    let history =
+        report.history.take().map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
     let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics);
     report.metrics.extend(alert_metric_values(SampledRun { plan, outcome: &report.outcome, checks: &report.checks }));
-    let message_count =
-        |metric: &MetricRef| (metric.name.clone(), measure::slice(plan, &report.outcome, &metrics, &report.metrics, metric));
-    let slices = plan.slices.iter().map(message_count).collect();
+    let mut value_of = |metric: &MetricRef| match metric.check() {
+        Some(check) => expected_checks::measure(plan, &job, &mut report, check),
+        None => measure::slice(plan, &report.outcome, &metrics, &report.metrics, metric),
+    };
+    let slices = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).collect();
     Ok(RunReport {
         plan,
         seed,

@@ -205,10 +205,11 @@ fn check_runs_once(settings: &Settings, executions: &Executions, outcome: &Outco
     let messages = outcome.ledger.between_replicas();
     let waits = outcome.host_waits.longest + outcome.link_waits.longest + outcome.disk_waits.longest;
     let delay_max = outcome.ledger.delays().quantile(1.0).unwrap_or(0) + waits;
+    let excuse = |reason: &str| quorate::judge::not_promised(&Verdict::Violation(repetition.clone()), reason);
     if outcome.strikes.iter().any(|fault| fault.was_applied()) || messages.lost() + messages.duplicated > 0 {
-        Verdict::NotJudged(format!("after a fault, a loss or a duplicate, a task may run again: {repetition}"))
+        excuse("after a fault, a loss or a duplicate, a task may run again")
     } else if settings.renew_every + 2 * delay_max >= settings.lease {
-        Verdict::NotJudged(format!("the lease is too short for delays of up to {}: {repetition}", Time(delay_max)))
+        excuse(&format!("the lease is too short for delays of up to {}", Time(delay_max)))
     } else {
         Verdict::Violation(format!("nothing failed, but {repetition}"))
     }

@@ -6,7 +6,7 @@ use super::options::{Guarantee, Options, Relay};
 use crate::MessageId;
 use crate::checks::{self, AGREEMENT};
 use crate::costs::{self, MessageTimelines};
-use quorate::judge::not_promised;
+use quorate::judge::judged_without_promise;
 use quorate::measurements::metrics_as_json;
 use quorate::prelude::*;
 use quorate::registry::concat_arrays;
@@ -39,7 +39,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         let liveness_checks = [CONVERGES.name, AGREEMENT, VALIDITY_CHECK.name];
         let reason = "links were configured as lossless, but messages were lost or nodes failed";
         for check in report.checks.iter_mut().filter(|check| liveness_checks.contains(&check.name)) {
-            check.verdict = not_promised(&check.verdict, reason);
+            check.verdict = judged_without_promise(&check.verdict, reason);
         }
     }
     let timelines = MessageTimelines::collect(run);

@@ -5,7 +5,7 @@ use super::actor::Node;
 use super::key_history::{KeyHistory, NEVER};
 use super::options::{Settings, Versioning};
 use super::promises::{Excuse, Excuses};
-use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN, check_linearizable, not_promised};
+use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN, check_linearizable, judged_without_promise};
 use quorate::prelude::*;
 use quorate_check::history::History;
 use quorate_engine::outcome::Outcome;
@@ -26,14 +26,9 @@ pub(super) fn judge(run: &RunView<'_, Node>, outcome: &Outcome, keys: &[KeyHisto
     let excuses = Excuses::of_run(run, outcome, keys);
     let check = |info: CheckInfo, excuse: Excuse, find_violation: &dyn Fn(&KeyHistory<'_>) -> Option<String>| {
         let evidence = keys.iter().find_map(|key| Some(format!("key {}: {}", key.key, find_violation(key)?)));
-        let verdict = match (evidence.map(Verdict::Violation), excuse) {
-            (None, None) => Verdict::Ok,
-            // A pass would make a summary over seeds count only the lucky runs. The lab knows these words.
-            (None, Some(reason)) => Verdict::NotJudged(format!("held, but not promised because {reason}")),
-            (Some(violation), None) => violation,
-            (Some(violation), Some(reason)) => not_promised(&violation, reason),
-        };
-        Check { name: info.name, verdict }
+        let verdict = evidence.map_or(Verdict::Ok, Verdict::Violation);
+        // A plain pass would make a summary over seeds count only the lucky runs.
+        Check { name: info.name, verdict: excuse.map(|reason| judged_without_promise(&verdict, reason)).unwrap_or(verdict) }
     };
     let mut converges = check(CONVERGES, excuses.converges, &find_divergence);
     if run.live().next().is_none() {

@@ -33,7 +33,9 @@ enum RunValue {
     Metric(MetricRef),
     /// An expression, with the metrics that it uses.
     Expression(String, Vec<&'static str>),
-    /// 1 if the expectation holds, otherwise 0.
+    /// 1 if the check holds, otherwise 0; see [`MetricRef::of_check`].
+    Check(MetricRef),
+    /// 1 if the comparison holds, otherwise 0.
     Condition(Box<Expectation>),
     /// A latency quantile over the pooled operations of all runs.
     PooledLatency(Quantile, LatencyScope),
@@ -79,7 +81,8 @@ impl Measure {
     /// The value and its 95 % interval, if a run without a value counts as `worst`, which is infinite.
     pub(crate) fn estimate_with_worst_case(&self, runs: &[SeedResult], plan: &Plan, worst: f64) -> (f64, Option<Interval>) {
         let cell_scope = PlanScope::of(plan);
-        let missing = if matches!(self.per_run, RunValue::Condition(_)) { worst.clamp(0.0, 1.0) } else { worst };
+        let is_rate = matches!(self.per_run, RunValue::Check(_) | RunValue::Condition(_));
+        let missing = if is_rate { worst.clamp(0.0, 1.0) } else { worst };
         let values = runs.iter().map(|run| self.value(run, &cell_scope.scope()).unwrap_or(missing)).collect();
         let estimate = self.estimate_from(values, runs);
         (estimate.value.filter(|value| !value.is_nan()).unwrap_or(worst), estimate.interval)
@@ -89,6 +92,7 @@ impl Measure {
     pub(crate) fn metric_names(&self) -> Vec<&'static str> {
         match (&self.per_run, self.metric()) {
             (RunValue::Expression(_, names), _) => names.clone(),
+            (RunValue::Check(_), _) => Vec::new(),
             (_, Some(MetricRef { of: MetricSource::Metric(name), .. })) => vec![name],
             _ => Vec::new(),
         }
@@ -105,7 +109,7 @@ impl Measure {
     /// Returns the underlying metric, or `None` if the measure is an expression or a pooled quantile.
     pub(super) fn metric(&self) -> Option<&MetricRef> {
         match &self.per_run {
-            RunValue::Metric(metric) => Some(metric),
+            RunValue::Metric(metric) | RunValue::Check(metric) => Some(metric),
             RunValue::Condition(expectation) => expectation.reading(),
             RunValue::Expression(..) | RunValue::PooledLatency(..) => None,
         }
@@ -115,7 +119,7 @@ impl Measure {
     fn support(&self) -> Support {
         match &self.per_run {
             RunValue::Metric(metric) => metrics::support(&metric.name, metric.unit),
-            RunValue::Condition(_) => Support::Share,
+            RunValue::Check(_) | RunValue::Condition(_) => Support::Share,
             RunValue::Expression(..) => Support::Real,
             RunValue::PooledLatency(..) => Support::NonNegative,
         }
@@ -166,7 +170,7 @@ impl Measure {
     /// The value that one run contributes.
     fn value(&self, run: &impl RunResults, scope: &Scope<'_>) -> Option<f64> {
         match &self.per_run {
-            RunValue::Metric(metric) => run.metric(&metric.name),
+            RunValue::Metric(metric) | RunValue::Check(metric) => run.metric(&metric.name),
             RunValue::PooledLatency(quantile, covered) => covered.select(run.latencies()).quantile(*quantile),
             RunValue::Condition(expectation) => match expectation.judge_one(run).standing {
                 VerdictStatus::Held => Some(1.0),
@@ -209,6 +213,7 @@ mod tests {
                 "messages.total" => Some(self.0),
                 "convergence.time" => self.1,
                 "availability.minority" => Some(0.25),
+                "rate(converges)" if !matches!(self.2, Verdict::Unknown(_)) => Some(f64::from(self.2 == Verdict::Ok)),
                 _ => None,
             }
         }

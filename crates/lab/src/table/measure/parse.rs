@@ -11,7 +11,9 @@
 use super::names::MetricNames;
 use super::{Measure, RunValue};
 use crate::arithmetic::{self, Cursor, Dimension, ExpressionError, FUNCTIONS, LENGTH_MAX, NameResolver, Token, TokenKind};
-use crate::expect::{Expectation, Scope, Statistic, parse_metric, parse_over_operations, parse_statistic, takes_filter};
+use crate::expect::{
+    Claim, Expectation, MetricRef, Scope, Statistic, parse_metric, parse_over_operations, parse_statistic, takes_filter,
+};
 use crate::metrics::{self, Unit};
 use crate::statistics::LatencyScope;
 use std::ops::Range;
@@ -34,7 +36,10 @@ pub(in crate::table) fn parse(text: &str, scope: &Scope<'_>) -> Result<Measure, 
     let (statistic, value_span) = match split_call(&tokens) {
         Some((function, claim_span)) if function.text == "rate" => {
             let expectation = Expectation::parse("rate", &text[claim_span.clone()], scope).map_err(shift_by(claim_span.start))?;
-            let per_run = RunValue::Condition(Box::new(expectation));
+            let per_run = match expectation.claim {
+                Claim::Check(name) => RunValue::Check(MetricRef::of_check(name)),
+                Claim::Compare(_) => RunValue::Condition(Box::new(expectation)),
+            };
             return Ok(Measure { statistic: Statistic::Mean, unit: Unit::Ratio, per_run });
         }
         Some((function, argument)) => (parse_statistic(function)?, argument),
