@@ -1,12 +1,13 @@
-//! Tests the commands on a careless actor: `run --twice` reports its first nondeterministic event, and `shrink` does not print its
-//! panics. Without arguments, this binary is the test. With a subcommand, it is a `quorate` command that includes the actor.
+//! Tests the commands on a careless actor: `run --twice` reports its first nondeterministic event, `certify` refuses
+//! such a run, and `shrink` does not print its panics. Without arguments, this binary is the test. With a subcommand, it is a
+//! `quorate` command that includes the actor.
 
 use quorate::objects::broadcast::{Broadcast, Request, Response};
 use quorate::prelude::*;
 use std::process::{Command, ExitCode};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Process-wide state that survives from one run to the next, and so makes the actor nondeterministic.
+/// Process-wide state that survives from one run to the next, and so makes n1 nondeterministic.
 static REQUEST_COUNT: AtomicU64 = AtomicU64::new(0);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
@@ -35,7 +36,8 @@ impl Actor for Nondeterministic {
     fn recover(&mut self, _: &mut Context<'_, Nondeterministic>, _: &[()]) {}
 
     fn request(&mut self, ctx: &mut Context<'_, Nondeterministic>, operation: OpId, _: Request) {
-        ctx.broadcast(Note::Number(REQUEST_COUNT.fetch_add(1, Ordering::Relaxed)));
+        let number = if ctx.node() == NodeId(1) { REQUEST_COUNT.fetch_add(1, Ordering::Relaxed) } else { 0 };
+        ctx.broadcast(Note::Number(number));
         ctx.reply(operation, Response::Accepted);
     }
 
@@ -61,7 +63,7 @@ const SCENARIO: &str = "schema = 1\nname = \"careless\"\nduration = \"2s\"\nnode
                         [workload.updates]\nat = \"1s\"\nfrom = 1\n";
 
 fn main() -> ExitCode {
-    if std::env::args().nth(1).is_some_and(|command| command == "run" || command == "shrink") {
+    if std::env::args().nth(1).is_some_and(|command| ["run", "shrink", "certify", "verify"].contains(&&*command)) {
         return quorate::command(Registry::new().and(PROTOCOLS));
     }
     let folder = tempfile::tempdir().unwrap();
@@ -80,5 +82,14 @@ fn main() -> ExitCode {
     let stderr = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success() && !stderr.contains("needs a peer"), "{stderr}");
     assert!(String::from_utf8(output.stdout).unwrap().contains("1 operation and 2 nodes"));
+    for (line, status, expected) in [
+        ("certify careless.toml --out run.json", 4, "gave two different runs"),
+        ("certify careless.toml --out run.json --set workload.updates.from=0", 0, "CERTIFIED"),
+        ("verify run.json", 0, "VERIFIED"),
+    ] {
+        let output = Command::new(std::env::current_exe().unwrap()).args(line.split(' ')).current_dir(&folder).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(output.status.code() == Some(status) && text.contains(expected), "{line}: {text}");
+    }
     ExitCode::SUCCESS
 }

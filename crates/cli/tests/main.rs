@@ -1,6 +1,7 @@
 //! Tests the command as users run it. `cargo test -p quorate --test cli NAME::` runs the tests of one file.
 
 mod authoring;
+mod certificates;
 mod check;
 mod command;
 mod common;
@@ -29,6 +30,7 @@ mod playground;
 mod plot;
 mod printed_commands;
 mod ranges;
+mod rates;
 mod reference;
 mod report;
 mod schema;
@@ -40,6 +42,7 @@ mod shrink_cause;
 mod spans;
 mod sweep;
 mod sweep_releases;
+mod systems;
 mod table;
 mod table_list;
 mod trace;

@@ -15,6 +15,7 @@
 mod advise;
 mod bench;
 mod bundle;
+mod certificate;
 mod check;
 mod command_line;
 mod comparison;
@@ -106,6 +107,8 @@ fn run_command(registry: &Registry) -> ExitCode {
         Command::Report(flags) => report::write_report(registry, flags),
         Command::Trace(flags) => trace::write_trace(registry, flags),
         Command::Replay(flags) => replay::replay_schedule(registry, flags),
+        Command::Certify(flags) => certificate::certify_run(registry, flags),
+        Command::Verify(flags) => certificate::verify_certificate(registry, flags),
         Command::Why(flags) => why::explain_failure(registry, flags),
         Command::Shrink(flags) => shrink::shrink_run(registry, flags),
         Command::Sweep(flags) => require_parquet().and_then(|()| sweep::run_sweep(registry, flags)),

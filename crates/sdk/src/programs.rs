@@ -76,13 +76,16 @@ fn folder_text(folder: &Path) -> String {
     if folder.as_os_str().is_empty() { ".".to_string() } else { folder.to_string_lossy().into_owned() }
 }
 
+/// The folder from which a stored file finds its program. For a device, that is the working directory.
+pub(crate) fn folder_of(file: &Path) -> &Path {
+    file.parent().filter(|parent| !parent.as_os_str().is_empty() && !file.starts_with("/dev")).unwrap_or(Path::new("."))
+}
+
 /// The option `folder` for a copy of the plan that is stored as `file`. `None` for other protocols.
 pub(crate) fn folder_seen_from(plan: &Plan, file: &Path) -> Option<String> {
     let folder =
         PathBuf::from(plan.is_hosted().then(|| plan.options.text(FOLDER)).filter(|folder| Path::new(folder).is_relative())?);
-    let base =
-        file.parent().filter(|parent| !parent.as_os_str().is_empty() && !file.starts_with("/dev")).unwrap_or(Path::new("."));
-    let (folder, base) = (folder.canonicalize().ok()?, resolve(base)?);
+    let (folder, base) = (folder.canonicalize().ok()?, resolve(folder_of(file))?);
     let shared = folder.components().zip(base.components()).take_while(|(one, other)| one == other).count();
     let upwards = base.components().skip(shared).map(|_| Component::ParentDir);
     Some(folder_text(&upwards.chain(folder.components().skip(shared)).collect::<PathBuf>()))

@@ -50,6 +50,16 @@ impl SourceTexts {
         SourceTexts { name: name.to_string(), bytes: text.into_bytes(), files: Files::default() }
     }
 
+    /// Supplies the files that the scenario references, instead of reading them.
+    pub(crate) fn with_files(self, files: Files) -> SourceTexts {
+        SourceTexts { files, ..self }
+    }
+
+    /// The decoded content of a referenced file, or `None` if it could not be read.
+    pub(crate) fn included(&self, file: &RequiredFile) -> Option<&[u8]> {
+        self.files.content(file)
+    }
+
     pub(crate) fn source(&self) -> Source<'_> {
         Source { name: self.name.clone(), bytes: &self.bytes }
     }
@@ -72,11 +82,11 @@ pub(crate) fn load(registry: &Registry, path: &Path, sets: &[String]) -> Result<
     load_with_texts(registry, path, sets).map(|(plan, _)| plan)
 }
 
-/// Like [`load`], but also returns the text, because standard input cannot be read again.
+/// Like [`load`], but also returns the texts, because standard input and pipes cannot be read again.
 pub(crate) fn load_with_texts(registry: &Registry, path: &Path, sets: &[String]) -> Result<(Plan, SourceTexts), CliError> {
     let overrides = overrides(sets)?;
-    let texts = SourceTexts::read(path)?;
-    let plan = parse_with_files(registry, texts.clone(), path, &overrides, |_| Path::new(""))?;
+    let texts = read_files(SourceTexts::read(path)?, path, &overrides, |_| Path::new(""))?;
+    let plan = parse(registry, texts.clone(), path, &overrides, |_| Path::new(""))?;
     text::warnings(&plan, &texts.source(), &overrides).iter().for_each(|warning| print_to_stderr(&format!("{warning}\n")));
     Ok((plan, texts))
 }
@@ -94,23 +104,43 @@ pub(crate) fn overrides(sets: &[String]) -> Result<Vec<Override>, CliError> {
 /// `path`. A path given in an override is relative to the folder that `override_folder` returns for that path.
 pub(crate) fn parse_with_files<'p>(
     registry: &Registry,
-    mut texts: SourceTexts,
+    texts: SourceTexts,
     path: &'p Path,
     overrides: &[Override],
     override_folder: impl Fn(&str) -> &'p Path,
 ) -> Result<Plan, CliError> {
-    let required_files = text::required_files(&texts.source(), overrides);
-    let plan = required_files.and_then(|required_files| {
-        for file in required_files {
-            let folder = match file.base {
-                PathBase::Scenario => path.parent().unwrap_or(Path::new("")),
-                PathBase::Working => override_folder(&file.path),
-            };
-            read_included_file(&mut texts.files, file, folder);
-        }
-        parse_and_warn(registry, &texts, overrides)
-    });
-    let mut plan = match plan {
+    parse(registry, read_files(texts, path, overrides, &override_folder)?, path, overrides, override_folder)
+}
+
+fn read_files<'p>(
+    mut texts: SourceTexts,
+    path: &'p Path,
+    overrides: &[Override],
+    override_folder: impl Fn(&str) -> &'p Path,
+) -> Result<SourceTexts, CliError> {
+    let required_files = match text::required_files(&texts.source(), overrides) {
+        Ok(required_files) => required_files,
+        Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
+    };
+    for file in required_files {
+        let folder = match file.base {
+            PathBase::Scenario => path.parent().unwrap_or(Path::new("")),
+            PathBase::Working => override_folder(&file.path),
+        };
+        read_included_file(&mut texts.files, file, folder);
+    }
+    Ok(texts)
+}
+
+/// Like [`parse_with_files`], but reads no file: `texts` has them. The folders serve only to find a program.
+pub(crate) fn parse<'p>(
+    registry: &Registry,
+    texts: SourceTexts,
+    path: &'p Path,
+    overrides: &[Override],
+    override_folder: impl Fn(&str) -> &'p Path,
+) -> Result<Plan, CliError> {
+    let mut plan = match parse_and_warn(registry, &texts, overrides) {
         Ok(plan) => plan,
         Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
     };
@@ -221,7 +251,7 @@ fn decompress(bytes: &[u8]) -> Result<Vec<u8>, String> {
 }
 
 /// Reads at most one byte more than allowed, which is enough to detect a file that is too long.
-fn read_up_to(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
+pub(crate) fn read_up_to(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
     if let Some(built_in) = library::read(path) {
         return built_in.map(<[u8]>::to_vec).map_err(io::Error::other);
     }

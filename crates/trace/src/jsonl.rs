@@ -7,12 +7,14 @@ use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use serde_json::{Map, Value, json};
 
 pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
-    let mut lines = format!("{}\n", header(trace, run_info));
-    for (id, event) in trace.events.iter().enumerate() {
-        lines.push_str(&event_line(trace, id, event).to_string());
-        lines.push('\n');
-    }
-    escape_hidden_in_json(trace, lines)
+    let header = escape_hidden_in_json(trace, header(trace, run_info).to_string());
+    std::iter::once(header).chain(event_lines(trace)).map(|line| line + "\n").collect()
+}
+
+/// The line of each event, without its line end. These bytes are also the leaves of certificates: a change of their form needs a
+/// new version of that format.
+pub fn event_lines(trace: &Trace) -> impl Iterator<Item = String> {
+    trace.events.iter().enumerate().map(|(id, event)| escape_hidden_in_json(trace, event_line(trace, id, event).to_string()))
 }
 
 /// Builds the first line, which describes the run, its faults and its operations.

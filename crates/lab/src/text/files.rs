@@ -53,6 +53,11 @@ impl Files {
         self.contents.insert(file, FileContent { name: name.into(), bytes: bytes.map(|bytes| decode(&bytes)) });
     }
 
+    /// The decoded content of a file, or `None` if it was not added or could not be read.
+    pub fn content(&self, file: &RequiredFile) -> Option<&[u8]> {
+        self.contents.get(file)?.bytes.as_deref().ok()
+    }
+
     /// Returns the name and content of the file that a problem's span refers to: an included file or the scenario itself.
     pub fn source_of<'a>(&'a self, origin: &Origin, scenario: &Source<'a>) -> (String, &'a [u8]) {
         let included = match origin {

@@ -36,6 +36,8 @@ fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
         Command::Test(flags) => vec![("--out", flags.out.as_ref(), Folder), ("--junit", flags.junit.as_ref(), Markup)],
         Command::Report(flags) => vec![("--out", Some(&flags.out), Markup)],
         Command::Trace(flags) => vec![("--out", flags.out.as_ref(), Data)],
+        Command::Certify(flags) => vec![("--out", Some(&flags.out), Data), ("--events", flags.events.as_ref(), Data)],
+        Command::Verify(flags) => vec![("--out", flags.out.as_ref(), Data), ("--events", flags.events.as_ref(), Data)],
         Command::Shrink(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
         Command::Sweep(flags) => vec![("--out", flags.missing.is_none().then_some(&flags.out), Folder)],
         Command::Plot(flags) => vec![("--out", flags.out.as_ref(), Markup), ("--data", flags.data.as_ref(), Data)],

@@ -1,6 +1,7 @@
 //! The command-line interface. Parsing, help, usage errors, completions and the manual page are generated from these types.
 
 mod advise;
+mod certificate;
 mod others;
 mod paper;
 mod runs;
@@ -11,6 +12,7 @@ use crate::command_line::shell_quoted;
 use crate::output::set_colour_mode;
 use crate::programs::{Permission, set_permission};
 pub(crate) use advise::*;
+pub(crate) use certificate::*;
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum, value_parser};
@@ -114,6 +116,15 @@ pub(crate) enum Command {
     /// Replay a recorded run, and verify that the result is identical.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate run raft/swarm --seed 3 --record run.toml && quorate replay run.toml")]
     Replay(ReplayFlags),
+    /// Write a certificate of one run: its scenario, seed and results, and a Merkle root over all its events.
+    #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate certify course/booking --seed 3 --out booking.json\n\n\
+        The exit status is the verdict of the run; a run that fails gets a certificate too. More: docs/certificates.md")]
+    Certify(CertifyFlags),
+    /// Verify a certificate by replaying its run, or check the proof that one event belongs to it.
+    #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate certify course/booking --out booking.json && quorate verify booking.json\n\n\
+        The exit status is 0 if the certificate is true, whatever the verdict of its run; 1 if it is false; and 3 if another version \
+        wrote it and the replay differs. More: docs/certificates.md")]
+    Verify(VerifyFlags),
     /// Reduce a failing run to a small scenario in which the same check fails, and describe what happens.
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate shrink museum/raft-fig8 --set variant=commit-earlier-term --seed 1 --out small.toml\n\n\
         How it works, and how to read the result: docs/shrinking.md")]

@@ -1,0 +1,112 @@
+//! The certificate as a JSON document, and the reading of certificates and proofs.
+
+use super::hash::Hash;
+use super::results::Results;
+use super::scenario::Scenario;
+use crate::files::protect_input;
+use crate::output::{CliError, json_text};
+use crate::scenario_file::read_up_to;
+use crate::version;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::fmt;
+use std::path::Path;
+
+/// The version of the formats of certificates, proofs and leaves.
+pub(super) const FORMAT: u32 = 1;
+pub(super) const DOCUMENT_BYTES_MAX: usize = 256 << 20;
+
+/// Unknown fields are refused, because a reader could take them for verified.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Certificate {
+    /// The version of the format.
+    certificate: u32,
+    pub(super) version: Version,
+    pub(super) scenario: Scenario,
+    pub(super) seed: u64,
+    pub(super) results: Results,
+    checksums: Checksums,
+}
+
+#[derive(PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Version {
+    quorate: String,
+    commit: Option<String>,
+}
+
+/// These name the part that was edited, and reveal edits that leave the run as it was, such as that of a comment. A forger can
+/// recompute them.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Checksums {
+    version: Hash,
+    scenario: Hash,
+    seed: Hash,
+    results: Hash,
+}
+
+impl Certificate {
+    pub(super) fn new(scenario: Scenario, seed: u64, results: Results) -> Certificate {
+        let version = Version::current();
+        let checksums = Checksums {
+            version: Hash::of_json(&version),
+            scenario: Hash::of_json(&scenario),
+            seed: Hash::of_json(&seed),
+            results: Hash::of_json(&results),
+        };
+        Certificate { certificate: FORMAT, version, scenario, seed, results, checksums }
+    }
+
+    /// The names of the parts that do not match their checksums.
+    pub(super) fn edited_parts(&self) -> Vec<&'static str> {
+        let Checksums { version, scenario, seed, results } = self.checksums;
+        let parts = [
+            ("version", version == Hash::of_json(&self.version)),
+            ("scenario", scenario == Hash::of_json(&self.scenario)),
+            ("seed", seed == Hash::of_json(&self.seed)),
+            ("results", results == Hash::of_json(&self.results)),
+        ];
+        parts.into_iter().filter(|(_, is_intact)| !is_intact).map(|(name, _)| name).collect()
+    }
+}
+
+impl Version {
+    pub(super) fn current() -> Version {
+        let commit = Some(version::commit().to_string()).filter(|commit| !commit.is_empty());
+        Version { quorate: env!("CARGO_PKG_VERSION").to_string(), commit }
+    }
+}
+
+impl fmt::Display for Version {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "quorate {} (commit {})", self.quorate, self.commit.as_deref().unwrap_or("unknown"))
+    }
+}
+
+pub(super) fn to_text(document: &impl Serialize) -> String {
+    json_text(&serde_json::to_value(document).expect("all keys are strings"))
+}
+
+/// Reads a certificate or a proof. `kind` names the document and the field with its format, and `source` the command that writes it.
+pub(super) fn read<T: DeserializeOwned>(path: &Path, kind: &str, source: &str) -> Result<T, CliError> {
+    protect_input(path)?;
+    let bytes = read_up_to(path, DOCUMENT_BYTES_MAX).map_err(|error| CliError::io("read", path, &error))?;
+    let invalid = |reason: String| CliError::Input(format!("{}: {reason}", path.display()));
+    if bytes.len() > DOCUMENT_BYTES_MAX {
+        return Err(invalid(format!("the file is larger than {} MiB, the limit for a {kind}", DOCUMENT_BYTES_MAX >> 20)));
+    }
+    let bytes = quorate_check::decode::decode(&bytes);
+    let other_file = |reason: &dyn fmt::Display| invalid(format!("this is not a {kind} ({reason}); {source} writes one"));
+    let document: Value = serde_json::from_slice(&bytes).map_err(|error| other_file(&error))?;
+    match document[kind].as_u64() {
+        None => Err(other_file(&format_args!("it has no number \"{kind}\""))),
+        Some(format) if format != u64::from(FORMAT) => Err(invalid(format!(
+            "this {kind} has format {format}, but {} reads only format {FORMAT}; use the version that wrote it",
+            Version::current()
+        ))),
+        Some(_) => serde_json::from_slice(&bytes).map_err(|error| invalid(format!("the {kind} is malformed: {error}"))),
+    }
+}

@@ -1,0 +1,44 @@
+//! A SHA-256 hash, written in hexadecimal.
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::fmt;
+
+const HASH_BYTES: usize = 32;
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(super) struct Hash(pub(super) [u8; HASH_BYTES]);
+
+impl Hash {
+    pub(super) fn of_parts(parts: &[&[u8]]) -> Hash {
+        Hash(Sha256::digest(parts.concat()).into())
+    }
+
+    /// Hashes the value's JSON text, without white space.
+    pub(super) fn of_json(value: &impl Serialize) -> Hash {
+        Hash::of_parts(&[&serde_json::to_vec(value).expect("all keys are strings")])
+    }
+}
+
+impl fmt::Display for Hash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+    }
+}
+
+impl From<Hash> for String {
+    fn from(hash: Hash) -> String {
+        hash.to_string()
+    }
+}
+
+impl TryFrom<String> for Hash {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Hash, &'static str> {
+        let digits: Option<Vec<u32>> = text.chars().map(|digit| digit.to_digit(16)).collect();
+        let digits = digits.filter(|digits| digits.len() == 2 * HASH_BYTES).ok_or("a hash must have 64 hexadecimal digits")?;
+        Ok(Hash(std::array::from_fn(|index| (digits[2 * index] * 16 + digits[2 * index + 1]) as u8)))
+    }
+}

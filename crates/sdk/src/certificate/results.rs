@@ -1,0 +1,137 @@
+//! What a certificate claims about its run. `certify` and `verify` compute it with the same function.
+
+use super::hash::Hash;
+use super::tree::EventTree;
+use crate::output::CliError;
+use crate::programs;
+use quorate_engine::trace::TraceSelection;
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::plan::Plan;
+use quorate_lab::run::{RunFailure, trace_seed};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+use serde_json::value::RawValue;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Display};
+
+/// A trace omits the start-up of further nodes, without counting it.
+const NODES_MAX: u32 = 10_000;
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Results {
+    pub(super) events: u32,
+    pub(super) root: Hash,
+    /// The digest that reports show.
+    pub(super) digest: String,
+    pub(super) verdict: String,
+    checks: BTreeMap<String, String>,
+    expectations: BTreeMap<String, String>,
+    metrics: BTreeMap<String, MetricValue>,
+}
+
+/// A number, or null if the run has no value.
+#[derive(Serialize)]
+struct MetricValue(Value);
+
+/// A value that a replay does not confirm. `None` stands for a name that one side lacks.
+pub(super) struct Difference {
+    pub(super) name: String,
+    pub(super) certified: Option<String>,
+    pub(super) replayed: Option<String>,
+}
+
+impl Results {
+    /// Runs a seed and records all its events. Fails rather than leave one out.
+    pub(super) fn of_run(
+        plan: &Plan,
+        seed: u64,
+        run_error: &dyn Fn(RunFailure) -> CliError,
+    ) -> Result<(Results, EventTree, VerdictStatus), CliError> {
+        programs::require_repetition(plan, "a certificate")?;
+        let incomplete = |reason: String| CliError::Input(format!("a certificate must cover all events, but {reason}"));
+        if plan.nodes > NODES_MAX {
+            return Err(incomplete(format!(
+                "a trace omits the start-up of nodes from n{NODES_MAX} on; use at most {NODES_MAX} nodes"
+            )));
+        }
+        let selection = TraceSelection { events_max: u32::MAX as usize, ..TraceSelection::default() };
+        let (report, trace) = trace_seed(plan, seed, selection).map_err(run_error)?;
+        if let Some(last) = trace.events.last().filter(|_| trace.omitted_events > 0) {
+            return Err(incomplete(format!("the trace is full at {} (256 MiB of messages); shorten the run", last.at)));
+        }
+        let tree = EventTree::of(trace);
+        let expectations = plan.expectations.iter().zip(&report.expectations);
+        let metrics = report.metrics.iter().copied().chain(report.slices.iter().map(|(name, value)| (&**name, *value)));
+        let results = Results {
+            events: tree.event_count(),
+            root: tree.root(),
+            digest: report.outcome.digest.to_string(),
+            verdict: report.verdict.name().to_string(),
+            checks: report.checks.iter().map(|check| (check.name.to_string(), check.verdict.name().to_string())).collect(),
+            expectations: expectations
+                .map(|(entry, verdict)| (entry.name.clone(), verdict.standing.name().to_string()))
+                .collect(),
+            metrics: metrics.map(|(name, value)| (name.to_string(), MetricValue::of(value))).collect(),
+        };
+        Ok((results, tree, report.verdict))
+    }
+
+    pub(super) fn differences(&self, replayed: &Results) -> Vec<Difference> {
+        let (certified, replayed) = (self.values(), replayed.values());
+        let names: BTreeSet<_> = certified.keys().chain(replayed.keys()).collect();
+        let differing = names.into_iter().filter(|name| certified.get(name) != replayed.get(name));
+        let difference = |name: &(usize, String)| Difference {
+            name: name.1.clone(),
+            certified: certified.get(name).cloned(),
+            replayed: replayed.get(name).cloned(),
+        };
+        differing.map(difference).collect()
+    }
+
+    /// Each value as text, by its rank in messages and its name.
+    fn values(&self) -> BTreeMap<(usize, String), String> {
+        let Results { events, root, digest, verdict, checks, expectations, metrics } = self;
+        let single_values: [(&str, &dyn Display); 4] =
+            [("root", root), ("events", events), ("digest", digest), ("verdict", verdict)];
+        let mut values = BTreeMap::new();
+        let mut add = |rank: usize, name: String, value: &dyn Display| _ = values.insert((rank, name), value.to_string());
+        single_values.into_iter().enumerate().for_each(|(rank, (name, value))| add(rank, name.to_string(), value));
+        checks.iter().for_each(|(name, value)| add(4, format!("check {name}"), value));
+        expectations.iter().for_each(|(name, value)| add(4, format!("expectation {name}"), value));
+        metrics.iter().for_each(|(name, value)| add(4, format!("metric {name}"), &value.0));
+        values
+    }
+}
+
+impl Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [certified, replayed] = [&self.certified, &self.replayed].map(|value| value.as_deref().unwrap_or("absent"));
+        write!(f, "{}: {certified} in the certificate, {replayed} in the replay", self.name)
+    }
+}
+
+impl MetricValue {
+    /// Whole numbers have no decimal point, so that each value has one spelling.
+    fn of(value: Option<f64>) -> MetricValue {
+        MetricValue(match value {
+            Some(value) if value.fract() == 0.0 && value.abs() < 9e15 => (value as i64).into(),
+            _ => value.into(),
+        })
+    }
+}
+
+impl<'de> Deserialize<'de> for MetricValue {
+    /// Parses the text itself, because serde_json may round the last digit of a number differently.
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<MetricValue, D::Error> {
+        let value = match Box::<RawValue>::deserialize(deserializer)?.get() {
+            "null" => None,
+            text => {
+                let number = text.parse::<f64>().ok().filter(|number| number.is_finite());
+                Some(number.ok_or_else(|| D::Error::custom("a metric must be a number or null"))?)
+            }
+        };
+        Ok(MetricValue::of(value))
+    }
+}

@@ -1,0 +1,64 @@
+//! The scenario of a certificate, with its overrides and data files, so that a replay reads no other file.
+
+use crate::output::CliError;
+use crate::programs;
+use crate::scenario_file::{self, SourceTexts, overrides};
+use quorate_harness::hosted::FOLDER;
+use quorate_harness::registry::Registry;
+use quorate_lab::plan::Plan;
+use quorate_lab::text::{Files, PathBase, RequiredFile, required_files};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::path::Path;
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Scenario {
+    text: String,
+    /// The values of the `--set` flags.
+    set: Vec<String>,
+    files: Vec<DataFile>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct DataFile {
+    /// The path as written.
+    path: String,
+    /// Whether an override names the file. The same path in the scenario may mean another file.
+    in_set: bool,
+    text: String,
+}
+
+impl Scenario {
+    /// `plan` must be the result of parsing `texts` with `sets`. The certificate will be stored at `out`.
+    pub(super) fn of(plan: &Plan, texts: &SourceTexts, sets: &[String], out: &Path) -> Result<Scenario, CliError> {
+        let text_of = |bytes| String::from_utf8_lossy(bytes).into_owned();
+        let data_file = |file: RequiredFile| {
+            Some(DataFile { text: text_of(texts.included(&file)?), in_set: file.base == PathBase::Working, path: file.path })
+        };
+        let required_files = required_files(&texts.source(), &overrides(sets)?).expect("the scenario has been parsed");
+        let mut set = sets.to_vec();
+        if let Some(folder) = programs::folder_seen_from(plan, out) {
+            let key = format!("protocol.{}.{FOLDER}", plan.protocol.name);
+            set.retain(|set| set.split('=').next().map(str::trim) != Some(&key));
+            set.push(format!("{key}={}", Value::from(folder)));
+        }
+        Ok(Scenario {
+            text: text_of(texts.source().bytes),
+            set,
+            files: required_files.into_iter().filter_map(data_file).collect(),
+        })
+    }
+
+    /// Parses the scenario of the certificate at `path`.
+    pub(super) fn plan(&self, registry: &Registry, path: &Path) -> Result<Plan, CliError> {
+        let mut files = Files::default();
+        for DataFile { path, in_set, text } in &self.files {
+            let base = if *in_set { PathBase::Working } else { PathBase::Scenario };
+            files.add(RequiredFile { path: path.clone(), base }, path, Ok(text.clone().into_bytes()));
+        }
+        let texts = SourceTexts::generated(&format!("{} (scenario)", path.display()), self.text.clone()).with_files(files);
+        scenario_file::parse(registry, texts, path, &overrides(&self.set)?, |_| programs::folder_of(path))
+    }
+}

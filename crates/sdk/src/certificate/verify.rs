@@ -1,0 +1,152 @@
+//! `quorate verify`: replays the run of a certificate and compares the results, or checks the proof of one event.
+
+use super::certify::describe;
+use super::document::{Certificate, Version, read, to_text};
+use super::results::{Difference, Results};
+use super::tree::Proof;
+use crate::files::write_file;
+use crate::flags::VerifyFlags;
+use crate::layout::{append_rows, append_wrapped};
+use crate::output::{CliError, Status, print_as, print_to_stderr};
+use crate::run::classify_failure;
+use crate::version::with_commit;
+use quorate_harness::registry::Registry;
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::report::escape::one_line;
+use serde_json::{Value, json};
+
+/// The text lists this many differences, and JSON all.
+const DIFFERENCES_SHOWN_MAX: usize = 8;
+
+struct Finding {
+    verdict: VerdictStatus,
+    /// What was found, and what follows from it.
+    message: String,
+    differences: Vec<Difference>,
+}
+
+pub(crate) fn verify_certificate(registry: &Registry, flags: &VerifyFlags) -> Result<Status, CliError> {
+    let certificate: Certificate = read(&flags.file, "certificate", "quorate certify")?;
+    let proof: Option<Proof> = flags.proof.as_deref().map(|path| read(path, "proof", "quorate verify --prove")).transpose()?;
+    let edited = certificate.edited_parts();
+    let finding = match (&proof, edited.as_slice()) {
+        (Some(proof), []) => check_proof(&certificate.results, proof),
+        (None, []) => replay(registry, flags, &certificate)?,
+        // The inputs are intact, so a replay can name the edited results.
+        (None, ["results"]) => Finding { differences: replay(registry, flags, &certificate)?.differences, ..edit_of(&edited) },
+        _ => edit_of(&edited),
+    };
+    let event = proof.as_ref().filter(|_| finding.verdict == VerdictStatus::Held).map(|proof| proof.event.as_str());
+    let document = || {
+        let difference = |one: &Difference| json!({ "name": one.name, "certified": one.certified, "replayed": one.replayed });
+        with_commit(json!({
+            "quorate": env!("CARGO_PKG_VERSION"),
+            "method": if proof.is_some() { "proof" } else { "replay" },
+            "verdict": finding.verdict.name(),
+            "message": finding.message,
+            "edited": edited,
+            "differences": finding.differences.iter().map(difference).collect::<Value>(),
+            "event": event,
+            "certified_by": certificate.version,
+            "root": certificate.results.root,
+        }))
+    };
+    print_as(flags.format, || finding.to_text(&certificate.results, event), document)?;
+    Ok(finding.verdict.into())
+}
+
+fn edit_of(parts: &[&str]) -> Finding {
+    let parts = parts.join(" and the ");
+    Finding::new(VerdictStatus::Failed, format!("The certificate was changed: the checksum of the {parts} does not match."))
+}
+
+fn check_proof(results: &Results, proof: &Proof) -> Finding {
+    let Proof { id, root, events, .. } = proof;
+    let failure = |message| Finding::new(VerdictStatus::Failed, message);
+    if (*root, *events) != (results.root, results.events) {
+        return failure(format!(
+            "The proof is for another run: it has {events} events and the root {root}, the certificate {} and {}.",
+            results.events, results.root
+        ));
+    }
+    if !proof.leads_to_root() {
+        return failure(format!(
+            "The proof does not lead from event {id} to the root: the event, its id or the path was changed."
+        ));
+    }
+    let message = format!("Event {id} belongs to the certificate's root. That does not verify the run; only a replay does.");
+    Finding::new(VerdictStatus::Held, message)
+}
+
+/// Replays the run. If that verifies the certificate, writes the files that the flags ask for.
+fn replay(registry: &Registry, flags: &VerifyFlags, certificate: &Certificate) -> Result<Finding, CliError> {
+    let (seed, current) = (certificate.seed, Version::current());
+    if let Some(id) = flags.prove.filter(|id| *id >= certificate.results.events) {
+        let count = certificate.results.events;
+        return Err(CliError::Input(format!("--prove {id}: the run has {count} events, and their ids start at 0")));
+    }
+    let other_version = (certificate.version != current)
+        .then(|| format!("The certificate was written by {}, and this is {current}.", certificate.version));
+    let mention_version = |_: &CliError| {
+        let mut text = String::new();
+        other_version.iter().for_each(|note| append_wrapped(&mut text, "note: ", note));
+        print_to_stderr(&text);
+    };
+    let run_error = |failure| classify_failure(&failure, format!("{}, seed {seed}: {failure}", flags.file.display()));
+    let plan = certificate.scenario.plan(registry, &flags.file).inspect_err(mention_version)?;
+    let (replayed, tree, _) = Results::of_run(&plan, seed, &run_error).inspect_err(mention_version)?;
+    let mut differences = certificate.results.differences(&replayed);
+    // Another version may have further checks and metrics, of which the certificate claims nothing.
+    differences.retain(|difference| other_version.is_none() || difference.certified.is_some());
+
+    let run = format!("The replay of {} with seed {seed}", plan.name);
+    let (verdict, message) = match (differences.is_empty(), other_version) {
+        (true, None) => (VerdictStatus::Held, format!("{run} gives the certified events and results.")),
+        (true, Some(note)) => (VerdictStatus::Held, format!("{run} gives the certified events and results. {note}")),
+        (false, Some(note)) => (
+            VerdictStatus::Undecided,
+            format!("{run} differs. {note} Only that version can tell whether the certificate is false."),
+        ),
+        (false, None) => {
+            let code = if plan.is_hosted() { "the program" } else { "the protocol's code" };
+            (VerdictStatus::Failed, format!("{run} differs: the certificate is false, or {code} has changed."))
+        }
+    };
+    if verdict == VerdictStatus::Held && certificate.edited_parts().is_empty() {
+        if let Some((id, path)) = flags.prove.zip(flags.out.as_ref()) {
+            write_file(path, &to_text(&tree.prove(id).expect("the replay has the certified number of events")))?;
+        }
+        flags.events.iter().try_for_each(|path| tree.write_events(path))?;
+    }
+    Ok(Finding { verdict, message, differences })
+}
+
+impl Finding {
+    fn new(verdict: VerdictStatus, message: String) -> Finding {
+        Finding { verdict, message, differences: Vec::new() }
+    }
+
+    /// `event` is the event that a proof has shown to belong to the root.
+    fn to_text(&self, results: &Results, event: Option<&str>) -> String {
+        let label = match (self.verdict, event) {
+            (VerdictStatus::Held, None) => "VERIFIED  ",
+            (VerdictStatus::Held, Some(_)) => "INCLUDED  ",
+            (VerdictStatus::Failed, _) => "FAILED  ",
+            (VerdictStatus::Undecided, _) => "UNDECIDED  ",
+        };
+        let (mut text, mut details) = (String::new(), String::new());
+        append_wrapped(&mut text, label, &self.message);
+        match event {
+            Some(event) => details = format!("  {}\n", one_line(event)),
+            None if self.verdict == VerdictStatus::Held => append_rows(&mut details, 2, &describe(results)),
+            None => {}
+        }
+        for difference in self.differences.iter().take(DIFFERENCES_SHOWN_MAX) {
+            append_wrapped(&mut details, "  - ", &difference.to_string());
+        }
+        if self.differences.len() > DIFFERENCES_SHOWN_MAX {
+            details += &format!("  and {} more; --format json lists all\n", self.differences.len() - DIFFERENCES_SHOWN_MAX);
+        }
+        if details.is_empty() { text } else { format!("{text}\n{details}") }
+    }
+}
