@@ -145,6 +145,13 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         false
     }
 
+    /// A hint for exploration: whether this node ignores `message` now and in every later state, until it crashes. To ignore a
+    /// message is to change nothing and to request no effect. The search then discards the message, which can save most of its
+    /// states. A wrong hint hides violations, so test it with `quorate explore --verify-hints`.
+    fn is_obsolete(&self, _options: &Self::Options, _from: NodeId, _message: &Self::Message) -> bool {
+        false
+    }
+
     // The engine calls the following methods instead of using the associated types directly, because the type-erased actor of
     // `crate::erased` knows the wrapped protocol only at run time, from its options. Protocols should not override them.
 

@@ -23,11 +23,13 @@ pub(crate) struct ChoiceScript {
     answers: Vec<u64>,
     /// For each choice made so far, the number of possible answers.
     bounds: Vec<u64>,
+    /// The outcome of each draw so far, as a [`crate::script::Script`] lists it.
+    pub(crate) outcomes: Vec<(NodeId, u64)>,
 }
 
 impl ChoiceScript {
     pub(crate) fn new(answers: Vec<u64>) -> ChoiceScript {
-        ChoiceScript { answers, bounds: Vec::new() }
+        ChoiceScript { answers, ..ChoiceScript::default() }
     }
 
     /// The next combination of answers in lexicographic order; `None` if all have been enumerated. Call this after a handler has
@@ -51,6 +53,12 @@ impl ChoiceScript {
         answers
     }
 
+    #[inline(never)]
+    fn record(&mut self, node: NodeId, outcome: u64) -> u64 {
+        self.outcomes.push((node, outcome));
+        outcome
+    }
+
     fn next_answer(&mut self, bound: u64) -> u64 {
         let answer = self.answers.get(self.bounds.len()).copied().unwrap_or(0);
         self.bounds.push(bound);
@@ -63,8 +71,8 @@ impl ChoiceSource<'_> {
     #[inline]
     pub(crate) fn choose(&mut self, node: NodeId, bound: u64) -> u64 {
         assert!(bound > 0, "a choice needs at least one option");
-        if let Some(script) = &mut self.exploration_script {
-            return script.next_answer(bound);
+        if let Some(answer) = self.explore(node, bound, |answer| answer) {
+            return answer;
         }
         let drawn = self.key.below(node.0, *self.counter, bound);
         *self.counter = self.counter.wrapping_add(1);
@@ -82,6 +90,14 @@ impl ChoiceSource<'_> {
             None => drawn,
             Some(script) => script.resolve_draw(NodeDraw::Choice, node, drawn, valid_range),
         }
+    }
+
+    /// During exploration, takes the next answer below `bound` and maps it to an outcome. Otherwise returns `None`.
+    #[inline]
+    pub(crate) fn explore(&mut self, node: NodeId, bound: u64, to_outcome: impl FnOnce(u64) -> u64) -> Option<u64> {
+        let script = self.exploration_script.as_mut()?;
+        let outcome = to_outcome(script.next_answer(bound));
+        Some(script.record(node, outcome))
     }
 
     pub(crate) fn is_exploring(&self) -> bool {

@@ -19,15 +19,16 @@ const MIDDLE_DRAW: u64 = 1 << 63;
 impl<A: Actor> Context<'_, A> {
     /// Draws a duration, in ns. Exploration tries only the median or, for a mixture, the median of one component.
     pub fn draw(&mut self, duration: &RandomDuration) -> Nanos {
-        if self.choices.is_exploring() {
-            return duration.sample(MIDDLE_DRAW);
+        if let Some(median) = self.choices.explore(self.node, 1, |_| duration.sample(MIDDLE_DRAW)) {
+            return median;
         }
         self.choices.draw(self.node, 0..=Nanos::MAX, |bits| duration.sample(bits))
     }
 
     /// Draws a uniform number that is at least 0 and below 1. Exploration tries only the smallest and the largest.
     pub fn draw_fraction(&mut self) -> f64 {
-        let numerator = if self.choices.is_exploring() { self.choose(2) * (FRACTIONS - 1) } else { self.choose(FRACTIONS) };
+        let extreme = self.choices.explore(self.node, 2, |answer| answer * (FRACTIONS - 1));
+        let numerator = extreme.unwrap_or_else(|| self.choose(FRACTIONS));
         numerator as f64 / FRACTIONS as f64
     }
 
@@ -42,8 +43,8 @@ impl<A: Actor> Context<'_, A> {
             Err(invalid) => panic!("{invalid}"),
         };
         let (lowest, highest) = (u64::from(probability.is_always()), u64::from(!probability.is_never()));
-        if self.choices.is_exploring() {
-            return lowest + self.choose(highest - lowest + 1) == 1;
+        if let Some(outcome) = self.choices.explore(self.node, highest - lowest + 1, |answer| lowest + answer) {
+            return outcome == 1;
         }
         self.choices.draw(self.node, lowest..=highest, |bits| probability.happens(bits).into()) == 1
     }

@@ -59,6 +59,9 @@ pub(crate) struct ActiveScript {
     script: std::sync::Arc<Script>,
     message_counts: HashMap<Endpoints, u32>,
     draw_counts: HashMap<(NodeDraw, NodeId), u32>,
+    /// See [`crate::setup::Settings::late_timers`].
+    late_timers: BTreeMap<NodeId, Outcomes<u64>>,
+    timer_counts: HashMap<NodeId, u32>,
     /// `None` if the run is not recorded.
     pub(crate) record: Option<Record>,
 }
@@ -66,11 +69,14 @@ pub(crate) struct ActiveScript {
 impl ActiveScript {
     /// `None` if the setup neither has a script nor enables recording.
     pub(crate) fn new(setup: &crate::setup::Setup) -> Option<Box<ActiveScript>> {
-        (setup.records || !setup.script.is_empty()).then(|| {
+        let late_timers = &setup.settings().late_timers;
+        (setup.records || !setup.script.is_empty() || !late_timers.is_empty()).then(|| {
             Box::new(ActiveScript {
                 script: setup.script.clone(),
                 message_counts: HashMap::default(),
                 draw_counts: HashMap::default(),
+                late_timers: late_timers.clone(),
+                timer_counts: HashMap::default(),
                 record: setup.records.then(Record::default),
             })
         })
@@ -88,6 +94,13 @@ impl ActiveScript {
             record.script.messages.entry(link).or_default().insert(position, fate);
         }
         fate
+    }
+
+    /// The least duration of the next timer of a node or a client; 0 unless that timer is late.
+    #[inline(never)]
+    pub(crate) fn least_timer_duration(&mut self, owner: NodeId) -> u64 {
+        let Some(durations) = self.late_timers.get(&owner) else { return 0 };
+        durations.get(&next_draw_index(&mut self.timer_counts, owner)).copied().unwrap_or(0)
     }
 
     /// Returns and records the outcome of a node's next draw: the scripted value if it is in `valid_range`, else `drawn`.

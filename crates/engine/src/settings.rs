@@ -1,13 +1,16 @@
 //! The settings of a run that [`Setup`] and a protocol's options have no field for. Programs build those types by listing all
 //! their fields, so they cannot grow; [`Settings`] can.
 
+use crate::explore::{Exploration, SearchBounds};
 use crate::id::{NodeId, NodeSet};
 use crate::latency::RandomDuration;
 use crate::meter::{MeteredPeriod, WindowMargins};
 use crate::monitoring::Monitoring;
 use crate::nemesis::ReactiveNemesis;
 use crate::roles::Roles;
+use crate::script::Outcomes;
 use crate::setup::{Network, Setup};
+use crate::time::Nanos;
 use crate::wire::ValueSize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -42,6 +45,13 @@ pub struct Settings {
     pub added_options: BTreeMap<&'static str, u64>,
     /// The roles that actors read with [`crate::Context::roles`].
     pub roles: Roles,
+    /// Further bounds of an exhaustive search, and its reductions. Runs ignore them.
+    pub exploration: Option<Exploration>,
+    /// The bounds that a scenario gives its search. The engine uses only those that are passed to [`crate::explore::explore`].
+    pub search_bounds: Option<SearchBounds>,
+    /// Timers that fire late: the least true duration, by the position among all timers that a node sets. For a client, these are
+    /// its timeouts and its waits between requests.
+    pub late_timers: BTreeMap<NodeId, Outcomes<Nanos>>,
     /// The nodes among which client populations choose, at random, in turn or for a retry. All nodes if `None`.
     pub contacts: Option<NodeSet>,
     /// Exceptions from [`crate::setup::HostGroup::service`].
@@ -124,6 +134,18 @@ impl Settings {
     #[must_use]
     pub fn with_roles(mut self, roles: Roles) -> Settings {
         self.roles = roles;
+        self
+    }
+
+    #[must_use]
+    pub fn with_exploration(mut self, exploration: Option<Exploration>) -> Settings {
+        self.exploration = exploration;
+        self
+    }
+
+    #[must_use]
+    pub fn with_late_timers(mut self, timers: BTreeMap<NodeId, Outcomes<Nanos>>) -> Settings {
+        self.late_timers = timers;
         self
     }
 

@@ -15,7 +15,7 @@ use std::rc::Rc;
 
 /// A copy-on-write wrapper: clones share the actor until one of them handles an event, so exploration can copy states cheaply.
 #[derive(Clone)]
-pub(super) struct ErasedActor(Rc<dyn ActorObject>);
+pub(crate) struct ErasedActor(Rc<dyn ActorObject>);
 
 compare_by_value!(ErasedActor);
 
@@ -36,6 +36,7 @@ trait ActorObject: Comparable {
     fn state_digest(&self) -> Option<u64>;
     fn state_summary(&self) -> StateSummary;
     fn state_text(&self, protocol: &ErasedProtocol) -> Option<String>;
+    fn ignores_for_ever(&self, protocol: &ErasedProtocol, from: NodeId, message: &ErasedMessage) -> bool;
 }
 
 impl<A: Actor> ActorObject for A {
@@ -69,6 +70,10 @@ impl<A: Actor> ActorObject for A {
     fn state_text(&self, protocol: &ErasedProtocol) -> Option<String> {
         self.describe_state(&protocol.typed::<A>().options)
     }
+
+    fn ignores_for_ever(&self, protocol: &ErasedProtocol, from: NodeId, message: &ErasedMessage) -> bool {
+        self.is_obsolete(&protocol.typed::<A>().options, from, message.get())
+    }
 }
 
 impl ErasedActor {
@@ -78,6 +83,11 @@ impl ErasedActor {
 
     pub(super) fn into_inner<A: Actor>(self) -> A {
         downcast(self.0)
+    }
+
+    /// Whether a clone exists, and this copy has handled no event since it was made.
+    pub(crate) fn is_shared(&self) -> bool {
+        Rc::strong_count(&self.0) > 1
     }
 
     #[inline]
@@ -146,6 +156,10 @@ impl Actor for ErasedActor {
 
     fn describe_state(&self, protocol: &ErasedProtocol) -> Option<String> {
         self.0.state_text(protocol)
+    }
+
+    fn is_obsolete(&self, protocol: &ErasedProtocol, from: NodeId, message: &ErasedMessage) -> bool {
+        self.0.ignores_for_ever(protocol, from, message)
     }
 
     fn keeps_state(protocol: &ErasedProtocol, node: NodeId, nodes: u32) -> bool {

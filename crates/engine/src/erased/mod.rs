@@ -11,17 +11,17 @@ mod protocol;
 mod values;
 
 use crate::actor::Actor;
-use crate::explore::{self, SearchBounds, SearchResult};
+use crate::explore::{SearchBounds, SearchResult};
 use crate::outcome::RunError;
 use crate::replay::{self, Recording};
 use crate::setup::{PlannedOperation, Setup, Workload};
 use crate::simulate::{self, Run};
 use crate::trace::{OperationTexts, Trace, TraceSelection};
-use actor::ErasedActor;
-use protocol::ErasedProtocol;
+pub(crate) use actor::ErasedActor;
+pub(crate) use monitor::ErasedMonitor;
+pub(crate) use protocol::ErasedProtocol;
 use std::rc::Rc;
-pub(crate) use values::ErasedMessage;
-use values::ErasedValue;
+pub(crate) use values::{ErasedMessage, ErasedValue};
 
 /// An operation's request, and its response if the client got one.
 type Exchange<A> = (<A as Actor>::Request, Option<<A as Actor>::Response>);
@@ -50,7 +50,7 @@ pub fn trace<A: Actor>(
     Ok((restore_run(run), trace.with_timer_names::<A::Timer>()))
 }
 
-/// Like [`explore::explore`].
+/// The same as [`crate::explore::explore`].
 pub fn explore<A: Actor>(
     setup: &Setup,
     options: &A::Options,
@@ -73,14 +73,14 @@ pub fn replay<A: Actor>(
 }
 
 /// A driver's type-erased arguments. The methods that call drivers are neither generic nor inlined, so they compile only once.
-struct ErasedJob<'a> {
-    setup: &'a Setup,
-    protocol: ErasedProtocol,
-    workload: Workload<ErasedValue>,
+pub(crate) struct ErasedJob<'a> {
+    pub(crate) setup: &'a Setup,
+    pub(crate) protocol: ErasedProtocol,
+    pub(crate) workload: Workload<ErasedValue>,
 }
 
 impl ErasedJob<'_> {
-    fn new<'a, A: Actor>(setup: &'a Setup, options: &A::Options, workload: Workload<A::Request>) -> ErasedJob<'a> {
+    pub(crate) fn new<'a, A: Actor>(setup: &'a Setup, options: &A::Options, workload: Workload<A::Request>) -> ErasedJob<'a> {
         ErasedJob { setup, protocol: ErasedProtocol::new::<A>(options.clone()), workload: erase_workload(workload) }
     }
 
@@ -96,11 +96,6 @@ impl ErasedJob<'_> {
         describe_operations: &dyn Fn(&[Exchange<ErasedActor>]) -> Vec<OperationTexts>,
     ) -> Result<(Run<ErasedActor>, Trace), RunError> {
         simulate::trace(self.setup, &self.protocol, self.workload, selection, describe_operations)
-    }
-
-    #[inline(never)]
-    fn explore(self, bounds: &SearchBounds) -> SearchResult {
-        explore::explore::<ErasedActor>(self.setup, &self.protocol, self.workload, bounds)
     }
 
     #[inline(never)]

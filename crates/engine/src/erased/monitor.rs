@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 /// A copy-on-write wrapper: clones share the monitor until one of them changes it, so exploration can copy states cheaply.
 #[derive(Clone)]
-pub(super) struct ErasedMonitor(Rc<dyn MonitorObject>);
+pub(crate) struct ErasedMonitor(Rc<dyn MonitorObject>);
 
 compare_by_value!(ErasedMonitor);
 
@@ -26,8 +26,13 @@ impl ErasedMonitor {
         downcast::<TypedMonitor<A>>(self.0).0
     }
 
+    /// Whether a clone exists, and this copy has seen nothing since it was made.
+    pub(crate) fn is_shared(&self) -> bool {
+        Rc::strong_count(&self.0) > 1
+    }
+
     fn make_mut(&mut self) -> &mut dyn MonitorObject {
-        if Rc::strong_count(&self.0) > 1 {
+        if self.is_shared() {
             *self = self.0.deep_clone();
         }
         Rc::get_mut(&mut self.0).expect("a fresh clone has one owner")

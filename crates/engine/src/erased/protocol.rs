@@ -9,6 +9,7 @@ use crate::actor::{Actor, ClientStep, FactKind, MessageKind};
 use crate::context::Effect;
 use crate::convergence::UpdateGuarantee;
 use crate::id::NodeId;
+use crate::monitor::Monitor;
 use crate::signature::SignatureCosts;
 use crate::timers;
 use std::any::Any;
@@ -17,7 +18,7 @@ use std::rc::Rc;
 
 /// The [`Actor::Options`] of an [`ErasedActor`]: the wrapped protocol's options, functions and constants.
 #[derive(Clone)]
-pub(super) struct ErasedProtocol {
+pub(crate) struct ErasedProtocol {
     pub(super) functions: Rc<dyn ProtocolFunctions>,
     pub(super) message_kinds: &'static [MessageKind],
     pub(super) fact_kinds: &'static [FactKind],
@@ -27,6 +28,8 @@ pub(super) struct ErasedProtocol {
     pub(super) reads_clocks: bool,
     pub(super) new_checkers: fn() -> Checkers<ErasedActor>,
     pub(super) monitor_sees_messages: bool,
+    /// The names of the monitor's properties and of the checks of actions.
+    pub(crate) monitored_checks: fn() -> Vec<&'static str>,
 }
 
 impl ErasedProtocol {
@@ -40,6 +43,9 @@ impl ErasedProtocol {
             reads_clocks: A::reads_clocks(&options),
             new_checkers: erased_checkers::<A>,
             monitor_sees_messages: A::monitor_sees_messages(&options),
+            monitored_checks: || {
+                A::Monitor::PROPERTIES.iter().copied().chain(A::ACTION_CHECKS.iter().map(|check| check.name())).collect()
+            },
             functions: Rc::new(TypedProtocol::<A> { options, effects: RefCell::default() }),
         }
     }

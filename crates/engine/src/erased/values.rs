@@ -113,7 +113,7 @@ impl Sink for DynSink<'_> {
 
 /// A record, a request or a response.
 #[derive(Clone)]
-pub(super) struct ErasedValue(Rc<dyn WireValue>);
+pub(crate) struct ErasedValue(Rc<dyn WireValue>);
 
 impl ErasedValue {
     pub(super) fn new<T: WireValue>(value: T) -> ErasedValue {
@@ -233,7 +233,7 @@ impl<F: Fact> FactValue for F {
 }
 
 #[derive(Clone)]
-pub(super) struct ErasedFact(Rc<dyn FactValue>);
+pub(crate) struct ErasedFact(Rc<dyn FactValue>);
 
 impl ErasedFact {
     pub(super) fn new<F: Fact>(fact: F) -> ErasedFact {
@@ -288,7 +288,7 @@ encode_by_value!(ErasedValue, ErasedMessage);
 
 /// The index of a timer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) struct ErasedTimer(pub(super) usize);
+pub(crate) struct ErasedTimer(pub(super) usize);
 
 impl Timer for ErasedTimer {
     type Slots = Vec<TimerSlot>;

@@ -86,6 +86,12 @@ impl Signatures {
         }
     }
 
+    /// Forgets all signing and verification so far, for a driver that goes back in time.
+    pub(crate) fn forget_work(&mut self) {
+        self.busy_until.clear();
+        self.meter = Meter::new(&[]);
+    }
+
     pub(crate) fn compromise_key(&mut self, node: NodeId) {
         self.compromised_nodes.insert(node);
     }

@@ -36,6 +36,13 @@ impl<A: Actor> Actions<A> {
         }
     }
 
+    /// Adds a checker that only listens, unless the protocol has no checks of actions.
+    pub(crate) fn add_listener(&mut self, listener: Box<dyn Checker<A>>) {
+        if !self.checkers.0.is_empty() {
+            self.checkers.0.push(("", listener));
+        }
+    }
+
     pub(crate) fn hash_state(&self, hasher: &mut dyn std::hash::Hasher) {
         self.checkers.0.iter().for_each(|(_, checker)| checker.hash_state(hasher));
     }

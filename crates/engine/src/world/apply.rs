@@ -2,9 +2,9 @@
 
 mod twin;
 
-use super::World;
 use super::operations::ReplyBody;
 use super::triggers::NodeAction;
+use super::{StepEntry, World};
 use crate::actor::{Actor, Fact, Timer, TimerRole};
 use crate::context::Effect;
 use crate::hint::cold_path;
@@ -15,7 +15,7 @@ use crate::outcome::RunError;
 use crate::outcome::VIOLATIONS_KEPT_MAX;
 use crate::queue::Key;
 use crate::random::Draw;
-use crate::schedule::Schedule;
+use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
 use crate::time::Nanos;
 use crate::timers::Slots;
@@ -200,6 +200,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             _ => {
                 cold_path();
                 let due = self.clocks.get(id.index()).map_or(self.now + delay, |clock| clock.deadline_after(self.now, delay));
+                let due = self.active_script.as_mut().map_or(due, |script| due.max(self.now + script.least_timer_duration(id)));
                 due.0.min(u64::MAX - 1)
             }
         };
@@ -207,11 +208,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let key = Key::new(deadline, node.rank, sequence);
             self.schedule.push_timer(key, id, timer.index() as u8);
         }
+        self.log_step(|now| StepEntry::Wait(id, Event::Timer(timer.index() as u8), deadline - now.0, low..=high));
     }
 
     /// Records that `operation` created `update`. Reports a violation if the update already belongs to another operation.
     #[inline(never)]
     fn accept_update(&mut self, id: NodeId, operation: OpId, update: UpdateId) {
+        self.log_step(|_| StepEntry::Accepted(operation, update));
         if let Err(first_operation) = self.convergence.accept(self.now, id, operation, update) {
             let (new, old) = (operation.0, first_operation.0);
             let evidence = format!("{id} assigned update {update} to operation {new}, but it already belongs to operation {old}");

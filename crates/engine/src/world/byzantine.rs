@@ -105,7 +105,7 @@ impl<A: Actor> ByzantineNodes<A> {
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Makes a node byzantine. Returns whether this changes its behaviour.
-    pub(super) fn set_byzantine(&mut self, id: NodeId, behaviour: &Behaviour, fault_index: usize) -> bool {
+    pub(crate) fn set_byzantine(&mut self, id: NodeId, behaviour: &Behaviour, fault_index: usize) -> bool {
         let delay = if let Behaviour::Delaying(delay) = behaviour { Some(delay.sampler()) } else { None };
         let seed = self.byzantine.draw(id);
         let active_behaviour =

@@ -4,11 +4,11 @@
 //! latency, or none. If clients are placed at sites (regions), messages to and from any other replica also cross the link between
 //! that replica and the home. `depth` is the number of messages in the chain that led to an event.
 
-use super::World;
 use super::byzantine::DelayedSend;
 use super::operations::{ClientReply, ReplyBody};
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
+use super::{StepEntry, World};
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -84,11 +84,16 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         NodeId(self.setup.nodes + client)
     }
 
-    pub(super) fn client_node_of(&self, operation: OpId) -> NodeId {
+    pub(crate) fn client_node_of(&self, operation: OpId) -> NodeId {
         self.client_node(self.operations.outcomes[operation.index()].client)
     }
 
-    pub(super) fn schedule_client_event(&mut self, client: u32, delay: Nanos, event: Event) {
+    pub(super) fn schedule_client_event(&mut self, client: u32, mut delay: Nanos, event: Event) {
+        if event != Event::NextOperation {
+            let id = self.client_node(client);
+            self.log_step(|_| StepEntry::Wait(id, event, delay, delay..=delay));
+            delay = self.active_script.as_mut().map_or(delay, |script| delay.max(script.least_timer_duration(id)));
+        }
         if let Some(key) = self.next_client_key(client, delay) {
             self.schedule.push_event(key, self.client_node(client), 0, event);
         }
@@ -287,6 +292,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn reply(&mut self, id: NodeId, operation: OpId, depth: u16, body: ReplyBody<A::Response>) {
+        self.log_step(|_| StepEntry::Replied);
         if !self.byzantine.twins.contains(id) || self.admit_twin_reply(id, Side::Original, operation) {
             self.reply_after_signing(id, operation, depth, body);
         }

@@ -26,7 +26,8 @@ const JUMPS_LANE: u32 = 3;
 /// The initial clock of each replica. Empty if all clocks show true time throughout the run.
 pub(super) fn build_clocks(setup: &Setup, key: StreamKey) -> Vec<Clock> {
     let is_clock_fault = |fault: &ScheduledFault| matches!(fault.fault, Fault::ClockJump(..) | Fault::Drift(..));
-    if setup.clocks.is_empty() && !setup.faults.iter().any(is_clock_fault) {
+    // Only timers on a clock can be late, so that the others need no look-up.
+    if setup.clocks.is_empty() && !setup.faults.iter().any(is_clock_fault) && setup.settings().late_timers.is_empty() {
         return Vec::new();
     }
     let mut clocks = vec![Clock::TRUE; setup.nodes as usize];

@@ -6,7 +6,7 @@
 
 use super::actions::report_durable;
 use super::triggers::NodeAction;
-use super::{Deferred, NodeStatus, World};
+use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actor::Actor;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
 use crate::fault::UnsyncedTail;
@@ -76,7 +76,7 @@ impl<R: Wire> DiskStates<R> {
     }
 
     /// The time of a forced write on a node's disk at normal speed; `None` if writes take no time.
-    pub(super) fn sync_latency(&self, id: NodeId) -> Option<&Sampler> {
+    pub(crate) fn sync_latency(&self, id: NodeId) -> Option<&Sampler> {
         self.kinds[self.by_node.get(id.index())?.kind as usize].sync_latency.as_ref()
     }
 
@@ -151,7 +151,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         match kinds[kind as usize].sync_latency.as_ref().filter(|_| self.exploration_script.is_none()) {
             None => {
                 let key = Key::new(self.now.0, node.rank, sequence);
-                self.schedule.push_event(key, id, depth, Event::Synced(node.incarnation, upto));
+                let completion = Event::Synced(node.incarnation, upto);
+                self.schedule.push_event(key, id, depth, completion);
+                self.log_step(|_| StepEntry::Write(id, completion));
             }
             Some(latency) => {
                 let drawn = latency.sample(key.draw(id.0, draw_index.wrapping_mul(2)));

@@ -21,6 +21,7 @@ mod populations;
 mod relay;
 mod sampling;
 mod send;
+mod step_log;
 mod timeline;
 mod triggers;
 mod twins;
@@ -53,7 +54,8 @@ use crate::time::Time;
 use crate::trace::Recorder;
 use crate::wire::Wire;
 use crate::workload::{RequestFactory, Workload};
-use actions::{Actions, report_durable};
+pub(crate) use actions::Actions;
+use actions::report_durable;
 use byzantine::ByzantineNodes;
 pub(crate) use clients::Client;
 pub(crate) use clocks::configured_drift;
@@ -61,13 +63,13 @@ use clocks::{ClockBounds, JumpGenerator};
 use disks::DiskStates;
 pub(crate) use hosts::Envelope;
 use hosts::HostStates;
-use operations::Operations;
-pub(crate) use operations::ReplyBody;
-use populations::PopulationState;
+pub(crate) use operations::{ClientPhase, Operations, ReplyBody};
+pub(crate) use populations::PopulationState;
 use relay::RelayedMessage;
 use sampling::Sampler;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::RangeInclusive;
+pub(crate) use step_log::StepEntry;
 pub(crate) use timeline::{Timeline, TimelineEvent};
 use triggers::Triggers;
 use unsent::UnsentMessages;
@@ -131,6 +133,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) error: Option<RunError>,
     /// The answers that exploration dictates for a handler's random choices. `Some` only during exploration.
     pub(crate) exploration_script: Option<ChoiceScript>,
+    /// Empty except during exploration.
+    pub(crate) step_log: Vec<StepEntry>,
     /// Overrides and records random draws. `None` if the setup has no script and the run is not recorded.
     pub(crate) active_script: Option<Box<ActiveScript>>,
     /// Counts the handlers' reads of clocks, so that exploration can check [`Actor::reads_clocks`].
@@ -159,7 +163,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     /// The effects that the running handler has pushed and that have not been applied yet.
     effects: Vec<Effect<A>>,
     /// The node whose effects are being applied.
-    handling_node: NodeId,
+    pub(crate) handling_node: NodeId,
     multicast_recipients: Vec<NodeId>,
     /// A reusable buffer for the recipients of a client's requests.
     request_targets: Vec<NodeId>,
@@ -292,6 +296,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             verified: 0,
             error,
             exploration_script: None,
+            step_log: Vec::new(),
             active_script,
             clock_reads: 0,
             clock_bounds: ClockBounds::new(setup),

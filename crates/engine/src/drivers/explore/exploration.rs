@@ -1,0 +1,132 @@
+//! The settings and results of a search for which [`super::SearchBounds`] and [`super::SearchResult`] have no fields.
+
+use super::Timetable;
+use crate::monitor::Violation;
+use std::fmt;
+use std::sync::Arc;
+
+/// Further settings of a search; see [`crate::setup::Settings::exploration`].
+///
+/// With these settings, a search follows the simulator more closely than without. The choices of starting nodes are enumerated.
+/// What takes no time in a run comes before everything else: a node's messages to itself, forced writes on disks without a
+/// latency, and a client's next round of requests.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Exploration {
+    /// The maximum number of timers that fire on a path, including the timeouts of clients. `u32::MAX` is no limit.
+    pub timers: u32,
+    /// The maximum number of client operations on a path.
+    pub operations: u32,
+    /// The maximum number of messages on a path that [`crate::Message::forge`] falsifies. Only the nodes that the setup's
+    /// byzantine faults name can lie. They count as byzantine from the start.
+    pub lies: u32,
+    /// Whether a message stays in flight while its delivery would change nothing.
+    pub skips_idle_deliveries: bool,
+    pub hints: Hints,
+    /// Whether the supervisor judges each state in which only timers and faults remain.
+    pub judges_final_states: bool,
+    pub supervisor: Option<SupervisorRef>,
+}
+
+impl Default for Exploration {
+    fn default() -> Exploration {
+        Exploration {
+            timers: u32::MAX,
+            operations: u32::MAX,
+            lies: 0,
+            skips_idle_deliveries: true,
+            hints: Hints::Trust,
+            judges_final_states: true,
+            supervisor: None,
+        }
+    }
+}
+
+/// What a search does with the hint [`crate::Actor::is_obsolete`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Hints {
+    Ignore,
+    /// Discards obsolete messages once no crash can follow.
+    Trust,
+    /// Keeps those messages, and tests in every later state that their delivery changes nothing.
+    Verify,
+}
+
+/// Watches a search, and judges paths by running them in simulated time.
+pub trait Supervisor: Send + Sync {
+    /// Called every few milliseconds, and once more at the end, when [`Coverage::stop`] is set. Returns whether to go on.
+    fn proceed(&self, coverage: &Coverage) -> bool;
+
+    /// Judges a path that ends with the `violation` of a monitor, or else with a new history or in a final state.
+    fn judge(&self, timetable: &Timetable, violation: Option<&Violation>) -> Judgement;
+}
+
+/// Two references are equal if they point to the same supervisor.
+#[derive(Clone)]
+pub struct SupervisorRef(pub Arc<dyn Supervisor>);
+
+impl PartialEq for SupervisorRef {
+    fn eq(&self, other: &SupervisorRef) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl fmt::Debug for SupervisorRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SupervisorRef")
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Judgement {
+    Holds,
+    /// The path is a counterexample, and the search ends.
+    Fails,
+    /// The run did not follow the path, or a check could not decide.
+    Unknown,
+}
+
+/// What a search has covered so far.
+#[derive(Clone, PartialEq, Default, Debug)]
+#[non_exhaustive]
+pub struct Coverage {
+    pub states: u64,
+    pub transitions: u64,
+    /// The number of steps to the deepest state.
+    pub depth: u32,
+    /// Whether the bound on the depth has cut off a path.
+    pub has_reached_depth_bound: bool,
+    /// The numbers of distinct histories and final states that the supervisor has found to hold.
+    pub histories: u64,
+    pub final_states: u64,
+    /// The histories and final states on which it has no verdict.
+    pub unjudged: u64,
+    /// The violations that did not recur when their paths were run.
+    pub unconfirmed: u64,
+    /// Whether a handler had random choices that were not all tried.
+    pub has_untried_choices: bool,
+    pub reads_clocks: bool,
+    /// The checks that see every step.
+    pub monitored_checks: Vec<&'static str>,
+    /// An upper bound on the probability that two different states, parts of states or transitions got the same 64-bit hash.
+    pub collision_chance: f64,
+    /// `None` while the search is running.
+    pub stop: Option<SearchStop>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum SearchStop {
+    /// No state within the bounds is left.
+    Exhausted,
+    Violation,
+    StateLimit,
+    /// [`Supervisor::proceed`] returned `false`.
+    Interrupted,
+    /// Too many violations did not recur.
+    Unconfirmed,
+    /// [`crate::Actor::is_obsolete`] is wrong, as the text explains.
+    WrongHint(String),
+}

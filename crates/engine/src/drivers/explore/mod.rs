@@ -1,0 +1,77 @@
+//! A bounded model checker: tries every interleaving of deliveries, timers, client requests, message losses and crashes. The
+//! search is breadth-first, so the first violation found has a shortest path. A state consists of the replicas, their disks, the
+//! messages in flight, the armed timers, the clients' state, the remaining fault budget and the invariant monitor. Message counts
+//! and sequence numbers are not part of a state, and clocks are included only if the protocol reads them.
+//!
+//! An [`Exploration`] in the setup's settings adds further bounds, reductions, and the checks of whole runs.
+
+mod exploration;
+mod moves;
+mod parts;
+mod search;
+mod space;
+mod step;
+mod timetable;
+mod timing;
+mod transitions;
+mod walk;
+mod witness;
+
+use crate::actor::Actor;
+use crate::erased::ErasedJob;
+use crate::monitor::Violation;
+use crate::setup::{Setup, Workload};
+pub use exploration::{Coverage, Exploration, Hints, Judgement, SearchStop, Supervisor, SupervisorRef};
+pub use step::PathStep;
+pub use timetable::Timetable;
+
+#[doc(hidden)]
+pub use crate::released::explore::*;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct SearchBounds {
+    /// The maximum length of a path.
+    pub depth: u32,
+    /// The search stops after visiting this many distinct states.
+    pub states: u64,
+    /// The maximum number of messages lost on a path.
+    pub losses: u32,
+    /// The maximum number of messages duplicated on a path.
+    pub duplications: u32,
+    /// The maximum number of crashes on a path. Each crashed node may restart.
+    pub crashes: u32,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SearchResult {
+    /// The number of distinct states visited.
+    pub states: u64,
+    pub transitions: u64,
+    /// Whether the search visited every state up to the depth bound, which proves that no violation exists within the bounds.
+    pub complete: bool,
+    /// The first violation, with a shortest path to it.
+    pub violation: Option<(Violation, Vec<PathStep>)>,
+}
+
+/// Searches the states that `setup` can reach. The setup's times, latencies and faults are ignored; `bounds` limits the faults.
+///
+/// # Panics
+/// If a handler reads a clock although [`Actor::reads_clocks`] returns `false`.
+pub fn explore<A: Actor>(
+    setup: &Setup,
+    options: &A::Options,
+    workload: impl Into<Workload<A::Request>>,
+    bounds: &SearchBounds,
+) -> SearchResult {
+    ErasedJob::new::<A>(setup, options, workload.into()).explore(bounds)
+}
+
+/// Replays a path that a search found. Returns the violation at the end of the path, if the violation recurs.
+pub fn follow<A: Actor>(
+    setup: &Setup,
+    options: &A::Options,
+    workload: impl Into<Workload<A::Request>>,
+    path: &[PathStep],
+) -> Option<Violation> {
+    ErasedJob::new::<A>(setup, options, workload.into()).follow(path)
+}

@@ -1,0 +1,295 @@
+//! The breadth-first search. Of a visited state, it keeps the fingerprint and the step that led there.
+
+use super::moves::{Input, Move};
+use super::space::{CLIENTS, Space, TIME, slot_of};
+use super::transitions::{Start, Transition};
+use super::walk::Walk;
+use super::{Coverage, Judgement, PathStep, SearchBounds, SearchResult, SearchStop, SupervisorRef};
+use crate::collections::{HashMap, HashSet};
+use crate::erased::ErasedJob;
+use crate::monitor::Violation;
+use crate::time::{MILLISECOND, Nanos};
+
+/// The least times between two steps of a run that are tried. The first is easier to read, and the second changes clocks less.
+const STEP_GAPS: [Nanos; 2] = [MILLISECOND, 1];
+/// The number of paths to a history or a final state that are run before it counts as unjudged.
+const JUDGING_ATTEMPTS_MAX: u8 = 8;
+const UNCONFIRMED_MAX: u64 = 1_000;
+const STATES_PER_REPORT: usize = 1_024;
+
+/// How the search reached a state: by an outcome of a move of the parent. Without a parent, `outcome` selects an initial state.
+#[derive(Clone, Copy)]
+struct Origin {
+    parent: u32,
+    step: u32,
+    outcome: u32,
+}
+
+const NO_PARENT: u32 = u32::MAX;
+
+/// `Err` ends the search.
+type Flow = Result<(), SearchStop>;
+
+struct Search<'a> {
+    job: &'a ErasedJob<'a>,
+    bounds: SearchBounds,
+    supervisor: Option<SupervisorRef>,
+    space: Space,
+    starts: Vec<Start>,
+    fingerprints: HashSet<u64>,
+    /// Indexed by the number of the state.
+    origins: Vec<Origin>,
+    /// The states of the next depth, each preceded by its length.
+    frontier: Vec<u32>,
+    /// For each history and final state, the failed attempts to judge it; `None` once it holds.
+    attempts: HashMap<u64, Option<u8>>,
+    coverage: Coverage,
+    /// The confirmed violation, or else the first that only the supervisor could not confirm.
+    violation: Option<(Violation, Vec<PathStep>)>,
+    /// Buffers for one state: its moves, their transitions, and a successor.
+    moves: Vec<Move>,
+    transitions: Vec<Transition>,
+    next: Vec<u32>,
+}
+
+impl ErasedJob<'_> {
+    #[inline(never)]
+    pub(crate) fn explore(&self, bounds: &SearchBounds) -> SearchResult {
+        let mut space = Space::new(self);
+        let mut starts = space.starts(self.setup.settings().exploration.is_some());
+        let budgets = [bounds.losses, bounds.duplications, bounds.crashes, space.settings.timers, space.settings.lies];
+        for start in &mut starts {
+            start.state[..TIME].copy_from_slice(&budgets);
+            space.apply_hints(&mut start.state);
+        }
+        let mut search = Search {
+            job: self,
+            // States are numbered with 32 bits, and one state may have many successors.
+            bounds: SearchBounds { states: bounds.states.min(1 << 31), ..*bounds },
+            supervisor: space.settings.supervisor.clone(),
+            coverage: Coverage {
+                reads_clocks: space.world.reads_clocks(),
+                monitored_checks: (self.protocol.monitored_checks)(),
+                ..Coverage::default()
+            },
+            space,
+            starts,
+            fingerprints: HashSet::default(),
+            origins: Vec::new(),
+            frontier: Vec::new(),
+            attempts: HashMap::default(),
+            violation: None,
+            moves: Vec::new(),
+            transitions: Vec::new(),
+            next: Vec::new(),
+        };
+        search.coverage.stop = Some(search.run().err().unwrap_or(SearchStop::Exhausted));
+        _ = search.report_progress();
+        let Coverage { states, transitions, unjudged, unconfirmed, has_untried_choices, stop, .. } = search.coverage;
+        let complete = stop == Some(SearchStop::Exhausted) && unjudged + unconfirmed == 0 && !has_untried_choices;
+        SearchResult { states, transitions, complete, violation: search.violation }
+    }
+}
+
+impl Search<'_> {
+    fn run(&mut self) -> Flow {
+        for index in 0..self.starts.len() {
+            let origin = Origin { parent: NO_PARENT, step: 0, outcome: index as u32 };
+            self.next.clone_from(&self.starts[index].state);
+            if self.starts[index].is_violation {
+                self.confirm_violation(origin)?;
+            } else {
+                self.add_state(self.space.fingerprint(&self.next), origin);
+            }
+        }
+        let mut number = 0;
+        for depth in 0.. {
+            let level = std::mem::take(&mut self.frontier);
+            let mut rest = level.as_slice();
+            while let Some((&length, words)) = rest.split_first() {
+                let state;
+                (state, rest) = words.split_at(length as usize);
+                self.coverage.depth = depth;
+                self.visit(number, state)?;
+                number += 1;
+                if number.is_multiple_of(STATES_PER_REPORT) {
+                    self.report_progress()?;
+                }
+            }
+            if self.frontier.is_empty() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn visit(&mut self, number: usize, state: &[u32]) -> Flow {
+        let is_at_depth_bound = self.coverage.depth >= self.bounds.depth;
+        if is_at_depth_bound && self.supervisor.is_none() {
+            return Ok(());
+        }
+        if !is_at_depth_bound && self.origins.len() as u64 >= self.bounds.states {
+            return Err(SearchStop::StateLimit);
+        }
+        self.space.list_moves(state, &mut self.moves);
+        self.transitions.clear();
+        self.transitions.extend(self.moves.iter().map(|step| self.space.transition(state, step.input)));
+        let (fingerprint, mut is_final) = (self.space.fingerprint(state), true);
+        for index in 0..self.moves.len() {
+            let step = self.moves[index];
+            let is_skippable = self.is_skippable(index)?;
+            is_final &= is_skippable || step.is_optional();
+            if is_skippable && !self.is_last_chance_to_ignore(state, index) {
+                continue;
+            }
+            self.coverage.has_reached_depth_bound |= is_at_depth_bound;
+            for outcome in self.transitions[index].outcomes().filter(|_| !is_at_depth_bound) {
+                let origin = Origin { parent: number as u32, step: index as u32, outcome: outcome as u32 };
+                self.follow(state, fingerprint, &step, origin)?;
+            }
+        }
+        if self.supervisor.is_none() || self.moves.iter().any(|step| step.is_urgent) {
+            return Ok(());
+        }
+        if let Some(history) = self.space.parts.clients(state[CLIENTS]).history {
+            self.judge_once(history, number, |coverage| &mut coverage.histories)?;
+        }
+        if is_final && self.space.settings.judges_final_states {
+            let parts = state[TIME..self.space.first_message].iter().map(|part| self.space.fingerprint_of(*part));
+            self.judge_once(parts.fold(0, u64::wrapping_add), number, |coverage| &mut coverage.final_states)?;
+        }
+        Ok(())
+    }
+
+    /// Whether a move changes nothing and blocks nothing. Without it, the same states remain reachable.
+    fn is_skippable(&self, index: usize) -> Result<bool, SearchStop> {
+        let may_skip = self.transitions[index].is_idle && self.space.settings.skips_idle_deliveries;
+        let Input::Deliver(id) = self.moves[index].input else {
+            return Ok(may_skip && matches!(self.moves[index].input, Input::Timer(..)));
+        };
+        let message = self.space.parts.message(id);
+        if message.is_under_test && !self.transitions[index].is_idle {
+            let (from, to, content) = (message.sent.from, message.sent.to, &message.sent.message);
+            return Err(SearchStop::WrongHint(format!("{to} calls {content:?} from {from} obsolete, but does not ignore it")));
+        }
+        Ok(message.is_under_test || (may_skip && !message.is_ordered))
+    }
+
+    /// Whether the receiver of an idle delivery may stop ignoring the message after the next step. The message cannot wait then:
+    /// the final states in which it came too early, or while its receiver was down, would be missed.
+    fn is_last_chance_to_ignore(&mut self, state: &[u32], index: usize) -> bool {
+        let Move { input: input @ Input::Deliver(id), consumes: Some(_), .. } = self.moves[index] else { return false };
+        let message = self.space.parts.message(id);
+        if self.supervisor.is_none() || !self.space.settings.judges_final_states || message.is_under_test {
+            return false;
+        }
+        let (receiver, is_local) = (slot_of(message.sent.to), self.transitions[index].is_local);
+        let may_matter = |&(slot, _): &(u32, u32)| !is_local || [receiver, TIME].contains(&(slot as usize));
+        for (step, transition) in self.moves.iter().zip(&self.transitions) {
+            for outcome in transition.outcomes() {
+                if self.space.outcomes[outcome].changes.iter().any(may_matter) {
+                    self.space.build_successor(state, step, outcome, &mut self.next);
+                    if !self.space.transition(&self.next, input).is_idle {
+                        return true;
+                    }
+                }
+            }
+        }
+        false
+    }
+
+    #[inline]
+    fn follow(&mut self, state: &[u32], fingerprint: u64, step: &Move, origin: Origin) -> Flow {
+        let outcome = origin.outcome as usize;
+        self.coverage.transitions += 1;
+        if self.space.outcomes[outcome].is_violation {
+            return self.confirm_violation(origin);
+        }
+        let derived = self.space.next_fingerprint(state, fingerprint, step, outcome);
+        if derived.is_some_and(|fingerprint| self.fingerprints.contains(&fingerprint)) {
+            return Ok(());
+        }
+        self.space.build_successor(state, step, outcome, &mut self.next);
+        debug_assert!(derived.is_none_or(|derived| derived == self.space.fingerprint(&self.next)), "{step:?} in {state:?}");
+        let has_obsolete_messages = self.space.apply_hints(&mut self.next);
+        let fingerprint = derived.filter(|_| !has_obsolete_messages).unwrap_or_else(|| self.space.fingerprint(&self.next));
+        self.add_state(fingerprint, origin);
+        Ok(())
+    }
+
+    /// Adds `self.next`, unless it has been visited.
+    fn add_state(&mut self, fingerprint: u64, origin: Origin) {
+        if self.fingerprints.insert(fingerprint) {
+            self.origins.push(origin);
+            self.frontier.push(self.next.len() as u32);
+            self.frontier.extend_from_slice(&self.next);
+        }
+    }
+
+    /// Executes the path that ends with `last` in a world of its own. `None` if that world cannot follow the path.
+    fn walk_to(&mut self, last: Origin) -> Option<Walk> {
+        let parent_of = |origin: &Origin| (origin.parent != NO_PARENT).then(|| self.origins[origin.parent as usize]);
+        let mut origins: Vec<Origin> = std::iter::successors(Some(last), parent_of).collect();
+        let start = &self.starts[origins.pop()?.outcome as usize];
+        let mut walk = Walk::start(self.job, &start.choices);
+        let (mut state, mut next, mut moves) = (start.state.clone(), Vec::new(), Vec::new());
+        for origin in origins.into_iter().rev() {
+            self.space.list_moves(&state, &mut moves);
+            let (step, outcome) = (&moves[origin.step as usize], origin.outcome as usize);
+            let action = self.space.action_in(&walk.world, step)?;
+            walk.step(PathStep { action, choices: self.space.outcomes[outcome].choices.to_vec() }, step.is_urgent)?;
+            self.space.build_successor(&state, step, outcome, &mut next);
+            self.space.apply_hints(&mut next);
+            std::mem::swap(&mut state, &mut next);
+        }
+        Some(walk)
+    }
+
+    /// The supervisor's verdict on a path. Without a supervisor, a violation needs no confirmation.
+    fn judge(&self, walk: &Walk) -> Judgement {
+        let Some(supervisor) = &self.supervisor else { return Judgement::Fails };
+        let mut judgements = STEP_GAPS.iter().map(|gap| supervisor.0.judge(&walk.timetable(*gap), walk.world.violations.first()));
+        judgements.find(|judgement| *judgement != Judgement::Unknown).unwrap_or(Judgement::Unknown)
+    }
+
+    /// Ends the search if the violation recurs. Otherwise the search goes on, in the hope of another path.
+    #[cold]
+    fn confirm_violation(&mut self, origin: Origin) -> Flow {
+        if let Some(walk) = self.walk_to(origin).filter(|walk| !walk.world.violations.is_empty()) {
+            let found = (walk.world.violations[0].clone(), walk.path());
+            if self.judge(&walk) == Judgement::Fails {
+                self.violation = Some(found);
+                return Err(SearchStop::Violation);
+            }
+            self.violation.get_or_insert(found);
+        }
+        self.coverage.unconfirmed += 1;
+        if self.coverage.unconfirmed >= UNCONFIRMED_MAX { Err(SearchStop::Unconfirmed) } else { self.report_progress() }
+    }
+
+    /// Lets the supervisor judge the path to a state, unless it has judged the history or the final state with this key.
+    fn judge_once(&mut self, key: u64, number: usize, counter: fn(&mut Coverage) -> &mut u64) -> Flow {
+        let Some(attempts @ ..JUDGING_ATTEMPTS_MAX) = *self.attempts.entry(key).or_insert(Some(0)) else { return Ok(()) };
+        let judgement = self.walk_to(self.origins[number]).map_or(Judgement::Unknown, |walk| self.judge(&walk));
+        self.attempts.insert(key, (judgement == Judgement::Unknown).then_some(attempts + 1));
+        match judgement {
+            Judgement::Fails => return Err(SearchStop::Violation),
+            Judgement::Unknown => self.coverage.unjudged += u64::from(attempts == 0),
+            Judgement::Holds => {
+                *counter(&mut self.coverage) += 1;
+                self.coverage.unjudged -= u64::from(attempts > 0);
+            }
+        }
+        self.report_progress()
+    }
+
+    fn report_progress(&mut self) -> Flow {
+        let counts = [self.origins.len(), self.space.parts.fingerprints.len(), self.space.memos.len()];
+        let pairs: f64 = counts.iter().map(|count| *count as f64 * *count as f64 / 2.0).sum();
+        self.coverage.collision_chance = (pairs / u64::MAX as f64).min(1.0);
+        self.coverage.states = self.origins.len() as u64;
+        self.coverage.has_untried_choices = self.space.has_untried_choices;
+        let proceeds = self.supervisor.as_ref().is_none_or(|supervisor| supervisor.0.proceed(&self.coverage));
+        if proceeds { Ok(()) } else { Err(SearchStop::Interrupted) }
+    }
+}
