@@ -7,6 +7,7 @@ pub mod bundle;
 pub mod compare;
 pub mod describe;
 pub mod expect;
+pub mod explore;
 pub mod figures;
 pub mod metrics;
 mod monitoring;

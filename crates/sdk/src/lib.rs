@@ -21,6 +21,7 @@ mod comparison;
 mod describe;
 mod diff;
 mod error_text;
+mod explore;
 mod features;
 mod files;
 mod flags;
@@ -108,6 +109,7 @@ fn run_command(registry: &Registry) -> ExitCode {
         Command::Replay(flags) => replay::replay_schedule(registry, flags),
         Command::Why(flags) => why::explain_failure(registry, flags),
         Command::Shrink(flags) => shrink::shrink_run(registry, flags),
+        Command::Explore(flags) => explore::explore_scenario(registry, flags),
         Command::Sweep(flags) => require_parquet().and_then(|()| sweep::run_sweep(registry, flags)),
         Command::Merge(flags) => require_parquet().and_then(|()| sweep::merge::print_summary(registry, flags)),
         Command::Search(flags) => search::run_search(registry, flags),

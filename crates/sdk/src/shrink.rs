@@ -173,7 +173,7 @@ fn headline(reduction: &Reduction) -> String {
 }
 
 /// Formats the story with timestamps, starting each line with `line_prefix`.
-fn format_story(story: &[Sentence], line_prefix: &str) -> String {
+pub(crate) fn format_story(story: &[Sentence], line_prefix: &str) -> String {
     let mut text = String::new();
     for Sentence { at, text: sentence } in story {
         append_wrapped(&mut text, &format!("{:>10}  ", format_duration(at.0 / 1_000 * 1_000)), sentence);

@@ -170,6 +170,12 @@ fn run_plan_with_label(plan: &LoadedTable, threads: Option<u16>, label: &str) ->
         })
     })?;
     bugs.into_iter().zip(shrunk_faults).for_each(|(bug, faults)| report.add_shrunk_faults(bug, faults));
+    let bug_searches = plan.bug_searches();
+    let explored = run_jobs(threads, bug_searches.len() as u64, "exhaustive searches", |index| {
+        let result = plan.search_bug(bug_searches[index as usize]);
+        result.map_err(|failure| classify_failure(&failure, format!("{}: {failure}", plan.name())))
+    })?;
+    bug_searches.into_iter().zip(&explored).for_each(|(search, results)| report.add_bug_search(search, results));
     let searches = plan.searches();
     if !searches.is_empty() {
         check_job_count(searches.iter().map(|search| u64::from(search.budget.runs)).sum(), "runs")?;

@@ -11,6 +11,7 @@ mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
 use crate::plan::{OperationEntry, Plan, SCHEMA};
+use crate::text::explore::{bounds_of, explore_json};
 use crate::text::schema::words::{STOP_CONDITIONS, TIE_BREAKS, keyword_for};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
 use crate::units::{float_to_rational, format_signed_duration};
@@ -135,7 +136,8 @@ impl Plan {
             .with_some("window", self.window_margins().map(window_json))
             .with_some("monitoring", self.monitoring().map(monitoring::monitoring_json))
             .with_items("alerts", self.monitoring().into_iter().flat_map(|section| &section.alerts).map(monitoring::alert_json))
-            .with_some("schedule", schedule::schedule_json(&self.schedule, self.nodes))
+            .with_some("schedule", schedule::schedule_json(&self.schedule, self.links.settings(), self.nodes))
+            .with_some("explore", self.links.settings().search_bounds.map(|_| explore_json(&bounds_of(self.links.settings()))))
             .with("expect", expect)
             .with("ci", json!({ "seeds": self.ci.seeds, "skip": self.ci.skip }))
             .into()

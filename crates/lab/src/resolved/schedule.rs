@@ -2,14 +2,16 @@
 
 use super::JsonTable;
 use crate::plan::Schedule;
-use crate::text::schedule::{DRAWS, endpoint_json, format_draw, format_fate};
+use crate::text::schedule::{DRAWS, LATE_TIMERS, endpoint_json, format_draw, format_fate};
 use quorate_engine::script::Outcomes;
+use quorate_engine::setup::Settings;
+use quorate_engine::time::format_duration;
 use serde_json::Value;
 
 /// Returns `None` if the schedule is empty.
-pub(super) fn schedule_json(schedule: &Schedule, node_count: u32) -> Option<Value> {
+pub(super) fn schedule_json(schedule: &Schedule, settings: &Settings, node_count: u32) -> Option<Value> {
     let Schedule { digest, script } = schedule;
-    if digest.is_none() && script.is_empty() {
+    if digest.is_none() && script.is_empty() && settings.late_timers.is_empty() {
         return None;
     }
     let messages = script.messages.iter().flat_map(|(&(from, to), fates)| {
@@ -27,7 +29,11 @@ pub(super) fn schedule_json(schedule: &Schedule, node_count: u32) -> Option<Valu
         });
         table = table.with_items(name, tables);
     }
-    Some(table.into())
+    let late_timers = settings.late_timers.iter().flat_map(|(owner, durations)| {
+        let owner_table = move || JsonTable::default().with("node", endpoint_json(*owner, node_count));
+        outcome_tables(durations, owner_table, "value", |duration| format_duration(*duration))
+    });
+    Some(table.with_items(LATE_TIMERS, late_timers).into())
 }
 
 /// Returns one table per sequence of consecutively numbered outcomes. `new_table` creates a table that already identifies the

@@ -421,7 +421,7 @@ fn combine_statuses(statuses: impl Iterator<Item = VerdictStatus>) -> VerdictSta
 }
 
 /// Calls into the protocol and converts a panic to an error, so that the report can name the seed.
-fn run_protocol(plan: &Plan, run: impl FnOnce() -> Result<Report, JobError>) -> Result<Report, RunFailure> {
+pub(crate) fn run_protocol<T>(plan: &Plan, run: impl FnOnce() -> Result<T, JobError>) -> Result<T, RunFailure> {
     match catch_unwind(AssertUnwindSafe(run)) {
         Ok(result) => result.map_err(|error| locate_failure(plan, error)),
         Err(panic) => {

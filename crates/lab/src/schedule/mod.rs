@@ -69,7 +69,7 @@ fn with_margins(plan: Plan, margins: Option<WindowMargins>) -> Plan {
 }
 
 /// Returns a copy of the population that sends exactly `operations` instead of random ones.
-fn with_listed_operations(plan: &Plan, entry: &PopulationEntry, operations: Vec<ListedOperation>) -> PopulationEntry {
+pub(crate) fn with_listed_operations(plan: &Plan, entry: &PopulationEntry, operations: Vec<ListedOperation>) -> PopulationEntry {
     let population = Population {
         from: Time::ZERO,
         until: Time(plan.duration),

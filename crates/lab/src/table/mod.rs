@@ -29,8 +29,8 @@ pub(crate) use comparison::{NODES_MAX, NODES_MIN, NOT_DOMINATED, QUANTITIES, TRA
 pub(crate) use growth::EXPONENT_COLUMN;
 pub use growth::{GrowthFit, GrowthOrder};
 pub(crate) use measure::Measure;
-pub use museum::BugFound;
 pub(crate) use museum::COLUMNS as MUSEUM_COLUMNS;
+pub use museum::{BugFound, BugSearch};
 pub use plan::{Job, TablePlan};
 pub(crate) use quick::{QUICK_SEEDS_DEFAULT, Quick};
 pub use report::{Cell, CellVerdict, FailedCheck, Provenance, RowReport, TableReport};
@@ -121,6 +121,8 @@ pub struct Bug {
     pub(crate) minimal_faults: u32,
     /// The scenario, with the overrides that enable the bug.
     pub(crate) planted: RunSettings,
+    /// The scenario, with the overrides for an exhaustive search.
+    pub(crate) search: Option<RunSettings>,
 }
 
 /// The value that the source claims for a cell.

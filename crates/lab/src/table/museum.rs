@@ -6,6 +6,7 @@ use super::report::{Cell, RowReport, TableReport, provenance_cell};
 use super::scenarios::{CellRuns, TableScenario};
 use super::{Bug, RunSettings, Table};
 use crate::expect::VerdictStatus;
+use crate::explore::{ExploreRequest, Explored, explore};
 use crate::metrics::Unit;
 use crate::run::{RunFailure, SeedResult, Verify, run_seed};
 use crate::shrink::shrink;
@@ -15,7 +16,6 @@ use crate::text::Override;
 /// The columns of a museum, as `(JSON name, heading)`.
 pub(crate) const COLUMNS: [(&str, &str); 5] = [
     ("found_in_seeds", "seeds"),
-    // Always empty, because exhaustive search does not support the random clients that these scenarios use.
     ("found_in_states", "states"),
     ("shrunk_faults", "faults"),
     ("minimal_faults", "minimum"),
@@ -34,11 +34,21 @@ pub struct BugFound {
     seed: u64,
 }
 
+/// The exhaustive searches of a bug's scenario.
+#[derive(Clone, Copy, Debug)]
+pub struct BugSearch {
+    row: usize,
+    /// The indices of the scenarios with and without the bug.
+    scenarios: [usize; 2],
+}
+
 /// The runs of a scenario with and without its bug.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BugRuns {
     pub(super) planted: CellRuns,
     without_bug: CellRuns,
+    /// Like [`BugSearch::scenarios`].
+    searched: Option<[usize; 2]>,
 }
 
 impl BugRuns {
@@ -50,11 +60,16 @@ impl BugRuns {
         seeds: Option<u32>,
     ) -> BugRuns {
         let without_bug = RunSettings { changes: Vec::new(), ..bug.planted.clone() };
-        let mut add = |settings: &RunSettings| {
-            let runs = table.add_runs(scenarios, &[&table.settings, settings], flags, seeds);
+        let mut add = |layers: &[&RunSettings], seeds| {
+            let runs = table.add_runs(scenarios, &[&[&table.settings], layers].concat(), flags, seeds);
             runs.expect("every bug has a scenario")
         };
-        BugRuns { planted: add(&bug.planted), without_bug: add(&without_bug) }
+        let (planted, without_bug) = (add(&[&bug.planted], seeds), add(&[&without_bug], seeds));
+        // A search may take a minute, so a table with fewer seeds than its file asks for has none.
+        let search = bug.search.as_ref().filter(|_| planted.seeds >= planted.seeds_in_file);
+        let searched =
+            search.map(|search| [add(&[search, &bug.planted], Some(0)), add(&[search], Some(0))].map(|runs| runs.scenario));
+        BugRuns { planted, without_bug, searched }
     }
 }
 
@@ -94,6 +109,21 @@ impl TablePlan {
         Ok(shrink(plan, found.seed, Some(&expectation.name), runs_max)?.faults())
     }
 
+    /// The searches that the table asks for.
+    pub fn bug_searches(&self) -> Vec<BugSearch> {
+        self.bugs.iter().enumerate().filter_map(|(row, runs)| Some(BugSearch { row, scenarios: runs.searched? })).collect()
+    }
+
+    /// Searches a scenario with its bug, and then without.
+    ///
+    /// # Errors
+    /// Like [`explore`].
+    pub fn search_bug(&self, search: BugSearch) -> Result<[Explored; 2], RunFailure> {
+        let plans = search.scenarios.map(|index| &self.scenarios[index].plan);
+        let [planted, without_bug] = plans.map(|plan| explore(plan, &ExploreRequest::new(plan.seed), Box::new(|_| true)));
+        Ok([planted?, without_bug?])
+    }
+
     /// Builds a bug's row, with one cell for each of the [`COLUMNS`].
     pub(super) fn bug_row(&self, bug: &Bug, runs: &BugRuns, runs_by_scenario: &[&[SeedResult]]) -> RowReport {
         let cell = |runs: &CellRuns, count: fn(&[SeedResult]) -> Option<usize>| {
@@ -116,8 +146,22 @@ impl TablePlan {
 impl TableReport {
     /// Fills in the result of [`TablePlan::shrink`].
     pub fn add_shrunk_faults(&mut self, found: BugFound, faults: usize) {
-        let column = COLUMNS.iter().position(|(name, _)| *name == "shrunk_faults").expect("COLUMNS has shrunk_faults");
-        self.rows[found.row].cells[column] = Cell { measured: Some(faults as f64), unit: Some(Unit::Count), ..Cell::default() };
+        *self.bug_cell(found.row, "shrunk_faults") =
+            Cell { measured: Some(faults as f64), unit: Some(Unit::Count), ..Cell::default() };
+    }
+
+    /// Fills in the result of [`TablePlan::search_bug`]. A violation without the bug is one more false alarm.
+    pub fn add_bug_search(&mut self, search: BugSearch, [planted, without_bug]: &[Explored; 2]) {
+        let measured = planted.counterexample.as_ref().map(|_| planted.coverage.states as f64);
+        let notes = vec![format!("With the bug: {}", planted.headline()), format!("Without the bug: {}", without_bug.headline())];
+        *self.bug_cell(search.row, "found_in_states") = Cell { measured, unit: Some(Unit::Count), notes, ..Cell::default() };
+        if without_bug.counterexample.is_some() {
+            *self.bug_cell(search.row, "false_alarms").measured.get_or_insert(0.0) += 1.0;
+        }
+    }
+
+    fn bug_cell(&mut self, row: usize, column: &str) -> &mut Cell {
+        &mut self.rows[row].cells[COLUMNS.iter().position(|(name, _)| *name == column).expect("the name is one of COLUMNS")]
     }
 }
 

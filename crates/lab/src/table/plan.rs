@@ -84,7 +84,7 @@ impl TableScenarios {
                 let runs_only_on_request = |check: &str| [DIGESTS_MATCH_STATES.name, ANSWERED.name].contains(&check);
                 plan.expectations.retain(|expectation| expectation.claim.check().is_none_or(runs_only_on_request));
             }
-            if plan.seed.checked_add(u64::from(source.seeds) - 1).is_none() {
+            if plan.seed.checked_add(u64::from(source.seeds).saturating_sub(1)).is_none() {
                 let reason = "the seeds would exceed the largest possible seed; lower the scenario's seed or run fewer";
                 problems.extend(source.unreadable_error(reason).problems);
             }

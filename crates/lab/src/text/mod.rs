@@ -21,6 +21,7 @@ mod disks;
 mod editing_session;
 mod error;
 mod expectations;
+pub(crate) mod explore;
 mod expression;
 mod faults;
 mod files;

@@ -5,12 +5,13 @@ use super::clocks::parse_clock_group;
 use super::disks::parse_disk_group;
 use super::error::{ParseResult, Problems};
 use super::expectations::{parse_ci, parse_expectations};
+use super::explore::parse_explore;
 use super::hosts::{parse_hosts, parse_node_groups};
 use super::layout;
 use super::matrix::BuiltInMatrix;
 use super::monitoring::{check_expected_alerts, parse_monitoring};
 use super::nodes::Cluster;
-use super::schedule::parse_schedule;
+use super::schedule::{parse_late_timers, parse_schedule};
 use super::schema::words::{STOP_CONDITIONS, TIE_BREAKS};
 use super::spanned_value::SpannedValue;
 use super::window::{check_window, parse_window};
@@ -82,6 +83,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let (nemesis, reactive_nemesis) = nemesis::parse_nemesis(root.get("nemesis"), context, problems).unzip();
     settings.nemesis = reactive_nemesis.flatten();
     let schedule = parse_schedule(root.get("schedule"), nodes, problems);
+    settings.late_timers = parse_late_timers(root.get("schedule"), nodes, problems);
+    (settings.search_bounds, settings.exploration) = root.get("explore").map(|section| parse_explore(&section, problems)).unzip();
     let protocol::ProtocolChoice { protocol, options, random_options } = protocol?;
     // Expectations can use only the options that are the same for all seeds.
     let mut fixed_options = options.clone();

@@ -9,7 +9,8 @@ use quorate_engine::id::NodeId;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::Digest;
 use quorate_engine::script::{Fate, NodeDraw, Outcomes, Script, Transit, TransitCorruption};
-use quorate_engine::time::format_duration;
+use quorate_engine::time::{Nanos, format_duration};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The keys of `[schedule]` that script a node's random draws, each with its kind of draw.
@@ -29,6 +30,22 @@ pub(crate) fn parse_schedule(section: Option<SpannedValue<'_>>, node_count: u32,
         }
     }
     Schedule { digest, script: Arc::new(script) }
+}
+
+pub(crate) const LATE_TIMERS: &str = "late-timers";
+
+/// A [`Script`] has no field for these entries of `[schedule]`, so they belong to the settings.
+pub(crate) fn parse_late_timers(
+    section: Option<SpannedValue<'_>>,
+    node_count: u32,
+    problems: &mut Problems,
+) -> BTreeMap<NodeId, Outcomes<Nanos>> {
+    let mut timers = BTreeMap::new();
+    for value in section.iter().flat_map(|section| section.list_at(LATE_TIMERS)) {
+        let owner = value.require("node").and_then(|node| parse_endpoint(&node, node_count));
+        problems.record(owner.and_then(|owner| add_outcomes(timers.entry(owner).or_default(), &value, "value", parse_duration)));
+    }
+    timers
 }
 
 fn parse_digest(value: &SpannedValue<'_>) -> ParseResult<Digest> {

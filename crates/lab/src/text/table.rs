@@ -282,7 +282,11 @@ fn parse_bug(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Bug> {
     let (name, source) = (required_text("name"), required_text("source"));
     let minimal_faults = problems.record(value.require("faults").and_then(|faults| faults.integer(0..=u32::MAX)));
     let planted = parse_run_settings(value, problems);
-    Some(Bug { name: name?, source: source?, minimal_faults: minimal_faults?, planted })
+    let search = value.get("search").map(|search| {
+        let changes = search.entries().filter_map(|(key, child)| problems.record(parse_scenario_change(key, &child))).collect();
+        RunSettings { changes, ..planted.clone() }
+    });
+    Some(Bug { name: name?, source: source?, minimal_faults: minimal_faults?, planted, search })
 }
 
 /// Parses a key of a row: a list with one value per column, or one value for all columns.

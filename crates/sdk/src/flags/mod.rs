@@ -1,6 +1,7 @@
 //! The command-line interface. Parsing, help, usage errors, completions and the manual page are generated from these types.
 
 mod advise;
+mod explore;
 mod others;
 mod paper;
 mod runs;
@@ -15,6 +16,7 @@ use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum, value_parser};
 use clap_complete::Shell;
+pub(crate) use explore::*;
 pub(crate) use others::*;
 pub(crate) use paper::*;
 use quorate_harness::registry::Registry;
@@ -121,6 +123,10 @@ pub(crate) enum Command {
     /// Show which faults of a failing run matter, by removing each in turn.
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate why small.toml --seeds 50")]
     Why(WhyFlags),
+    /// Try every order of messages, timers and crashes within bounds, and write a scenario that shows a violation.
+    #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate explore museum/2pc-coord-forgets --crashes 1 --timers 0 --set explore.operations=1\n\n\
+        The scenario's [explore] section has the bounds. A search that is cut short is undecided. More: docs/exploring.md")]
+    Explore(ExploreFlags),
     /// Run a scenario over a grid of parameter values and many seeds, and write the results as Parquet files.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate sweep gossip/push --vary nodes=10,20 --seeds 9 --out sweeps/push\n\n\
         To resume an interrupted sweep, run the same command again. The exit status is 0 even if expectations fail. How to split a \

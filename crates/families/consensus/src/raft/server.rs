@@ -256,6 +256,18 @@ impl Actor for Raft {
         request.observed_value(response)
     }
 
+    /// Responses for an earlier term or a finished election. Requests are always answered.
+    fn is_obsolete(&self, _: &Options, _: NodeId, message: &Message) -> bool {
+        match message {
+            Message::Vote(vote) if vote.is_granted => {
+                let may_count = !vote.is_pre_vote && matches!(self.role, Role::Candidate(_));
+                vote.term < self.term || (vote.term == self.term && !may_count)
+            }
+            Message::AppendResponse { term, .. } => *term < self.term,
+            _ => false,
+        }
+    }
+
     fn reads_clocks(options: &Options) -> bool {
         options.read_mode == ReadMode::Lease
     }

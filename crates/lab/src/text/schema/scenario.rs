@@ -44,6 +44,7 @@ pub const SCENARIO: &[Key] = &[
     key("alerts", types::table("[[alerts]]"),
         "Thresholds on metrics over time. Each adds the metrics alerts.NAME.fired, .false_alarms, .missed, .time_to_fire and .firing_time.").tables(ALERT),
     key("schedule", types::table("[schedule]"), "Scripted outcomes that replace random draws. `quorate run --record` writes a run's schedule.").table(SCHEDULE),
+    key("explore", types::table("[explore]"), "Bounds of the exhaustive search of `quorate explore`. Runs ignore them.").table(EXPLORE),
     key("expect", types::table("[expect]"),
         "Conditions that every run must satisfy, each as NAME = \"check or bound\".").with_shape(ValueShape::Names),
     key("ci", types::table("[ci]"), "How `quorate check` runs the scenario.").table(CI),
@@ -104,6 +105,18 @@ const ALERT: &[Key] = &[
     key("for", types::DURATION, "The alert fires when its condition has held for this long. Default: 0."),
     key("grace", types::DURATION,
         "An alert that fires within this time after the end of a fault is no false alarm. Default: the sum of \"window\" and \"for\"."),
+];
+
+const EXPLORE: &[Key] = &[
+    key("operations", types::INTEGER, "Maximum number of client operations on a path. Default: the planned operations, and 2 more if there are clients."),
+    key("timers", types::INTEGER, "Maximum number of timers that fire on a path, including timeouts of clients. Default: 2."),
+    key("crashes", types::INTEGER, "Maximum number of crashes on a path. A crashed node may restart at any time. Default: 0."),
+    key("losses", types::INTEGER, "Maximum number of lost messages on a path. Any message may be late without this. Default: 0."),
+    key("duplicates", types::INTEGER, "Maximum number of messages on a path that arrive twice. Default: 0."),
+    key("lies", types::INTEGER, "Maximum number of forged messages on a path, from the nodes that a byzantine fault names. Default: 0."),
+    key("depth", types::INTEGER, "Maximum number of steps of a path. Default: no limit."),
+    key("states", types::INTEGER, "The search gives up after this many states, and is undecided. Default: 2000000."),
+    key("final-states", types::FLAG, "Whether to run all checks in each state in which only timers and faults remain. Default: true."),
 ];
 
 const CI: &[Key] = &[

@@ -7,6 +7,7 @@ pub(super) const SCHEDULE: &[Key] = &[
     key("messages", types::table("[[schedule.messages]]"), "Delay or loss of individual messages. All other messages cross the network as usual.").tables(MESSAGES),
     key("choices", types::table("[[schedule.choices]]"), "Random choices of replicas, as whole numbers.").tables(DRAWS),
     key("timers", types::table("[[schedule.timers]]"), "Durations of randomised timers.").tables(DRAWS),
+    key("late-timers", types::table("[[schedule.late-timers]]"), "Timers that fire later than they were set to.").tables(LATE_TIMERS),
     key("writes", types::table("[[schedule.writes]]"), "Durations of forced writes.").tables(DRAWS),
     key("services", types::table("[[schedule.services]]"), "Processing times of hosts.").tables(DRAWS),
 ];
@@ -24,4 +25,10 @@ const DRAWS: &[Key] = &[
     key("node", types::NODE, "Node that makes the draws.").required(),
     key("nth", types::INTEGER, "Position among the node's draws of this kind, counted from 1. Default: 1."),
     key("value", types::TEXT, "Outcome of the draw. Further values, separated by spaces, apply to the following draws.").required(),
+];
+
+const LATE_TIMERS: &[Key] = &[
+    key("node", types::NODE_OR_CLIENT, "Node that sets the timer, or a client such as \"client-0\" for its timeouts and waits.").required(),
+    key("nth", types::INTEGER, "Position among all timers that the node sets, counted from 1. Default: 1."),
+    key("value", types::TEXT, "Least time until the timer fires. Further values, separated by spaces, apply to the following timers.").required(),
 ];

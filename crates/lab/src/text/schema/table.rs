@@ -33,6 +33,8 @@ pub const BUG: &[Key] = &[
     key("source", types::TEXT, "Where the bug was published.").required(),
     key("scenario", types::PATH, "Scenario that finds the bug, relative to this file. Without the bug, every run must pass.").required(),
     key("set", types::table("{ \"KEY\" = value }"), "Scenario overrides that plant the bug, as with --set.").with_shape(ValueShape::Names).required(),
+    key("search", types::table("{ \"KEY\" = value }"),
+        "Scenario overrides for an exhaustive search, such as its operations and \"explore.timers\". Default: no search.").with_shape(ValueShape::Names),
     key("faults", types::INTEGER, "Number of faults in the smallest known schedule that shows the bug.").required(),
 ];
 

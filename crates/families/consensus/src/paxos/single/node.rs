@@ -217,6 +217,10 @@ impl Actor for Paxos {
         request.observed_value(response)
     }
 
+    fn is_obsolete(&self, _: &Options, _: NodeId, message: &Message) -> bool {
+        self.is_obsolete_response(message)
+    }
+
     fn reads_clocks(options: &Options) -> bool {
         options.mistake == Some(Mistake::StateTtl)
     }

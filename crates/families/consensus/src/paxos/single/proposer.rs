@@ -178,6 +178,21 @@ impl Paxos {
         ctx.set_timer_within(Timer::Proposer(timer_slot), ctx.options().retry_min, ctx.options().retry_max);
     }
 
+    /// Whether a message answers a phase that is over. A later ballot has a higher round than the local acceptor's promise.
+    pub(super) fn is_obsolete_response(&self, message: &Message) -> bool {
+        let (Message::Promise(key, ballot, _) | Message::Accepted(key, ballot) | Message::Refuse { key, ballot, .. }) = message
+        else {
+            return false;
+        };
+        match self.proposers.get(key).filter(|proposer| proposer.ballot == *ballot) {
+            Some(proposer) => matches!(
+                (message, &proposer.phase),
+                (Message::Promise(..), Phase::Accepting(..) | Phase::Preempted) | (Message::Accepted(..), Phase::Preempted)
+            ),
+            None => self.acceptors.get(key).is_some_and(|acceptor| ballot.round <= acceptor.promised_ballot().round),
+        }
+    }
+
     /// Removes the proposer for `key`, and gives its timer slot to the next queued key.
     pub(super) fn stop_proposing(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         self.waiting_keys.retain(|waiting_key| *waiting_key != key);

@@ -1,0 +1,116 @@
+//! Derives two kinds of plan from a scenario: the one that is searched, and the schedule of a path.
+
+use crate::plan::{FaultAction, FaultEntry, OperationEntry, Plan, Schedule};
+use crate::run::RunFailure;
+use crate::schedule::{rebuild, with_listed_operations};
+use crate::text::explore::UNSET;
+use quorate_engine::explore::{Exploration, Timetable};
+use quorate_engine::fault::{Behaviour, Fault, ScheduledFault};
+use quorate_engine::random::Probability;
+use quorate_engine::setup::StopCondition;
+use quorate_engine::{NodeSet, Time};
+use quorate_harness::registry::ScheduledOperation;
+use std::sync::Arc;
+
+/// The operations that populations generate on a path, unless the scenario sets a bound.
+const GENERATED_OPERATIONS: u32 = 2;
+
+/// A liar's forgeries are in the schedule. Its fault needs a probability all the same, which must not be 0.
+const NEGLIGIBLE: f64 = 1e-12;
+
+pub(super) fn operation_count(plan: &Plan, seed: u64, bound: u32) -> u32 {
+    let (planned, has_clients) = (plan.workload.len() as u32, !plan.included_population_indices(seed).is_empty());
+    match bound {
+        _ if !has_clients => bound.min(planned),
+        UNSET => planned + GENERATED_OPERATIONS,
+        _ => bound,
+    }
+}
+
+/// Fixes what the seed decides, and removes what the search replaces or cannot judge: faults, queues and bounds on metrics.
+pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) -> Result<Plan, RunFailure> {
+    if original.trace.is_some() {
+        return Err(RunFailure::new("workload.trace", "a recorded session is too long for a search; list a few edits instead"));
+    }
+    let mut plan = Plan { seed, options: original.options_of(seed), drawn: Vec::new(), nemesis: None, ..original.clone() };
+    (plan.until, plan.schedule) = (StopCondition::Duration, Schedule::default());
+    plan.faults = liars_fault(original, exploration)?.iter().map(to_fault_entry).collect();
+    plan.asks = original.workload.iter().take(exploration.operations as usize).map(to_operation_entry).collect();
+    plan.hosts.clear();
+    plan.network.changes.clear();
+    plan.clocks.iter_mut().for_each(|clocks| clocks.jumps = None);
+    plan.expectations.retain(|expectation| expectation.claim.check().is_some());
+    let included = original.included_population_indices(seed);
+    for (index, entry) in plan.populations.iter_mut().enumerate() {
+        entry.odds = if included.contains(&index) { Probability::always() } else { Probability::never() };
+    }
+    let mut settings = plan.links.settings().clone().with_window(None).with_monitoring(None).with_exploration(None);
+    settings.search_bounds = None;
+    settings.late_timers.clear();
+    plan.links = plan.links.with_settings(settings);
+    rebuild(&plan).map_err(|errors| {
+        let problem =
+            errors.problems.first().map_or_else(String::new, |problem| format!("{}: {}", problem.path, problem.message));
+        RunFailure::new("", format!("the scenario is invalid without its faults and hosts, which a search ignores: {problem}"))
+    })
+}
+
+/// If lies are allowed, makes the nodes that the scenario's byzantine faults name byzantine from the start.
+fn liars_fault(plan: &Plan, exploration: &Exploration) -> Result<Option<ScheduledFault>, RunFailure> {
+    if exploration.lies == 0 {
+        return Ok(None);
+    }
+    let liars = plan.timeline.iter().fold(NodeSet::default(), |liars, scheduled| match &scheduled.fault {
+        Fault::Byzantine(nodes, _) => liars.union(nodes),
+        _ => liars,
+    });
+    if liars.is_empty() {
+        return Err(RunFailure::new(
+            "explore.lies",
+            "no node can lie; name the liars in a fault, such as byzantine = { nodes = 0, … }",
+        ));
+    }
+    let probability = Probability::from_f64(NEGLIGIBLE).expect("the constant is a probability");
+    Ok(Some(ScheduledFault::new(Time::ZERO, Fault::Byzantine(liars, Behaviour::Forging(probability)))))
+}
+
+fn to_fault_entry(ScheduledFault { at, fault, .. }: &ScheduledFault) -> FaultEntry {
+    FaultEntry {
+        at: *at,
+        trigger: None,
+        duration: None,
+        target: None,
+        flapping: None,
+        action: FaultAction::Single(fault.clone()),
+    }
+}
+
+fn to_operation_entry(ScheduledOperation { at, to, ask, timeout, .. }: &ScheduledOperation) -> OperationEntry {
+    OperationEntry { at: *at, from: NodeSet::one(*to), count: 1, every: None, timeout: *timeout, ask: ask.clone() }
+}
+
+/// The schedule that takes a path. If it `continues`, all nodes then restart, the remaining planned operations start, and the run
+/// goes on without faults for the scenario's duration. The plan can be run as it is; [`rebuild`] validates it.
+pub(super) fn for_path(searched: &Plan, timetable: &Timetable, continues: bool) -> Plan {
+    let Timetable { end, resumption, down, .. } = timetable;
+    let mut plan = searched.clone();
+    plan.duration = if continues { resumption.0.saturating_add(searched.duration) } else { end.0 };
+    plan.timeline.extend(timetable.faults.iter().cloned());
+    if continues && !down.is_empty() {
+        plan.timeline.push(ScheduledFault::new(*resumption, Fault::Restart(down.clone())));
+    }
+    plan.faults = plan.timeline.iter().map(to_fault_entry).collect();
+    let starts = timetable.planned_starts.iter().copied().chain((resumption.0..).map(Time));
+    plan.workload.iter_mut().zip(starts).for_each(|(operation, at)| operation.at = at);
+    plan.asks = plan.workload.iter().filter(|operation| operation.at.0 < plan.duration).map(to_operation_entry).collect();
+    let mut generated = vec![Vec::new(); plan.populations.len()];
+    let included = searched.included_population_indices(searched.seed);
+    for (population, operation) in &timetable.generated_operations {
+        generated[included[*population as usize]].push(operation.clone());
+    }
+    plan.populations =
+        searched.populations.iter().zip(generated).map(|(entry, sent)| with_listed_operations(&plan, entry, sent)).collect();
+    plan.schedule = Schedule { digest: None, script: Arc::new(timetable.script.clone()) };
+    let settings = plan.links.settings().clone().with_late_timers(timetable.late_timers.clone());
+    Plan { links: plan.links.with_settings(settings), ..plan }
+}

@@ -1,0 +1,181 @@
+//! Says what a search has covered, and what it has not.
+
+use super::{Counterexample, Explored};
+use crate::expect::VerdictStatus;
+use crate::report::text::numbers::{count_with_noun, format_count};
+use crate::text::explore::{UNSET, explore_json};
+use quorate_engine::explore::{Coverage, Hints, SearchStop};
+use quorate_engine::time::format_duration;
+use serde_json::{Value, json};
+
+impl Counterexample {
+    /// The number of timers that the schedule fires later than they were set to, or holds back until its end.
+    pub fn late_timer_count(&self) -> usize {
+        self.plan.links.settings().late_timers.values().map(|timers| timers.len()).sum()
+    }
+}
+
+impl Explored {
+    /// The result in one sentence.
+    pub fn headline(&self) -> String {
+        let states = count_with_noun(self.coverage.states, "state");
+        let reach = format!("{states}, depth {}", self.coverage.depth);
+        match (&self.counterexample, &self.coverage.stop) {
+            (Some(found), _) => {
+                format!(
+                    "{} is violated on a path of {}, found in {states}.",
+                    found.property,
+                    count_with_noun(found.steps as u64, "step")
+                )
+            }
+            (_, Some(SearchStop::WrongHint(evidence))) => format!("the hint is_obsolete is wrong: {evidence}."),
+            _ if self.verdict() == VerdictStatus::Held => format!("no violation in {reach}, {}.", self.describe_bounds()),
+            _ => format!("undecided after {reach}, {}.", self.describe_bounds()),
+        }
+    }
+
+    fn describe_bounds(&self) -> String {
+        let (bounds, exploration) = &self.bounds;
+        let counts = [
+            (exploration.operations, "operation", "operations"),
+            (exploration.timers, "timer", "timers"),
+            (bounds.crashes, "crash", "crashes"),
+            (bounds.losses, "loss", "losses"),
+            (bounds.duplications, "duplicate", "duplicates"),
+            (exploration.lies, "lie", "lies"),
+            (bounds.depth, "step", "steps"),
+        ];
+        // Operations, timers and crashes appear even if they are 0.
+        let shown = counts.into_iter().enumerate().filter(|(index, (count, ..))| *index < 3 || !matches!(*count, 0 | UNSET));
+        let words: Vec<String> =
+            shown.map(|(_, (count, one, many))| format!("{count} {}", if count == 1 { one } else { many })).collect();
+        format!("with at most {}", words.join(", "))
+    }
+
+    /// Why the search is undecided. `interruption` says why the caller has stopped it.
+    fn gaps(&self, interruption: &str) -> Vec<String> {
+        let Coverage { unjudged, unconfirmed, has_untried_choices, depth, .. } = self.coverage;
+        let covered = format!("The monitors have seen all paths of up to {}.", count_with_noun(depth.into(), "step"));
+        let mut gaps = match self.coverage.stop {
+            Some(SearchStop::StateLimit) => {
+                vec![format!("The search reached its limit of states; raise --states, or lower a bound. {covered}")]
+            }
+            Some(SearchStop::Interrupted) => vec![format!("{interruption} {covered}")],
+            Some(SearchStop::Violation | SearchStop::WrongHint(_)) => return Vec::new(),
+            _ => Vec::new(),
+        };
+        let doubt = self.doubt.as_ref().map_or_else(String::new, |doubt| format!(" In the last case, {doubt}."));
+        if unconfirmed > 0 {
+            gaps.push(format!(
+                "No run confirmed a violation that the monitors saw on {}.{doubt}",
+                count_with_noun(unconfirmed, "path")
+            ));
+        }
+        if unjudged > 0 {
+            gaps.push(format!("Of the histories and final states, {} had no verdict.{doubt}", format_count(unjudged)));
+        }
+        gaps.extend(
+            has_untried_choices
+                .then(|| "A handler has more than 10,000 combinations of choices; not all were tried.".to_string()),
+        );
+        gaps
+    }
+
+    /// The checks that only the runs of paths have judged, and those that nothing has.
+    fn other_checks(&self) -> [Vec<&'static str>; 2] {
+        let is_other = |name: &&str| !self.coverage.monitored_checks.contains(name);
+        let unjudged = self.plan.protocol.checks.iter().map(|check| check.name).filter(|name| !self.judged_checks.contains(name));
+        [self.judged_checks.iter().copied().filter(is_other).collect(), unjudged.filter(is_other).collect()]
+    }
+
+    /// What the search leaves out by design.
+    fn assumptions(&self) -> Vec<String> {
+        let (plan, exploration) = (&self.plan, &self.bounds.1);
+        let timed_disks: u64 = plan.disks.iter().filter(|disks| disks.sync.is_some()).map(|disks| disks.nodes.len()).sum();
+        let assumptions = [
+            (true, "Bounds on metrics, the scenario's own faults, faults of disks and clocks, and queues."),
+            (true, "Liveness, except in the one run that continues a judged path."),
+            (!exploration.judges_final_states, "Final states, because explore.final-states is false."),
+            (self.coverage.has_reached_depth_bound, "The ends of the paths that explore.depth cuts off."),
+            (self.coverage.reads_clocks, "Other readings of clocks: time advances only to the deadline of a timer that fires."),
+            (!self.coverage.reads_clocks, "Conditions on true time: the protocol reads no clock, so time stands still."),
+            (
+                plan.protocol.records && timed_disks < plan.nodes.into(),
+                "Events during a forced write, on disks without disks.sync.",
+            ),
+            (
+                exploration.operations > 0 && plan.network.client_latency.is_none(),
+                "Late requests and replies, without network.client-latency.",
+            ),
+            (plan.workload.len() > 1, "Other orders in which the planned operations start."),
+            (!plan.populations.is_empty(), "Other operations than those that the clients generate with this seed."),
+            (exploration.lies > 0, "Lies other than four unsigned forgeries of each message."),
+        ];
+        assumptions.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_string()).collect()
+    }
+
+    /// The details of a search without a counterexample, as (label, text). A row with an empty label continues the last.
+    pub fn rows(&self, interruption: &str) -> Vec<(&'static str, String)> {
+        let (coverage, exploration, [judged, unjudged]) = (&self.coverage, &self.bounds.1, self.other_checks());
+        let list = |names: &[&str]| if names.is_empty() { "none".to_string() } else { names.join(", ") };
+        let runs = format!(
+            "{}; on one path to each of {} {} and {}, continued for {} without faults",
+            list(&judged),
+            format_count(coverage.histories),
+            if coverage.histories == 1 { "history" } else { "histories" },
+            count_with_noun(coverage.final_states, "final state"),
+            format_duration(self.plan.duration)
+        );
+        let hints = match exploration.hints {
+            Hints::Trust => "any hints of the protocol are trusted",
+            Hints::Verify => "any hints of the protocol are verified",
+            _ => "hints are ignored",
+        };
+        let deliveries = if exploration.skips_idle_deliveries { "skipped" } else { "tried" };
+        let sections = [
+            ("Undecided", self.gaps(interruption)),
+            ("Every step", vec![list(&coverage.monitored_checks)]),
+            ("Whole runs", vec![runs]),
+            ("Not judged", (!unjudged.is_empty()).then(|| list(&unjudged)).into_iter().collect()),
+            ("Not covered", self.assumptions()),
+            ("Reductions", vec![format!("deliveries that change nothing are {deliveries}; {hints}")]),
+            ("Collisions", vec![format!("the chance that equal hashes hide a state is about {:.0e}", coverage.collision_chance)]),
+        ];
+        let label_first =
+            |(label, texts): (&'static str, Vec<String>)| std::iter::once(label).chain(std::iter::repeat("")).zip(texts);
+        sections.into_iter().flat_map(label_first).collect()
+    }
+
+    pub fn to_json(&self, interruption: &str) -> Value {
+        let (coverage, [judged, unjudged]) = (&self.coverage, self.other_checks());
+        let counterexample = self.counterexample.as_ref().map(|found| {
+            json!({
+                "property": found.property,
+                "evidence": found.evidence,
+                "steps": found.steps,
+                "late_timers": found.late_timer_count(),
+            })
+        });
+        let unconfirmed = self.unconfirmed.as_ref().map(|(violation, path)| {
+            let steps: Vec<String> = path.iter().map(ToString::to_string).collect();
+            json!({ "property": violation.broken.property, "evidence": violation.broken.evidence, "path": steps })
+        });
+        json!({
+            "verdict": self.verdict().name(),
+            "summary": self.headline(),
+            "seed": self.plan.seed,
+            "bounds": explore_json(&self.bounds),
+            "states": coverage.states,
+            "transitions": coverage.transitions,
+            "depth": coverage.depth,
+            "histories": coverage.histories,
+            "final_states": coverage.final_states,
+            "collision_chance": coverage.collision_chance,
+            "checks": { "every_step": coverage.monitored_checks, "whole_runs": judged, "not_judged": unjudged },
+            "undecided_because": self.gaps(interruption),
+            "not_covered": self.assumptions(),
+            "counterexample": counterexample,
+            "unconfirmed": unconfirmed,
+        })
+    }
+}
