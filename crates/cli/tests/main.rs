@@ -9,6 +9,7 @@ mod course;
 mod data_files;
 mod editing_traces;
 mod experiments;
+mod explore;
 mod fail_fast;
 mod generated_crate;
 mod golden;

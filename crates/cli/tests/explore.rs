@@ -1,0 +1,117 @@
+//! Tests `quorate explore`: its verdicts, what it says it has covered, and that a counterexample is a scenario like any other.
+
+use crate::common::{TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, items};
+
+/// One transaction between the nodes 0 and 1.
+const COMMIT: &str = r#"
+schema = 1
+name = "commit"
+duration = "5s"
+nodes = 2
+protocol = "two-phase-commit"
+disks = { sync = "1ms" }
+workload.updates = [{ at = "1ms", from = 0 }]
+explore = { timers = 1, crashes = 1 }
+"#;
+
+/// A write at the first leader, and a read at its successor.
+const RAFT: &str = r#"
+schema = 1
+name = "stale"
+duration = "2s"
+nodes = 2
+first-leader = 0
+protocol.raft = { pre-vote = false, check-quorum = false }
+workload = { updates = [{ at = "1ms", from = 0 }], reads = [{ at = "2ms", from = 1 }] }
+explore = { timers = 2, final-states = false }
+"#;
+
+/// Clients whose operations the seed decides.
+const PAXOS: &str = r#"
+schema = 1
+name = "duel"
+duration = "2s"
+nodes = 3
+protocol = "paxos"
+explore = { timers = 0, final-states = false }
+
+[[workload.clients]]
+count = 2
+think = "10ms"
+operations = 1
+mix = { updates = 1 }
+keys = 1
+ask = "home"
+timeout = "1s"
+"#;
+
+fn explore(folder: &TestFolder, flags: &[&str]) -> crate::common::Output {
+    folder.run(&[&["explore", "in.toml"], flags].concat())
+}
+
+#[test]
+fn a_complete_search_says_what_it_covered() {
+    let folder = TestFolder::with("in.toml", COMMIT);
+    let output = explore(&folder, &["--timers", "0"]);
+    check(&output, 0, &[]);
+    assert_fits_80_columns(&output.stdout);
+    let parts = ["no violation in", "at most 1 operation, 0 timers, 1 crash", "atomic-agreement", "Liveness", "equal hashes"];
+    assert_contains(&collapse_whitespace(&output.stdout), &parts);
+    let [reduced, full] = [&[][..], &["--no-reductions"]]
+        .map(|flags| explore(&folder, &[flags, &["--timers", "0", "--format", "json"]].concat()).json());
+    assert!(reduced["states"].as_u64() <= full["states"].as_u64() && reduced["final_states"].as_u64() > Some(0), "{reduced}");
+    assert_eq!((&reduced["verdict"], &reduced["final_states"]), (&"held".into(), &full["final_states"]));
+    assert!(items(&reduced["checks"]["whole_runs"]).contains(&"money-conserved".into()), "{reduced}");
+}
+
+#[test]
+fn a_search_that_is_cut_short_is_undecided() {
+    let folder = TestFolder::with("in.toml", RAFT);
+    for (flag, value, reason) in [("--states", "50", "limit of states"), ("--time-limit", "1ns", "The time is up")] {
+        let output = explore(&folder, &[flag, value]);
+        check(&output, 3, &[]);
+        assert_contains(&collapse_whitespace(&output.stdout), &["undecided after", reason]);
+    }
+    check(&explore(&folder, &["--set", "explore.lies=1"]), 2, &["no node can lie"]);
+}
+
+#[test]
+fn a_counterexample_is_a_scenario_that_fails() {
+    for (scenario, variant) in [(COMMIT, "coordinator-forgets"), (RAFT, "read-before-own-term"), (PAXOS, "ballot-reuse")] {
+        let folder = TestFolder::with("in.toml", scenario);
+        let output = explore(&folder, &["--set", &format!("variant={variant}"), "--out", "found.toml", "--format", "json"]);
+        check(&output, 1, &[]);
+        let found = &output.json()["counterexample"];
+        assert_eq!(found["scenario"], folder.read("found.toml"));
+        let property = found["property"].as_str().unwrap();
+        let replayed = folder.run(&["replay", "found.toml"]);
+        check(&replayed, 1, &[]);
+        assert_contains(&replayed.stdout, &[property]);
+        // The run ends with the path, which may be too early to decide `converges`.
+        let without_mistake = folder.run(&["run", "found.toml", "--set", "variant=right"]);
+        assert!([0, 3].contains(&without_mistake.status), "{}", without_mistake.stdout);
+        check(&folder.run(&["shrink", "found.toml", "--property", property, "--runs", "50", "--out", "small.toml"]), 0, &[]);
+        check(&folder.run(&["run", "small.toml"]), 1, &[]);
+        check(&folder.run(&["trace", "found.toml", "--out", "found.svg"]), 0, &[]);
+    }
+}
+
+#[test]
+fn the_hints_of_paxos_and_raft_are_right() {
+    for scenario in [PAXOS, RAFT] {
+        let output = explore(&TestFolder::with("in.toml", scenario), &["--verify-hints", "--timers", "1", "--states", "20000"]);
+        assert!([0, 3].contains(&output.status), "{}{}", output.stdout, output.stderr);
+    }
+}
+
+#[test]
+fn a_museum_searches_only_with_all_its_seeds() {
+    let folder = TestFolder::with("in.toml", PAXOS);
+    let bug = "name = \"b\"\nsource = \"S.\"\nscenario = \"in.toml\"\nset = { variant = \"ballot-reuse\" }\nfaults = 0";
+    let header = "schema = 1\nname = \"m\"\nsummary = \"S.\"\nsource = \"S.\"\nseeds = 2";
+    folder.write("m.toml", format!("{header}\n[[bugs]]\n{bug}\nsearch = {{ \"explore.states\" = 5000 }}\n"));
+    let row = &folder.json(&["table", "m.toml"])["rows"][0];
+    let states = explore(&folder, &["--set", "variant=ballot-reuse", "--format", "json"]).json()["states"].clone();
+    assert_eq!((&row["found_in_states"], &row["false_alarms"]), (&states, &0.into()));
+    assert!(folder.json(&["table", "m.toml", "--seeds", "1"])["rows"][0]["found_in_states"].is_null());
+}
