@@ -25,9 +25,11 @@ fn bounds(seed: u64) -> SearchBounds {
     SearchBounds { depth: u32::MAX, states: 1_000_000, losses, duplications, crashes }
 }
 
+type JudgedPath = (Timetable, Option<Violation>);
+
 /// Keeps the coverage, and every path that it is asked to judge.
 #[derive(Default)]
-struct Recorder(Mutex<(Coverage, Vec<(Timetable, Option<Violation>)>)>);
+struct Recorder(Mutex<(Coverage, Vec<JudgedPath>)>);
 
 impl Supervisor for Recorder {
     fn proceed(&self, coverage: &Coverage) -> bool {
@@ -44,7 +46,7 @@ impl Supervisor for Recorder {
 struct Searched {
     result: SearchResult,
     coverage: Coverage,
-    paths: Vec<(Timetable, Option<Violation>)>,
+    paths: Vec<JudgedPath>,
 }
 
 fn search(setup: &Setup, rules: &Rules, change: impl FnOnce(&mut Exploration)) -> Searched {
