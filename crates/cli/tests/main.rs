@@ -12,6 +12,7 @@ mod experiments;
 mod fail_fast;
 mod generated_crate;
 mod golden;
+mod guided;
 mod history;
 mod history_jepsen;
 mod included;

@@ -192,6 +192,14 @@ impl<'a, A: Actor> Context<'a, A> {
         }
     }
 
+    /// Marks a branch of the code that tests should reach, with a phrase such as "a follower overwrites entries". A swarm reports
+    /// the declared marks that no run reached, and guided runs branch where a mark was reached. A mark does not change the run.
+    pub fn reached(&mut self, mark: &'static str) {
+        if !self.choices.is_exploring() {
+            self.observations.reach(self.now, self.node, mark);
+        }
+    }
+
     /// The replicas that currently have a direct link to this one. In a full mesh, these are all other replicas.
     pub fn neighbours(&self) -> Peers<'a> {
         Peers { node: self.node, nodes: self.nodes, neighbours: self.links.neighbours(self.node) }

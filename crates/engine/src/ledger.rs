@@ -240,6 +240,12 @@ impl Ledger {
         &self.observations
     }
 
+    /// Lists these marks in [`Observations::marks`], even if the run did not reach them.
+    #[doc(hidden)]
+    pub fn declare_marks(&mut self, marks: &[&'static str]) {
+        marks.iter().for_each(|mark| _ = self.observations.count_of(mark));
+    }
+
     /// The answers that a leader gave while another running node also led, in order of time. Includes only each leader's first
     /// answer after a node became leader, or resumed as one.
     pub fn contested_answers(&self) -> &[ContestedAnswer] {

@@ -11,11 +11,13 @@
 pub mod actions;
 mod activations;
 pub mod actor;
+mod branch;
 mod choices;
 pub mod clock;
 pub mod collections;
 pub mod context;
 pub mod convergence;
+mod coverage;
 pub mod disk;
 mod draws;
 mod drivers;

@@ -1,8 +1,13 @@
-//! A protocol's own measurements: the values that handlers pass to [`crate::Context::observe`], summarised in bounded memory.
+//! A protocol's own measurements: the values that handlers pass to [`crate::Context::observe`], summarised in bounded memory,
+//! and the marks that they pass to [`crate::Context::reached`].
 
 #![warn(missing_docs)]
 
+use crate::coverage::Coverage;
+use crate::id::NodeId;
 use crate::monitoring::ObservedValues;
+use crate::time::Time;
+use crate::wire::Wire;
 use std::collections::BTreeMap;
 
 /// A quantity that a protocol measures. Usually derived.
@@ -115,9 +120,42 @@ pub struct Observations {
     by_name: Vec<(&'static str, Summary)>,
     /// The values of the current interval of a monitored run.
     in_interval: Vec<ObservedValues>,
+    marks: Vec<(&'static str, u64)>,
+    pub(crate) coverage: Option<Box<Coverage>>,
 }
 
 impl Observations {
+    /// Each mark that the run reached or its protocol declares, and how often the nodes reached it.
+    pub fn marks(&self) -> &[(&'static str, u64)] {
+        &self.marks
+    }
+
+    /// Hashes of the kinds of situations that occurred, each with the time of its first occurrence. Empty without
+    /// [`crate::setup::Settings::records_features`].
+    pub fn features(&self) -> &[(u64, Time)] {
+        self.coverage.as_ref().map_or(&[], |coverage| &coverage.features)
+    }
+
+    #[cold]
+    pub(crate) fn reach(&mut self, now: Time, node: NodeId, mark: &'static str) {
+        let count = self.count_of(mark);
+        *count += 1;
+        let magnitude = count.ilog2();
+        if let Some(coverage) = &mut self.coverage {
+            let event = mark.wire_digest();
+            coverage.add_event(now, node, event);
+            coverage.add_feature(now, event.wrapping_add(magnitude.into()));
+        }
+    }
+
+    pub(crate) fn count_of(&mut self, mark: &'static str) -> &mut u64 {
+        let index = self.marks.iter().position(|(other, _)| *other == mark).unwrap_or_else(|| {
+            self.marks.push((mark, 0));
+            self.marks.len() - 1
+        });
+        &mut self.marks[index].1
+    }
+
     /// The summary of a metric; `None` if no node observed it.
     pub fn get(&self, name: &str) -> Option<&Summary> {
         self.by_name.iter().find(|(other, _)| *other == name).map(|(_, summary)| summary)

@@ -1,6 +1,8 @@
 //! The settings of a run that [`Setup`] and a protocol's options have no field for. Programs build those types by listing all
 //! their fields, so they cannot grow; [`Settings`] can.
 
+use crate::branch::Branch;
+use crate::fault::ScheduledFault;
 use crate::id::{NodeId, NodeSet};
 use crate::latency::RandomDuration;
 use crate::meter::{MeteredPeriod, WindowMargins};
@@ -55,6 +57,13 @@ pub struct Settings {
     pub delays_by_kind: BTreeMap<&'static str, RandomDuration>,
     /// If set, the run keeps [`crate::ledger::Ledger::samples`].
     pub monitoring: Option<Monitoring>,
+    /// The moments at which the run changes its randomness, in strictly ascending order.
+    pub branches: Vec<Branch>,
+    /// For each branch, what [`Setup::faults`] would be without it and the later ones. A [`ReactiveNemesis`] avoids faults that
+    /// lie ahead, so it must know the old future to act as it did before the branch. Empty if branches do not change the faults.
+    pub faults_before_branches: Vec<Vec<ScheduledFault>>,
+    /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
+    pub records_features: bool,
 }
 
 /// How a group of hosts serves one kind of message.
@@ -151,6 +160,12 @@ impl Settings {
         self
     }
 
+    #[must_use]
+    pub fn with_branches(mut self, branches: Vec<Branch>) -> Settings {
+        self.branches = branches;
+        self
+    }
+
     /// Whether the links of this class keep the order of messages.
     pub fn is_ordered(&self, class: &str) -> bool {
         self.ordered_classes.get(class).copied().unwrap_or(self.ordered_links)
@@ -179,6 +194,11 @@ impl Setup {
     pub fn may_have_faults(&self) -> bool {
         let is_active = |nemesis: &ReactiveNemesis| nemesis.preset.is_some() || !nemesis.kinds.is_empty();
         !self.faults.is_empty() || self.settings().nemesis.as_ref().is_some_and(is_active)
+    }
+
+    /// The faults that the run would have with only its first `branch_count` branches.
+    pub(crate) fn faults_with_branches(&self, branch_count: usize) -> &[ScheduledFault] {
+        self.settings().faults_before_branches.get(branch_count).unwrap_or(&self.faults)
     }
 
     /// Replaces the settings. They belong to [`Setup::network`], so assign that field first.

@@ -1,6 +1,7 @@
 //! The configuration of a run, apart from its protocol. This is plain data that the caller must validate: `quorate-lab` checks
 //! scenario files and reports errors with their positions.
 
+pub use crate::branch::Branch;
 use crate::clock::Spread;
 use crate::fault::{BurstLoss, Corruption, ScheduledFault};
 use crate::id::{NodeId, NodeSet};

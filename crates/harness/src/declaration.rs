@@ -42,6 +42,8 @@ pub trait Declaration: 'static {
     /// The quantities that handlers pass to `Context::observe`: the `METRICS` of each enum that derives `Metric`. List those of
     /// embedded actors too, if reports should have them.
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[];
+    /// The marks that handlers pass to `Context::reached`. A swarm reports those that no run reached.
+    const MARKS: &'static [&'static str] = &[];
     /// The roles of nodes. A scenario's `[roles]` must give each node one of them, and each role a node. Without that section,
     /// the roles get one node each, in this order, and the last role gets the rest. If the list is empty, any roles are valid.
     const ROLES: &'static [&'static str] = &[];

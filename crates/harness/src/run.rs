@@ -162,6 +162,7 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
     D::report(&view, &mut report);
     // This comes last, because `D::report` may replace the list of metrics.
     observed::add_metrics(&mut report, D::OBSERVED);
+    report.outcome.ledger.declare_marks(D::MARKS);
     attach_history(job, &mut report, &history);
     report
 }

@@ -8,6 +8,7 @@ pub mod compare;
 pub mod describe;
 pub mod expect;
 pub mod figures;
+pub mod guide;
 pub mod metrics;
 mod monitoring;
 pub mod plan;

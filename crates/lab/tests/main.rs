@@ -2,6 +2,7 @@
 //! all protocols.
 
 mod accepted;
+mod branches;
 mod clients;
 mod common;
 mod consistency;

@@ -24,6 +24,7 @@ mod error_text;
 mod features;
 mod files;
 mod flags;
+mod guided;
 mod history;
 mod laws;
 mod layout;

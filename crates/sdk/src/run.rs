@@ -5,6 +5,7 @@ use crate::check::write_junit;
 use crate::command_line::{replay_command, wrap_command};
 use crate::files::write_file;
 use crate::flags::{Format, RunFlags};
+use crate::guided::run_guided;
 use crate::layout::append_wrapped;
 use crate::output::{CliError, Status, json_text, print, print_to_stderr, uses_colour};
 use crate::parallel::{stream_jobs, stream_jobs_until};
@@ -23,10 +24,12 @@ use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Registry;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::{StoppingRule, VerdictStatus};
+use quorate_lab::guide::Guide;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
 use quorate_lab::run::{
-    ReportDetail, RunFailure, RunReport, SeedResult, Verify, check_with_protocol, run_seed_with_detail, simulate, summarise,
+    MarkTally, ReportDetail, RunFailure, RunReport, SeedResult, Verify, check_with_protocol, run_seed_with_detail, simulate,
+    summarise,
 };
 use quorate_lab::schedule::{ScheduleScope, write_out};
 use quorate_lab::text::SOURCE_BYTES_MAX;
@@ -36,7 +39,8 @@ use std::path::Path;
 pub(crate) fn run_scenario(registry: &Registry, flags: &RunFlags) -> Result<Status, CliError> {
     let plan = scenario_file::load(registry, &flags.file, &flags.set)?;
     let first_seed = flags.seed.unwrap_or(plan.seed);
-    for (flag, _) in [("--twice", flags.twice), ("--record", flags.record.is_some())].iter().filter(|(_, is_set)| *is_set) {
+    let repeating = [("--twice", flags.twice), ("--record", flags.record.is_some()), ("--guided", flags.guided)];
+    for (flag, _) in repeating.iter().filter(|(_, is_set)| *is_set) {
         programs::require_repetition(&plan, flag)?;
     }
     if flags.out.is_some() {
@@ -46,16 +50,26 @@ pub(crate) fn run_scenario(registry: &Registry, flags: &RunFlags) -> Result<Stat
     let out = flags.out.as_deref().map(NewResult::begin).transpose()?;
     let style = if uses_colour(&std::io::stdout()) { Style::Coloured } else { Style::Plain };
     match flags.seeds {
-        None => run_one(flags, &plan, first_seed, style, out),
+        None => run_one(flags, &plan, first_seed, style, out, None),
+        Some(budget) if flags.guided => run_guided(flags, &plan, first_seed, budget, style),
         Some(seed_count) => run_many(flags, &plan, first_seed, seed_count, style, out),
     }
 }
 
-/// Runs one seed, writes its files, and prints the report.
-fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style, out: Option<NewResult>) -> Result<Status, CliError> {
+/// Runs one seed, writes its files, and prints the report. `guide` is the search that found the run, if any.
+pub(crate) fn run_one(
+    flags: &RunFlags,
+    plan: &Plan,
+    seed: u64,
+    style: Style,
+    out: Option<NewResult>,
+    guide: Option<&Guide<'_>>,
+) -> Result<Status, CliError> {
     let report = run_seed(flags, plan, seed, ReportDetail::Evidence)?;
     let failure = (report.verdict == VerdictStatus::Failed).then_some((seed, report.outcome.digest));
-    let (document, doubt) = confirmed_document(plan, report.to_json(), failure);
+    let mut document = report.to_json();
+    guide.iter().for_each(|guide| guide.add_to_json(&mut document));
+    let (document, doubt) = confirmed_document(plan, document, failure);
     if let Some(path) = &flags.junit {
         let summary = summarise(plan, &[report.brief()], StoppingRule::FixedSample);
         write_junit(path, flags, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
@@ -68,9 +82,10 @@ fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style, out: Option<N
     }
     let reproduction = Reproduction::of_seeds(seed, 1);
     let link = || playground::link_line(flags, plan, seed, report.outcome.digest);
+    let discovery = guide.map_or_else(String::new, |guide| format!("\n{}", guide.discovery_line()));
     let text = || match flags.full {
-        true => report.to_text(style, &run_command(flags, &reproduction).join(" ")) + &link(),
-        false => report.to_summary(style) + &next_steps(flags, plan, report.verdict, &reproduction) + &link(),
+        true => report.to_text(style, &run_command(flags, &reproduction).join(" ")) + &discovery + &link(),
+        false => report.to_summary(style) + &discovery + &next_steps(flags, plan, report.verdict, &reproduction) + &link(),
     };
     print_report(flags, plan, &document, text, report.verdict).inspect(|_| warn(doubt))
 }
@@ -137,10 +152,12 @@ fn run_many(
         if let Some(out) = out.as_ref().filter(|_| !flags.fail_fast) {
             history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
         }
-        Ok((report.brief(), history))
+        Ok((report.brief(), history, report.outcome.ledger.observations().marks().to_vec()))
     };
     let mut results = spill::accumulator(plan);
-    let add_run = |(result, history): (SeedResult, Option<String>)| {
+    let mut marks = MarkTally::default();
+    let add_run = |(result, history, reached): (SeedResult, Option<String>, Vec<_>)| {
+        marks.add_run(&reached);
         if let Some(out) = &out {
             history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
             out.add_run(&result.to_json(plan))?;
@@ -148,7 +165,7 @@ fn run_many(
         results.add_run(result).map_err(spill::error)
     };
     if flags.fail_fast {
-        let has_failed = |(result, _): &(SeedResult, _)| result.verdict == VerdictStatus::Failed;
+        let has_failed = |(result, ..): &(SeedResult, _, _)| result.verdict == VerdictStatus::Failed;
         stream_jobs_until(flags.threads, seed_count.into(), "seeds", run, &has_failed, add_run)?;
     } else {
         stream_jobs(flags.threads, seed_count.into(), "seeds", run, add_run)?;
@@ -160,14 +177,16 @@ fn run_many(
     let reproduction = Reproduction::of_report(&summary);
     let digest_of = |seed| results.digest_of(seed).map_err(spill::error);
     let failure = (summary.verdict == VerdictStatus::Failed).then_some((reproduction.seed, digest_of(reproduction.seed)?));
-    let (document, doubt) = confirmed_document(plan, summary.to_json(), failure);
+    let mut document = summary.to_json();
+    marks.add_to_json(&mut document);
+    let (document, doubt) = confirmed_document(plan, document, failure);
     if let Some(out) = out {
         out.finish_many(&programs::stored_report(plan, &document, flags.out.as_deref()))?;
     }
     flags.junit.iter().try_for_each(|path| write_junit(path, flags, &summary, &digest_of, doubt.as_deref()))?;
     let text = || match flags.full {
-        true => summary.to_text(style, |_| run_command(flags, &reproduction).join(" ")),
-        false => summary.to_summary(style) + &next_steps(flags, plan, summary.verdict, &reproduction),
+        true => summary.to_text_with_marks(style, &marks, |_| run_command(flags, &reproduction).join(" ")),
+        false => summary.to_summary_with_marks(style, &marks) + &next_steps(flags, plan, summary.verdict, &reproduction),
     };
     let text_with_link = || text() + &playground::link_line(flags, plan, first_seed, summary.digest);
     print_report(flags, plan, &document, text_with_link, summary.verdict).inspect(|_| warn(doubt))
@@ -269,7 +288,7 @@ fn describe_divergence(plan: &Plan, seed: u64) -> String {
 }
 
 /// The words of the command that repeats runs with the same flags.
-fn run_command(flags: &RunFlags, runs: &Reproduction) -> Vec<String> {
+pub(crate) fn run_command(flags: &RunFlags, runs: &Reproduction) -> Vec<String> {
     let mut words = runs.command("run", &flags.file, &flags.set);
     words.extend(flags.verify.then(|| "--verify".to_string()));
     words

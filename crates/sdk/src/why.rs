@@ -1,22 +1,32 @@
-//! `quorate why`: shows which faults of a failing run matter, by removing each in turn.
+//! `quorate why`: shows which faults of a failing run matter, by removing each in turn. With `--when`, shows when the failure
+//! became inevitable.
 
+use crate::command_line::{command_words, wrap_command};
+use crate::files::write_file;
 use crate::flags::WhyFlags;
 use crate::layout::append_wrapped;
 use crate::output::{CliError, Status, print_as};
 use crate::panics::hide_caught_panics;
-use crate::parallel::run_jobs;
+use crate::parallel::{check_job_count, progress_bar, run_jobs, thread_pool};
+use crate::plot::check_extension;
 use crate::run::run_error;
 use crate::scenario_file;
 use quorate_engine::time::format_duration;
 use quorate_harness::registry::Registry;
+use quorate_lab::plan::Plan;
 use quorate_lab::shrink::Recurrence;
-use quorate_lab::why::{Failures, Influences, LeaveOneOut};
+use quorate_lab::why::{Failures, Inevitability, Influences, LeaveOneOut};
+use rayon::prelude::*;
 use serde_json::Value;
+use std::path::Path;
 
 pub(crate) fn explain_failure(registry: &Registry, flags: &WhyFlags) -> Result<Status, CliError> {
     let plan = scenario_file::load(registry, &flags.file, &flags.set)?;
     crate::programs::require_repetition(&plan, "why")?;
     let seed = flags.seed.unwrap_or(plan.seed);
+    if flags.when {
+        return find_moment(flags, &plan, seed);
+    }
     let experiment = LeaveOneOut::new(&plan, seed, flags.property.as_deref(), flags.seeds.into())
         .map_err(|failure| run_error(&flags.file, &flags.set, seed, &failure))?;
     let results =
@@ -24,6 +34,30 @@ pub(crate) fn explain_failure(registry: &Registry, flags: &WhyFlags) -> Result<S
     let influences = experiment.finish(&results.iter().map(|result| *result == Recurrence::Fails).collect::<Vec<_>>());
     let in_seed: Vec<Recurrence> = results.into_iter().step_by(flags.seeds as usize + 1).collect();
     print_as(flags.format, || to_text(&influences, &in_seed), || to_json(&influences, &in_seed))
+}
+
+fn find_moment(flags: &WhyFlags, plan: &Plan, seed: u64) -> Result<Status, CliError> {
+    flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
+    let branch_count = u64::from(flags.seeds);
+    check_job_count(branch_count, "continuations")?;
+    let mut experiment = Inevitability::new(plan, seed, flags.property.as_deref(), branch_count)
+        .map_err(|failure| run_error(&flags.file, &flags.set, seed, &failure))?;
+    let (pool, progress) = (thread_pool(flags.threads)?, progress_bar(Inevitability::MOMENTS_MAX as u64, "moments"));
+    while let Some(at) = experiment.next_moment() {
+        let run_all = || (0..branch_count).into_par_iter().map(|index| experiment.recurrence(at, index)).collect::<Vec<_>>();
+        let results = hide_caught_panics(|| pool.install(run_all));
+        experiment.add_moment(at, &results);
+        progress.inc(1);
+    }
+    progress.finish_and_clear();
+    flags.plot.iter().try_for_each(|file| write_file(file, &experiment.to_figure().to_svg()))?;
+    // Standard input can be read only once.
+    let diagram = experiment.decisive_period().filter(|_| flags.file != Path::new("-")).map(|(from, until)| {
+        let mut words = command_words("trace", &flags.file, &flags.set, seed);
+        words.extend([format!("--from {from}"), format!("--until {until}"), "--out moment.svg".to_string()]);
+        format!("\n  {:<13}{}\n", "Diagram", wrap_command(&words, 15))
+    });
+    print_as(flags.format, || experiment.to_text() + &diagram.unwrap_or_default(), || experiment.to_json())
 }
 
 /// `in_seed` has the result of the failing seed with all faults, and then without each fault.

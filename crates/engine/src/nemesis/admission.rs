@@ -40,20 +40,32 @@ pub(super) enum AdmittedEffect {
 }
 
 /// Returns the admitted faults. Both the input and the result are sorted by start time.
+///
+/// `known` has the faults to avoid, each with the moment after which it replaces the entry before. An admitted fault that
+/// conflicts with a new entry ends at that moment.
 pub(super) fn admit_faults(
     faults: Vec<PlannedFault>,
     context: &NemesisContext<'_>,
-    scenario: &ScenarioFaults,
+    known: &[(Time, ScenarioFaults)],
     max_unavailable: Option<u32>,
 ) -> Vec<AdmittedFault> {
-    let mut admission = Admission::new(scenario, (context.node_count, context.has_clients), max_unavailable);
-    let admit = |planned: PlannedFault| {
-        admission.expire(planned.start);
-        let PlannedFault { start, end, kind, index_in_kind, repetition, effect } = planned;
-        let effect = admission.admit(start, end, kind, effect)?;
-        Some(AdmittedFault { start, end, kind, index_in_kind, repetition, effect })
-    };
-    faults.into_iter().filter_map(admit).collect()
+    let mut faults = faults.into_iter().peekable();
+    let mut admitted: Vec<AdmittedFault> = Vec::new();
+    for (index, (moment, scenario)) in known.iter().enumerate() {
+        let mut admission = Admission::new(scenario, (context.node_count, context.has_clients), max_unavailable);
+        for fault in admitted.iter_mut().filter(|fault| fault.end > *moment) {
+            if !admission.readmit(*moment, fault.end, fault.kind, &fault.effect) {
+                fault.end = (*moment).max(fault.start + 1);
+            }
+        }
+        while let Some(planned) = faults.next_if(|planned| known.get(index + 1).is_none_or(|(next, _)| planned.start <= *next)) {
+            admission.expire(planned.start);
+            let PlannedFault { start, end, kind, index_in_kind, repetition, effect } = planned;
+            let effect = admission.admit(start, end, kind, effect);
+            admitted.extend(effect.map(|effect| AdmittedFault { start, end, kind, index_in_kind, repetition, effect }));
+        }
+    }
+    admitted
 }
 
 /// Whether a fault of a triggered pattern, with its start and end, may join the `known` faults as a whole. `cluster` is the number
@@ -147,6 +159,26 @@ impl Admission<'_> {
                 let effect = self.admit_dynamic(start, end, kind, *effect)?;
                 Some(AdmittedEffect::OnDynamicTarget(fact, Box::new(effect)))
             }
+        }
+    }
+
+    /// Admits the rest of a fault that has begun, if all of it fits.
+    fn readmit(&mut self, now: Time, end: Time, kind: u32, effect: &AdmittedEffect) -> bool {
+        match effect {
+            AdmittedEffect::SetState(state, nodes) => self.claim(now, end, kind, state.aspect(), nodes.clone(), true) == *nodes,
+            AdmittedEffect::Partition(partition) => {
+                let has_room = self.has_room_for(now, end, partition);
+                self.partitions.extend(has_room.then(|| (end, partition.clone())));
+                has_room
+            }
+            AdmittedEffect::OnDynamicTarget(_, effect) => match &**effect {
+                AdmittedEffect::SetState(state, nodes) if state.aspect().affects_availability() => {
+                    self.reserve_dynamic(now, end, nodes.len() as u64)
+                }
+                AdmittedEffect::Partition(partition) => self.reserve_dynamic(now, end, count_isolated(partition)),
+                _ => true,
+            },
+            AdmittedEffect::Degrade(_) | AdmittedEffect::DamageDisks(..) | AdmittedEffect::JumpClocks(..) => true,
         }
     }
 

@@ -1,6 +1,6 @@
 //! The churn pattern of a nemesis: nodes repeatedly leave and return, independently of each other.
 
-use super::draws::{self, EpisodeDraws};
+use super::draws;
 use super::planned_fault::{FaultEffect, NodeState};
 use super::{Absence, PatternGenerator, add_duration};
 use crate::latency::RandomDuration;
@@ -13,11 +13,10 @@ pub(super) fn generate(
     absence: Absence,
 ) {
     for node in generator.candidates().iter() {
-        let draws = EpisodeDraws::new(generator.key, generator.kind.number, node.0);
         let mut up_since = generator.from;
         for repetition in 0.. {
             let first_lane = draws::FIRST_REPETITION_LANE + 2 * repetition;
-            let leaves_at = add_duration(up_since, generator.interval_factor.scale(up_time.sample(draws.lane(first_lane))));
+            let (draws, leaves_at) = generator.draw_start(node.0, first_lane, up_since, up_time);
             if leaves_at >= generator.until {
                 break;
             }

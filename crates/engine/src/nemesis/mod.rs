@@ -11,6 +11,7 @@
 //! points out the remaining places.
 
 mod admission;
+mod branches;
 mod churn;
 mod crashes;
 mod draws;
@@ -26,12 +27,14 @@ mod scenario_faults;
 mod timeline;
 mod triggered;
 
+use crate::branch::Branch;
 use crate::fault::ScheduledFault;
 use crate::id::{NodeId, NodeSet};
 use crate::latency::RandomDuration;
 use crate::random::{Purpose, RandomStreams, StreamKey};
 use crate::setup::ClockGroup;
 use crate::time::Time;
+use branches::BranchKey;
 use draws::EpisodeDraws;
 pub use model::{FaultClass, FaultModel};
 pub use partitions::{PartitionShape, RING_MAX};
@@ -101,26 +104,33 @@ pub struct NemesisContext<'a> {
 impl Nemesis {
     /// Generates the faults of the run with this seed, in ascending order of time.
     pub fn schedule(&self, seed: u64, context: &NemesisContext<'_>) -> Vec<ScheduledFault> {
-        self.schedule_around(seed, context, &ScenarioFaults::new(context.scenario_faults))
+        self.schedule_with_branches(seed, &[], context)
     }
 
-    /// Like [`Nemesis::schedule`], but the scenario's faults with a dynamic target count towards the limit too.
-    fn schedule_around_targets(&self, seed: u64, context: &NemesisContext<'_>) -> Vec<ScheduledFault> {
-        let faults = context.scenario_faults;
-        self.schedule_around(seed, context, &ScenarioFaults::new(faults).with_targeted(faults, context.node_count))
+    /// Like [`Nemesis::schedule`], for a run with these branches. A branch changes no fault up to its moment.
+    pub fn schedule_with_branches(&self, seed: u64, branches: &[Branch], context: &NemesisContext<'_>) -> Vec<ScheduledFault> {
+        self.schedule_around(seed, branches, context, &[(Time::ZERO, ScenarioFaults::new(context.scenario_faults))])
     }
 
-    fn schedule_around(&self, seed: u64, context: &NemesisContext<'_>, scenario: &ScenarioFaults) -> Vec<ScheduledFault> {
+    /// `known` has the faults to avoid, each with the moment after which it replaces the entry before.
+    fn schedule_around(
+        &self,
+        seed: u64,
+        branches: &[Branch],
+        context: &NemesisContext<'_>,
+        known: &[(Time, ScenarioFaults)],
+    ) -> Vec<ScheduledFault> {
         assert!(self.from < self.until, "a nemesis must start before it ends, but runs from {} until {}", self.from, self.until);
         let key = RandomStreams::from_seed(seed).stream(Purpose::Nemesis);
+        let branches: Vec<BranchKey> = branches.iter().map(|branch| BranchKey::new(branch, seed)).collect();
         let mut planned_faults: Vec<PlannedFault> = Vec::new();
         for kind in &self.kinds {
             let number = kind.number;
             assert!(number < FAULT_KINDS_MAX, "fault kind id {number} exceeds the maximum of {}", FAULT_KINDS_MAX - 1);
             if let Some(interval_factor) = if self.swarm { swarm_factor(key, number) } else { Some(IntervalFactor::ONE) } {
-                let (from, until) = (self.from, self.until);
+                let (from, until, branches) = (self.from, self.until, &branches[..]);
                 let mut generator =
-                    PatternGenerator { kind, context, from, until, key, interval_factor, planned_faults: Vec::new() };
+                    PatternGenerator { kind, context, from, until, key, branches, interval_factor, planned_faults: Vec::new() };
                 kind.pattern.generate(&mut generator);
                 generator.planned_faults.sort_by_key(|fault| fault.start);
                 planned_faults.extend(generator.planned_faults);
@@ -128,7 +138,7 @@ impl Nemesis {
         }
         planned_faults.sort_by_key(|fault| (fault.start, fault.kind));
         assign_indices(&mut planned_faults);
-        timeline::build(&admission::admit_faults(planned_faults, context, scenario, self.max_unavailable), context, seed)
+        timeline::build(&admission::admit_faults(planned_faults, context, known, self.max_unavailable), context, seed)
     }
 }
 
@@ -169,6 +179,7 @@ struct PatternGenerator<'a> {
     from: Time,
     until: Time,
     key: StreamKey,
+    branches: &'a [BranchKey],
     interval_factor: IntervalFactor,
     planned_faults: Vec<PlannedFault>,
 }
@@ -187,13 +198,26 @@ impl PatternGenerator<'_> {
     fn for_each_self_timed_episode(&mut self, mut episode: impl FnMut(&mut Self, EpisodeDraws, Time) -> Time) {
         let mut time = self.from;
         for episode_index in 0.. {
-            let draws = EpisodeDraws::new(self.key, self.kind.number, episode_index);
-            time = add_duration(time, self.interval_factor.scale(self.kind.interval.sample(draws.lane(draws::INTERVAL_LANE))));
-            if time >= self.until {
+            let (draws, start) = self.draw_start(episode_index, draws::INTERVAL_LANE, time, &self.kind.interval);
+            if start >= self.until {
                 return;
             }
-            time = episode(self, draws, time).min(self.until);
+            time = episode(self, draws, start).min(self.until);
         }
+    }
+
+    /// Draws the start of an episode, an `interval` later than `after`. Also returns the source of the episode's other draws.
+    fn draw_start(&self, episode: u32, interval_lane: u32, after: Time, interval: &RandomDuration) -> (EpisodeDraws, Time) {
+        let start_of = |bits| add_duration(after, self.interval_factor.scale(interval.sample(bits)));
+        let mut draws = EpisodeDraws::new(self.key, self.kind.number, episode);
+        let mut start = start_of(draws.lane(interval_lane));
+        for branch in self.branches {
+            if start > branch.at {
+                draws = EpisodeDraws::new(branch.key, self.kind.number, episode);
+                start = branch.redraw_start(draws, interval_lane, start_of).unwrap_or(start);
+            }
+        }
+        (draws, start)
     }
 
     /// The end of an episode according to [`FaultKind::duration`], but not after the end of the nemesis.

@@ -4,7 +4,7 @@
 //! are multiples of that.
 
 use super::draws::{self, EpisodeDraws};
-use super::scenario_faults::first_free_number;
+use super::scenario_faults::{ScenarioFaults, first_free_number};
 use super::{FaultClass, FaultKind, FaultModel, Nemesis, NemesisContext, PartitionShape, Pattern, TargetNodes};
 use super::{Reaction, ReactiveNemesis, TriggeredKind, protocol_events};
 use crate::actor::{FactKind, MessageKind};
@@ -14,7 +14,7 @@ use crate::id::NodeSet;
 use crate::latency::{Distribution, RandomDuration};
 use crate::random::{Probability, Purpose, RandomStreams, StreamKey};
 use crate::setup::{DiskGroup, Reordering, Setup};
-use crate::time::Nanos;
+use crate::time::{Nanos, Time};
 use std::collections::BTreeMap;
 
 /// The settings of the preset.
@@ -74,22 +74,28 @@ pub fn expand_preset(setup: &Setup, protocol: ProtocolProfile<'_>) -> Option<Set
     let kinds = drawer.liars(kind_number(2 * PATTERNS_MAX)).into_iter().chain(timed).collect();
 
     let ReactiveNemesis { from, until, max_unavailable, .. } = *nemesis;
-    let context = NemesisContext {
-        node_count: setup.nodes,
-        has_clients: setup.clients > 0 || !setup.populations.is_empty(),
-        regions: &[],
-        clocks: &setup.clocks,
-        scenario_faults: &setup.faults,
-        first_number: first_free_number(&setup.faults),
+    let timed_nemesis = Nemesis { from, until, swarm: false, max_unavailable, kinds };
+    let branches = &setup.settings().branches;
+    let moments = [Time::ZERO].into_iter().chain(branches.iter().map(|branch| branch.at));
+    let known: Vec<_> = moments.zip(0..).map(|(moment, count)| (moment, ScenarioFaults::of_run(setup, count))).collect();
+    let faults_with_branches = |count: usize| {
+        let own_faults = setup.faults_with_branches(count);
+        let context = NemesisContext {
+            node_count: setup.nodes,
+            has_clients: setup.clients > 0 || !setup.populations.is_empty(),
+            regions: &[],
+            clocks: &setup.clocks,
+            scenario_faults: own_faults,
+            first_number: first_free_number(own_faults),
+        };
+        let mut timed_faults = timed_nemesis.schedule_around(setup.seed, &branches[..count], &context, &known[..=count]);
+        drawer.limit_lateness(&mut timed_faults);
+        own_faults.iter().cloned().chain(timed_faults).collect()
     };
-    let mut timed_faults =
-        Nemesis { from, until, swarm: false, max_unavailable, kinds }.schedule_around_targets(setup.seed, &context);
-    drawer.limit_lateness(&mut timed_faults);
     let mut settings = setup.settings().clone();
+    settings.faults_before_branches = (0..branches.len()).map(faults_with_branches).collect();
     settings.nemesis = Some(ReactiveNemesis { kinds: [&nemesis.kinds[..], &triggered].concat(), preset: None, ..*nemesis });
-    let mut expanded = setup.clone().with_settings(settings);
-    expanded.faults.extend(timed_faults);
-    Some(expanded)
+    Some(Setup { faults: faults_with_branches(branches.len()), ..setup.clone().with_settings(settings) })
 }
 
 /// The numbers of a scenario's own kinds are at most 20 modulo 32.

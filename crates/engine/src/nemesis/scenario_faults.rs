@@ -4,6 +4,7 @@ use super::admission::count_isolated;
 use super::planned_fault::Aspect;
 use crate::fault::{Fault, Partition, ScheduledFault};
 use crate::id::{NodeId, NodeSet};
+use crate::setup::Setup;
 use crate::time::Time;
 use std::collections::BTreeMap;
 
@@ -31,8 +32,14 @@ impl ScenarioFaults {
         intervals
     }
 
+    /// The faults of a run with only its first `branch_count` branches, including those with a dynamic target.
+    pub(super) fn of_run(setup: &Setup, branch_count: usize) -> ScenarioFaults {
+        let faults = setup.faults_with_branches(branch_count);
+        ScenarioFaults::new(faults).with_targeted(faults, setup.nodes)
+    }
+
     /// Adds the faults that have a fixed time but a dynamic target. Each lasts until the last fault with the same target.
-    pub(super) fn with_targeted(mut self, faults: &[ScheduledFault], node_count: u32) -> ScenarioFaults {
+    fn with_targeted(mut self, faults: &[ScheduledFault], node_count: u32) -> ScenarioFaults {
         let mut by_target: BTreeMap<u32, (Time, Time, u64)> = BTreeMap::new();
         for ScheduledFault { at, target, fault, .. } in faults.iter().filter(|fault| fault.trigger.is_none()) {
             let Some(target) = target else { continue };

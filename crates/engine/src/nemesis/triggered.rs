@@ -5,6 +5,7 @@
 //! lists these faults therefore has the same run, and can be shrunk.
 
 use super::admission::admits;
+use super::branches::BranchKey;
 use super::draws::{self, EpisodeDraws};
 use super::planned_fault::Aspect;
 use super::reaction::{Occasion, Step};
@@ -60,6 +61,16 @@ impl TriggeredKind {
     ) -> TriggeredKind {
         TriggeredKind { number, interval, duration, events, reactions, strikes_max: 1, interval_factor: IntervalFactor::ONE }
     }
+
+    /// Maps random bits to the start of the episode that follows `after`.
+    fn start_after(&self, after: Time, bits: u64) -> Time {
+        add_duration(after, self.interval_factor.scale(self.interval.sample(bits)))
+    }
+
+    /// The number of an episode's strikes after its first.
+    fn further_strikes(&self, draws: EpisodeDraws) -> u32 {
+        draws.below(draws::STRIKES_LANE, u64::from(self.strikes_max)) as u32
+    }
 }
 
 /// All events of a protocol that can trigger a fault.
@@ -98,6 +109,9 @@ impl ReactiveNemesis {
 #[derive(Clone, Debug)]
 pub(crate) struct Reactor {
     nemesis: ReactiveNemesis,
+    /// The source of the draws that a kind makes once per run.
+    run_key: StreamKey,
+    /// The source of the strikes' draws, which a branch replaces.
     key: StreamKey,
     node_count: u32,
     has_clients: bool,
@@ -107,6 +121,10 @@ pub(crate) struct Reactor {
     known_faults: ScenarioFaults,
     /// The id of the next strike's partition, degradation and target.
     next_number: u32,
+    /// The index that the next strike's first fault will have in the run's faults.
+    next_index: usize,
+    /// The faults of strikes that may not have ended, each with its index in the run's faults.
+    open_faults: Vec<(usize, (Time, Time, Fault))>,
 }
 
 /// The next strike of a kind.
@@ -119,6 +137,8 @@ struct Wait {
     /// Strikes of this episode after the next one.
     strikes_left: u32,
     armed_at: Time,
+    /// When the previous episode ended; `None` within an episode.
+    idle_since: Option<Time>,
     /// Occurrences of the event since `armed_at`.
     seen: u32,
 }
@@ -132,19 +152,42 @@ impl Reactor {
             let draws = EpisodeDraws::once_per_run(key, kind.number);
             let (event, reaction) =
                 (*draws.pick(draws::EVENT_LANE, &kind.events), *draws.pick(draws::REACTION_LANE, &kind.reactions));
-            let mut wait = Wait { event, reaction, strike_index: 0, strikes_left: 0, armed_at: nemesis.from, seen: 0 };
+            let mut wait =
+                Wait { event, reaction, strike_index: 0, strikes_left: 0, armed_at: nemesis.from, idle_since: None, seen: 0 };
             wait.begin_episode(kind, key, nemesis.from);
             wait
         };
         Some(Box::new(Reactor {
             nemesis: nemesis.clone(),
+            run_key: key,
             key,
             node_count: setup.nodes,
             has_clients: setup.clients > 0 || !setup.populations.is_empty(),
             waits: nemesis.kinds.iter().map(first_wait).collect(),
-            known_faults: ScenarioFaults::new(&setup.faults).with_targeted(&setup.faults, setup.nodes),
+            known_faults: ScenarioFaults::of_run(setup, 0),
             next_number: first_free_number(&setup.faults),
+            next_index: setup.faults.len(),
+            open_faults: Vec::new(),
         }))
+    }
+
+    /// Takes all further draws from the setup's branch with this index. Returns the indices of the strikes' faults that conflict
+    /// with the timed faults of the branch, and must therefore end now.
+    pub(crate) fn start_branch(&mut self, setup: &Setup, index: usize) -> Vec<usize> {
+        let branch = BranchKey::new(&setup.settings().branches[index], setup.seed);
+        self.key = branch.key;
+        self.waits.iter_mut().zip(&self.nemesis.kinds).for_each(|(wait, kind)| wait.redraw_episode(kind, branch));
+        self.known_faults = ScenarioFaults::of_run(setup, index + 1);
+        let mut displaced = Vec::new();
+        for (fault_index, (start, end, fault)) in std::mem::take(&mut self.open_faults) {
+            let rest = (start.max(branch.at), end, fault);
+            match end > branch.at {
+                true if self.admits(&rest) => self.add_known(fault_index, rest),
+                true => displaced.push(fault_index),
+                false => {}
+            }
+        }
+        displaced
     }
 
     /// The event that each kind waits for.
@@ -167,7 +210,7 @@ impl Reactor {
         }
         let fired = wait.clone();
         let duration = kind.duration.sample(draws.lane(draws::DURATION_LANE)).max(1);
-        wait.advance(kind, self.key, now, duration);
+        wait.advance(kind, self.run_key, self.key, now, duration);
 
         let (time_left, id) = (self.nemesis.until.since(now), self.next_number);
         let running = || {
@@ -193,32 +236,55 @@ impl Reactor {
             (now + step.delay, now + step.delay + step.duration, fault)
         };
         let faults: Vec<(Time, Time, Fault)> = steps.iter().map(resolve).collect();
-        let cluster = (self.node_count, self.has_clients);
-        let is_admitted = faults.iter().all(|fault| admits(&self.known_faults, cluster, self.nemesis.max_unavailable, fault));
+        let is_admitted = faults.iter().all(|fault| self.admits(fault));
         if is_admitted {
             self.known_faults.forget_ended(now);
-            faults.into_iter().for_each(|(start, end, fault)| self.known_faults.add(start, end, fault));
+            self.open_faults.retain(|(_, (_, end, _))| *end > now);
+            for fault in faults {
+                self.add_known(self.next_index, fault);
+                // The fault's end has the index in between.
+                self.next_index += 2;
+            }
         }
         is_admitted
+    }
+
+    fn admits(&self, fault: &(Time, Time, Fault)) -> bool {
+        admits(&self.known_faults, (self.node_count, self.has_clients), self.nemesis.max_unavailable, fault)
+    }
+
+    fn add_known(&mut self, index: usize, (start, end, fault): (Time, Time, Fault)) {
+        self.known_faults.add(start, end, fault.clone());
+        self.open_faults.push((index, (start, end, fault)));
     }
 }
 
 impl Wait {
     fn begin_episode(&mut self, kind: &TriggeredKind, key: StreamKey, after: Time) {
         let draws = EpisodeDraws::new(key, kind.number, self.strike_index);
-        self.armed_at = add_duration(after, kind.interval_factor.scale(kind.interval.sample(draws.lane(draws::INTERVAL_LANE))));
-        self.strikes_left = draws.below(draws::STRIKES_LANE, u64::from(kind.strikes_max)) as u32;
+        self.armed_at = kind.start_after(after, draws.lane(draws::INTERVAL_LANE));
+        self.strikes_left = kind.further_strikes(draws);
+        self.idle_since = Some(after);
+    }
+
+    /// Draws the next episode again, unless it has begun.
+    fn redraw_episode(&mut self, kind: &TriggeredKind, branch: BranchKey) {
+        let Some(after) = self.idle_since.filter(|_| self.armed_at > branch.at) else { return };
+        let draws = EpisodeDraws::new(branch.key, kind.number, self.strike_index);
+        let start = branch.redraw_start(draws, draws::INTERVAL_LANE, |bits| kind.start_after(after, bits));
+        self.armed_at = start.unwrap_or(self.armed_at);
+        self.strikes_left = kind.further_strikes(draws);
     }
 
     /// Prepares the strike after the one that begins now and lasts for `duration`.
-    fn advance(&mut self, kind: &TriggeredKind, key: StreamKey, now: Time, duration: u64) {
-        (self.strike_index, self.seen) = (self.strike_index + 1, 0);
+    fn advance(&mut self, kind: &TriggeredKind, run_key: StreamKey, key: StreamKey, now: Time, duration: u64) {
+        (self.strike_index, self.seen, self.idle_since) = (self.strike_index + 1, 0, None);
         if self.strikes_left == 0 {
             return self.begin_episode(kind, key, add_duration(now, duration));
         }
         self.strikes_left -= 1;
         // The gap skips the echoes of the same event at other nodes, but not the work of the struck node's successor.
-        let halvings = EpisodeDraws::once_per_run(key, kind.number).below(draws::GAP_LANE, 5);
+        let halvings = EpisodeDraws::once_per_run(run_key, kind.number).below(draws::GAP_LANE, 5);
         self.armed_at = add_duration(now, duration >> halvings);
     }
 

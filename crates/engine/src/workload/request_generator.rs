@@ -46,24 +46,23 @@ impl RequestGenerator {
         assert!(1 <= shortest && shortest <= longest, "invalid transaction length: {shortest} to {longest} operations");
         let is_closed = !matches!(population.load_model, LoadModel::Open { .. });
         assert!(mix.locks == 0 || is_closed && mix.cas == 0, "locks need a closed loop without compare-and-set: {population:?}");
-        let derive_key = |purpose| {
-            let parent_key: StreamKey = streams.stream(purpose);
-            // `u32::MAX` is not the id of any node, so these draws are independent of other uses.
-            let key_half = |lane| parent_key.draw_lane(u32::MAX, population.number, lane);
-            StreamKey::new(key_half(0), key_half(1))
-        };
         let interval_sampler = match &population.load_model {
             LoadModel::Open { interval } | LoadModel::Closed { think_time: interval } => interval.sampler(),
             LoadModel::Listed { .. } => RandomDuration::constant(0).sampler(),
         };
         RequestGenerator {
-            workload_key: derive_key(Purpose::Workload),
-            network_key: derive_key(Purpose::Network),
+            workload_key: derive_key(population, streams, Purpose::Workload),
+            network_key: derive_key(population, streams, Purpose::Network),
             interval_sampler,
             node_count,
             contacts: NodeSet::range(0, node_count),
             population: population.clone(),
         }
+    }
+
+    pub(crate) fn reseed(&mut self, streams: &RandomStreams) {
+        self.workload_key = derive_key(&self.population, streams, Purpose::Workload);
+        self.network_key = derive_key(&self.population, streams, Purpose::Network);
     }
 
     pub(crate) fn think_time(&self, client: u32, sequence: u32) -> Nanos {
@@ -198,6 +197,13 @@ impl RequestGenerator {
     pub(crate) fn backoff_draw(&self, client: u32, sequence: u32, attempt: u32) -> u64 {
         self.workload_key.draw_lane(client, sequence, FIRST_BACKOFF_LANE + (attempt & 0xffff))
     }
+}
+
+fn derive_key(population: &Population, streams: &RandomStreams, purpose: Purpose) -> StreamKey {
+    let parent_key = streams.stream(purpose);
+    // `u32::MAX` is not the id of any node, so these draws are independent of other uses.
+    let key_half = |lane| parent_key.draw_lane(u32::MAX, population.number, lane);
+    StreamKey::new(key_half(0), key_half(1))
 }
 
 /// Returns a release if the client has the lock's token (non-zero), and an acquire otherwise.

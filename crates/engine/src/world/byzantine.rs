@@ -82,6 +82,10 @@ impl<A: Actor> ByzantineNodes<A> {
         }
     }
 
+    pub(super) fn reseed(&mut self, key: StreamKey) {
+        (self.key, self.twins.seed) = (key, key.draw(SHARED_STREAM, 0));
+    }
+
     /// Whether no node is currently byzantine.
     pub(super) fn is_empty(&self) -> bool {
         self.active.is_empty()

@@ -146,7 +146,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     fn schedule_jump(&mut self, generator_index: usize) {
         let (id, ref generator) = self.jump_generators[generator_index];
-        let draw = self.stream_keys.clock.draw(id.0, JUMPS_LANE.wrapping_add(2 * generator.jump_count));
+        let draw = self.stream_keys.jumps.draw(id.0, JUMPS_LANE.wrapping_add(2 * generator.jump_count));
         let wait: Nanos = generator.interval.sample(draw).max(1);
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
@@ -165,7 +165,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let generator = &mut self.jump_generators[generator_index].1;
         let lane = JUMPS_LANE.wrapping_add(2 * generator.jump_count + 1);
         generator.jump_count = generator.jump_count.wrapping_add(1);
-        let by_ns = generator.by_ns.draw(self.stream_keys.clock, id.0, lane);
+        let by_ns = generator.by_ns.draw(self.stream_keys.jumps, id.0, lane);
         self.jump_clock(id, by_ns);
         self.schedule_jump(generator_index);
     }

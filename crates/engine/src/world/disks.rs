@@ -34,7 +34,7 @@ const WIPED_MARK: u64 = 36 << 56;
 
 #[derive(Clone, Debug)]
 pub(crate) struct DiskStates<R> {
-    key: StreamKey,
+    pub(super) key: StreamKey,
     /// The configured kinds of disk. The first is the default: unlimited and instant.
     kinds: Arc<[DiskKind]>,
     /// One entry per replica. Allocated on first use.

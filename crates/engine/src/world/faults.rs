@@ -43,6 +43,7 @@ enum ActivationRole {
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(crate) fn handle_timeline_event(&mut self, event: TimelineEvent) {
         match event {
+            TimelineEvent::Branch(index) => self.start_branch(index),
             TimelineEvent::InvokeOperation(operation) => self.invoke(operation),
             TimelineEvent::HostRestart(node, incarnation) => self.restart_overflowed_host(node, incarnation),
             TimelineEvent::NetworkChange(index) => self.links.apply_change(&self.setup.network.changes[index].change),
@@ -254,6 +255,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.recorder.record(|trace| trace.add_state(self.now, id, StateSummary::default()));
         }
         self.update_leader_status(id);
+        self.record_feature(id, mark);
     }
 
     /// Crashes a node: it loses everything that was not forced to disk or has not left its queues. Returns whether it was running.

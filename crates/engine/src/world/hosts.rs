@@ -57,7 +57,7 @@ struct QueuedWork<M> {
 #[derive(Clone, Debug)]
 pub(crate) struct HostStates<M> {
     /// The key of the random streams for service times.
-    key: StreamKey,
+    pub(super) key: StreamKey,
     kinds: Vec<HostKind>,
     /// One entry per replica. Empty if no host has a service time.
     by_node: Vec<Host<M>>,

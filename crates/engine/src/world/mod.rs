@@ -7,6 +7,7 @@
 mod actions;
 mod apply;
 mod attempts;
+mod branches;
 mod byzantine;
 mod clients;
 mod clocks;
@@ -27,11 +28,13 @@ mod twins;
 mod unsent;
 
 use crate::actor::{Actor, Message, Timer};
+use crate::branch::Priorities;
 use crate::choices::{ChoiceScript, ChoiceSource};
 use crate::clock::Clock;
 use crate::collections::HashMap;
 use crate::context::{Context, Effect};
 use crate::convergence::Convergence;
+use crate::coverage::Coverage;
 use crate::fault::absent_at_start;
 use crate::id::{NodeId, NodeSet};
 use crate::leaders::LeaderTracker;
@@ -144,6 +147,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     next_hop_number: u64,
     pub(crate) hosts: HostStates<A::Message>,
     stream_keys: StreamKeys,
+    /// `Some` while a branch with priorities is in force.
+    priorities: Option<Priorities>,
     /// Maps a node to its rank, which breaks ties between events at the same instant.
     pub(crate) ranks: Permutation,
     partitions: Partitions,
@@ -171,7 +176,16 @@ struct StreamKeys {
     network: StreamKey,
     actor: StreamKey,
     timer: StreamKey,
+    jumps: StreamKey,
+    /// Determines the initial state of the clocks, so no branch replaces it.
     clock: StreamKey,
+}
+
+impl StreamKeys {
+    fn new(streams: &RandomStreams, clock: StreamKey, jumps: StreamKey) -> StreamKeys {
+        let [network, actor, timer] = [Purpose::Network, Purpose::Actor, Purpose::Timer].map(|purpose| streams.stream(purpose));
+        StreamKeys { network, actor, timer, jumps, clock }
+    }
 }
 
 /// A replica's actor and its bookkeeping. They are adjacent, so that an event touches a single cache line if the actor is small.
@@ -249,6 +263,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Ok(links) => (links, None),
             Err(invalid) => (Links::placeholder(setup, A::message_kinds(options)), Some(RunError::Topology(invalid))),
         };
+        let mut observations = Observations::default();
+        observations.coverage = setup.settings().records_features.then(|| Box::new(Coverage::new(setup.nodes)));
         let active_script = ActiveScript::new(setup);
         let signatures = Signatures::new(A::signature_costs(options), Meter::new(&setup.settings().metered_periods));
         let (populations, clients) = populations::build_populations(setup, &workload.planned, &streams, &ranks);
@@ -282,7 +298,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             triggers,
             byzantine: ByzantineNodes::new(streams.stream(Purpose::Byzantine)),
             signatures,
-            observations: Observations::default(),
+            observations,
             sampler: None,
             overflows: 0,
             dynamic_targets: BTreeMap::new(),
@@ -300,12 +316,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             hops_in_flight: HashMap::default(),
             next_hop_number: 0,
             hosts: HostStates::new(setup, A::message_kinds(options), streams.stream(Purpose::Service)),
-            stream_keys: StreamKeys {
-                network: streams.stream(Purpose::Network),
-                actor: streams.stream(Purpose::Actor),
-                timer: streams.stream(Purpose::Timer),
-                clock: clock_key,
-            },
+            stream_keys: StreamKeys::new(&streams, clock_key, clock_key),
+            priorities: None,
             ranks,
             jump_generators: JumpGenerator::build_all(setup),
             clocks: clocks::build_clocks(setup, clock_key),
@@ -446,6 +458,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             || self.signatures.has_processing_cost()
             || self.links.has_degradations()
             || self.active_script.is_some()
+            || self.priorities.is_some()
             || self.recorder.is_enabled();
         self.links.inspect_every_message(needs_inspection);
     }

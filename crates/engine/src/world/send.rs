@@ -155,6 +155,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let class = self.links.class(from, to);
         let bytes = self.links.wire_bytes(from, to, self.links.value_size.wire_len(&message));
         let draw = self.stream_keys.network.draw(from.0, draw_index);
+        let draw = self.priorities.as_ref().map_or(draw, |priorities| priorities.apply(from, to, draw_index, draw));
         let without_delay = |corruption| Ok((Transit { corruption, ..Transit::after(0) }, 0));
         let drawn = if self.partitions.blocks(from, to) {
             Err(DropCause::Partition)

@@ -6,9 +6,11 @@ use crate::setup::{PlannedOperation, Setup};
 use crate::time::Time;
 use std::collections::BTreeMap;
 
-/// An external event. The `usize` fields are indices into the setup's lists of network changes and faults.
+/// An external event. The `usize` fields are indices into the setup's lists of branches, network changes and faults.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum TimelineEvent {
+    /// Declared first, so that it precedes all other events of its instant.
+    Branch(usize),
     NetworkChange(usize),
     Fault(usize),
     /// The fault with this index, triggered by this node.
@@ -18,13 +20,15 @@ pub(crate) enum TimelineEvent {
     InvokeOperation(OpId),
 }
 
-/// The events known at the start of a run: faults without triggers, planned operations, and network changes.
+/// The events known at the start of a run: faults without triggers, planned operations, network changes and branches.
 pub(super) fn planned_events<R>(setup: &Setup, operations: &[PlannedOperation<R>]) -> Vec<(Time, TimelineEvent)> {
     let faults = setup.faults.iter().enumerate().filter(|(_, fault)| fault.trigger.is_none());
     let faults = faults.map(|(index, fault)| (fault.at, TimelineEvent::Fault(index)));
     let operations = (0..).zip(operations).map(|(index, planned)| (planned.at, TimelineEvent::InvokeOperation(OpId(index))));
     let changes = setup.network.changes.iter().enumerate();
-    faults.chain(operations).chain(changes.map(|(index, change)| (change.at, TimelineEvent::NetworkChange(index)))).collect()
+    let changes = changes.map(|(index, change)| (change.at, TimelineEvent::NetworkChange(index)));
+    let branches = setup.settings().branches.iter().enumerate().map(|(index, branch)| (branch.at, TimelineEvent::Branch(index)));
+    faults.chain(operations).chain(changes).chain(branches).collect()
 }
 
 /// The pending external events.
@@ -33,6 +37,8 @@ pub(crate) struct Timeline {
     /// The events known at the start, in order of time. Those before `next_index` have happened.
     planned_events: Vec<(Time, TimelineEvent)>,
     next_index: usize,
+    /// From this index on, all planned events are branches. They do not keep a run from ending early.
+    trailing_branches: usize,
     /// The events added during the run, keyed by time and insertion order.
     added_events: BTreeMap<(Time, u64), TimelineEvent>,
     added_count: u64,
@@ -47,7 +53,9 @@ pub(crate) struct Timeline {
 impl Timeline {
     pub(super) fn new(mut planned_events: Vec<(Time, TimelineEvent)>, end: u64) -> Timeline {
         planned_events.sort();
+        let last_event = planned_events.iter().rposition(|(_, event)| !matches!(event, TimelineEvent::Branch(_)));
         let mut timeline = Timeline {
+            trailing_branches: last_event.map_or(0, |index| index + 1),
             planned_events,
             next_index: 0,
             added_events: BTreeMap::new(),
@@ -79,7 +87,7 @@ impl Timeline {
 
     /// Whether no event is pending. Triggered faults may still add events later.
     pub(crate) fn is_empty(&self) -> bool {
-        self.next_index == self.planned_events.len() && self.added_events.is_empty()
+        self.next_index >= self.trailing_branches && self.added_events.is_empty()
     }
 
     /// Adds an event. At equal times, planned events come first.
@@ -87,6 +95,14 @@ impl Timeline {
         self.added_events.insert((at, self.added_count), event);
         self.added_count += 1;
         self.update_horizon();
+    }
+
+    /// Removes the first added event that matches.
+    pub(super) fn remove(&mut self, matches: impl Fn(TimelineEvent) -> bool) -> Option<(Time, TimelineEvent)> {
+        let (&key, &event) = self.added_events.iter().find(|(_, event)| matches(**event))?;
+        self.added_events.remove(&key);
+        self.update_horizon();
+        Some((key.0, event))
     }
 
     /// Removes the next event; `None` if the run ends before it.

@@ -9,8 +9,10 @@ use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::nemesis::Reactor;
 use crate::outcome::FaultRecord;
+use crate::random::mix;
 use crate::schedule::Schedule;
 use crate::setup::Setup;
+use crate::trace::StateSummary;
 
 /// What waits for each action. Outer vectors are indexed by fact or message kind.
 #[derive(Clone, Debug, Default)]
@@ -22,7 +24,7 @@ pub(crate) struct Triggers {
     by_completed_sync: Vec<Waiter>,
     /// For each fault, how often its action has occurred.
     occurrence_counts: Vec<u32>,
-    reactor: Option<Box<Reactor>>,
+    pub(super) reactor: Option<Box<Reactor>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +33,8 @@ enum Waiter {
     Fault(usize),
     /// An index into the triggered kinds of the nemesis.
     Pattern(usize),
+    /// The [coverage](crate::coverage) of the run, with a hash of the action. As a waiter, it costs other runs nothing.
+    Coverage(u64),
 }
 
 /// An action of a replica that can trigger a fault. The numbers are indices into the protocol's kinds of fact or message.
@@ -50,12 +54,15 @@ impl Triggers {
     /// If a trigger names a fact or a message that the protocol does not have.
     pub(super) fn new(setup: &Setup, message_kinds: &[MessageKind], fact_kinds: &[FactKind]) -> Triggers {
         let (mut triggers, reactor) = (Triggers::default(), Reactor::new(setup));
-        let message_names: Vec<&str> = message_kinds.iter().map(|kind| kind.name).collect();
-        let fact_names: Vec<&str> = fact_kinds.iter().map(|kind| kind.name).collect();
+        let message_names: Vec<&'static str> = message_kinds.iter().map(|kind| kind.name).collect();
+        let fact_names: Vec<&'static str> = fact_kinds.iter().map(|kind| kind.name).collect();
         let faults = setup.faults.iter().enumerate();
         let faults = faults.filter_map(|(index, fault)| Some((Waiter::Fault(index), fault.trigger.as_ref()?.event)));
         let patterns = (0..).map(Waiter::Pattern).zip(reactor.iter().flat_map(|reactor| reactor.events()));
-        for (waiter, event) in faults.chain(patterns) {
+        let covered = fact_names.iter().map(|name| TriggerEvent::Fact(name));
+        let covered = covered.chain(message_names.iter().map(|name| TriggerEvent::Received(name)));
+        let covered = (0..).map(|number| Waiter::Coverage(mix(number, 0))).zip(covered);
+        for (waiter, event) in covered.take_while(|_| setup.settings().records_features).chain(faults).chain(patterns) {
             match event {
                 TriggerEvent::Fact(name) => register(&mut triggers.by_fact, &fact_names, name, waiter),
                 TriggerEvent::Sent(name) => register(&mut triggers.by_sent_message, &message_names, name, waiter),
@@ -112,8 +119,21 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             match self.triggers.waiting_for(action)[position] {
                 Waiter::Fault(index) => self.count_for_fault(index, node),
                 Waiter::Pattern(index) => self.count_for_pattern(index, node),
+                Waiter::Coverage(event) => self.record_feature(node, event),
             }
         }
+    }
+
+    /// Adds an event and the node's new state to the coverage, if the run records features.
+    pub(super) fn record_feature(&mut self, id: NodeId, event: u64) {
+        let (Some(coverage), node) = (&mut self.observations.coverage, &self.nodes[id.index()]) else { return };
+        let summary = match node.status {
+            NodeStatus::Up => node.actor.summary(),
+            NodeStatus::Down => StateSummary::new("down", []),
+            NodeStatus::Paused => StateSummary::new("paused", []),
+        };
+        coverage.set_state(id, &summary);
+        coverage.add_event(self.now, id, event);
     }
 
     fn count_for_fault(&mut self, index: usize, node: NodeId) {

@@ -36,7 +36,7 @@ const SIDES: [[bool; 2]; 5] = [[true, false], [true, false], [false, true], [fal
 #[derive(Clone)]
 pub(super) struct Twins<A: Actor> {
     /// Determines the sides.
-    seed: u64,
+    pub(super) seed: u64,
     nodes: BTreeMap<NodeId, TwinnedNode<A>>,
     /// How often each copy has sent a message that is in flight to another twinned node, by (sender, receiver, digest).
     in_flight: BTreeMap<(NodeId, NodeId, u64), [u32; 2]>,

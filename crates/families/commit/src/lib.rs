@@ -48,6 +48,8 @@ pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
     const SUMMARY: &'static str;
     const SOURCE: &'static str;
     const SCENARIOS: &'static [&'static str];
+    /// See [`Declaration::MARKS`].
+    const MARKS: &'static [&'static str] = &[];
 
     /// Returns the published cost (messages, message delays, forced writes) of a commit that writes on every participant.
     fn closed_form(options: &Self::Options) -> serde_json::Value;
@@ -71,6 +73,7 @@ impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
     const SOURCE: &'static str = A::SOURCE;
     const CHECKS: &'static [CheckInfo] = &report::CHECKS;
     const METRICS: &'static [MetricInfo] = &report::METRICS;
+    const MARKS: &'static [&'static str] = A::MARKS;
     const SCENARIOS: &'static [&'static str] = A::SCENARIOS;
 
     fn request(options: &A::Options, number: u64, operation: &ClientOperation) -> Result<Transaction, String> {

@@ -6,6 +6,7 @@ mod claims;
 mod comparison;
 mod convergence;
 mod cost;
+mod inevitability;
 mod labels;
 mod latency;
 mod over_time;

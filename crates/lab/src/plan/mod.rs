@@ -3,6 +3,7 @@
 //! *Planned operations* are listed in the scenario with fixed times, whereas a *population* is a group of clients that generate
 //! their own operations. The *nemesis* injects random faults.
 
+mod branches;
 mod engine_network;
 mod faults;
 mod network;
@@ -10,6 +11,7 @@ mod scope;
 mod unlinked;
 mod window;
 
+pub(crate) use branches::branch_off;
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
 pub use faults::{FaultAction, FaultEntry, Flapping};
 pub use network::{ChangeEntry, ChangeKind, LinkEntry, LinkOptions, LinkSelection, Matrix, NetworkPlan, NodeSelection, Region};
@@ -26,7 +28,7 @@ use quorate_engine::nemesis::{Nemesis, NemesisContext};
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::{Draw, Probability, Purpose, RandomStreams};
 use quorate_engine::script::Script;
-use quorate_engine::setup::{ClockGroup, DiskGroup, HostGroup, Network, Population, Setup, StopCondition, TieBreak};
+use quorate_engine::setup::{Branch, ClockGroup, DiskGroup, HostGroup, Network, Population, Setup, StopCondition, TieBreak};
 use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
@@ -209,7 +211,7 @@ impl Plan {
             hosts: self.hosts.clone(),
             disks: self.disks.clone(),
             clocks: self.clocks.clone(),
-            faults: self.faults_of(seed),
+            faults: self.faults_of(seed, self.branches()),
             script: self.schedule.script.clone(),
             records: false,
             round: self.round_length(seed),
@@ -233,9 +235,9 @@ impl Plan {
     }
 
     /// Merges the timeline with the nemesis's faults for this seed. The sort is stable, so timeline faults come first on ties.
-    fn faults_of(&self, seed: u64) -> Vec<ScheduledFault> {
+    fn faults_of(&self, seed: u64, branches: &[Branch]) -> Vec<ScheduledFault> {
         let mut faults = self.timeline.clone();
-        faults.extend(self.nemesis_faults(seed));
+        faults.extend(self.nemesis_faults(seed, branches));
         faults.sort_by_key(|fault| fault.at);
         faults
     }
@@ -246,11 +248,13 @@ impl Plan {
         let Some(reactive) = &network.settings().nemesis else { return network };
         let mut settings = network.settings().clone();
         settings.nemesis = self.nemesis.as_ref().map(|nemesis| reactive.for_seed(seed, nemesis).0);
+        let branches = self.branches();
+        settings.faults_before_branches = (0..branches.len()).map(|count| self.faults_of(seed, &branches[..count])).collect();
         network.with_settings(settings)
     }
 
-    /// The faults of the nemesis's timed patterns in the run with this seed, in ascending order of time.
-    pub(crate) fn nemesis_faults(&self, seed: u64) -> Vec<ScheduledFault> {
+    /// The faults of the nemesis's timed patterns in the run with this seed and these branches, in order of time.
+    pub(crate) fn nemesis_faults(&self, seed: u64, branches: &[Branch]) -> Vec<ScheduledFault> {
         let Some(nemesis) = &self.nemesis else { return Vec::new() };
         if self.links.settings().nemesis.as_ref().is_some_and(|reactive| !reactive.for_seed(seed, nemesis).1) {
             return Vec::new();
@@ -263,7 +267,7 @@ impl Plan {
             scenario_faults: &self.timeline,
             first_number: self.faults.len() as u32,
         };
-        nemesis.schedule(seed, &context)
+        nemesis.schedule_with_branches(seed, branches, &context)
     }
 
     /// The protocol's options in the run with this seed. Each random option is chosen independently of the others.

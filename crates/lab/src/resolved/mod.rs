@@ -110,6 +110,7 @@ impl Plan {
             .with("summary", self.summary.as_str())
             .with_some("teaches", self.teaches.as_deref())
             .with("seed", self.seed)
+            .with_some("branches", crate::text::format_branches(self.branches()))
             .with("duration", format_duration(self.duration))
             .with("until", keyword_for(STOP_CONDITIONS, self.until))
             .with("variant", self.variant)

@@ -15,6 +15,7 @@ mod expected_checks;
 mod explanation;
 pub(crate) mod fault_periods;
 mod goodput;
+mod marks;
 mod measure;
 mod multi_run;
 mod overload;
@@ -32,6 +33,7 @@ pub(crate) use answered::ANSWERED;
 pub use check_tally::CheckSummary;
 pub(crate) use check_tally::summarise_checks;
 pub use columns::SpillFile;
+pub use marks::MarkTally;
 pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs};
@@ -316,6 +318,15 @@ impl RunReport<'_> {
     /// Combines the verdicts on the checks with those on the expectations.
     fn combined_verdict(&self, expectation_statuses: impl Iterator<Item = VerdictStatus>) -> VerdictStatus {
         combine_statuses(expectation_statuses.chain(self.checks.iter().map(|check| status_of_check(&check.verdict))))
+    }
+
+    /// The verdict on the checks and expectations that every run must satisfy.
+    pub(crate) fn verdict_without_statistics(&self) -> VerdictStatus {
+        let expectations = &self.plan.expectations;
+        let claims =
+            expectations.iter().map(|expectation| &expectation.claim).filter(|claim| claim.needs_several_runs().is_none());
+        let checks = self.checks.iter().filter(|check| !multi_run::has_only_rate_expectations(expectations, check.name));
+        combine_statuses(claims.map(|claim| claim.judge_run(self)).chain(checks.map(|check| status_of_check(&check.verdict))))
     }
 
     /// The operations that the latencies omit, if their share is large.

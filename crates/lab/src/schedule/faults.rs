@@ -18,9 +18,12 @@ pub(super) fn to_entries(plan: &Plan, seed: u64, outcome: &Outcome) -> Vec<Fault
         let fault = record.template.as_ref().unwrap_or(&record.planned.fault).clone();
         ScheduledFault { fault, ..record.planned.clone() }
     };
-    let added = outcome.strikes.iter().skip(setup.faults.len()).map(as_drawn);
+    // A branch may cancel a strike, or a part of one.
+    let is_cancelled =
+        |record: &FaultRecord| record.planned.trigger.is_some() && record.times == 0 && !plan.branches().is_empty();
+    let added = outcome.strikes.iter().skip(setup.faults.len()).filter(|record| !is_cancelled(record)).map(as_drawn);
     let (triggered, preset): (Vec<_>, Vec<_>) = added.partition(|fault| fault.trigger.is_some());
-    let timed = [plan.nemesis_faults(seed), preset].into_iter().flat_map(|faults| timed_entries(faults, &setup));
+    let timed = [plan.nemesis_faults(seed, plan.branches()), preset].into_iter().flat_map(|faults| timed_entries(faults, &setup));
     let departures = final_departures(&setup);
     let timed = timed.filter_map(|entry| without_departed_nodes(entry, &departures));
     timed.chain(triggered.chunks_exact(2).map(|pair| triggered_entry(&pair[0], &pair[1]))).collect()

@@ -8,7 +8,7 @@ use crate::text::{Override, RIGHT_VARIANT};
 use serde_json::{Value, json};
 
 /// Overrides of these keys say what to test rather than what happens in a run.
-const NO_CAUSES: [&str; 6] = ["expect", "ci", "seed", "name", "summary", "teaches"];
+const NO_CAUSES: [&str; 7] = ["expect", "ci", "seed", "branches", "name", "summary", "teaches"];
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Control(Vec<Change>);

@@ -217,6 +217,7 @@ impl Shrinker<'_> {
     fn reduce(&mut self, seed_count: u64) {
         loop {
             let mut has_changed = self.cut_start(seed_count);
+            has_changed |= self.remove_branches(seed_count);
             has_changed |= self.remove_faults(seed_count);
             has_changed |= self.idealise_environment(seed_count);
             has_changed |= self.remove_operations(seed_count);
@@ -228,6 +229,14 @@ impl Shrinker<'_> {
                 return;
             }
         }
+    }
+
+    fn remove_branches(&mut self, seed_count: u64) -> bool {
+        self.remove_items(
+            seed_count,
+            |plan| plan.branches().len(),
+            |plan, range| plan.edit_branches(|all| drop(all.drain(range))),
+        )
     }
 
     fn remove_faults(&mut self, seed_count: u64) -> bool {

@@ -11,6 +11,7 @@
 
 #![warn(missing_docs)]
 
+mod branches;
 mod cells;
 mod check_keys;
 mod clients;
@@ -59,6 +60,7 @@ mod window;
 mod workload;
 mod written;
 
+pub use branches::format_branches;
 pub(crate) use clients::NO_BACKOFF;
 pub use copy::{with_defaults, with_paths};
 pub use editing_session::{EditingSession, SessionTransaction};

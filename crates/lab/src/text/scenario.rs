@@ -1,5 +1,6 @@
 //! Builds a [`Plan`] from a scenario: parses the top-level keys, then each section in dependency order.
 
+use super::branches::parse_branches;
 use super::clients::parse_one_at_a_time;
 use super::clocks::parse_clock_group;
 use super::disks::parse_disk_group;
@@ -81,6 +82,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let timeline = timeline::build_timeline(&parsed_faults, &timeline_context, problems);
     let (nemesis, reactive_nemesis) = nemesis::parse_nemesis(root.get("nemesis"), context, problems).unzip();
     settings.nemesis = reactive_nemesis.flatten();
+    settings.branches = problems.optional(root, "branches", |value| parse_branches(value, duration)).unwrap_or_default();
     let schedule = parse_schedule(root.get("schedule"), nodes, problems);
     let protocol::ProtocolChoice { protocol, options, random_options } = protocol?;
     // Expectations can use only the options that are the same for all seeds.

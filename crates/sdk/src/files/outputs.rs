@@ -37,6 +37,7 @@ fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
         Command::Report(flags) => vec![("--out", Some(&flags.out), Markup)],
         Command::Trace(flags) => vec![("--out", flags.out.as_ref(), Data)],
         Command::Shrink(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
+        Command::Why(flags) => vec![("--plot", flags.plot.as_ref(), Markup)],
         Command::Sweep(flags) => vec![("--out", flags.missing.is_none().then_some(&flags.out), Folder)],
         Command::Plot(flags) => vec![("--out", flags.out.as_ref(), Markup), ("--data", flags.data.as_ref(), Data)],
         Command::Table(flags) => vec![("--plot", flags.plot.as_ref(), Markup)],
@@ -44,7 +45,6 @@ fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
         Command::History { command: HistoryCommand::Check(flags) } => vec![("--html", flags.html.as_ref(), Markup)],
         Command::History { command: HistoryCommand::Convert(flags) } => vec![("--out", flags.out.as_ref(), Data)],
         Command::Replay(_)
-        | Command::Why(_)
         | Command::Merge(_)
         | Command::Search(_)
         | Command::Diff(_)

@@ -118,7 +118,7 @@ pub(crate) enum Command {
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate shrink museum/raft-fig8 --set variant=commit-earlier-term --seed 1 --out small.toml\n\n\
         How it works, and how to read the result: docs/shrinking.md")]
     Shrink(ShrinkFlags),
-    /// Show which faults of a failing run matter, by removing each in turn.
+    /// Show which faults of a failing run matter, or when its failure became inevitable.
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate why small.toml --seeds 50")]
     Why(WhyFlags),
     /// Run a scenario over a grid of parameter values and many seeds, and write the results as Parquet files.

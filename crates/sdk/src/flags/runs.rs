@@ -7,7 +7,7 @@ use quorate_lab::sweep::Shard;
 use quorate_lab::units::{parse_duration, parse_node_set};
 use std::path::PathBuf;
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 pub(crate) struct RunFlags {
     /// Scenario file, name of a built-in scenario (see quorate list scenarios), or - for standard input.
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, value_parser = scenario_path())]
@@ -21,6 +21,9 @@ pub(crate) struct RunFlags {
     /// Stop at the first seed that fails by itself, and summarise the seeds up to it. Does not depend on --threads.
     #[arg(long, requires = "seeds")]
     pub(crate) fail_fast: bool,
+    /// Search for a failing run: spend half of the N runs on branches from rare moments of earlier runs, and stop at a failure.
+    #[arg(long, requires = "seeds", conflicts_with_all = ["out", "twice"])]
+    pub(crate) guided: bool,
     /// Override a key of the file, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
@@ -61,6 +64,7 @@ impl RunFlags {
             seed: None,
             seeds: None,
             fail_fast: false,
+            guided: false,
             set: Vec::new(),
             full,
             format,
@@ -171,8 +175,15 @@ pub(crate) struct WhyFlags {
     #[arg(long, value_name = "NAME")]
     pub(crate) property: Option<String>,
     /// Number of other seeds to try with the same faults and operations. The seed then affects only messages, timers and disks.
+    /// With --when: the number of continuations from each moment.
     #[arg(long, value_name = "N", default_value_t = 20)]
     pub(crate) seeds: u32,
+    /// Find out when the failure became inevitable: follow the run up to many moments, and count the continuations that fail.
+    #[arg(long)]
+    pub(crate) when: bool,
+    /// With --when: also plot the result to this SVG file.
+    #[arg(long, value_name = "FILE", requires = "when", value_hint = ValueHint::FilePath)]
+    pub(crate) plot: Option<PathBuf>,
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,

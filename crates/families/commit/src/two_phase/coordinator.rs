@@ -3,6 +3,7 @@
 //! hands the transaction over with `Begin`. The *presumption* is the outcome assumed for a transaction without a log record. The
 //! *form* is the topology: only in the central form does the coordinator decide (see [`super::forms`] for the others).
 
+use super::marks;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
 use super::options::{Mistake, Options, Presumption, Topology};
@@ -364,6 +365,7 @@ impl Node {
                 ctx.fact(Fact::Recovered { tx, commit });
             }
             if options.requires_ack(commit) && !receivers.is_empty() {
+                ctx.reached(marks::RECOVERED_DECISION);
                 let stage = Stage::Announced { retransmission_count: 0, unacknowledged: receivers.into_iter().collect() };
                 self.coordinator_states.insert(tx, CoordinatorState { stage, ..CoordinatorState::default() });
                 self.resend_decision(ctx, tx);

@@ -3,6 +3,7 @@
 //! transaction's *origin* is the node that the client contacted; the *presumption* is the outcome that a coordinator assumes if
 //! it has no record of a transaction (presumed abort or presumed commit).
 
+use super::marks;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
 use super::options::{Heuristic, Mistake, Presumption, Topology};
@@ -71,6 +72,7 @@ impl Node {
         match state.map(|state| state.stage) {
             // This node has not voted yet. It votes no, and can then tell the inquirer to abort.
             Some(Stage::WaitingForLocks | Stage::Working) => {
+                ctx.reached(marks::EARLY_INQUIRY);
                 self.vote_no(ctx, tx, AbortReason::Conflict);
                 self.log_abort_and_reply(ctx, from, tx);
             }
@@ -83,7 +85,10 @@ impl Node {
             // This node is in doubt too, so it has no answer.
             Some(_) if !is_coordinator => {}
             // The coordinator has no record of its own transaction, so the presumption determines the outcome.
-            _ if coordinates_own_transaction => self.send_decision(ctx, from, tx, options.presumption == Presumption::Commit),
+            _ if coordinates_own_transaction => {
+                ctx.reached(marks::PRESUMPTION);
+                self.send_decision(ctx, from, tx, options.presumption == Presumption::Commit);
+            }
             // The coordinator has no state for another node's transaction. Log an abort, so that a late `Begin` is rejected.
             _ if is_coordinator => {
                 if !self.finished.contains(&tx) {
@@ -139,6 +144,7 @@ impl Node {
             match self.decisions.get(&tx) {
                 Some(commit) => self.apply_decision(ctx, tx, *commit),
                 None => {
+                    ctx.reached(marks::RESTART_IN_DOUBT);
                     self.schedule_heuristic_decision(ctx, tx);
                     self.ask_for_decision(ctx, tx);
                 }

@@ -28,6 +28,7 @@ mod coordinator;
 mod finished;
 mod forms;
 mod in_doubt;
+mod marks;
 pub mod message;
 pub mod node;
 pub mod options;
@@ -46,6 +47,7 @@ impl CommitProtocol for Node {
     const SUMMARY: &'static str =
         "all participants vote and a coordinator decides; a participant that voted yes must wait for the decision";
     const SOURCE: &'static str = "Gray 1978; Mohan, Lindsay and Obermarck 1986; Gray and Lamport 2006";
+    const MARKS: &'static [&'static str] = marks::ALL;
     const SCENARIOS: &'static [&'static str] = &[
         "commit/bench.toml",
         "commit/conflict.toml",
@@ -75,6 +77,7 @@ impl CommitProtocol for Node {
         "museum/2pc-prepared-amnesia.toml",
         "museum/2pc-unilateral-abort.toml",
         "course/bill.toml",
+        "course/transfer.toml",
     ];
 
     /// The formulas for `n` participants. The key `asked` says which kind of node the client must contact for them to hold.

@@ -27,6 +27,7 @@ pub mod embedded;
 mod followers;
 mod leader;
 pub mod log;
+mod marks;
 mod membership;
 pub mod message;
 pub mod monitor;
@@ -114,6 +115,7 @@ impl Declaration for RaftDeclaration {
     ];
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL];
+    const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "elections won"),
         UNANSWERED_OPERATIONS,

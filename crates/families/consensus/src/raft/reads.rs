@@ -2,6 +2,7 @@
 //! log, relies on a lease, or waits until a quorum has acknowledged a *round*: one numbered broadcast of heartbeats.
 
 use super::log::Entries;
+use super::marks;
 use super::message::Timer;
 use super::options::{Mistake, ReadMode};
 use super::server::{Ctx, Raft, Role};
@@ -44,6 +45,7 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else { return };
         // 1. "If the leader has not yet marked an entry from its current term committed, it waits until it has done so."
         if !has_committed_own_term && !ctx.options().has_mistake(Mistake::ReadBeforeOwnTerm) {
+            ctx.reached(marks::EARLY_READ);
             return self.ensure_entry_of_own_term(ctx);
         }
         // 2. "The leader saves its current commit index in a local variable readIndex."
@@ -123,6 +125,7 @@ impl Raft {
         let responders = leader.take_responders();
         if ctx.options().check_quorum && !self.configuration.is_quorum(|server| server == self.me || responders.contains(&server))
         {
+            ctx.reached(marks::LOST_QUORUM);
             return self.become_follower(ctx, None);
         }
         leader.stall_detector.check(&self.journal);

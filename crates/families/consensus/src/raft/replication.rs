@@ -5,6 +5,7 @@
 use super::config::Server;
 use super::leader::Progress;
 use super::log::{Entries, Entry, Index, Payload, Position, Term};
+use super::marks;
 use super::message::{Append, AppendReason, AppendResult, Message, Record, Timer};
 use super::monitor::Fact;
 use super::options::{Mistake, Options};
@@ -66,7 +67,10 @@ impl Raft {
             match self.log.term(index) {
                 _ if index <= compacted => continue,
                 Some(term) if term == entry.term => continue,
-                Some(_) => self.truncate_log(ctx, index),
+                Some(_) => {
+                    ctx.reached(marks::OVERWRITE);
+                    self.truncate_log(ctx, index);
+                }
                 None => {}
             }
             self.append_shared_entry(ctx, entry.clone());
@@ -154,9 +158,14 @@ impl Raft {
         }
         let majority_index =
             self.configuration.reached_by_quorum(|server| leader.match_index_of(self.me, server)).min(self.log.last_index());
-        let is_own_term =
-            self.log.term(majority_index) == Some(self.term) || ctx.options().has_mistake(Mistake::CommitEarlierTerm);
-        if majority_index > self.commit_index && is_own_term {
+        if majority_index <= self.commit_index {
+            return;
+        }
+        let is_own_term = self.log.term(majority_index) == Some(self.term);
+        if !is_own_term {
+            ctx.reached(marks::EARLIER_TERM);
+        }
+        if is_own_term || ctx.options().has_mistake(Mistake::CommitEarlierTerm) {
             self.commit_and_apply(ctx, majority_index);
             self.advance_membership(ctx);
             self.answer_reads(ctx);
@@ -316,6 +325,7 @@ impl Raft {
         self.log.truncate_from(from);
         ctx.fact(Fact::Truncated { from, term: self.term });
         if self.configuration_index >= from {
+            ctx.reached(marks::UNDONE_CHANGE);
             self.adopt_configuration(ctx);
         }
     }
@@ -377,6 +387,7 @@ impl Raft {
         self.unanswered_operations.retain(|operation, accepted_term| {
             let is_lost = *accepted_term < applied_term;
             if is_lost {
+                ctx.reached(marks::LOST_COMMAND);
                 ctx.redirect(*operation, leader);
             }
             !is_lost

@@ -4,6 +4,7 @@
 use super::config::Server;
 use super::leader::SendState;
 use super::log::{Index, Log, Position};
+use super::marks;
 use super::message::{AppendReason, Chunk, ChunkResponse, Message, Record, Snapshot};
 use super::monitor::Fact;
 use super::server::{AfterSync, Ctx, Raft, Role};
@@ -123,6 +124,7 @@ impl Raft {
     /// Steps 5 to 8 of InstallSnapshot: "Reset state machine using snapshot contents." Also answers waiting clients.
     fn restore_snapshot(&mut self, ctx: Ctx<'_, '_>, snapshot: SharedContent<Snapshot>) {
         let last = snapshot.last.index;
+        ctx.reached(marks::SNAPSHOT);
         let keeps_suffix = self.log.term(last) == Some(snapshot.last.term);
         let old_machine = std::mem::replace(&mut self.machine, snapshot.machine.clone());
         self.journal.append(ctx, Record::Snapshot(snapshot.clone()));

@@ -19,6 +19,7 @@ pub use key_metrics::KeyMetric;
 pub use layout::Style;
 pub use numbers::format_value;
 pub use summary::Overview;
+pub(crate) use summary::{describe_protocol, paragraph_with_label};
 
 use crate::expect::{ExpectationVerdict, VerdictStatus};
 use crate::plan::Plan;

@@ -10,15 +10,21 @@ use crate::expect::VerdictStatus;
 use crate::metrics::{self, Unit};
 use crate::report::escape::one_line;
 use crate::report::section::{Part, Section};
-use crate::run::{CheckSummary, MultiRunReport};
+use crate::run::{CheckSummary, MarkTally, MultiRunReport};
 use crate::statistics::{Interval, Summary};
 
 impl MultiRunReport<'_> {
     /// Renders the full report. `replay_command` returns the command line that replays a given seed.
     pub fn to_text(&self, style: Style, replay_command: impl Fn(u64) -> String) -> String {
+        self.to_text_with_marks(style, &MarkTally::default(), replay_command)
+    }
+
+    /// Like [`MultiRunReport::to_text`], with a section on the marks of the runs.
+    pub fn to_text_with_marks(&self, style: Style, marks: &MarkTally, replay_command: impl Fn(u64) -> String) -> String {
         let mut text = headline(style, self.verdict, &self.subject(), &self.reason());
         text += &scenario_lines(self.plan, None);
         text += &self.verdicts(style);
+        text.extend(marks.section().map(|section| section.to_text(style)));
         text += &self.metrics().to_text(style);
         text += &format!("\ndigest {} over all runs in seed order\n", self.digest);
         if let Some(seed) = self.first_failed_seed {

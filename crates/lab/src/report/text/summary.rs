@@ -9,7 +9,7 @@ use crate::monitoring::SampledRun;
 use crate::plan::Plan;
 use crate::report::access::OperationCounts;
 use crate::report::escape::{escape_hidden, one_line};
-use crate::run::{CheckSummary, MultiRunReport, RunReport, Unanswered, status_of_check};
+use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunReport, Unanswered, status_of_check};
 use crate::statistics::Summary;
 use numbers::{count_with_noun, format_count, format_nanos};
 use quorate_engine::fault::Fault;
@@ -185,7 +185,13 @@ impl RunReport<'_> {
 impl MultiRunReport<'_> {
     /// Renders the short report, which fits on one screen.
     pub fn to_summary(&self, style: Style) -> String {
+        self.to_summary_with_marks(style, &MarkTally::default())
+    }
+
+    /// Like [`MultiRunReport::to_summary`]. For a scenario with random faults, also names the marks that no run reached.
+    pub fn to_summary_with_marks(&self, style: Style, marks: &MarkTally) -> String {
         let mut overview = self.overview();
+        overview.facts.extend(marks.fact().filter(|_| self.plan.nemesis.is_some()));
         // The list of expectations would only repeat why several are undecided.
         if self.verdict == VerdictStatus::Undecided && matches!(self.findings()[..], [Finding { check: None, .. }, _, ..]) {
             overview.evidence.clear();
@@ -393,7 +399,7 @@ fn truncate_at_word(text: &str, chars_max: usize) -> String {
 }
 
 /// Describes the protocol, its planted (deliberate) mistake if any, and the size of the run. The correct variant is "right".
-fn describe_protocol(plan: &Plan) -> String {
+pub(crate) fn describe_protocol(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
     let nodes = count_with_noun(plan.nodes.into(), "node");
     let name = if plan.is_hosted() { hosted::describe_program(plan) } else { plan.protocol.name.to_string() };
@@ -406,7 +412,7 @@ fn locate(plan: &Plan, node: NodeId) -> String {
     region.map_or_else(|| node.to_string(), |region| format!("{node} in {}", region.name))
 }
 
-fn paragraph_with_label(label: &str, content: &str) -> String {
+pub(crate) fn paragraph_with_label(label: &str, content: &str) -> String {
     paragraph(&format!("  {label:<13}"), content)
 }
 

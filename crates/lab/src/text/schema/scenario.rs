@@ -11,6 +11,8 @@ pub const SCENARIO: &[Key] = &[
     key("summary", types::TEXT, "What happens in the scenario, in one sentence."),
     key("teaches", types::TEXT, "What students can learn from the scenario."),
     key("seed", types::INTEGER, "Seed that determines all random choices of a run. Default: 1."),
+    key("branches", types::TEXT,
+        "Moments from which the run takes its random choices from another seed, such as \"1.5s/7,2s/9/priorities\". `quorate run --guided` prints them. Default: none."),
     key("duration", types::DURATION, "Simulated time at which the run ends.").required(),
     key("until", types::STOP_CONDITION,
         "When to end a run: after the full \"duration\", or earlier, once all replicas have converged. Default: \"duration\"."),

@@ -3,6 +3,7 @@
 //! a leader ("Paxos made live", §5.2).
 
 use super::leader::Leader;
+use super::marks;
 use super::message::{Message, Proposals, Record, Slot, Timer, Value};
 use super::monitor::{Fact, WHOLE_LOG};
 use super::server::{AfterSync, Candidate, Ctx, MultiPaxos, Role};
@@ -59,6 +60,7 @@ impl MultiPaxos {
         }
         // Proposals covered by the snapshot have been discarded, so the candidate must install the snapshot before it can lead.
         if first_slot <= self.snapshot_last_slot() {
+            ctx.reached(marks::LAGGING_CANDIDATE);
             return self.offer_snapshot(ctx, from, ballot, first_slot);
         }
         let previous_promise = self.acceptor.promised_ballot();
@@ -114,7 +116,11 @@ impl MultiPaxos {
         ctx.cancel_timer(Timer::Election);
         ctx.cancel_timer(Timer::LeaderSilence);
         ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
-        let value_to_propose = |slot| prior_proposals.get(&slot).map_or(Value::Noop, |proposal| proposal.value.clone());
+        let value_to_propose = |slot| {
+            let prior = prior_proposals.get(&slot);
+            ctx.reached(if prior.is_some() { marks::INHERITED_VALUE } else { marks::GAP });
+            prior.map_or(Value::Noop, |proposal| proposal.value.clone())
+        };
         let values: Vec<Value> = (self.commit_index + 1..=last_slot).map(value_to_propose).collect();
         for batch in values.chunks(ctx.options().batch_max) {
             self.propose(ctx, batch.to_vec());
@@ -130,6 +136,7 @@ impl MultiPaxos {
     pub(super) fn handle_ballot_refused(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot, promised: Ballot) {
         self.highest_round = self.highest_round.max(promised.round);
         if self.leader_in(ballot).is_some() {
+            ctx.reached(marks::REFUSED_LEADER);
             self.become_follower(ctx, None);
             if ctx.options().check_quorum {
                 self.start_election(ctx);

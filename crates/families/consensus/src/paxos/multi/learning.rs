@@ -2,6 +2,7 @@
 //! chosen (a "decision" in "Paxos made moderately complex"). A lagging server receives the missing values, or a snapshot if
 //! those values have been compacted away.
 
+use super::marks;
 use super::message::{Batch, HeartbeatResponse, Message, Record, SharedSnapshot, Slot, Snapshot, Value};
 use super::monitor::Fact;
 use super::options::ReadMode;
@@ -206,6 +207,7 @@ impl MultiPaxos {
 
     /// Replaces the state machine with a snapshot of a later state, and answers the clients whose commands the snapshot includes.
     pub(super) fn restore_snapshot(&mut self, ctx: Ctx<'_, '_>, snapshot: SharedSnapshot) {
+        ctx.reached(marks::SNAPSHOT);
         let old_machine = std::mem::replace(&mut self.machine, snapshot.machine.clone());
         self.commit_index = snapshot.last;
         ctx.fact(Fact::Installed { slot: self.commit_index, digest: self.machine.digest() });

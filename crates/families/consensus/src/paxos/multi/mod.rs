@@ -18,6 +18,7 @@ mod catch_up;
 mod election;
 mod leader;
 mod learning;
+mod marks;
 pub mod message;
 pub mod monitor;
 mod options;
@@ -77,6 +78,7 @@ impl Declaration for MultiPaxos {
     ];
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL];
+    const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "Elections won"),
         MetricInfo::count(CHOSEN_SLOTS, "Slots whose chosen value is known to a live server"),

@@ -1,5 +1,10 @@
 //! Determines which faults cause a failure. Removes each fault in turn and reruns the scenario, both with the failing seed and
-//! with other seeds.
+//! with other seeds. [`Inevitability`] determines when the failure became certain.
+
+mod when;
+mod when_report;
+
+pub use when::Inevitability;
 
 use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::report::fault_text::describe_planned;
