@@ -2,19 +2,18 @@
 
 use crate::common::{TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, items, words};
 
-/// With the planted mistake, a participant must crash between its vote and the decision.
-const CRASHES: &str = r#"
+/// With the planted mistake, a participant must be cut off between its vote and the decision.
+const TRANSFERS: &str = r#"
 schema = 1
-name = "crashes"
+name = "transfers"
 duration = "4s"
 nodes = 3
-protocol = "two-phase-commit"
-network.latency = { uniform = ["1ms", "9ms"] }
-disks.sync = "1ms"
-workload.clients = [{ count = 1, until = "2s", think = "200ms", mix = { transactions = 1 }, keys = 3, timeout = "1s" }]
-nemesis = { quiet = "2s", crash = { every = { exponential = { mean = "4s" } }, lasts = "5ms" } }
+protocol.two-phase-commit = { participants = 2, commit-timeout = "300ms" }
+network.latency = { uniform = ["10ms", "30ms"] }
+workload.transactions = [{ at = "200ms", from = 2, updates = 2, count = 4, every = "400ms" }]
+nemesis = { quiet = "2s", partition = { every = { exponential = { mean = "4s" } }, lasts = "500ms", ways = ["isolate"] } }
 "#;
-const MISTAKE: &str = "--set variant=prepared-amnesia";
+const MISTAKE: &str = "--set variant=unilateral-abort";
 
 /// The arguments of the command that a report suggests under `label`.
 fn suggestion(report: &str, label: &str) -> String {
@@ -25,12 +24,13 @@ fn suggestion(report: &str, label: &str) -> String {
 
 #[test]
 fn every_command_takes_a_guided_failure() {
-    let folder = TestFolder::with("s.toml", CRASHES);
+    let folder = TestFolder::with("s.toml", TRANSFERS);
     let run = |line: &str| folder.run(&words(line));
     let search =
         |first_seed: u64, flags: &str| run(&format!("run s.toml {MISTAKE} --guided --seeds 2000 --seed {first_seed} {flags}"));
-    let is_branched = |seed: &u64| search(*seed, "--format json").json()["guided"]["example"]["branches"].is_string();
-    let first_seed = (1..10).map(|index| index * 10_000).find(is_branched).expect("three of four runs have a branch");
+    let branches = |seed: u64| search(seed, "--format json").json()["guided"]["example"]["branches"].as_str().map(String::from);
+    let is_branched = |seed: &u64| branches(*seed).is_some_and(|branches| !branches.ends_with("priorities"));
+    let first_seed = (1..40).map(|index| index * 10_000).find(is_branched).expect("a quarter of the runs end with a plain branch");
     let found = search(first_seed, "--threads 1");
     check(&found, 1, &[]);
     assert_fits_80_columns(&found.stdout);
@@ -49,25 +49,25 @@ fn every_command_takes_a_guided_failure() {
 
 #[test]
 fn a_search_without_a_failure_does_not_depend_on_threads_and_judges_no_statistics() {
-    let folder = TestFolder::with("s.toml", format!("{CRASHES}\n[expect]\nfree = \"mean(messages.total) < 1\""));
+    let folder = TestFolder::with("s.toml", format!("{TRANSFERS}\n[expect]\nfree = \"mean(messages.total) < 1\""));
     let run = |flags: &str| folder.run(&words(&format!("run s.toml --guided --seeds 150 {flags}")));
     let report = run("--format json --threads 1");
     assert_eq!(run("--format json --threads 5").success(), report.stdout);
     let guided = &report.json()["guided"];
     assert_eq!((&guided["runs"], &guided["seeds"], &guided["not_judged"][0]), (&150.into(), &79.into(), &"free".into()));
-    assert_contains(&collapse_whitespace(&run("").success()), &["HELD crashes, 150 guided runs", "Not judged free"]);
+    assert_contains(&collapse_whitespace(&run("").success()), &["HELD transfers, 150 guided runs", "Not judged free"]);
 }
 
 #[test]
 fn a_swarm_reports_the_marks_that_it_never_reached() {
     const MARK: &str = "a participant restarts in doubt";
-    let folder = TestFolder::with("s.toml", CRASHES);
+    let folder = TestFolder::with("s.toml", TRANSFERS);
     let runs = |every: &str| {
-        let report = folder.json(&words(&format!("run s.toml --seeds 20 --set nemesis.crash.every={every}")));
+        let report = folder.json(&words(&format!("run s.toml --seeds 20 --set nemesis.crash={{every='{every}',lasts='5ms'}}")));
         items(&report["marks"]).iter().find(|mark| mark["name"] == MARK).unwrap()["runs"].as_u64().unwrap()
     };
     assert!(runs("20ms") > 10 && runs("1h") == 0);
-    let text = |flags: &str| folder.run(&words(&format!("run s.toml --seeds 2 --set nemesis.crash.every=1h {flags}"))).stdout;
+    let text = |flags: &str| folder.run(&words(&format!("run s.toml --seeds 2 --set nemesis.partition.every=1h {flags}"))).stdout;
     assert_contains(&collapse_whitespace(&text("")), &[&format!("Not reached \"{MARK}\" and 3 other marks")]);
     assert_contains(&collapse_whitespace(&text("--full")), &[&format!("never {MARK}")]);
 }
@@ -107,7 +107,7 @@ fn the_failure_becomes_inevitable_with_the_crash_that_causes_it() {
 
 #[test]
 fn wrong_flags_are_refused() {
-    let folder = TestFolder::with("s.toml", CRASHES);
+    let folder = TestFolder::with("s.toml", TRANSFERS);
     for (line, message) in [
         ("run s.toml --guided", "--seeds"),
         ("run s.toml --guided --seeds 2 --out result", "cannot be used with"),

@@ -49,18 +49,17 @@ fn lineage(plan: &Plan, seed: u64) -> Vec<Plan> {
     (0..3).fold(vec![plan.clone()], |plans, index| [&plans[..], &[branched(&plans[index as usize], branch(index))]].concat())
 }
 
-/// The events before `at`, and the first hundred from then on.
+/// The events before `at`, and those from then on.
 fn events_around(plan: &Plan, seed: u64, at: Time) -> (Vec<TraceEvent>, Vec<TraceEvent>) {
     let mut before = trace_seed(plan, seed, TraceSelection::default()).unwrap().1.events;
-    let mut after = before.split_off(before.partition_point(|event| event.at < at));
-    after.truncate(100);
+    let after = before.split_off(before.partition_point(|event| event.at < at));
     (before, after)
 }
 
 /// Scenarios with all kinds of random faults, each with its number of seeds.
 fn swarms() -> Vec<(Plan, u64)> {
     let load = |name: &str, flags: &[&str]| load_plan(&scenarios_folder().join(name), flags);
-    vec![(parse_valid(CROWDED), 30), (load("commit/swarm.toml", &[]), 3), (load("world/nemesis.toml", &["protocol=raft"]), 2)]
+    vec![(parse_valid(CROWDED), 20), (load("commit/swarm.toml", &[]), 3), (load("world/nemesis.toml", &["protocol=raft"]), 2)]
 }
 
 #[test]

@@ -7,16 +7,12 @@ use crate::why::Inevitability;
 use quorate_engine::time::Time;
 use quorate_figure::{Axis, Lane, Mark, Panel, Point, Scale, Series, Unit};
 
-/// The second panel shows this many moments on each side of the largest rise.
-const NEARBY_MOMENTS: usize = 4;
-
 impl Inevitability {
     /// Draws the run up to its failure. A second panel magnifies the largest rise if that is too steep to read.
     pub fn to_figure(&self) -> Figure {
-        let moments: Vec<Time> = self.moments.keys().copied().collect();
-        let nearby = self.largest_rise().map(|[(from, _), _]| {
-            let index = moments.partition_point(|at| *at <= from);
-            (moments[index.saturating_sub(NEARBY_MOMENTS)], moments[(index + NEARBY_MOMENTS).min(moments.len()) - 1])
+        let nearby = self.decisive_period().and_then(|(from, until)| {
+            let mut moments = self.moments.range(from..=until).map(|(at, _)| *at);
+            moments.next().zip(moments.next_back())
         });
         let mut panels = vec![self.panel("moment of branching", Time::ZERO, self.end)];
         let magnified = nearby.filter(|(from, until)| until.since(*from) < self.end.0 / 8);

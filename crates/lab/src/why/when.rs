@@ -75,8 +75,11 @@ impl Inevitability {
         grid.find(|at| !self.moments.contains_key(at)).or_else(|| {
             // A steep rise gets most of the moments, and a wide interval goes before an equally steep narrow one.
             let width = |[(from, _), (until, _)]: &Interval| until.since(*from) / self.step;
-            let urgency = |interval: &Interval| interval[0].1.abs_diff(interval[1].1).pow(2) * u64::from(width(interval).ilog2());
-            let interval = self.intervals().filter(|interval| urgency(interval) > 0).max_by_key(urgency)?;
+            let squared_rise = |[(_, before), (_, after)]: &Interval| before.abs_diff(*after).pow(2);
+            // The variance of a count is at most a quarter of the number of branches.
+            let exceeds_noise = |interval: &Interval| 4 * squared_rise(interval) > self.branch_count;
+            let candidates = self.intervals().filter(|interval| width(interval) > 1 && exceeds_noise(interval));
+            let interval = candidates.max_by_key(|interval| squared_rise(interval) * u64::from(width(interval).ilog2()))?;
             (self.moments.len() < Self::MOMENTS_MAX).then(|| interval[0].0 + width(&interval) / 2 * self.step)
         })
     }
@@ -117,7 +120,7 @@ impl Inevitability {
     /// A short period around the largest rise, for a diagram.
     pub fn decisive_period(&self) -> Option<(Time, Time)> {
         let [(from, _), (until, _)] = self.largest_rise()?;
-        let margin = self.end.0 / self.step / 200 * self.step;
+        let margin = self.end.0 / self.step / 50 * self.step;
         Some((Time(from.0.saturating_sub(margin)), until + margin))
     }
 }
