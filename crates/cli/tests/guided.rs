@@ -30,7 +30,8 @@ fn every_command_takes_a_guided_failure() {
         |first_seed: u64, flags: &str| run(&format!("run s.toml {MISTAKE} --guided --seeds 2000 --seed {first_seed} {flags}"));
     let branches = |seed: u64| search(seed, "--format json").json()["guided"]["example"]["branches"].as_str().map(String::from);
     let is_branched = |seed: &u64| branches(*seed).is_some_and(|branches| !branches.ends_with("priorities"));
-    let first_seed = (1..40).map(|index| index * 10_000).find(is_branched).expect("a quarter of the runs end with a plain branch");
+    let first_seed =
+        (1..40).map(|index| index * 10_000).find(is_branched).expect("a quarter of the runs end with a plain branch");
     let found = search(first_seed, "--threads 1");
     check(&found, 1, &[]);
     assert_fits_80_columns(&found.stdout);

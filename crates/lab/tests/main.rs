@@ -11,6 +11,7 @@ mod documentation;
 mod errors;
 mod faults;
 mod files;
+mod guide;
 mod json;
 mod latency;
 mod mutations;

@@ -20,8 +20,8 @@ use std::sync::Arc;
 const BATCH_RUNS_MIN: u32 = 8;
 const BATCH_RUNS_MAX: u32 = 256;
 
-/// A run with this many branches gets no more, so that the command that repeats it stays short.
-const BRANCHES_MAX: usize = 6;
+/// A run with this many branches gets no more, so that the command that repeats it stays readable.
+const BRANCHES_MAX: usize = 16;
 
 /// The lanes of a run's draw.
 const PRIORITIES_LANE: u32 = 0;

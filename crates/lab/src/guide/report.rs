@@ -17,7 +17,8 @@ impl Guide<'_> {
             _ => format!("no run failed, but {} could not be decided", format_count(self.undecided_runs.into())),
         };
         let subject = format!("{}, {}", self.plan.name, count_with_noun(self.runs.into(), "guided run"));
-        let mut facts = vec![("Protocol", describe_protocol(self.plan)), ("Search", self.describe_search())];
+        let search = format!("{}, with {}", self.describe_search(), count_with_noun(self.features.len() as u64, "feature"));
+        let mut facts = vec![("Protocol", describe_protocol(self.plan)), ("Search", search)];
         facts.extend(self.marks.fact().filter(|_| !is_full));
         let unjudged = self.unjudged().join(", ");
         let excuse = "guided runs are no fair sample for statistics";
@@ -29,16 +30,13 @@ impl Guide<'_> {
 
     /// The line that says how the failing run was found.
     pub fn discovery_line(&self) -> String {
-        paragraph_with_label(
-            "Found",
-            &format!("in guided run {}, after {}", format_count(self.runs.into()), self.describe_search()),
-        )
+        paragraph_with_label("Found", &format!("in a guided search of {}", self.describe_search()))
     }
 
     fn describe_search(&self) -> String {
         let seeds = count_with_noun(self.seeds.into(), "seed");
         let branches = count_with_noun((self.runs - self.seeds).into(), "branched run");
-        format!("{seeds} and {branches}, with {}", count_with_noun(self.features.len() as u64, "feature"))
+        format!("{seeds} and {branches}")
     }
 
     /// The names of the expectations that only several runs can decide.
