@@ -14,6 +14,7 @@ mod explore;
 mod fail_fast;
 mod generated_crate;
 mod golden;
+mod guided;
 mod history;
 mod history_jepsen;
 mod included;

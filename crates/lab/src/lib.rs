@@ -9,6 +9,7 @@ pub mod describe;
 pub mod expect;
 pub mod explore;
 pub mod figures;
+pub mod guide;
 pub mod metrics;
 mod monitoring;
 pub mod plan;

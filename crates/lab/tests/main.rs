@@ -2,6 +2,7 @@
 //! all protocols.
 
 mod accepted;
+mod branches;
 mod clients;
 mod common;
 mod consistency;
@@ -10,6 +11,7 @@ mod documentation;
 mod errors;
 mod faults;
 mod files;
+mod guide;
 mod json;
 mod latency;
 mod mutations;

@@ -26,6 +26,7 @@ mod explore;
 mod features;
 mod files;
 mod flags;
+mod guided;
 mod history;
 mod laws;
 mod layout;

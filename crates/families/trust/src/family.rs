@@ -20,7 +20,14 @@ pub static FAMILY: Family = Family::new("trust", env!("CARGO_PKG_DESCRIPTION"), 
     });
 
 #[cfg(not(test))]
-const PROTOCOLS: &[Protocol] = &[crate::SECURE_CHANNEL, crate::TRANSPARENCY_LOG, crate::SECRET_SHARING, crate::REPUTATION, crate::GLOBAL_COORDINATOR, crate::CHSH];
+const PROTOCOLS: &[Protocol] = &[
+    crate::SECURE_CHANNEL,
+    crate::TRANSPARENCY_LOG,
+    crate::SECRET_SHARING,
+    crate::REPUTATION,
+    crate::GLOBAL_COORDINATOR,
+    crate::CHSH,
+];
 
 /// The unit tests do not use the registry, and compile much faster if the list is empty.
 #[cfg(test)]

@@ -3,8 +3,8 @@
 use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::OperationStatus;
-use quorate_harness::options::Value::{Choice, Flag, Integer};
 use quorate_harness::options::OptionValue;
+use quorate_harness::options::Value::{Choice, Flag, Integer};
 use quorate_harness::registry::{JobError, Report, ScheduledOperation};
 use quorate_testkit::script::{
     Key, Overrides, ToNode, assert_no_violation, assert_passed, crash_at, job, metric, read_at, restart_at, setup_with_faults,

@@ -11,15 +11,15 @@ use quorate_testkit::{Suite, family_tests};
 const SUITE: Suite = Suite {
     options: &[("proofs", Choice("ideal"))],
     options_for_mistakes: &[
-    ("reuses-key-share", &[("attack", Choice("replay"))]),
-    ("accepts-any-certificate", &[("attack", Choice("impersonate"))]),
-    ("authorizes-once", &[("read-only", Integer(1))]),
-    ("skips-inclusion-proof", &[("attack", Choice("omit"))]),
-    ("forgets-head", &[("attack", Choice("rewrite")), ("attack-after", Integer(30))]),
-    ("compares-equal-sizes", &[("attack", Choice("split-view"))]),
-    ("nonzero-coefficients", &[("key-bytes", Integer(512))]),
-    ("no-pretrust", &[("attackers", Integer(3))]),
-    ("trusts-any-beacon", &[("attackers", Integer(2)), ("attack", Choice("eclipse")), ("contacts", Integer(2))]),
+        ("reuses-key-share", &[("attack", Choice("replay"))]),
+        ("accepts-any-certificate", &[("attack", Choice("impersonate"))]),
+        ("authorizes-once", &[("read-only", Integer(1))]),
+        ("skips-inclusion-proof", &[("attack", Choice("omit"))]),
+        ("forgets-head", &[("attack", Choice("rewrite")), ("attack-after", Integer(30))]),
+        ("compares-equal-sizes", &[("attack", Choice("split-view"))]),
+        ("nonzero-coefficients", &[("key-bytes", Integer(512))]),
+        ("no-pretrust", &[("attackers", Integer(3))]),
+        ("trusts-any-beacon", &[("attackers", Integer(2)), ("attack", Choice("eclipse")), ("contacts", Integer(2))]),
         ("ignores-constraints", &[("cheat", Choice("exceed-supply"))]),
         ("ignores-range-proof", &[("cheat", Choice("negative-share"))]),
     ],
@@ -34,3 +34,5 @@ fn complete_variation(options: &mut Values) -> bool {
     }
     options.get("proofs") != Some(OptionValue::Basic(Choice("real")))
 }
+
+family_tests!(SUITE);
