@@ -25,7 +25,7 @@ fn lessons() -> Vec<(String, String)> {
 
 /// Removes the suggestions of further commands from the end of a report. The lessons do not quote them.
 fn without_suggestions(report: &str) -> &str {
-    let start = ["\n  Replay ", "\n  Details "].iter().filter_map(|label| report.find(label)).min();
+    let start = ["\n  Replay ", "\n  Details ", "\n  Diagram "].iter().filter_map(|label| report.find(label)).min();
     &report[..start.unwrap_or(report.len())]
 }
 
@@ -33,10 +33,11 @@ fn without_suggestions(report: &str) -> &str {
 fn check_report(args: &[&str], following: &str) -> String {
     let block = following.strip_prefix("\n```text\n").and_then(|rest| rest.split_once("```\n"));
     let (quoted, rest) = block.unwrap_or_else(|| panic!("{args:?}: a text block must follow the command"));
-    let status = match quoted.split_whitespace().next() {
-        Some("HELD") => 0,
-        Some("FAILED") => 1,
-        other => panic!("{args:?}: the quoted report starts with {other:?}, not with HELD or FAILED"),
+    let status = match (args[0], quoted.split_whitespace().next()) {
+        ("explore", _) => i32::from(!quoted.contains("no violation")),
+        ("why", _) | (_, Some("HELD")) => 0,
+        (_, Some("FAILED")) => 1,
+        (_, other) => panic!("{args:?}: the quoted report starts with {other:?}, not with HELD or FAILED"),
     };
     let output = TestFolder::new().run(args);
     common::check(&output, status, &[]);
@@ -67,13 +68,13 @@ fn lessons_show_the_actual_reports_and_pictures() {
             let (section_start, following) =
                 following.strip_prefix(COLLAPSED_SECTION).map_or(("", following), |rest| (COLLAPSED_SECTION, rest));
             let following = match words[..] {
-                ["quorate", "run", ..] => check_report(&words[1..], following),
+                ["quorate", "run" | "explore" | "why", ..] => check_report(&words[1..], following),
                 ["quorate", "trace", .., "--out", file] => {
                     assert!(pictures.insert(file.to_string()), "{name}: two commands write {file}");
                     check_picture(&words[1..], file, following);
                     following.to_string()
                 }
-                _ => panic!("{name}: {command:?} is neither `quorate run` nor `quorate trace ... --out FILE`"),
+                _ => panic!("{name}: {command:?} is not `quorate run`, `explore`, `why` or `trace ... --out FILE`"),
             };
             actual += &format!("```sh\n{command}\n```\n{section_start}{following}");
         }

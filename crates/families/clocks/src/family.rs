@@ -10,7 +10,12 @@ pub static FAMILY: Family = Family::new("clocks", env!("CARGO_PKG_DESCRIPTION"),
     .with_exemptions(&[logical::Mistake::EXEMPTIONS, sync::Mistake::EXEMPTIONS, commit_wait::Mistake::EXEMPTIONS])
     .with_footprint(footprint);
 
+#[cfg(not(test))]
 const PROTOCOLS: &[Protocol] = &[logical::PROTOCOL, sync::PROTOCOL, commit_wait::PROTOCOL];
+
+/// The unit tests do not use the registry, and compile much faster if the list is empty.
+#[cfg(test)]
+const PROTOCOLS: &[Protocol] = &[];
 
 /// Most of the memory holds the clock readings of a short run.
 fn footprint(protocol: &Protocol) -> Footprint {

@@ -8,6 +8,8 @@
 //!
 //! Nodes see only their own clocks. The engine records each fact with its true time, and the checks compare the two.
 
+#![cfg_attr(test, allow(dead_code, reason = "the unit tests have an empty list of protocols"))]
+
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 

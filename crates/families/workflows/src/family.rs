@@ -17,6 +17,7 @@ pub static FAMILY: Family = Family::new("workflows", env!("CARGO_PKG_DESCRIPTION
     ])
     .with_footprint(footprint);
 
+#[cfg(not(test))]
 const PROTOCOLS: &[Protocol] = &[
     saga::PROTOCOL,
     workflow::PROTOCOL,
@@ -25,6 +26,10 @@ const PROTOCOLS: &[Protocol] = &[
     conflict_resolution::PROTOCOL,
     obligations::PROTOCOL,
 ];
+
+/// The unit tests do not use the registry, and compile much faster if the list is empty.
+#[cfg(test)]
+const PROTOCOLS: &[Protocol] = &[];
 
 fn footprint(protocol: &Protocol) -> Footprint {
     match protocol.name {

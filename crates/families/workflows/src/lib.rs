@@ -1,5 +1,7 @@
 //! Sagas, durable workflows, outboxes and conflicts.
 
+#![cfg_attr(test, allow(dead_code, reason = "the unit tests have an empty list of protocols"))]
+
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 

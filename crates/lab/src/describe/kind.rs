@@ -11,6 +11,7 @@ use quorate_engine::fault::FAULTS;
 use quorate_engine::nemesis::PATTERNS;
 use quorate_harness::options::Field;
 use quorate_harness::registry::{MetricInfo, Protocol, Registry};
+use std::collections::BTreeMap;
 
 /// A category of topics. The variants are in the order in which `quorate list` prints them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -86,7 +87,7 @@ impl TopicKind {
             TopicKind::HistoryCheck => CHECKS.iter().map(Topic::HistoryCheck).collect(),
             TopicKind::Key => keys().into_iter().map(Topic::Key).collect(),
             TopicKind::Option => {
-                let identity = |field: &Field| (field.name, field.kind, field.default, field.doc);
+                let identity = |field: &Field| (field.name, (field.kind, field.default, field.doc));
                 let options = distinct_items(registry, |protocol| protocol.options, identity);
                 options.map(|(field, protocols)| Topic::Option(field, protocols)).collect()
             }
@@ -119,25 +120,30 @@ fn check_topics(registry: &Registry) -> Vec<Topic> {
 /// Returns the common metrics, then the protocol-specific ones.
 fn metric_topics(registry: &Registry) -> Vec<Topic> {
     let common = COMMON.iter().map(|metric| Topic::Metric(metric, Vec::new()));
-    let identity = |metric: &MetricInfo| (metric.name, metric.unit, metric.summary);
+    let identity = |metric: &MetricInfo| (metric.name, (metric.unit, metric.summary));
     let protocol_metrics =
         distinct_items(registry, leader_metrics, identity).chain(distinct_items(registry, |protocol| protocol.metrics, identity));
     common.chain(protocol_metrics.map(|(metric, protocols)| Topic::Metric(metric, protocols))).collect()
 }
 
-/// Deduplicates the items of all protocols by `identity`, in registry order. Pairs each item with the names of the protocols that
-/// declare it.
+/// Deduplicates the items of all protocols by `identity`, which is their name and whatever else distinguishes them, in registry
+/// order. Pairs each item with the names of the protocols that declare it.
 fn distinct_items<T, K: PartialEq>(
     registry: &Registry,
     items: fn(&'static Protocol) -> &'static [T],
-    identity: impl Fn(&T) -> K,
+    identity: impl Fn(&T) -> (&'static str, K),
 ) -> impl Iterator<Item = (&'static T, Vec<&'static str>)> {
     let mut distinct: Vec<(&'static T, Vec<&'static str>)> = Vec::new();
+    let mut indices_by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for protocol in registry.iter() {
         for item in items(protocol) {
-            match distinct.iter_mut().find(|(existing, _)| identity(existing) == identity(item)) {
-                Some((_, protocols)) => protocols.push(protocol.name),
-                None => distinct.push((item, vec![protocol.name])),
+            let namesakes = indices_by_name.entry(identity(item).0).or_default();
+            match namesakes.iter().find(|index| identity(distinct[**index].0) == identity(item)) {
+                Some(index) => distinct[*index].1.push(protocol.name),
+                None => {
+                    namesakes.push(distinct.len());
+                    distinct.push((item, vec![protocol.name]));
+                }
             }
         }
     }

@@ -46,10 +46,11 @@ impl Monitor<Peer> for RatingsMonitor {
                 let is_guilty = settings.is_attacker(*peer) && settings.attack == Attack::Equivocate;
                 return require(is_guilty, BANS_TRUE, || format!("{node} banned {peer}, which is no equivocating attacker"));
             }
-            Fact::Rated { ratings } if !settings.is_attacker(node) => {
-                if misplaced_share(settings, Some(ratings)) > misplaced_share(settings, self.most_misplaced.as_deref()) {
-                    self.most_misplaced = Some(ratings.clone());
-                }
+            Fact::Rated { ratings }
+                if !settings.is_attacker(node)
+                    && misplaced_share(settings, Some(ratings)) > misplaced_share(settings, self.most_misplaced.as_deref()) =>
+            {
+                self.most_misplaced = Some(ratings.clone());
             }
             _ => {}
         }
