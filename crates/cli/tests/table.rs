@@ -84,6 +84,7 @@ fn every_table_runs_and_fits_80_columns() {
             let refuting_check = match stem {
                 "cache-claims" => Some("bounded-staleness"),
                 "region-claims" => Some("counted-once"),
+                "perfect-coordination" => Some("linearizable"),
                 _ => None,
             };
             if let Some(check) = refuting_check.filter(|_| cell["set"].to_string().contains("variant")) {
