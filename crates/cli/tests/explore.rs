@@ -115,3 +115,19 @@ fn a_museum_searches_only_with_all_its_seeds() {
     assert_eq!((&row["found_in_states"], &row["false_alarms"]), (&states, &0.into()));
     assert!(folder.json(&["table", "m.toml", "--seeds", "1"])["rows"][0]["found_in_states"].is_null());
 }
+
+/// Two deltas overtake each other, and so do their acknowledgements, while the receiver restarts in between.
+#[test]
+fn a_restarted_replica_does_not_take_a_late_state_for_the_current_one() {
+    let scenario = r#"
+        schema = 1
+        name = "late-state"
+        duration = "12s"
+        nodes = 2
+        protocol.g-counter = { replication = "delta", spread = "direct" }
+        disks = { sync = "5ms" }
+        workload.updates = [{ at = "1ms", from = 0 }, { at = "2ms", from = 0 }]
+        explore = { timers = 0, crashes = 1 }
+    "#;
+    check(&explore(&TestFolder::with("in.toml", scenario), &[]), 0, &[]);
+}

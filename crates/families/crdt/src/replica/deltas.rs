@@ -4,7 +4,7 @@
 //!
 //! The 2018 paper keeps the state and the sequence numbers on stable storage. Here a crash can lose records that were not synced,
 //! so sequence numbers are valid only within a *session*, which lasts from one start of the replica to its next crash. After a
-//! restart, a replica requests the full state of each neighbour once.
+//! restart, a replica requests the full state of each neighbour, until a delta arrives that is addressed to the new session.
 
 use super::super::mistakes::Mistake;
 use super::super::types::Crdt;
@@ -31,8 +31,8 @@ pub(super) struct DeltaBuffer {
     acknowledged: SortedMap<NodeId, (u32, u64)>,
     /// For each neighbour: `(its session, highest of its sequence numbers that we have received without a gap)`.
     received: SortedMap<NodeId, (u32, u64)>,
-    /// Neighbours whose full state has not arrived since this replica restarted. A neighbour does not resend acknowledged deltas,
-    /// even if this replica lost them in the crash.
+    /// Neighbours that may have more than they have sent to this session. A neighbour does not resend acknowledged deltas, even if
+    /// this replica lost them in the crash.
     awaiting_full_state: Vec<NodeId>,
 }
 
@@ -88,13 +88,18 @@ impl DeltaBuffer {
 impl Replica {
     /// Sends a neighbour all deltas that the neighbour has not acknowledged, joined into one message.
     pub(super) fn send_delta(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
+        let (_, acknowledged) = self.deltas.acknowledged.get_or_default(to);
+        if acknowledged < self.deltas.last_sequence_number && !self.version_vector.is_empty() {
+            self.send_unacknowledged(ctx, to);
+        }
+    }
+
+    /// Like [`Replica::send_delta`], but also sends an empty delta.
+    fn send_unacknowledged(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
         let options = ctx.options();
         let (their_session, acknowledged) = self.deltas.acknowledged.get_or_default(to);
         let sessions = Sessions { sender: self.deltas.session, receiver: their_session };
         let up_to = self.deltas.last_sequence_number;
-        if acknowledged >= up_to || self.version_vector.is_empty() {
-            return;
-        }
         // Fall back to the full state if the neighbour has acknowledged nothing, or needs deltas that were evicted.
         let (after, delta) = if acknowledged == 0 || acknowledged < self.deltas.highest_discarded() {
             (0, Some(self.snapshot()))
@@ -116,7 +121,8 @@ impl Replica {
 
     /// Sends the full state to a neighbour that has restarted, and may therefore have lost deltas that it had acknowledged.
     pub(super) fn handle_state_request(&mut self, ctx: &mut Ctx<'_>, from: NodeId) {
-        self.deltas.acknowledged.insert(from, (0, 0));
+        let (their_session, _) = self.deltas.acknowledged.get_or_default(from);
+        self.deltas.acknowledged.insert(from, (their_session, 0));
         self.send_delta(ctx, from);
     }
 
@@ -142,7 +148,8 @@ impl Replica {
             let up_to = if addressed_session == self.deltas.session { received_up_to } else { 0 };
             return ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, up_to });
         }
-        if after == 0 {
+        // A full state for an earlier session may be older than what that session has acknowledged.
+        if addressed_session == self.deltas.session {
             self.deltas.awaiting_full_state.retain(|neighbour| *neighbour != peer);
         }
         self.deltas.received.insert(peer, (their_session, received_up_to.max(up_to)));
@@ -155,10 +162,15 @@ impl Replica {
     }
 
     /// Records that a neighbour has our deltas up to sequence number `up_to`. Ignores acknowledgements for our earlier sessions.
-    pub(super) fn handle_acknowledge(&mut self, ctx: &Ctx<'_>, from: NodeId, sessions: Sessions, up_to: u64) {
+    pub(super) fn handle_acknowledge(&mut self, ctx: &mut Ctx<'_>, from: NodeId, sessions: Sessions, up_to: u64) {
         if sessions.receiver == self.deltas.session && up_to <= self.deltas.last_sequence_number {
+            let (known_session, _) = self.deltas.acknowledged.get_or_default(from);
             self.deltas.acknowledged.insert(from, (sessions.sender, up_to));
             self.deltas.discard_acknowledged(ctx);
+            // The neighbour has restarted, and asks for the full state until a delta is addressed to its new session.
+            if sessions.sender > known_session {
+                self.send_unacknowledged(ctx, from);
+            }
         }
     }
 }
