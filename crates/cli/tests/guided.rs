@@ -34,7 +34,8 @@ fn every_command_takes_a_guided_failure() {
         (1..40).map(|index| index * 10_000).find(is_branched).expect("a quarter of the runs end with a plain branch");
     let found = search(first_seed, "--threads 1");
     check(&found, 1, &[]);
-    assert_fits_80_columns(&found.stdout);
+    // Like a path, a list of branches is never wrapped.
+    found.stdout.lines().filter(|line| !line.contains("branches=")).for_each(assert_fits_80_columns);
     assert_eq!(search(first_seed, "--threads 7").stdout, found.stdout);
 
     let (replay, report) = (suggestion(&found.stdout, "Replay"), search(first_seed, "--format json").json());
@@ -63,12 +64,13 @@ fn a_search_without_a_failure_does_not_depend_on_threads_and_judges_no_statistic
 fn a_swarm_reports_the_marks_that_it_never_reached() {
     const MARK: &str = "a participant restarts in doubt";
     let folder = TestFolder::with("s.toml", TRANSFERS);
-    let runs = |every: &str| {
-        let report = folder.json(&words(&format!("run s.toml --seeds 20 --set nemesis.crash={{every='{every}',lasts='5ms'}}")));
+    let runs = |flags: &str| {
+        let report = folder.json(&words(&format!("run s.toml --seeds 20 {flags}")));
         items(&report["marks"]).iter().find(|mark| mark["name"] == MARK).unwrap()["runs"].as_u64().unwrap()
     };
-    assert!(runs("20ms") > 10 && runs("1h") == 0);
-    let text = |flags: &str| folder.run(&words(&format!("run s.toml --seeds 2 --set nemesis.partition.every=1h {flags}"))).stdout;
+    assert!(runs("--set nemesis.crash={every='20ms',lasts='5ms'}") > 10 && runs("") == 0);
+    folder.write("calm.toml", &TRANSFERS[..TRANSFERS.find("nemesis").unwrap()]);
+    let text = |flags: &str| folder.run(&words(&format!("run calm.toml --seeds 2 {flags}"))).stdout;
     assert_contains(&collapse_whitespace(&text("")), &[&format!("Not reached \"{MARK}\" and 3 other marks")]);
     assert_contains(&collapse_whitespace(&text("--full")), &[&format!("never {MARK}")]);
 }

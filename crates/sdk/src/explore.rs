@@ -12,6 +12,7 @@ use crate::shrink::format_story;
 use crate::trace::describe_run;
 use crate::version::with_commit;
 use crate::{library, memory, scenario_file};
+use indicatif::ProgressBar;
 use quorate_engine::explore::{Coverage, Hints, SearchStop};
 use quorate_engine::trace::TraceSelection;
 use quorate_harness::registry::Registry;
@@ -21,6 +22,7 @@ use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::{self, one_line};
 use quorate_lab::run::{RunFailure, trace_seed};
 use quorate_trace::story::narrate;
+use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -72,9 +74,9 @@ fn search(plan: &Plan, seed: u64, flags: &ExploreFlags) -> Result<(Explored, &'s
     let progress = progress_bar(quorate_lab::explore::state_limit(plan), "states at most");
     let (started, time_limit) = (Instant::now(), flags.time_limit.map(Duration::from_nanos));
     let interruption = Arc::new(OnceLock::new());
-    let (bar, reason) = (progress.clone(), interruption.clone());
+    let (bar, reason) = (AssertUnwindSafe(progress.clone()), interruption.clone());
     let proceed = move |coverage: &Coverage| {
-        bar.set_position(coverage.states);
+        ProgressBar::set_position(&bar, coverage.states);
         if time_limit.is_some_and(|limit| started.elapsed() > limit) {
             _ = reason.set("The time is up; raise --time-limit, or lower a bound.");
         } else if memory::is_scarce() {

@@ -156,6 +156,11 @@ impl Claim {
         }
     }
 
+    /// Whether one run can refute the claim, whatever the other runs give.
+    pub(crate) fn binds_each_run(&self) -> bool {
+        matches!(self, Claim::Check(_) | Claim::Compare(Comparison { subject: Subject::EachRun(_), .. }))
+    }
+
     /// Whether the claim is about the latencies of the operations of all runs.
     pub(crate) fn pools_latencies(&self) -> bool {
         matches!(self, Claim::Compare(Comparison { subject, .. }) if subject.pooled().is_some())

@@ -14,6 +14,7 @@ use quorate_engine::explore::{Coverage, Hints, PathStep, SearchStop, SupervisorR
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::{NodeSet, Time, Violation};
 use std::collections::BTreeSet;
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 #[derive(Clone, Copy, Debug)]
@@ -34,7 +35,7 @@ impl ExploreRequest {
 }
 
 /// Is shown the progress of a search, and returns whether to go on.
-pub type Proceed = Box<dyn Fn(&Coverage) -> bool + Send + Sync>;
+pub type Proceed = Box<dyn Fn(&Coverage) -> bool + Send + Sync + RefUnwindSafe>;
 
 /// The result of a search.
 #[derive(Clone, Debug)]

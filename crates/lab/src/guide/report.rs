@@ -41,7 +41,7 @@ impl Guide<'_> {
 
     /// The names of the expectations that only several runs can decide.
     fn unjudged(&self) -> Vec<&str> {
-        let expectations = self.plan.expectations.iter().filter(|expectation| expectation.claim.needs_several_runs().is_some());
+        let expectations = self.plan.expectations.iter().filter(|expectation| !expectation.claim.binds_each_run());
         expectations.map(|expectation| expectation.name.as_str()).collect()
     }
 

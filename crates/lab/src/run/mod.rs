@@ -327,8 +327,7 @@ impl RunReport<'_> {
     /// The verdict on the checks and expectations that every run must satisfy.
     pub(crate) fn verdict_without_statistics(&self) -> VerdictStatus {
         let expectations = &self.plan.expectations;
-        let claims =
-            expectations.iter().map(|expectation| &expectation.claim).filter(|claim| claim.needs_several_runs().is_none());
+        let claims = expectations.iter().map(|expectation| &expectation.claim).filter(|claim| claim.binds_each_run());
         let checks = self.checks.iter().filter(|check| !multi_run::has_only_rate_expectations(expectations, check.name));
         combine_statuses(claims.map(|claim| claim.judge_run(self)).chain(checks.map(|check| status_of_check(&check.verdict))))
     }

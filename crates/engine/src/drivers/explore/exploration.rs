@@ -3,6 +3,7 @@
 use super::Timetable;
 use crate::monitor::Violation;
 use std::fmt;
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 /// Further settings of a search; see [`crate::setup::Settings::exploration`].
@@ -53,8 +54,8 @@ pub enum Hints {
     Verify,
 }
 
-/// Watches a search, and judges paths by running them in simulated time.
-pub trait Supervisor: Send + Sync {
+/// Watches a search, and judges paths by running them in simulated time. A setup holds it, and must stay unwind-safe.
+pub trait Supervisor: Send + Sync + RefUnwindSafe {
     /// Called every few milliseconds, and once more at the end, when [`Coverage::stop`] is set. Returns whether to go on.
     fn proceed(&self, coverage: &Coverage) -> bool;
 

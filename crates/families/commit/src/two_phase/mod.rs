@@ -78,6 +78,7 @@ impl CommitProtocol for Node {
         "museum/2pc-unilateral-abort.toml",
         "course/bill.toml",
         "course/transfer.toml",
+        "course/one-transfer.toml",
     ];
 
     /// The formulas for `n` participants. The key `asked` says which kind of node the client must contact for them to hold.
