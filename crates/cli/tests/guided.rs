@@ -69,7 +69,7 @@ fn a_swarm_reports_the_marks_that_it_never_reached() {
         items(&report["marks"]).iter().find(|mark| mark["name"] == MARK).unwrap()["runs"].as_u64().unwrap()
     };
     assert!(runs("--set nemesis.crash={every='20ms',lasts='5ms'}") > 10 && runs("") == 0);
-    folder.write("calm.toml", &TRANSFERS[..TRANSFERS.find("nemesis").unwrap()]);
+    folder.write("calm.toml", TRANSFERS.replace("mean = \"4s\"", "mean = \"1h\""));
     let text = |flags: &str| folder.run(&words(&format!("run calm.toml --seeds 2 {flags}"))).stdout;
     assert_contains(&collapse_whitespace(&text("")), &[&format!("Not reached \"{MARK}\" and 3 other marks")]);
     assert_contains(&collapse_whitespace(&text("--full")), &[&format!("never {MARK}")]);

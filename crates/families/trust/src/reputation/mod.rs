@@ -145,10 +145,13 @@ impl Peer {
         standings
     }
 
+    /// Sends the peer's own ratings and its bans to a random peer, and one other author's ratings. Without those, two versions
+    /// of a list would never meet if only attackers link the contacts of honest peers.
     fn publish(&self, ctx: &mut Ctx<'_>) {
         let (node, others) = (ctx.node(), ctx.others());
         let to = others.get(ctx.choose(others.len().into()) as u32);
-        let standings = self.standings_for(ctx, to, |author| author == node || self.view.is_banned(author));
+        let sampled = others.get(ctx.choose(others.len().into()) as u32);
+        let standings = self.standings_for(ctx, to, |author| [node, sampled].contains(&author) || self.view.is_banned(author));
         ctx.send(to, Message::Publish(News { standings, beacons: Vec::new() }));
     }
 

@@ -131,30 +131,10 @@ fn excuse_broken_assumptions(run: &RunView<'_, Peer>, report: &mut Report) {
     excuse(report, &[RATINGS_AGREE, ECLIPSE_ESCAPED], obstacle(run.job, &report.outcome));
     let is_unchallenged = settings.attack == Attack::Equivocate && !settings.ban_equivocators;
     excuse(report, &[RATINGS_AGREE], is_unchallenged.then_some("ban-equivocators is off"));
-    let is_split = settings.attack == Attack::Equivocate && !are_honest_peers_linked(run);
-    excuse(report, &[RATINGS_AGREE], is_split.then_some("only equivocators link the honest peers"));
     let is_brief = run.job.setup.duration <= settings.interval;
     excuse(report, &[RATINGS_AGREE, ECLIPSE_ESCAPED], is_brief.then_some("the run ends within the first interval"));
     let beacon_count = run.live().take_while(|(node, _)| *node < settings.pre_trusted).count();
     let is_blind = settings.attackers_withhold() && (settings.suspect_rounds == 0 || beacon_count < 2);
     let reason = "detecting an eclipse needs suspect-rounds and two running pre-trusted peers";
     excuse(report, &[RATINGS_AGREE, ECLIPSE_ESCAPED], is_blind.then_some(reason));
-}
-
-/// Whether contacts between honest peers connect them all, so that two versions of a list must meet somewhere.
-fn are_honest_peers_linked(run: &RunView<'_, Peer>) -> bool {
-    let honest = run.live().map(|(node, peer)| (NodeId(node), peer)).filter(|(node, _)| !run.options.is_attacker(*node));
-    let peers: BTreeMap<NodeId, &Peer> = honest.collect();
-    let mut links: BTreeMap<NodeId, Vec<NodeId>> = peers.keys().map(|node| (*node, Vec::new())).collect();
-    for (node, peer) in &peers {
-        for contact in peer.table.contacts.iter().filter(|contact| peers.contains_key(contact)) {
-            links.entry(*node).or_default().push(*contact);
-            links.entry(*contact).or_default().push(*node);
-        }
-    }
-    let mut reached = Vec::from_iter(peers.keys().next().copied());
-    while let Some(node) = reached.pop() {
-        reached.extend(links.remove(&node).unwrap_or_default());
-    }
-    links.is_empty()
 }
