@@ -121,8 +121,8 @@ fn describe(round: &Round<'_>, supply: Share) -> serde_json::Value {
             "fairness": format!("the organiser states: no envy{}", if evidence.is_envy_free { "" } else { " beyond one unit" }),
             "availability": format!("{} nodes took part", evidence.acceptances.len()),
             "liveness": format!("finished in attempt {}", evidence.attempts),
-            "root": round.certificate.root.to_hex(),
         },
+        "last_root": round.certificate.root.to_hex(),
         "secrets": holders.map(holder).collect::<serde_json::Map<_, _>>(),
     })
 }
