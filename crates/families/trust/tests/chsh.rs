@@ -1,7 +1,9 @@
 use crate::SUITE;
 use quorate_harness::options::Value;
 use quorate_harness::registry::Report;
-use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_no_violation, metric, setup_with_faults, write_at};
+use quorate_testkit::script::{
+    FaultFree, Key, Overrides, ToNode, assert_no_violation, metric, setup_with_faults, verdict, write_at,
+};
 
 const GAME_COUNT: u64 = 2_000;
 
@@ -42,6 +44,17 @@ fn an_entangled_pair_reaches_the_quantum_bound_without_a_signal() {
     let report = check(&[], 0.853_55);
     assert!(metric(&report, "signal.margin") < 0.25);
     assert_revealed(&report, 0.5);
+}
+
+#[test]
+fn too_few_games_are_not_judged() {
+    for (count, expected) in [(4, "not-judged"), (250, "ok")] {
+        let workload: Vec<_> = (0..count).map(|game| write_at(game, ToNode(1), Key(0))).collect();
+        let report = SUITE.run_protocol("chsh", &[], &setup_with_faults(3, Vec::new()), &workload);
+        for check in ["no-signalling", "wins-bounded"] {
+            assert!(verdict(&report, check).starts_with(expected), "{count} games: {}", verdict(&report, check));
+        }
+    }
 }
 
 #[test]

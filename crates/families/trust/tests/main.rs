@@ -23,6 +23,7 @@ const SUITE: Suite = Suite {
         ("ignores-constraints", &[("cheat", Choice("exceed-supply"))]),
         ("ignores-range-proof", &[("cheat", Choice("negative-share"))]),
     ],
+    conditional_checks: &["no-signalling", "wins-bounded"],
     complete_variation,
     ..Suite::of(&quorate_trust::FAMILY)
 };

@@ -2,6 +2,7 @@
 
 use super::options::Strategy;
 use super::{ALICE, BOB, Fact, Node};
+use crate::judging::NO_LEADER;
 use quorate::judge::not_promised;
 use quorate::prelude::*;
 
@@ -43,7 +44,7 @@ impl Declaration for Node {
     const SOURCE: &'static str = "Clauser, Horne, Shimony and Holt 1969; Tsirelson 1980";
     const CHECKS: &'static [CheckInfo] = &[NO_SIGNALLING, WINS_BOUNDED];
     const METRICS: &'static [MetricInfo] = &[PLAYED, WON, REVEALED, MARGIN];
-    const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("it has no leader");
+    const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
     const SCENARIOS: &'static [&'static str] = &["trust/chsh.toml", "trust/chsh-signal.toml", "trust/chsh-swarm.toml"];
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
@@ -52,8 +53,15 @@ impl Declaration for Node {
         let signal =
             shifts.iter().flatten().find(|shift| (shift.rates[1] - shift.rates[0]).abs() > shift.margin).map(Shift::describe);
         let bound = if strategy == Strategy::Quantum { QUANTUM_BOUND } else { CLASSICAL_BOUND };
-        for (check, violation) in [(NO_SIGNALLING, signal), (WINS_BOUNDED, tally.excess_wins(bound))] {
+        let could_see_signal = shifts.iter().flatten().any(|shift| shift.margin < 1.0);
+        let could_see_excess = Tally { won: tally.played, ..tally }.excess_wins(bound).is_some();
+        for (check, violation, could_fail) in
+            [(NO_SIGNALLING, signal, could_see_signal), (WINS_BOUNDED, tally.excess_wins(bound), could_see_excess)]
+        {
             let verdict = match violation.map(Verdict::Violation) {
+                None if !could_fail => {
+                    Verdict::NotJudged("no result of so few games could refute it; play 200 or more".to_string())
+                }
                 Some(violation) if strategy == Strategy::Signalling => not_promised(&violation, "Alice sends messages to Bob"),
                 verdict => verdict.unwrap_or(Verdict::Ok),
             };
