@@ -8,7 +8,7 @@ use quorate_engine::outcome::Outcome;
 pub(crate) const NO_LEADER: Option<&str> = Some("it has no leader");
 
 /// A protocol that repeats its messages must make progress on links that lose up to this share of them.
-const TOLERATED_LOSS: f64 = 0.2;
+pub(crate) const TOLERATED_LOSS: f64 = 0.2;
 
 pub(crate) fn validate(holds: bool, field: &'static str, message: impl FnOnce() -> String) -> Result<(), OptionError> {
     if holds { Ok(()) } else { Err(OptionError { field, message: message() }) }

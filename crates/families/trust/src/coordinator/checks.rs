@@ -6,6 +6,7 @@ use super::market::Share;
 use super::messages::{Deal, Fact};
 use super::proofs::Block;
 use super::welfare::{self, Holder};
+use crate::judging::TOLERATED_LOSS;
 use quorate::judge::not_promised;
 use quorate::liveness::settling_time;
 use quorate::prelude::*;
@@ -30,9 +31,6 @@ pub(super) const TERMINATION: CheckInfo = CheckInfo::new(
     "termination",
     "a node that stays up finishes its requests, if majorities of the coordinators and of all nodes are reachable in the end",
 );
-
-/// The organisers repeat their messages, and must make progress on links that lose up to this share.
-const TOLERATED_LOSS: f64 = 0.2;
 
 type Run<'a> = RunView<'a, Node>;
 

@@ -6,6 +6,7 @@ use super::market::Share;
 use super::messages::Fact;
 use super::proofs::Scheme;
 use super::welfare::{self, Holder};
+use crate::judging::add_mean;
 use quorate::prelude::*;
 
 const SEALED: MetricInfo = MetricInfo::count("certificates.sealed", "Rounds whose certificate is in the log");
@@ -85,7 +86,7 @@ impl Declaration for Node {
             (UTILITY, of_rounds(&|round| mean(&utilities(round)))),
             (EQUITY, of_rounds(&|round| lowest_to_highest(&utilities(round)))),
         ] {
-            report.metrics.extend((!samples.is_empty()).then(|| (metric.name, mean(&samples))));
+            add_mean(report, metric, samples);
         }
         report.evidence = run.details_if_requested(|| {
             let mut evidence = rounds.last().map_or_else(|| json!({}), |round| describe(round, supply));
