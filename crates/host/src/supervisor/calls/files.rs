@@ -11,14 +11,15 @@ use crate::supervisor::tracee::Tracee;
 use crate::supervisor::vdso::SCRATCH;
 use crate::supervisor::{Errno, rdrand};
 
-/// Java and .NET make files for their tools in a folder that all nodes and runs share. They do well without.
+/// Java and .NET make files for their tools in a top-level folder that all nodes and runs share. They do well without.
+fn is_shared_tool_file(path: &str) -> bool {
+    let in_top_level_folder = path.strip_prefix('/').and_then(|rest| rest.split_once('/'));
+    in_top_level_folder.is_some_and(|(_, name)| ["hsperfdata_", "clr-debug-pipe-"].iter().any(|prefix| name.starts_with(prefix)))
+}
+
 fn visible_path(tracee: Tracee, address: u64) -> Result<String, Errno> {
     let path = tracee.read_path(address)?;
-    if ["/tmp/hsperfdata_", "/tmp/clr-debug-pipe-"].iter().any(|prefix| path.starts_with(prefix)) {
-        Err(Errno(EACCES))
-    } else {
-        Ok(path)
-    }
+    if is_shared_tool_file(&path) { Err(Errno(EACCES)) } else { Ok(path) }
 }
 
 /// Makes a folder or a named pipe.
@@ -102,4 +103,17 @@ pub(super) fn file_system(node: &mut Node, thread: usize) -> Answer {
     tracee
         .write(address + std::mem::offset_of!(statfs, f_blocks) as u64, [BLOCKS, BLOCKS / 2, BLOCKS / 2, BLOCKS, BLOCKS / 2])
         .and(SUCCESS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_shared_tool_file;
+
+    #[test]
+    fn only_the_shared_files_of_tools_are_hidden() {
+        assert!(["/scratch/hsperfdata_user/7", "/scratch/clr-debug-pipe-7-in"].into_iter().all(is_shared_tool_file));
+        assert!(
+            !["./clr-debug-pipe-7-in", "/scratch/n0/clr-debug-pipe-7-in", "/scratch/log"].into_iter().any(is_shared_tool_file)
+        );
+    }
 }
