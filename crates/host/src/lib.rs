@@ -7,6 +7,7 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes need real clocks and threads")]
 
 mod ending;
+mod machine;
 mod real_time;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_pointer_width = "64")), path = "unsupported.rs")]
 mod supervisor;
@@ -16,6 +17,8 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
+
+pub use machine::{MachineLaunch, Packet, PacketKind};
 
 /// How to start one life of a node.
 #[derive(Clone, Debug)]
@@ -57,6 +60,34 @@ pub struct Slice {
     pub backlog: usize,
     /// When to run the process again.
     pub next: Next,
+    /// The system calls that the supervisor lacks, each when a program first makes it.
+    pub lacking: Vec<Lacking>,
+    /// The packets that a machine sends to other machines.
+    pub packets: Vec<Packet>,
+    /// A forced write that a machine has begun. Threads wait for [`Process::finish_sync`] with this number.
+    pub sync: Option<u64>,
+    /// Events of a machine, in words that follow its name.
+    pub notes: Vec<String>,
+}
+
+impl Slice {
+    fn empty(until: u64, next: Next) -> Slice {
+        let (output, errors, lacking, packets, notes) = Default::default();
+        Slice { output, errors, until, backlog: 0, next, lacking, packets, sync: None, notes }
+    }
+}
+
+/// A system call that has failed because the supervisor lacks it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Lacking {
+    /// The file name of the program that made the call.
+    pub program: String,
+    /// The name of the call.
+    pub call: String,
+    /// What the user can try.
+    pub advice: &'static str,
+    /// Whether common runtimes try the call and do without it.
+    pub is_optional: bool,
 }
 
 /// The state of a process after a slice.
@@ -70,6 +101,8 @@ pub enum Next {
     Waits,
     /// The first process has ended, in words that follow its name: `exited with status 1`, `was killed by SIGSEGV`.
     Ended(String),
+    /// The same for the server of a machine.
+    ServerEnded(String),
     /// The program has exceeded [`Launch::compute_limit`]. If it made system calls meanwhile, the time of this differs between runs.
     Stuck,
     /// The program needs something that cannot be simulated, in words that follow its name.
@@ -86,6 +119,20 @@ pub trait Process {
     /// # Errors
     /// If the machine failed. Faults of the program are reported in [`Slice::next`].
     fn run(&mut self, now: Clocks) -> io::Result<Slice>;
+
+    /// Passes a packet to a machine, which sees it in the next slice.
+    fn receive(&mut self, _packet: Packet) {}
+
+    /// Ends the forced write of a [`Slice::sync`]. The threads that wait for it go on in the next slice.
+    fn finish_sync(&mut self, _sync: u64, _has_succeeded: bool) {}
+
+    /// Kills the program. A machine also loses some of its unsynced changes, and says which, in words that follow its name.
+    ///
+    /// # Errors
+    /// If the real files cannot be changed.
+    fn cut_power(self: Box<Self>) -> io::Result<Option<String>> {
+        Ok(None)
+    }
 }
 
 /// Checks whether [`start_supervised`] works here. The answer is computed once.
@@ -103,6 +150,14 @@ pub fn check_supervisor() -> Result<(), String> {
 /// If the program cannot be executed, with the error of `execve`, or if the machine failed.
 pub fn start_supervised(launch: &Launch) -> io::Result<Box<dyn Process>> {
     supervisor::start(launch)
+}
+
+/// Starts programs in virtual time, on a machine with a simulated network and disk.
+///
+/// # Errors
+/// Like [`start_supervised`], with the program that is concerned, if one is.
+pub fn start_machine(launch: &MachineLaunch) -> Result<Box<dyn Process>, (Option<&Launch>, io::Error)> {
+    supervisor::start_machine(launch)
 }
 
 /// Starts a program that runs freely. [`Process::run`] waits until the real time since `origin` has reached the monotonic clock.

@@ -90,12 +90,12 @@ impl Process for RealTime {
         if ended.is_some() {
             self.group = None;
         }
+        let next = ended.map_or(Next::Sleeps(now.monotonic + POLL_INTERVAL_NS), |status| Next::Ended(ending::describe(status)));
         Ok(Slice {
             output: take(&self.output, ended),
             errors: take(&self.errors, ended),
-            until: now.monotonic,
             backlog: self.backlog.load(Ordering::Relaxed),
-            next: ended.map_or(Next::Sleeps(now.monotonic + POLL_INTERVAL_NS), |status| Next::Ended(ending::describe(status))),
+            ..Slice::empty(now.monotonic, next)
         })
     }
 }

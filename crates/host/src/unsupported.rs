@@ -3,7 +3,7 @@
 use std::env::consts::{ARCH, OS};
 use std::io;
 
-use crate::{Launch, Process};
+use crate::{Launch, MachineLaunch, Process};
 
 fn reason() -> String {
     format!("virtual time needs Linux on x86-64, and this is {OS} on {ARCH}")
@@ -11,6 +11,10 @@ fn reason() -> String {
 
 pub(crate) fn check() -> Result<(), String> {
     Err(reason())
+}
+
+pub(crate) fn start_machine(_launch: &MachineLaunch) -> Result<Box<dyn Process>, (Option<&Launch>, io::Error)> {
+    Err((None, io::Error::new(io::ErrorKind::Unsupported, reason())))
 }
 
 pub(crate) fn start(_launch: &Launch) -> io::Result<Box<dyn Process>> {

@@ -1,6 +1,5 @@
 //! What the nodes of one run share. Processes can be neither cloned nor compared, so they live here and not in the actors.
 
-use crate::command::Command;
 use crate::envelope::excerpt;
 use crate::folders::Folders;
 use crate::judge::format_time;
@@ -11,14 +10,12 @@ use crate::services::Services;
 use crate::workloads::Clients;
 use quorate_engine::fault::{Fault, TriggerEvent};
 use quorate_engine::latency::RandomDuration;
-use quorate_engine::random::{Purpose, RandomStreams};
 use quorate_engine::setup::Setup;
 use quorate_engine::{MessageKind, NodeId, Time};
-use quorate_harness::hosted::{self, COMMAND, MACHINE};
+use quorate_harness::hosted::{self, MACHINE};
 use quorate_harness::options::OptionError;
-use quorate_host::{Launch, Process};
 use std::cell::{Cell, OnceCell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -48,7 +45,6 @@ pub(crate) struct Shared {
 
 /// What the processes of a run need of the machine.
 struct Site {
-    command: Command,
     /// The real time at which the run began.
     origin: Instant,
     folders: Folders,
@@ -57,6 +53,8 @@ struct Site {
 pub(crate) struct State {
     /// For each node, its process while it is up.
     pub(crate) lives: Vec<Option<Life>>,
+    /// What each node's last crash lost, until its restart tells so.
+    pub(crate) losses: BTreeMap<NodeId, String>,
     pub(crate) clients: Clients,
     pub(crate) services: Services,
     pub(crate) kinds: Kinds,
@@ -88,6 +86,7 @@ impl Shared {
             kind_slots: kinds.slots(),
             state: RefCell::new(State {
                 lives: (0..setup.nodes).map(|_| None).collect(),
+                losses: BTreeMap::new(),
                 clients,
                 services: Services::default(),
                 kinds,
@@ -102,15 +101,13 @@ impl Shared {
 
     fn site(&self) -> Result<&Site, OptionError> {
         let create = || {
-            let Options { command, folder, environment, .. } = &self.options;
-            let command = Command::resolve(command, folder, environment).map_err(|reason| invalid(COMMAND, reason))?;
             let folders = Folders::create().map_err(|error| {
                 invalid(
                     MACHINE,
                     format!("cannot create a folder for the nodes: {error}; set TMPDIR to a folder that can be written"),
                 )
             })?;
-            Ok(Site { command, origin: Instant::now(), folders })
+            Ok(Site { origin: Instant::now(), folders })
         };
         self.site.get_or_init(create).as_ref().map_err(OptionError::clone)
     }
@@ -134,7 +131,11 @@ impl Shared {
         &self.options.node_names[node.index()]
     }
 
-    fn folder(&self, node: NodeId) -> Result<PathBuf, OptionError> {
+    pub(crate) fn origin(&self) -> Result<Instant, OptionError> {
+        Ok(self.site()?.origin)
+    }
+
+    pub(crate) fn folder(&self, node: NodeId) -> Result<PathBuf, OptionError> {
         Ok(self.site()?.folders.path().join(node.to_string()))
     }
 
@@ -143,36 +144,6 @@ impl Shared {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(machine_error(node, &error)),
             _ => Ok(()),
         }
-    }
-
-    pub(crate) fn start_process(&self, node: NodeId, restarts: u32) -> Result<Box<dyn Process>, OptionError> {
-        let Site { command, origin, .. } = self.site()?;
-        let launch = Launch {
-            program: command.program.clone(),
-            arguments: command.arguments.clone(),
-            environment: command.environment.clone(),
-            folder: self.folder(node)?,
-            // No other draw of this stream uses a lane.
-            seed: RandomStreams::from_seed(self.seed).stream(Purpose::Actor).draw_lane(node.0, restarts, u32::MAX),
-            compute_limit: self.options.compute_limit,
-        };
-        std::fs::create_dir_all(&launch.folder).map_err(|error| machine_error(node, &error))?;
-        let process = match self.options.is_real_time {
-            true => quorate_host::start_in_real_time(&launch, *origin),
-            false => quorate_host::start_supervised(&launch),
-        };
-        const ENOEXEC: i32 = 8;
-        let cannot_start = |reason: &str| invalid(COMMAND, format!("cannot start {}: {reason}", self.options.command[0]));
-        process.map_err(|error| match error.kind() {
-            ErrorKind::NotFound => {
-                cannot_start("the interpreter that it names is missing; check its #! line, and that its lines end in LF")
-            }
-            ErrorKind::PermissionDenied | ErrorKind::InvalidInput => cannot_start(&error.to_string()),
-            _ if cfg!(unix) && error.raw_os_error() == Some(ENOEXEC) => {
-                cannot_start("it is no program for this machine; a script needs a first line such as #!/usr/bin/env python3")
-            }
-            _ => machine_error(node, &error),
-        })
     }
 }
 

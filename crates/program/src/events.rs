@@ -19,6 +19,8 @@ pub(crate) struct Packet {
     pub(crate) source: Rc<str>,
     pub(crate) body: Rc<str>,
     pub(crate) route: Route,
+    /// For a packet of TCP or UDP, which has neither `source` nor `body`.
+    pub(crate) contents: Option<Rc<quorate_host::Packet>>,
 }
 
 /// The engine has no node for a service. The asking node sends both the request and the response to itself, with a delay.
@@ -46,22 +48,46 @@ impl Message for Packet {
     }
 }
 
-/// A message has the size of its body.
+/// A message has the size of its body, and a packet that of its headers and payload. The digest omits the payload, because servers
+/// tell each other the real paths of their folders.
 impl Wire for Packet {
     fn encode(&self, sink: &mut impl Sink) {
-        sink.bytes(self.body.as_bytes());
+        let Some(packet) = &self.contents else { return sink.bytes(self.body.as_bytes()) };
+        let ports = u64::from(packet.source.port()) << 48 | u64::from(packet.destination.port()) << 32;
+        let positions = packet.sequence.rotate_left(8) ^ packet.acknowledged.rotate_left(24) ^ packet.limit.rotate_left(40);
+        sink.add_size_and_digest(
+            (packet.kind.header_size() + packet.payload.len()) as u64,
+            ports ^ positions ^ packet.kind as u64,
+        );
     }
 }
 
 /// A trace knows a message only by this text, so it has the route to or from a service.
 impl fmt::Debug for Packet {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(packet) = &self.contents {
+            return write!(formatter, "{}", describe_packet(packet));
+        }
         match self.route {
             Route::ToService(service, _) => write!(formatter, "to {}: {}", service.name(), self.body),
             Route::FromService(service, _) => write!(formatter, "from {}: {}", service.name(), self.body),
             Route::ToPeer | Route::ToItself(_) => formatter.write_str(&self.body),
         }
     }
+}
+
+/// A packet as a body. It names the lower port, which is usually the server's, and quotes the start of a payload that is text.
+fn describe_packet(packet: &quorate_host::Packet) -> serde_json::Value {
+    const QUOTED_BYTES_MAX: usize = 120;
+    let port = packet.source.port().min(packet.destination.port());
+    let mut body = serde_json::json!({ "type": packet.kind.name(), "port": port });
+    let start = &packet.payload[..packet.payload.len().min(QUOTED_BYTES_MAX)];
+    if !start.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace()) {
+        body["bytes"] = packet.payload.len().into();
+    } else if !start.is_empty() {
+        body["text"] = String::from_utf8_lossy(start).split_whitespace().collect::<Vec<_>>().join(" ").into();
+    }
+    body
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -4,6 +4,8 @@
 //! `node` is the actor that stands for a process of `quorate-host`. `workloads` has the clients' requests and the checks, and
 //! `services` the stores that nodes may use.
 //!
+//! A node may also be a machine with a server, a simulated network and a disk. `roles` says what each node runs.
+//!
 //! Not a stable interface.
 
 mod cluster;
@@ -12,10 +14,12 @@ mod envelope;
 mod events;
 mod folders;
 mod judge;
+mod launch;
 mod logging;
 mod node;
 mod options;
 mod output;
+mod roles;
 mod run;
 mod services;
 mod topology;

@@ -1,6 +1,7 @@
 //! The actor that stands for a process. It passes messages and requests to standard input, and lets the process run in slices of
 //! some microseconds. What a slice writes takes effect at the slice's end, so no message arrives before a time that its sender read.
 
+mod devices;
 mod messages;
 
 use crate::cluster::{Shared, State, machine_error};
@@ -17,8 +18,8 @@ use quorate_engine::{Actor, ClientStep, Context, MessageKind, NodeId, OpId, Prop
 use quorate_harness::hosted::COMMAND;
 use quorate_harness::options::OptionError;
 use quorate_harness::registry::CheckInfo;
-use quorate_host::{Clocks, Next, Process, Slice};
-use std::collections::BTreeMap;
+use quorate_host::{Clocks, Lacking, Next, Process, Slice};
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 /// Nodes start at different times within this range, as on real machines. Many programs seed their generators from the clock.
@@ -52,6 +53,10 @@ pub(crate) struct Life {
     init_deadline: u64,
     /// When the last message arrives that goes to a service or the node itself, or that is a response.
     last_arrivals: BTreeMap<(Option<Service>, bool), u64>,
+    /// The forced writes of a machine that the disk has not been asked for, and those that each open request stands for.
+    wanted_syncs: Vec<u64>,
+    open_syncs: VecDeque<Vec<u64>>,
+    lacking: Vec<Lacking>,
 }
 
 impl Life {
@@ -71,7 +76,13 @@ impl Life {
     /// The end of standard error under a caption, to be appended to evidence. Empty if there is none.
     pub(crate) fn quote_errors(&self, node_name: &str) -> String {
         let errors = self.output.quote_errors();
-        if errors.is_empty() { errors } else { format!(".\nThe standard error of {node_name} ends with:{errors}") }
+        let errors = if errors.is_empty() { errors } else { format!(".\nThe standard error of {node_name} ends with:{errors}") };
+        errors + &self.list_lacking()
+    }
+
+    /// A line for each system call that failed because it is not simulated.
+    fn list_lacking(&self) -> String {
+        self.lacking.iter().map(|lacking| format!("\n{}", devices::describe_lacking(lacking))).collect()
     }
 }
 
@@ -98,7 +109,10 @@ fn handle(ctx: &mut Context<'_, Node>, handle: impl FnOnce(&mut Handler<'_, '_>)
     let mut life = state.lives[node.index()].take().unwrap_or_default();
     let mut handler = Handler { ctx, shared, state, life: &mut life, now };
     let (property, evidence) = match handle(&mut handler).and_then(|()| handler.advance()) {
-        Ok(()) => return state.lives[node.index()] = Some(life),
+        Ok(()) => {
+            handler.start_sync();
+            return state.lives[node.index()] = Some(life);
+        }
         Err(Stop::Violation(check, words)) => (check.name, format!("{} {words}", shared.name(node))),
         // A violation is the actor's only way to end the run. The error replaces the report.
         Err(Stop::Error(error)) => (KEEPS_RUNNING.name, state.error.get_or_insert(error).message.clone()),
@@ -110,7 +124,8 @@ impl Actor for Node {
     type Options = Rc<Shared>;
     type Message = Packet;
     type Timer = NodeTimer;
-    /// Marks a disk as used, so that a restart can tell whether a fault has erased it.
+    /// Marks a disk as used, so that a restart can tell whether a fault has erased it. On a machine, each record also stands
+    /// for a forced write.
     type Record = ();
     type Fact = NodeFact;
     type Request = Request;
@@ -121,18 +136,27 @@ impl Actor for Node {
 
     /// The engine also calls this at a crash, which thus kills the process.
     fn new(node: NodeId, _: u32, shared: &Rc<Shared>) -> Node {
-        shared.state.borrow_mut().lives[node.index()] = None;
+        let state = &mut *shared.state.borrow_mut();
+        match state.lives[node.index()].take().and_then(|life| life.process).map(Process::cut_power) {
+            Some(Ok(Some(loss))) => drop(state.losses.insert(node, loss)),
+            Some(Err(error)) => drop(state.error.get_or_insert(machine_error(node, &error))),
+            _ => {}
+        }
         Node
     }
 
     fn recover(&mut self, ctx: &mut Context<'_, Node>, records: &[()]) {
         handle(ctx, |handler| {
-            if handler.shared.has_wipes && records.is_empty() {
+            if let Some(loss) = handler.state.losses.remove(&handler.ctx.node()) {
+                handler.ctx.fact(NodeFact::Noted(loss));
+            }
+            // A machine goes on appending records after a wipe.
+            let is_erased = records.is_empty() || handler.shared.options.has_machines && handler.ctx.disk_is_new();
+            if handler.shared.has_wipes && is_erased {
                 if handler.ctx.restarts() > 0 {
                     handler.shared.erase_folder(handler.ctx.node()).map_err(Stop::Error)?;
                 }
-                handler.ctx.append(());
-                handler.ctx.sync();
+                handler.force_record();
             }
             handler.ctx.set_timer_within(NodeTimer::Wake, START_DELAY.0, START_DELAY.1);
             Ok(())
@@ -148,9 +172,36 @@ impl Actor for Node {
 
     fn request(&mut self, ctx: &mut Context<'_, Node>, operation: OpId, request: Request) {
         handle(ctx, |handler| {
+            let node = handler.ctx.node();
+            if !handler.shared.options.has_command(node) {
+                let remedy = "name the nodes that have one in contacts under [workload], and in from";
+                let message = format!("{} gets a request, but has no command to answer it; {remedy}", handler.shared.name(node));
+                return Err(Stop::Error(invalid(handler.shared.options.duties[node.index()].command.option, message)));
+            }
             handler.receive_request(operation, request);
             Ok(())
         });
+    }
+
+    fn synced(&mut self, ctx: &mut Context<'_, Node>, _: u64) {
+        if ctx.options().options.has_machines {
+            handle(ctx, |handler| {
+                handler.finish_sync(true);
+                Ok(())
+            });
+        }
+    }
+
+    /// Fails the forced write. The process goes on in a later handler, because this one must not force another.
+    fn disk_full(&mut self, ctx: &mut Context<'_, Node>, _: u64) {
+        let (shared, node, now) = (&**ctx.options(), ctx.node(), ctx.monotonic_clock());
+        let state = &mut *shared.state.borrow_mut();
+        let Some(mut life) = state.lives[node.index()].take().filter(|life| life.process.is_some()) else { return ctx.halt() };
+        let mut handler = Handler { ctx, shared, state, life: &mut life, now };
+        handler.finish_sync(false);
+        handler.wake_at(now + 1);
+        handler.ctx.fact(NodeFact::Noted("fails to sync, because its disk is full".to_string()));
+        state.lives[node.index()] = Some(life);
     }
 
     fn timer(&mut self, ctx: &mut Context<'_, Node>, timer: NodeTimer) {
@@ -192,6 +243,10 @@ impl Actor for Node {
 impl Handler<'_, '_> {
     fn start(&mut self) -> Result<(), Stop> {
         self.life.process = Some(self.shared.start_process(self.ctx.node(), self.ctx.restarts()).map_err(Stop::Error)?);
+        if !self.shared.options.has_command(self.ctx.node()) {
+            self.life.has_work = true;
+            return Ok(());
+        }
         self.send_init();
         // After a restart, the node may have to wait for peers that are down.
         if self.ctx.restarts() == 0 {
@@ -243,7 +298,7 @@ impl Handler<'_, '_> {
         self.ctx.set_timer(armed, time - self.now);
     }
 
-    fn finish_slice(&mut self, slice: Slice) -> Result<(), Stop> {
+    fn finish_slice(&mut self, mut slice: Slice) -> Result<(), Stop> {
         let (shared, name) = (self.shared, self.shared.name(self.ctx.node()));
         self.life.output.start_slice(self.now, slice.backlog);
         let errors = self.life.output.add(Stream::Errors, &slice.errors);
@@ -263,7 +318,12 @@ impl Handler<'_, '_> {
             log(Logging::Sends, shared.seed, self.now, name, &line);
             self.emit(&line)?;
         }
+        self.emit_events(&mut slice);
         match slice.next {
+            Next::ServerEnded(how) => {
+                let words = format!("has a server that {how}; if it may do so, set restart-after");
+                return Err(Stop::Violation(KEEPS_RUNNING, words + &self.life.quote_errors(name)));
+            }
             Next::Ended(how) => {
                 let remedy = match self.life.awaited {
                     Some(("init", _)) => {
@@ -282,10 +342,8 @@ impl Handler<'_, '_> {
                 );
             }
             Next::Unsupported(words) => {
-                return Err(Stop::Error(invalid(
-                    COMMAND,
-                    format!("{name} {words}; --real-time or real-time = true runs it freely"),
-                )));
+                let remedy = if shared.options.has_machines { "" } else { "; --real-time or real-time = true runs it freely" };
+                return Err(Stop::Error(invalid(COMMAND, format!("{name} {words}{remedy}"))));
             }
             Next::Sleeps(time) if time > self.now => self.wake_at(time),
             Next::Sleeps(_) | Next::Busy => self.life.has_work = true,
@@ -296,8 +354,11 @@ impl Handler<'_, '_> {
 
     /// Adds what the node last read and logged to the evidence.
     fn violation(&self, check: CheckInfo, words: &str) -> Stop {
+        if !self.shared.options.has_command(self.ctx.node()) {
+            return Stop::Violation(check, format!("{words}{}", self.life.quote_errors(self.shared.name(self.ctx.node()))));
+        }
         let (input, errors) = (excerpt(self.life.last_input.1.trim_end()), self.life.output.quote_errors());
         let caption = if errors.is_empty() { "Its last input" } else { "Its last input, and the end of its standard error" };
-        Stop::Violation(check, format!("{words}.\n{caption}:\n  {input}{errors}"))
+        Stop::Violation(check, format!("{words}.\n{caption}:\n  {input}{errors}{}", self.life.list_lacking()))
     }
 }

@@ -1,8 +1,10 @@
 //! The keys of `[protocol.program]`.
 
+use crate::roles::{Duties, ENVIRONMENT, FILES, SERVER};
 use quorate_check::checks::{ALIASES, Check, find_check};
 use quorate_check::history::Model;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
+use quorate_engine::{NodeId, Roles};
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME, WORKLOAD};
 use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError};
 use quorate_harness::registry::Job;
@@ -46,11 +48,13 @@ const fn duration(name: &'static str, low: Nanos, default: Nanos, doc: &'static 
     Field { name, kind: FieldKind::Duration(low, 3_600 * SECOND), default: Default::Duration(default), doc }
 }
 
+const MACHINES: &str = "machines";
+
 #[rustfmt::skip]
 pub(crate) const FIELDS: &[Field] = &[
     Field::words(COMMAND, "", "The program and its arguments. Words that name a file in `folder`, or a folder with a slash, become absolute paths."),
     Field::text(FOLDER, ".", "Where the files of `command` are, relative to the scenario. Each node runs in an empty folder of its own."),
-    Field::words("environment", "", "Further environment variables: \"NAME=value\", or \"NAME\" to pass on that of quorate."),
+    Field::words(ENVIRONMENT, "", "Further environment variables: \"NAME=value\", or \"NAME\" to pass on that of quorate."),
     one_of(WORKLOAD, WORKLOADS, "lin-kv", "What clients ask, and what is checked."),
     one_of("topology", TOPOLOGIES, "grid", "The neighbours that `broadcast` suggests to the nodes. The network has its own topology."),
     Field::words("consistency-models", "strict-serializable", "The isolation levels that transactions must have."),
@@ -61,13 +65,26 @@ pub(crate) const FIELDS: &[Field] = &[
     duration("compute-limit", 100 * MILLISECOND, 5 * SECOND, "Real processor time that a node may use without reading, writing or waiting."),
     Field::integer("lines-per-second", 1, u32::MAX as u64, 50_000, "Lines that a node may write in one simulated second, to both streams."),
     Field::flag(REAL_TIME, false, "Whether the programs run freely, in real time. Such a run does not repeat."),
+    Field::words(SERVER, "", "A server that runs beside `command`, which is then its client. Nodes become `machines`."),
+    Field::words(FILES, "", "Files in `folder` of which each node gets a copy before its first start."),
+    Field::flag(MACHINES, false,
+        "Whether nodes have TCP, UDP and a disk that loses unsynced writes even without a `server`. On machines, {node}, {name} and {address} are variables in arguments, environment and files."),
+    duration("restart-after", 0, 0, "A server that ends starts again after this time. With 0, its end violates keeps-running."),
+    Field::words("role.NAME.command", "", "Replaces `command` for the nodes of a role in [roles]. An empty list means no client."),
+    Field::words("role.NAME.server", "", "Replaces `server` for the nodes of the role. An empty list means no server."),
+    Field::words("role.NAME.environment", "", "Replaces `environment` for the nodes of the role."),
+    Field::words("role.NAME.files", "", "Replaces `files` for the nodes of the role."),
 ];
 
 /// The validated options of a run.
 pub(crate) struct Options {
-    pub(crate) command: Vec<String>,
+    /// For each node.
+    pub(crate) duties: Vec<Duties>,
+    pub(crate) roles: Roles,
+    /// Whether nodes have a simulated network and disk.
+    pub(crate) has_machines: bool,
+    pub(crate) restart_after: Option<Nanos>,
     pub(crate) folder: String,
-    pub(crate) environment: Vec<String>,
     pub(crate) workload: &'static str,
     pub(crate) topology: &'static str,
     pub(crate) isolation_checks: Vec<&'static Check>,
@@ -86,24 +103,20 @@ const NODES_MAX: u32 = 500;
 impl Options {
     pub(crate) fn of_job(job: &Job<'_>) -> Result<Options, OptionError> {
         let values = job.options;
-        let command = values.words(COMMAND);
-        if command.first().is_none_or(String::is_empty) {
-            return Err(invalid(COMMAND, "no program is named; write command = [\"./node\"] or [\"python3\", \"node.py\"]"));
-        }
         if job.setup.nodes > NODES_MAX {
             return Err(invalid(
                 COMMAND,
                 format!("{} processes are too many; write at most nodes = {NODES_MAX}", job.setup.nodes),
             ));
         }
-        let environment = values.words("environment");
-        if let Some(entry) = environment.iter().find(|entry| entry.is_empty() || entry.starts_with('=') || entry.contains('\0')) {
-            return Err(invalid("environment", format!("{entry:?} is no variable; write \"NAME=value\" or \"NAME\"")));
-        }
+        let duties = Duties::of_all_nodes(job)?;
+        let has_machines = values.flag(MACHINES) || duties.iter().any(|duties| !duties.server.words.is_empty());
         Ok(Options {
-            command,
+            duties,
+            roles: job.setup.settings().roles.clone(),
+            has_machines,
+            restart_after: Some(values.duration("restart-after")).filter(|delay| *delay > 0),
             folder: values.text(FOLDER),
-            environment,
             workload: values.choice(WORKLOAD),
             topology: values.choice("topology"),
             isolation_checks: isolation_checks(&values.words("consistency-models"))?,
@@ -114,6 +127,11 @@ impl Options {
             lines_per_second_max: values.integer("lines-per-second"),
             is_real_time: values.flag(REAL_TIME),
         })
+    }
+
+    /// Whether the node runs a program that reads and writes messages.
+    pub(crate) fn has_command(&self, node: NodeId) -> bool {
+        !self.duties[node.index()].command.words.is_empty()
     }
 }
 

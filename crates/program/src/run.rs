@@ -8,12 +8,12 @@ use crate::options::{FIELDS, Options, invalid};
 use crate::trace::{add_clocks, describe_operations, rewrite, with_room_for_logs};
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
-use quorate_engine::Fact;
 use quorate_engine::fault::{Behaviour, Corruption, Fault};
 use quorate_engine::nemesis::{FaultClass, FaultModel, ProtocolProfile, expand_preset};
 use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::{self, Run};
 use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_engine::{Fact, NodeId};
 use quorate_harness::history::history;
 use quorate_harness::hosted::{self, COMMAND, REAL_TIME, WORKLOAD};
 use quorate_harness::options::OptionError;
@@ -105,10 +105,22 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
     quorate_harness::settings::check(job, NAME, Some("it knows no leaders"), false)?;
     let Setup { faults, disks, clocks, populations, until, .. } = job.setup;
     let has_fault = |is_selected: fn(&Fault) -> bool| faults.iter().any(|planned| is_selected(&planned.fault));
-    if !disks.is_empty() || has_fault(|fault| matches!(fault, Fault::SlowDisk(..) | Fault::FullDisk(_) | Fault::Corrupt(..))) {
+    if options.has_machines {
+        if disks.iter().any(|disks| disks.capacity_bytes.is_some()) || has_fault(|fault| matches!(fault, Fault::Corrupt(..))) {
+            return Err(invalid(
+                COMMAND,
+                "a machine's disk has no size and flips no bits; remove capacity and the fault corrupt",
+            ));
+        }
+        if options.is_real_time {
+            return Err(invalid(REAL_TIME, "servers and machines need simulated time, on Linux for x86-64; remove real-time"));
+        }
+    } else if !disks.is_empty()
+        || has_fault(|fault| matches!(fault, Fault::SlowDisk(..) | Fault::FullDisk(_) | Fault::Corrupt(..)))
+    {
         return Err(invalid(
             COMMAND,
-            "a program's folder is a real one; remove [disks], and the faults of disks other than wipe",
+            "a program's folder is a real one; remove [disks], and the faults of disks other than wipe, or set machines = true",
         ));
     }
     fn is_undetected(corruption: &Option<Corruption>) -> bool {
@@ -168,7 +180,8 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
     let options = &shared.options;
     let mut history = history(&history_adapter(options.workload), &view, &outcome.operations);
     separate_sessions(&mut history, &calls);
-    let is_up: Vec<bool> = replicas.iter().map(Option::is_some).collect();
+    let is_up: Vec<bool> =
+        (0..).zip(&replicas).map(|(node, actor)| actor.is_some() && options.has_command(NodeId(node))).collect();
     let run = judge::Run {
         options,
         outcome: &outcome,

@@ -54,8 +54,10 @@ pub(crate) fn prepare(plan: &mut Plan, base: &Path) -> Result<(), String> {
     let folder: PathBuf = base.join(plan.options.text(FOLDER)).components().filter(|part| *part != Component::CurDir).collect();
     let command = plan.options.words(COMMAND);
     command.first().map(|name| locate(name, &folder)).transpose()?;
-    let mut files = command.iter().map(|word| folder.join(word)).filter(|path| path.is_file());
-    files.try_for_each(|file| protect_input(&file)).map_err(|error| error.reason().to_string())?;
+    let lists =
+        plan.options.iter_all().filter_map(|(_, value)| if let OptionValue::Words(words) = value { Some(words) } else { None });
+    let files: Vec<PathBuf> = lists.flatten().map(|word| folder.join(word)).filter(|path| path.is_file()).collect();
+    files.iter().try_for_each(|file| protect_input(file)).map_err(|error| error.reason().to_string())?;
     plan.options.set_value(FOLDER, OptionValue::Text(folder_text(&folder)));
     if !plan.options.flag(REAL_TIME)
         && let Err(reason) = check_supervisor()

@@ -6,6 +6,7 @@ use libc::{EBADF, O_NONBLOCK, makedev};
 
 use super::Errno;
 use super::files::FileId;
+use super::machine::network::SocketId;
 use super::node::Node;
 use super::streams::Stream;
 use super::tracee::numbers;
@@ -46,7 +47,10 @@ pub(super) enum Kind {
     Random,
     /// A file, folder or device that never makes a call wait.
     File(FileId),
+    /// A real Unix socket.
     Socket,
+    /// A simulated socket.
+    Network(SocketId),
     Signals,
     /// A pipe, eventfd or epoll set.
     Channel,
@@ -91,7 +95,7 @@ impl Node {
         }
         let info = tracee.describe(&format!("fdinfo/{number}"));
         let (kind, channels) = if file_type.is_socket() {
-            (Kind::Socket, Channels::SOCKETS)
+            (self.sockets.by_inode.get(&inode).map_or(Kind::Socket, |&socket| Kind::Network(socket)), Channels::SOCKETS)
         } else if file_type.is_fifo() {
             match self.streams.identify(inode) {
                 Some(Stream::Input) => (Kind::Standard(Stream::Input), Channels::INPUT),
@@ -121,6 +125,14 @@ impl Node {
     /// Empties the cache, and lets all waiting threads look again. Descriptors share their flags, also across processes.
     pub(super) fn forget_descriptors(&mut self) {
         self.tasks.values_mut().for_each(|task| task.descriptors.clear());
+        self.sockets.sets.clear();
+        self.changed = Channels::ALL;
+    }
+
+    /// Like [`Node::forget_descriptors`], but only for what depends on the members of epoll sets.
+    pub(super) fn forget_epoll_sets(&mut self) {
+        self.tasks.values_mut().for_each(|task| task.descriptors.retain(|_, known| known.kind != Kind::Channel));
+        self.sockets.sets.clear();
         self.changed = Channels::ALL;
     }
 }

@@ -26,13 +26,21 @@ const HARMLESS: &[c_long] = &[
     SYS_sched_get_priority_max, SYS_sched_get_priority_min, SYS_pkey_alloc, SYS_pkey_free, SYS_pkey_mprotect,
 ];
 
+/// On a machine, these harmless calls stop too, because they concern its name, its sockets or its disk.
+#[rustfmt::skip]
+const OF_DEVICES: &[c_long] = &[
+    SYS_uname, SYS_getsockname, SYS_getpeername, SYS_getsockopt, SYS_setsockopt, SYS_listen,
+    SYS_rmdir, SYS_unlink, SYS_unlinkat, SYS_rename, SYS_renameat, SYS_renameat2, SYS_link, SYS_linkat,
+    SYS_symlink, SYS_symlinkat, SYS_truncate, SYS_ftruncate, SYS_fallocate,
+];
+
 /// These calls stop only if their second argument is in the list.
 const COMMANDS: [(c_long, &[u32]); 2] = [
     (SYS_fcntl, &[F_SETFL as u32, F_SETLK as u32, F_SETLKW as u32, F_OFD_SETLK as u32, F_OFD_SETLKW as u32]),
     (SYS_ioctl, &[FIONBIO as u32, FIONREAD as u32]),
 ];
 
-pub(super) fn program() -> Vec<sock_filter> {
+pub(super) fn program(has_devices: bool) -> Vec<sock_filter> {
     let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
     let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
     let skip = |k: u32, if_equal: usize, otherwise: usize| sock_filter {
@@ -52,8 +60,9 @@ pub(super) fn program() -> Vec<sock_filter> {
         statement(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS),
         load(std::mem::offset_of!(seccomp_data, nr)),
     ];
-    for (index, &number) in HARMLESS.iter().enumerate() {
-        let rest = HARMLESS.len() - 1 - index;
+    let harmless: Vec<_> = HARMLESS.iter().filter(|number| !has_devices || !OF_DEVICES.contains(number)).collect();
+    for (index, &&number) in harmless.iter().enumerate() {
+        let rest = harmless.len() - 1 - index;
         code.push(skip(number as u32, rest, usize::from(rest == 0)));
     }
     code.push(allow);

@@ -75,6 +75,7 @@ impl Node {
         self.threads.push(Thread::new(process, process, tracee));
         self.prepare_program(self.threads.len() - 1);
         self.forget_descriptors();
+        self.sockets.may_have_closed = true;
         self.release_vfork_parent(process);
     }
 
@@ -118,6 +119,7 @@ impl Node {
         self.tasks.values_mut().filter(|task| task.parent == process).for_each(|orphan| orphan.parent = 1);
         let Some(task) = self.tasks.get_mut(&process) else { return Ok(()) };
         task.zombie = true;
+        self.sockets.may_have_closed = true;
         task.timers.clear();
         let parent = task.parent;
         if !self.tasks.contains_key(&parent) {

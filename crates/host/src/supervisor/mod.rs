@@ -14,6 +14,7 @@ mod exec;
 mod files;
 mod filter;
 mod lifecycle;
+mod machine;
 mod mappings;
 mod node;
 mod probe;
@@ -23,6 +24,7 @@ mod relocate;
 mod resume;
 mod scheduler;
 mod signals;
+mod sockets;
 mod spawn;
 mod streams;
 mod task;
@@ -34,10 +36,14 @@ use std::io;
 
 pub(crate) use probe::check;
 
-use crate::{Launch, Process};
+use crate::{Launch, MachineLaunch, Process};
 
 pub(crate) fn start(launch: &Launch) -> io::Result<Box<dyn Process>> {
     Ok(Box::new(node::Node::start(launch)?))
+}
+
+pub(crate) fn start_machine(launch: &MachineLaunch) -> Result<Box<dyn Process>, (Option<&Launch>, io::Error)> {
+    Ok(Box::new(machine::Machine::start(launch)?))
 }
 
 /// The error number of a system call.

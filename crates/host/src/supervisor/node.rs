@@ -1,8 +1,9 @@
 //! The state of a supervised program, and the loop that runs it for a slice.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::os::fd::AsRawFd;
+use std::rc::Rc;
 
 use libc::*;
 
@@ -11,15 +12,17 @@ use super::calls;
 use super::clock::Clock;
 use super::descriptors::Channels;
 use super::files::Files;
+use super::machine::Devices;
 use super::random::Random;
 use super::scheduler::Scheduler;
+use super::sockets::Sockets;
 use super::streams::{PIPE_CAPACITY, Streams};
 use super::task::{Id, Outcome, State, Task, Thread, Wait};
 use super::tracee::{self, Stop, Tracee};
 use super::vdso::Vdso;
 use super::watchdog::Watch;
 use super::{Errno, spawn};
-use crate::{Clocks, Launch, Next, Process, Slice};
+use crate::{Clocks, Lacking, Launch, Next, Process, Slice};
 
 const SLICE_NS: u64 = 50_000;
 /// A deadline further away than this, about 70 years, stands for "never".
@@ -39,6 +42,12 @@ pub(super) struct Node {
     pub(super) entropy: Random,
     pub(super) streams: Streams,
     pub(super) files: Files,
+    /// `None` unless the program runs on a machine.
+    pub(super) devices: Option<Rc<Devices>>,
+    pub(super) sockets: Sockets,
+    /// The calls that the supervisor lacks and the program has made, and those of them that are new in this slice.
+    pub(super) refused_calls: BTreeSet<c_long>,
+    pub(super) lacking: Vec<Lacking>,
     pub(super) vdso: Vdso,
     pub(super) watch: Watch,
     /// The real core of the present slice.
@@ -47,7 +56,7 @@ pub(super) struct Node {
     pub(super) changed: Channels,
     /// Whether the supervisor has to undo address space randomization.
     pub(super) relocates: bool,
-    /// Orders the waiters of a futex.
+    /// Orders the waiters of a futex, and the sockets of an epoll set.
     pub(super) tickets: u64,
     /// A new thread whose first stop was reported before that of its creator.
     pub(super) newborn: Option<Tracee>,
@@ -62,6 +71,10 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn start(launch: &Launch) -> io::Result<Node> {
+        Node::start_with(launch, None)
+    }
+
+    pub(super) fn start_with(launch: &Launch, devices: Option<Rc<Devices>>) -> io::Result<Node> {
         spawn::prepare_supervisor();
         let mut random = Random::new(launch.seed);
         let id = random.within(10_000_000..90_000_000) as Id;
@@ -69,7 +82,8 @@ impl Node {
         let (vdso, files) = (Vdso::new()?, Files::new());
         let watch = Watch::new()?;
         let binding = Binding::here();
-        let spawn::Spawned { pid, randomized } = spawn::spawn(launch, ends.each_ref().map(AsRawFd::as_raw_fd))?;
+        let spawn::Spawned { pid, randomized } =
+            spawn::spawn(launch, ends.each_ref().map(AsRawFd::as_raw_fd), devices.is_some())?;
         let mut node = Node {
             threads: Vec::new(),
             tasks: BTreeMap::from([(id, Task::new(pid, id - 1, id))]),
@@ -81,6 +95,10 @@ impl Node {
             entropy: random.split(),
             streams,
             files,
+            devices,
+            sockets: Sockets::default(),
+            refused_calls: BTreeSet::new(),
+            lacking: Vec::new(),
             vdso,
             watch,
             core: binding.core,
@@ -121,6 +139,18 @@ impl Node {
         self.watch.begin_stretch(self.clock.now);
     }
 
+    /// Something has come from outside, so threads that spin may have work now.
+    pub(super) fn note_input(&mut self, channels: Channels) {
+        self.changed |= channels;
+        for thread in self.threads.iter_mut().filter(|thread| Scheduler::spin_pause_ns(thread.spins) > 0) {
+            thread.stalled_until = 0;
+        }
+    }
+
+    pub(super) fn backlog(&self) -> usize {
+        self.streams.input.len().saturating_sub(PIPE_CAPACITY)
+    }
+
     /// Ends the node. The error is for the caller to pass on.
     pub(super) fn unsupported(&mut self, words: impl Into<String>) -> Errno {
         self.end.get_or_insert(Next::Unsupported(words.into()));
@@ -129,6 +159,7 @@ impl Node {
 
     fn run_until(&mut self, limit: u64) -> io::Result<Next> {
         loop {
+            self.close_abandoned_sockets();
             self.fire_timers();
             self.wake_threads();
             if let Some(end) = self.watch.verdict().or_else(|| self.end.clone()) {
@@ -239,10 +270,7 @@ impl Process for Node {
     fn write(&mut self, bytes: &[u8]) {
         self.streams.input.extend(bytes);
         self.streams.arrived = true;
-        self.changed |= Channels::INPUT;
-        for thread in self.threads.iter_mut().filter(|thread| Scheduler::spin_pause_ns(thread.spins) > 0) {
-            thread.stalled_until = 0;
-        }
+        self.note_input(Channels::INPUT);
     }
 
     fn run(&mut self, now: Clocks) -> io::Result<Slice> {
@@ -259,9 +287,9 @@ impl Process for Node {
         Ok(Slice {
             output: std::mem::take(&mut self.streams.output),
             errors: std::mem::take(&mut self.streams.errors),
-            until: self.clock.now,
-            backlog: self.streams.input.len().saturating_sub(PIPE_CAPACITY),
-            next,
+            backlog: self.backlog(),
+            lacking: std::mem::take(&mut self.lacking),
+            ..Slice::empty(self.clock.now, next)
         })
     }
 }

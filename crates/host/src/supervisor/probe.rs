@@ -28,7 +28,9 @@ pub(crate) fn check() -> Result<(), String> {
             Next::Busy => slice.until,
             Next::Sleeps(until) => until,
             Next::Ended(_) if output == b"hello\n" => return Ok(()),
-            Next::Ended(words) | Next::Unsupported(words) => return Err(format!("in a trial of tracing, /bin/sh {words}")),
+            Next::Ended(words) | Next::ServerEnded(words) | Next::Unsupported(words) => {
+                return Err(format!("in a trial of tracing, /bin/sh {words}"));
+            }
             Next::Waits | Next::Stuck => return Err("in a trial of tracing, /bin/sh did not answer".to_string()),
         };
     }

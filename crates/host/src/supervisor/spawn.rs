@@ -59,14 +59,14 @@ pub(super) struct Spawned {
     pub(super) randomized: bool,
 }
 
-pub(super) fn spawn(launch: &Launch, streams: [RawFd; 3]) -> io::Result<Spawned> {
+pub(super) fn spawn(launch: &Launch, streams: [RawFd; 3], has_devices: bool) -> io::Result<Spawned> {
     let text = |text: &OsStr| CString::new(text.as_bytes());
     let pointers = |texts: &[CString]| texts.iter().map(|text| text.as_ptr()).chain([null()]).collect();
     let arguments = [launch.program.as_os_str()].into_iter().chain(launch.arguments.iter().map(AsRef::as_ref));
     let arguments = arguments.map(text).collect::<Result<Vec<_>, _>>()?;
     let environment = launch.environment.iter().map(|(key, value)| CString::new([key.as_bytes(), value.as_bytes()].join(&b'=')));
     let environment = environment.collect::<Result<Vec<_>, _>>()?;
-    let mut code = filter::program();
+    let mut code = filter::program(has_devices);
     let mut plan = Plan {
         parent: std::process::id().cast_signed(),
         program: arguments[0].clone(),

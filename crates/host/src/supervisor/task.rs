@@ -70,7 +70,7 @@ pub(super) struct Thread {
     pub(super) spins: u64,
     /// Whether a signal may be pending that nobody has looked at.
     pub(super) signalled: bool,
-    /// The bytes that a blocked write has written so far.
+    /// The bytes that a blocked call has moved so far.
     pub(super) written: u64,
     /// The descriptor of a named pipe whose `open` still waits for a writer.
     pub(super) opening: Option<u64>,

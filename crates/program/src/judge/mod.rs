@@ -59,7 +59,7 @@ pub(crate) struct Run<'a> {
     pub(crate) outcome: &'a Outcome,
     pub(crate) calls: &'a [(Request, Option<Response>)],
     pub(crate) history: &'a History,
-    /// Whether each node is up at the end.
+    /// Whether each node is up at the end, and can answer requests.
     pub(crate) is_up: &'a [bool],
     pub(crate) state: &'a State,
     pub(crate) setup: &'a Setup,

@@ -46,6 +46,12 @@ impl Handler<'_, '_> {
     }
 
     pub(super) fn receive(&mut self, packet: Packet) {
+        if let Some(contents) = packet.contents {
+            return self.receive_from_network(contents);
+        }
+        if !self.shared.options.has_command(self.ctx.node()) {
+            return;
+        }
         if let Route::ToService(service, _) = packet.route {
             return self.serve(service, &packet.body);
         }
@@ -82,6 +88,7 @@ impl Handler<'_, '_> {
             source: format!("\"{}\"", service.name()).into(),
             body: served.body.into(),
             route: Route::FromService(service, self.outside_delay(Some(service), true)),
+            contents: None,
         };
         self.ctx.send(node, packet);
     }
@@ -110,7 +117,7 @@ impl Handler<'_, '_> {
             Address::Node(to) => (to, Route::ToPeer),
         };
         let kind = self.state.kinds.index_of(field_value(&envelope.fields, "type").as_str());
-        self.ctx.send(to, Packet { kind, source: envelope.source.into(), body: envelope.body.into(), route });
+        self.ctx.send(to, Packet { kind, source: envelope.source.into(), body: envelope.body.into(), route, contents: None });
         if matches!(route, Route::ToService(..)) {
             self.ctx.fact(NodeFact::AskedService);
         }

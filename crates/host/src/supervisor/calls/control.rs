@@ -20,6 +20,13 @@ pub(super) fn close(node: &mut Node, thread: usize) -> Answer {
         SYS_close_range => first as u32..=second as u32,
         _ => second as u32..=second as u32,
     };
+    if closed.start() != closed.end() {
+        node.sockets.may_have_closed = true;
+    } else if let Ok(Descriptor { kind: Kind::Network(_), .. }) = node.descriptor(thread, (*closed.start()).into()) {
+        node.task(thread).descriptors.remove(&(*closed.start() as i32));
+        node.sockets.may_have_closed = true;
+        return Ok(Outcome::Execute);
+    }
     let is_file = closed.start() == closed.end()
         && !matches!(
             node.descriptor(thread, (*closed.start()).into()),
@@ -72,6 +79,7 @@ fn try_lock(node: &mut Node, thread: usize, arguments: &[u64]) -> Answer {
 }
 
 /// The network guard. A program can have Unix sockets, but cannot name or connect them, so only `socketpair` is of use.
+/// The simulated sockets of a machine never get here.
 pub(super) fn socket(node: &mut Node, thread: usize) -> Answer {
     let (_, [family, ..]) = node.call(thread);
     match node.threads[thread].number() {

@@ -74,7 +74,7 @@ pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
             Ok(Outcome::Execute)
         }
         Kind::Signals => read_signals(node, thread, descriptor),
-        Kind::Socket | Kind::Channel => transfer(node, thread, descriptor, SO_RCVTIMEO),
+        Kind::Socket | Kind::Network(_) | Kind::Channel => transfer(node, thread, descriptor, SO_RCVTIMEO),
     }
 }
 
@@ -115,7 +115,7 @@ pub(super) fn write(node: &mut Node, thread: usize) -> Answer {
             node.files.note_write(file, node.clock.read(Base::Wall));
             Ok(Outcome::Execute)
         }
-        Kind::Socket | Kind::Signals | Kind::Channel => transfer(node, thread, descriptor, SO_SNDTIMEO),
+        Kind::Socket | Kind::Network(_) | Kind::Signals | Kind::Channel => transfer(node, thread, descriptor, SO_SNDTIMEO),
     }
 }
 

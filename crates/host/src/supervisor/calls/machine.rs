@@ -50,6 +50,9 @@ pub(super) enum View {
 
 pub(super) fn view(node: &mut Node, thread: usize, path: &str) -> View {
     let parts: Vec<&str> = path.split('/').filter(|part| !matches!(*part, "" | ".")).collect();
+    if let Some(text) = node.devices.as_ref().and_then(|devices| super::devices::name_file(devices, &parts)) {
+        return View::Text(text);
+    }
     let (id, parent) = (node.threads[thread].process, node.task(thread).parent);
     let threads = node.threads.iter().filter(|thread| thread.process == id).count();
     let (uptime, busy) = (node.clock.read(Base::Monotonic) / JIFFY_NS, node.clock.read(Base::Busy) / JIFFY_NS);

@@ -3,11 +3,13 @@
 //! A handler that blocks on [`Wait::Change`] is called again until it succeeds, so it must have no effect before it blocks.
 
 mod control;
+mod devices;
 mod fifo;
 mod files;
 mod futex;
 mod identity;
 mod io;
+mod lacking;
 mod machine;
 mod poll;
 mod time;
@@ -31,6 +33,9 @@ pub(super) fn handle(node: &mut Node, thread: usize) -> Outcome {
 }
 
 fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
+    if let Some(answer) = node.devices.clone().and_then(|devices| devices::dispatch(node, &devices, thread, number)) {
+        return answer;
+    }
     match number {
         SYS_futex => futex::futex(node, thread),
 
@@ -86,8 +91,7 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
         SYS_clock_settime | SYS_settimeofday | SYS_adjtimex | SYS_clock_adjtime | SYS_ptrace => Err(Errno(EPERM)),
         // These move bytes past the supervisor. Callers fall back to `read` and `write`.
         SYS_splice | SYS_tee | SYS_vmsplice => Err(Errno(EINVAL)),
-        // Runtimes take the others for an older kernel: clone3, statx, rseq, io_uring, pidfd_open, inotify and so on.
-        _ => Err(Errno(ENOSYS)),
+        _ => lacking::refuse(node, thread, number),
     }
 }
 
@@ -96,6 +100,7 @@ pub(super) fn time_out(node: &mut Node, thread: usize, wait: Wait) -> i64 {
     match (wait, node.threads[thread].number()) {
         (Wait::Futex { .. }, _) => (-ETIMEDOUT).into(),
         (_, SYS_select | SYS_pselect6) => poll::time_out_select(node, thread),
+        (_, SYS_connect) => (-EINPROGRESS).into(),
         (Wait::Change(_), _) if node.threads[thread].written > 0 => node.threads[thread].written as i64,
         (Wait::Change(_), number) if number == SYS_rt_sigtimedwait || !polls(number) => (-EAGAIN).into(),
         _ => 0,

@@ -3,6 +3,7 @@
 use libc::*;
 
 use super::Answer;
+use super::devices::readiness;
 use crate::supervisor::Errno;
 use crate::supervisor::descriptors::Channels;
 use crate::supervisor::node::Node;
@@ -38,10 +39,10 @@ pub(super) fn poll(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [list, count, time, ..]) = node.call(thread);
     let timeout =
         if node.threads[thread].number() == SYS_poll { milliseconds(time) } else { duration(tracee, time, Unit::Nanos)? };
-    if timeout == Some(0) {
+    if timeout == Some(0) && node.sockets.by_inode.is_empty() {
         return Ok(Outcome::Execute);
     }
-    match node.inject(thread, SYS_poll, &[list, count, 0])? {
+    match readiness::poll(node, thread, list, count)? {
         0 => {
             let entries = tracee.read_all::<pollfd>(list, count as u32 as usize)?;
             let wait = channels(node, thread, entries.iter().filter_map(|entry| u64::try_from(entry.fd).ok()));
@@ -60,15 +61,14 @@ fn select_sets(node: &Node, thread: usize) -> (Vec<u64>, usize, Unit) {
 }
 
 pub(super) fn select(node: &mut Node, thread: usize) -> Answer {
-    let (tracee, [count, read, write, except, time, _]) = node.call(thread);
+    let (tracee, [.., time, _]) = node.call(thread);
     let (addresses, words, unit) = select_sets(node, thread);
     let timeout = duration(tracee, time, unit)?;
-    if timeout == Some(0) && matches!(node.threads[thread].state, State::Calling) {
+    if timeout == Some(0) && matches!(node.threads[thread].state, State::Calling) && node.sockets.by_inode.is_empty() {
         return Ok(Outcome::Execute);
     }
     let sets = addresses.iter().map(|&set| tracee.read_all::<u64>(set, words)).collect::<Result<Vec<_>, _>>()?;
-    tracee.write(SCRATCH, [0_i64; 2])?;
-    let ready = node.inject(thread, SYS_select, &[count, read, write, except, SCRATCH])?;
+    let ready = readiness::select(node, thread, words)?;
     if ready > 0 {
         if let State::Blocked(_, Some(deadline)) = node.threads[thread].state {
             tracee.write_time(time, node.clock.left(deadline).max(0), unit)?;
@@ -95,6 +95,9 @@ pub(super) fn epoll_wait(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [set, events, count, time, ..]) = node.call(thread);
     let precise = node.threads[thread].number() == SYS_epoll_pwait2;
     let timeout = if precise { duration(tracee, time, Unit::Nanos)? } else { milliseconds(time) };
+    if let Some(ready) = readiness::epoll(node, thread)? {
+        return Ok(Outcome::Return(ready));
+    }
     if timeout == Some(0) && !precise {
         return Ok(Outcome::Execute);
     }

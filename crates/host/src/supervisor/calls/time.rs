@@ -55,7 +55,7 @@ pub(super) fn give_way(node: &mut Node, thread: usize) -> Answer {
     SUCCESS
 }
 
-/// A crash of a node loses no write, so the real disk is left alone.
+/// Without a machine, a crash loses no write, so the real disk is left alone.
 pub(super) fn sync(node: &mut Node, thread: usize) -> Answer {
     let (_, [number, ..]) = node.call(thread);
     if !matches!(node.threads[thread].number(), SYS_sync | SYS_msync) {

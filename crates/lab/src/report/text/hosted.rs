@@ -6,11 +6,25 @@ use crate::plan::Plan;
 use crate::report::escape::one_line;
 use quorate_engine::workload::{LoadModel, Population};
 use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD};
+use quorate_harness::options::OptionValue;
+use std::collections::BTreeSet;
 
-/// Names the command and the workload.
+/// Names the servers, the command and the workload.
 pub(super) fn describe_program(plan: &Plan) -> String {
     let time = if plan.options.flag(REAL_TIME) { " in real time (the run will not repeat)" } else { "" };
-    format!("{}{time}, workload {}", one_line(&plan.options.words(COMMAND).join(" ")), plan.options.choice(WORKLOAD))
+    let mut programs = servers(plan);
+    programs.extend(Some(plan.options.words(COMMAND).join(" ")).filter(|command| !command.is_empty()));
+    let programs = if programs.is_empty() { "the programs of the roles".to_string() } else { programs.join(" with ") };
+    format!("{}{time}, workload {}", one_line(&programs), plan.options.choice(WORKLOAD))
+}
+
+/// The distinct programs in the options `server`, without their arguments.
+fn servers(plan: &Plan) -> Vec<String> {
+    let programs = plan.options.iter_all().filter_map(|(path, value)| match value {
+        OptionValue::Words(words) if path.rsplit('.').next() == Some("server") => words.into_iter().next(),
+        _ => None,
+    });
+    programs.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// Returns `(label, sentence)` pairs, or nothing for other protocols. `value_of` looks up a metric.

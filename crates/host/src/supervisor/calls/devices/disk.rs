@@ -1,0 +1,146 @@
+//! Calls that change files or force them to disk. The kernel executes each change, and the machine's disk notes how to undo it.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use libc::*;
+
+use super::transfer::Transfer;
+use crate::supervisor::Errno;
+use crate::supervisor::calls::{Answer, SUCCESS, files};
+use crate::supervisor::clock::Base;
+use crate::supervisor::descriptors::Kind;
+use crate::supervisor::files::FileId;
+use crate::supervisor::machine::disk::{Entry, NameChange, Scope, file_id};
+use crate::supervisor::machine::{Devices, Sync};
+use crate::supervisor::node::Node;
+use crate::supervisor::task::{Outcome, Wait};
+use crate::supervisor::tracee::{Tracee, numbers};
+
+const HERE: u64 = AT_FDCWD as u64;
+
+/// The path in `/proc` of a descriptor, or of the working directory.
+fn link(tracee: Tracee, number: u64) -> PathBuf {
+    match number as c_int {
+        AT_FDCWD => format!("/proc/{}/cwd", tracee.0).into(),
+        number => format!("/proc/{}/fd/{number}", tracee.0).into(),
+    }
+}
+
+/// The path of a place, if that is on the disk. A place is the descriptor of a folder and the address of a path.
+fn locate(tracee: Tracee, devices: &Devices, [folder, address]: [u64; 2]) -> Option<PathBuf> {
+    let path = link(tracee, folder).join(tracee.read_path(address).ok()?);
+    Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?)).filter(|path| devices.disk.borrow().contains(path))
+}
+
+fn recorded(node: &mut Node, result: io::Result<()>) -> Result<(), Errno> {
+    result.map_err(|error| node.unsupported(format!("changes a file that the simulated disk cannot read: {error}")))
+}
+
+pub(super) fn open(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
+    let (tracee, [first, second, third, ..]) = node.call(thread);
+    let (place, flags) = match node.threads[thread].number() {
+        SYS_openat => ([first, second], third as c_int),
+        SYS_open => ([HERE, first], second as c_int),
+        _ => ([HERE, first], O_CREAT | O_TRUNC),
+    };
+    let Some(path) = (flags & (O_CREAT | O_TRUNC) != 0).then(|| locate(tracee, devices, place)).flatten() else {
+        return files::open(node, thread);
+    };
+    let is_new = path.symlink_metadata().is_err();
+    if flags & O_TRUNC != 0 {
+        let result = devices.disk.borrow_mut().before_resize(&path, 0, node.clock.now);
+        recorded(node, result)?;
+    }
+    let outcome = files::open(node, thread)?;
+    if is_new && matches!(outcome, Outcome::Return(_)) {
+        devices.disk.borrow_mut().after_naming(NameChange { from: None, to: Some(path), gone: None }, node.clock.now);
+    }
+    Ok(outcome)
+}
+
+pub(super) fn change_name(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
+    let (tracee, arguments @ [first, second, third, fourth, flags, _]) = node.call(thread);
+    let call = node.threads[thread].number();
+    let places = match call {
+        SYS_renameat2 if flags as c_uint & !RENAME_NOREPLACE != 0 => return Err(Errno(EINVAL)),
+        SYS_rename => [Some([HERE, first]), Some([HERE, second])],
+        SYS_renameat | SYS_renameat2 => [Some([first, second]), Some([third, fourth])],
+        SYS_unlink | SYS_rmdir => [Some([HERE, first]), None],
+        SYS_unlinkat => [Some([first, second]), None],
+        SYS_mkdir => [None, Some([HERE, first])],
+        SYS_mkdirat => [None, Some([first, second])],
+        SYS_link | SYS_symlink => [None, Some([HERE, second])],
+        SYS_linkat => [None, Some([third, fourth])],
+        _ => [None, Some([second, third])],
+    };
+    let [from, to] = places.map(|place| locate(tracee, devices, place?));
+    let gone = to.as_deref().or(from.as_deref()).and_then(Entry::at);
+    // Renaming a file to one of its own names does nothing.
+    let [from_id, to_id] = [&from, &to].map(|path| Some(file_id(&path.as_deref().map(Path::symlink_metadata)?.ok()?)));
+    match call {
+        SYS_mkdir | SYS_mkdirat => drop(files::make(node, thread)?),
+        _ => drop(node.inject(thread, call, &arguments[..5])?),
+    }
+    if from_id != to_id || from.is_none() && to.is_some() {
+        devices.disk.borrow_mut().after_naming(NameChange { from, to, gone }, node.clock.now);
+    }
+    SUCCESS
+}
+
+pub(super) fn resize(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
+    let (tracee, [first, second, offset, count, ..]) = node.call(thread);
+    let (path, size) = match (node.threads[thread].number(), second as c_int) {
+        (SYS_truncate, _) => (link(tracee, HERE).join(tracee.read_path(first)?), second),
+        (SYS_ftruncate, _) => (link(tracee, first), second),
+        (_, FALLOC_FL_KEEP_SIZE) => return Ok(Outcome::Execute),
+        (_, 0) => {
+            let size = link(tracee, first).metadata().map_err(|_| Errno(EBADF))?.len();
+            (link(tracee, first), size.max(offset.saturating_add(count)))
+        }
+        _ => return Err(Errno(EOPNOTSUPP)),
+    };
+    let result = devices.disk.borrow_mut().before_resize(&path, size, node.clock.now);
+    recorded(node, result).map(|()| Outcome::Execute)
+}
+
+pub(super) fn write(node: &mut Node, devices: &Devices, thread: usize, file: FileId) -> Answer {
+    let (tracee, arguments @ [number, _, _, given_offset, ..]) = node.call(thread);
+    let (call, size) = (node.threads[thread].number(), Transfer::of(&node.threads[thread])?.size());
+    let info = tracee.describe(&format!("fdinfo/{}", number as c_int));
+    let flags = numbers(&info, "flags:", 8).next().unwrap_or(0) as c_int;
+    let offset = if matches!(call, SYS_pwrite64 | SYS_pwritev) { Some(given_offset) } else { numbers(&info, "pos:", 10).next() };
+    if flags & O_ACCMODE == O_RDONLY || offset.is_some_and(|offset| offset > i64::MAX as u64) {
+        return Ok(Outcome::Execute);
+    }
+    let offset = offset.filter(|_| flags & O_APPEND == 0);
+    let result = devices.disk.borrow_mut().before_write(&link(tracee, number), offset, size, node.clock.now);
+    recorded(node, result)?;
+    node.note_progress(thread);
+    node.files.note_write(file, node.clock.read(Base::Wall));
+    if flags & O_DSYNC == 0 {
+        return Ok(Outcome::Execute);
+    }
+    let written = node.inject(thread, call, &arguments[..5])?;
+    wait_for_disk(node, devices, thread, Scope::File(file), written)
+}
+
+pub(super) fn sync(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
+    let (tracee, [number, ..]) = node.call(thread);
+    let scope = match node.threads[thread].number() {
+        SYS_sync | SYS_syncfs => Scope::Everything,
+        SYS_msync => Scope::Nothing,
+        _ => match node.descriptor(thread, number)?.kind {
+            Kind::File(_) if link(tracee, number).is_dir() => Scope::Names,
+            Kind::File(file) => Scope::File(file),
+            _ => return Err(Errno(EINVAL)),
+        },
+    };
+    wait_for_disk(node, devices, thread, scope, 0)
+}
+
+fn wait_for_disk(node: &Node, devices: &Devices, thread: usize, scope: Scope, result: i64) -> Answer {
+    let (waiter, change_count) = ((node.group, node.threads[thread].id), devices.disk.borrow().change_count);
+    devices.syncs.borrow_mut().push(Sync { waiter, scope, change_count, result });
+    Ok(Outcome::Block(Wait::Disk, None))
+}

@@ -1,0 +1,55 @@
+//! The system calls that the supervisor lacks. They fail as on an older kernel, and the user learns of them.
+
+use libc::*;
+
+use super::Answer;
+use crate::Lacking;
+use crate::supervisor::Errno;
+use crate::supervisor::node::Node;
+
+/// Runtimes try these calls as a matter of course, and do as well without.
+#[rustfmt::skip]
+const OPTIONAL: &[c_long] = &[
+    SYS_clone3, SYS_statx, SYS_rseq, SYS_pidfd_open, SYS_pidfd_send_signal, SYS_copy_file_range, SYS_openat2, SYS_preadv2,
+    SYS_pwritev2, SYS_fchmodat2, SYS_get_mempolicy, SYS_set_mempolicy, SYS_mbind, SYS_sched_getattr, SYS_sched_setattr,
+    SYS_io_uring_setup,
+];
+
+macro_rules! advice {
+    ($($($call:ident)* => $advice:literal,)*) => {
+        /// The name of a call, and what to try.
+        fn advice(number: c_long) -> Option<(&'static str, &'static str)> {
+            match number {
+                $($($call => Some((&stringify!($call)["SYS_".len()..], $advice)),)*)*
+                _ => None,
+            }
+        }
+    };
+}
+
+advice! {
+    SYS_io_uring_setup SYS_io_uring_enter SYS_io_uring_register SYS_io_setup SYS_io_submit SYS_io_getevents SYS_io_destroy
+        => "configure it to use epoll and plain reads and writes",
+    SYS_inotify_init SYS_inotify_init1 SYS_inotify_add_watch SYS_fanotify_init => "switch off its watching of files, or let it poll",
+    SYS_shmget SYS_shmat SYS_shmctl SYS_shmdt SYS_semget SYS_semop SYS_semtimedop SYS_semctl SYS_msgget SYS_msgsnd SYS_msgrcv
+        SYS_msgctl SYS_mq_open => "configure it to use mmap, pipes or sockets between its processes",
+    SYS_sendmmsg SYS_recvmmsg => "configure it to send and receive one datagram at a time",
+    SYS_mount SYS_umount2 SYS_chroot SYS_pivot_root SYS_unshare SYS_setns SYS_seccomp SYS_capset SYS_personality
+        SYS_landlock_create_ruleset SYS_sethostname => "switch off its sandbox, and start it without a container",
+    SYS_perf_event_open SYS_bpf SYS_userfaultfd SYS_process_vm_readv => "switch off its profiling",
+    SYS_setxattr SYS_lsetxattr SYS_fsetxattr SYS_removexattr SYS_fremovexattr => "configure it to do without extended attributes",
+    SYS_ioprio_set SYS_ioprio_get SYS_mlock2 SYS_futex_waitv SYS_keyctl SYS_name_to_handle_at => "switch off the feature that needs it",
+}
+
+pub(super) fn refuse(node: &mut Node, thread: usize, number: c_long) -> Answer {
+    if node.refused_calls.insert(number) && (advice(number).is_some() || !OPTIONAL.contains(&number)) {
+        let (call, advice) = match advice(number) {
+            Some((name, advice)) => (name.to_string(), advice),
+            None => (format!("number {number}"), "switch off the feature that needs it"),
+        };
+        let program = std::fs::read_link(format!("/proc/{}/exe", node.threads[thread].tracee.0)).unwrap_or_default();
+        let program = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        node.lacking.push(Lacking { program, call, advice, is_optional: OPTIONAL.contains(&number) });
+    }
+    Err(Errno(ENOSYS))
+}

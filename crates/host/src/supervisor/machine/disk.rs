@@ -1,0 +1,283 @@
+//! The changes in a machine's folder that are not durable yet. The files are real and always up to date, as a page cache is, so
+//! the disk records how to undo each change, and a power failure undoes some.
+//!
+//! The changes of one file reach the disk in order, and so do all changes of names, as in the journal of ext4. Nothing orders
+//! these sequences among each other.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::{Path, PathBuf};
+
+use crate::supervisor::files::FileId;
+use crate::supervisor::random::Random;
+
+const SECTOR_SIZE: u64 = 512;
+const CHUNK_SIZE: u64 = 64 << 10;
+/// Linux looks every 5 s for changes that are 30 s old, and writes them back.
+const WRITEBACK_AGE_NS: u64 = 30_000_000_000;
+const WRITEBACK_INTERVAL_NS: u64 = 5_000_000_000;
+const NAMED_FILES_MAX: usize = 3;
+
+/// A change, with its number among all changes, and the time at which it becomes durable by itself.
+struct Pending<T> {
+    number: u64,
+    written_back_at: u64,
+    undo: T,
+}
+
+/// What a file held before a change.
+struct Before {
+    size: u64,
+    /// Bytes with their offsets.
+    parts: Vec<(u64, Vec<u8>)>,
+    /// Empty unless the change was a write.
+    written: std::ops::Range<u64>,
+}
+
+struct DirtyFile {
+    file: File,
+    path: PathBuf,
+    changes: VecDeque<Pending<Before>>,
+}
+
+/// What had a name that is about to go.
+pub(in crate::supervisor) enum Entry {
+    File(File),
+    Folder,
+    Link(PathBuf),
+}
+
+impl Entry {
+    pub(in crate::supervisor) fn at(path: &Path) -> Option<Entry> {
+        match fs::symlink_metadata(path).ok()?.file_type() {
+            kind if kind.is_dir() => Some(Entry::Folder),
+            kind if kind.is_file() => File::open(path).ok().map(Entry::File),
+            _ => fs::read_link(path).ok().map(Entry::Link),
+        }
+    }
+
+    fn restore(self, path: &Path) -> io::Result<()> {
+        match self {
+            Entry::File(mut file) => {
+                let mut copy = File::create(path)?;
+                io::copy(&mut file, &mut copy)?;
+                copy.set_permissions(file.metadata()?.permissions())
+            }
+            Entry::Folder => fs::create_dir(path),
+            Entry::Link(target) => std::os::unix::fs::symlink(target, path),
+        }
+    }
+}
+
+/// A creation has no `from`, and a removal no `to`. `gone` had the last of the two paths before.
+pub(in crate::supervisor) struct NameChange {
+    pub(in crate::supervisor) from: Option<PathBuf>,
+    pub(in crate::supervisor) to: Option<PathBuf>,
+    pub(in crate::supervisor) gone: Option<Entry>,
+}
+
+impl NameChange {
+    fn undo(self) -> io::Result<()> {
+        match (&self.from, &self.to) {
+            (Some(from), Some(to)) => fs::rename(to, from)?,
+            (None, Some(to)) => fs::remove_file(to).or_else(|_| fs::remove_dir_all(to))?,
+            (_, None) => {}
+        }
+        self.gone.zip(self.to.or(self.from)).map_or(Ok(()), |(gone, path)| gone.restore(&path))
+    }
+}
+
+/// What a forced write makes durable.
+#[derive(Clone, Copy)]
+pub(in crate::supervisor) enum Scope {
+    /// Its content, and the changes of names up to the last of its own.
+    File(FileId),
+    Names,
+    Everything,
+    Nothing,
+}
+
+pub(in crate::supervisor) struct Disk {
+    /// Canonical.
+    folder: PathBuf,
+    files: BTreeMap<FileId, DirtyFile>,
+    /// Each change with the file that got a name by it.
+    names: VecDeque<Pending<(Option<FileId>, NameChange)>>,
+    /// The number of changes so far.
+    pub(in crate::supervisor) change_count: u64,
+}
+
+pub(in crate::supervisor) fn file_id(metadata: &fs::Metadata) -> FileId {
+    (metadata.dev(), metadata.ino())
+}
+
+impl Disk {
+    pub(super) fn new(folder: &Path) -> io::Result<Disk> {
+        Ok(Disk { folder: folder.canonicalize()?, files: BTreeMap::new(), names: VecDeque::new(), change_count: 0 })
+    }
+
+    pub(in crate::supervisor) fn contains(&self, canonical: &Path) -> bool {
+        canonical.starts_with(&self.folder) && canonical != self.folder
+    }
+
+    fn pending<T>(&mut self, undo: T, now: u64) -> Pending<T> {
+        self.change_count += 1;
+        Pending {
+            number: self.change_count,
+            written_back_at: (now + WRITEBACK_AGE_NS).next_multiple_of(WRITEBACK_INTERVAL_NS),
+            undo,
+        }
+    }
+
+    /// Call this before a write to a file. `link` is the file's descriptor in `/proc`.
+    pub(in crate::supervisor) fn before_write(
+        &mut self,
+        link: &Path,
+        offset: Option<u64>,
+        count: u64,
+        now: u64,
+    ) -> io::Result<()> {
+        self.before_change(link, now, |file, size| {
+            let start = offset.unwrap_or(size);
+            let written = start..start.saturating_add(count);
+            Ok(Some(Before { size, parts: vec![(start, read(file, start, written.end.min(size))?)], written })
+                .filter(|_| count > 0))
+        })
+    }
+
+    /// Call this before a file gets another size. `link` is any path that leads to the file.
+    pub(in crate::supervisor) fn before_resize(&mut self, link: &Path, new_size: u64, now: u64) -> io::Result<()> {
+        self.before_change(link, now, |file, size| {
+            static ZEROS: [u8; CHUNK_SIZE as usize] = [0; CHUNK_SIZE as usize];
+            let mut parts = Vec::new();
+            for start in (new_size..size).step_by(CHUNK_SIZE as usize) {
+                let bytes = read(file, start, size.min(start + CHUNK_SIZE))?;
+                parts.extend((!ZEROS.starts_with(&bytes)).then_some((start, bytes)));
+            }
+            Ok((new_size != size).then_some(Before { size, parts, written: 0..0 }))
+        })
+    }
+
+    fn before_change(
+        &mut self,
+        link: &Path,
+        now: u64,
+        save: impl FnOnce(&File, u64) -> io::Result<Option<Before>>,
+    ) -> io::Result<()> {
+        let Some(metadata) = fs::metadata(link).ok().filter(fs::Metadata::is_file) else { return Ok(()) };
+        let id = file_id(&metadata);
+        let mut dirty = match self.files.remove(&id) {
+            Some(dirty) => dirty,
+            None => {
+                let Some(path) = link.canonicalize().ok().filter(|path| self.contains(path)) else { return Ok(()) };
+                DirtyFile { file: open_for_undo(&path, &metadata)?, path, changes: VecDeque::new() }
+            }
+        };
+        if let Some(before) = save(&dirty.file, metadata.len())? {
+            dirty.changes.push_back(self.pending(before, now));
+        }
+        if !dirty.changes.is_empty() {
+            self.files.insert(id, dirty);
+        }
+        Ok(())
+    }
+
+    /// Call this after a change of names within the folder.
+    pub(in crate::supervisor) fn after_naming(&mut self, change: NameChange, now: u64) {
+        let named = change.to.as_ref().and_then(|path| Some((file_id(&fs::symlink_metadata(path).ok()?), path)));
+        if let Some((id, path)) = named {
+            self.files.entry(id).and_modify(|dirty| dirty.path.clone_from(path));
+        }
+        let pending = self.pending((named.map(|(id, _)| id), change), now);
+        self.names.push_back(pending);
+    }
+
+    /// Completes a forced write that began after `count` changes.
+    pub(super) fn sync(&mut self, scope: Scope, count: u64) {
+        let last_name = match scope {
+            Scope::File(id) => {
+                let own = self.names.iter().rfind(|change| change.number <= count && change.undo.0 == Some(id));
+                own.map_or(0, |change| change.number)
+            }
+            Scope::Names | Scope::Everything => count,
+            Scope::Nothing => 0,
+        };
+        self.names.retain(|change| change.number > last_name);
+        self.files.retain(|id, dirty| {
+            if matches!(scope, Scope::Everything) || matches!(scope, Scope::File(synced) if synced == *id) {
+                dirty.changes.retain(|change| change.number > count);
+            }
+            !dirty.changes.is_empty()
+        });
+    }
+
+    /// When [`Disk::write_back`] has work.
+    pub(super) fn deadline(&self) -> Option<u64> {
+        let files = self.files.values().filter_map(|dirty| Some(dirty.changes.front()?.written_back_at));
+        files.chain(self.names.front().map(|change| change.written_back_at)).min()
+    }
+
+    pub(super) fn write_back(&mut self, now: u64) {
+        if self.deadline().is_some_and(|deadline| deadline <= now) {
+            let files =
+                self.files.values().flat_map(|dirty| &dirty.changes).map(|change| (change.written_back_at, change.number));
+            let all = files.chain(self.names.iter().map(|change| (change.written_back_at, change.number)));
+            let count = all.filter(|(at, _)| *at <= now).map(|(_, number)| number).max();
+            self.sync(Scope::Everything, count.unwrap_or(0));
+        }
+    }
+
+    /// Undoes a random part of the pending changes. If it undid any, says so in words that follow the machine's name.
+    pub(super) fn lose_changes(&mut self, random: &mut Random) -> io::Result<Option<String>> {
+        // Real inodes must not decide the order of the draws.
+        let mut files: Vec<DirtyFile> = std::mem::take(&mut self.files).into_values().collect();
+        files.sort_by_key(|dirty| dirty.changes.front().map(|change| change.number));
+        let (mut lost_count, mut paths) = (0, BTreeSet::new());
+        for DirtyFile { file, path, mut changes } in files {
+            let lost = changes.split_off(surviving(changes.len(), random));
+            for (index, Pending { undo: before, .. }) in lost.iter().enumerate().rev() {
+                let torn_at = (index == 0 && !before.written.is_empty()).then(|| random.within(before.written.clone()));
+                let kept_until = torn_at.map(|at| at - at % SECTOR_SIZE).filter(|&at| at > before.written.start).unwrap_or(0);
+                file.set_len(before.size.max(kept_until))?;
+                for (offset, bytes) in &before.parts {
+                    let kept = kept_until.saturating_sub(*offset).min(bytes.len() as u64);
+                    file.write_all_at(&bytes[kept as usize..], offset + kept)?;
+                }
+            }
+            lost_count += lost.len();
+            paths.extend((!lost.is_empty()).then_some(path));
+        }
+        for Pending { undo: (_, change), .. } in self.names.split_off(surviving(self.names.len(), random)).into_iter().rev() {
+            lost_count += 1;
+            paths.extend(change.to.clone().or(change.from.clone()));
+            change.undo()?;
+        }
+        let names = paths.iter().filter_map(|path| path.strip_prefix(&self.folder).ok()).map(|path| path.to_string_lossy());
+        let names = names.take(NAMED_FILES_MAX).collect::<Vec<_>>().join(", ");
+        let (plural, rest) =
+            (if lost_count == 1 { "" } else { "s" }, if paths.len() > NAMED_FILES_MAX { " and others" } else { "" });
+        Ok((lost_count > 0).then(|| format!("has lost {lost_count} unsynced change{plural} of {names}{rest}")))
+    }
+}
+
+/// How many of a sequence of changes survive: none in half of the cases, and otherwise any number.
+fn surviving(count: usize, random: &mut Random) -> usize {
+    if random.one_in(2) { 0 } else { random.within(0..count as u64 + 1) as usize }
+}
+
+/// A program can write to a file that it has created without the permission to open it again.
+fn open_for_undo(path: &Path, metadata: &fs::Metadata) -> io::Result<File> {
+    let open = || File::options().read(true).write(true).open(path);
+    open().or_else(|_| {
+        fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
+        let file = open();
+        fs::set_permissions(path, metadata.permissions()).and(file)
+    })
+}
+
+fn read(file: &File, start: u64, end: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; end.saturating_sub(start) as usize];
+    file.read_exact_at(&mut bytes, start).map(|()| bytes)
+}

@@ -1,0 +1,201 @@
+//! A machine: a client and a server, each a supervised [`Node`], that share a [`network`] interface and a [`disk`].
+//!
+//! Both programs run in each slice, as on two cores. Packets enter at the start of a slice and leave at its end, also those between
+//! the two programs.
+
+mod connection;
+pub(super) mod disk;
+pub(super) mod network;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::io;
+use std::rc::Rc;
+
+pub(super) use self::connection::BUFFER_SIZE;
+use self::disk::{Disk, Scope};
+use self::network::Network;
+use super::descriptors::Channels;
+use super::node::Node;
+use super::random::Random;
+use super::task::{Id, State, Wait};
+use crate::{Clocks, Launch, MachineLaunch, Next, Packet, Process, Slice};
+
+/// What the programs of a machine share.
+pub(super) struct Devices {
+    pub(super) name: String,
+    /// The content of `/etc/hosts`.
+    pub(super) hosts: String,
+    pub(super) network: RefCell<Network>,
+    pub(super) disk: RefCell<Disk>,
+    /// The forced writes that threads have begun in this slice.
+    pub(super) syncs: RefCell<Vec<Sync>>,
+}
+
+/// A thread that waits for the disk.
+pub(super) struct Sync {
+    /// The real id of the program's process group, and the thread within the program.
+    pub(super) waiter: (libc::pid_t, Id),
+    pub(super) scope: Scope,
+    pub(super) change_count: u64,
+    /// What the call returns if it succeeds.
+    pub(super) result: i64,
+}
+
+struct Program {
+    launch: Launch,
+    is_server: bool,
+    /// `None` until a server starts again.
+    node: Option<Node>,
+    /// The monotonic time from which it has work.
+    due: u64,
+}
+
+pub(super) struct Machine {
+    programs: Vec<Program>,
+    devices: Rc<Devices>,
+    random: Random,
+    restart_after: Option<u64>,
+    arrived: Vec<Packet>,
+    /// The forced writes in progress, by [`Slice::sync`].
+    syncs: BTreeMap<u64, Vec<Sync>>,
+    sync_count: u64,
+}
+
+impl Machine {
+    pub(super) fn start(launch: &MachineLaunch) -> Result<Machine, (Option<&Launch>, io::Error)> {
+        let mut random = Random::new(launch.seed);
+        let (name, address) = launch.hosts[launch.index].clone();
+        let hosts = launch.hosts.iter().map(|(name, address)| format!("{address} {name}\n"));
+        let devices = Rc::new(Devices {
+            name,
+            hosts: ["127.0.0.1 localhost\n".to_string()].into_iter().chain(hosts).collect(),
+            network: Network::new(address, launch.hosts.iter().map(|(_, address)| *address).collect(), random.split()).into(),
+            disk: Disk::new(&launch.folder).map_err(|error| (None, error))?.into(),
+            syncs: RefCell::default(),
+        });
+        let mut programs = Vec::new();
+        for (launch, is_server) in [(&launch.server, true), (&launch.client, false)] {
+            let Some(launch) = launch else { continue };
+            let node = Node::start_with(launch, Some(devices.clone())).map_err(|error| (Some(launch), error))?;
+            programs.push(Program { launch: launch.clone(), is_server, node: Some(node), due: 0 });
+        }
+        let restart_after = launch.restart_after;
+        Ok(Machine { programs, devices, random, restart_after, arrived: Vec::new(), syncs: BTreeMap::new(), sync_count: 0 })
+    }
+
+    /// Lets the threads look again whose sockets have had an event.
+    fn wake_programs(&mut self) {
+        let woken = std::mem::take(&mut self.devices.network.borrow_mut().woken);
+        for Program { node, due, .. } in &mut self.programs {
+            if let Some(node) = node.as_mut().filter(|node| node.sockets.owns_any(&woken)) {
+                node.note_input(Channels::SOCKETS);
+                *due = 0;
+            }
+        }
+    }
+
+    /// Adds what a program does to the machine's slice. Returns the end of the machine, if this is one.
+    fn run_program(&mut self, index: usize, now: Clocks, slice: &mut Slice) -> io::Result<Option<Next>> {
+        let program = &mut self.programs[index];
+        let node = match &mut program.node {
+            Some(node) => node,
+            none => {
+                let launch = Launch { seed: self.random.next(), ..program.launch.clone() };
+                none.insert(Node::start_with(&launch, Some(self.devices.clone()))?)
+            }
+        };
+        let own = node.run(now)?;
+        if program.is_server { &mut slice.errors } else { &mut slice.output }.extend(own.output);
+        slice.errors.extend(own.errors);
+        slice.lacking.extend(own.lacking);
+        slice.until = slice.until.max(own.until);
+        program.due = match (own.next, self.restart_after) {
+            (Next::Busy, _) => own.until,
+            (Next::Sleeps(until), _) => until,
+            (Next::Waits, _) => u64::MAX,
+            (Next::Ended(how), Some(delay)) if program.is_server => {
+                node.close_sockets(|_| true);
+                program.node = None;
+                slice.notes.push(format!("has a server that {how}, and will start it again"));
+                own.until + delay
+            }
+            (Next::Ended(how), None) if program.is_server => return Ok(Some(Next::ServerEnded(how))),
+            (end, _) => return Ok(Some(end)),
+        };
+        Ok(None)
+    }
+
+    fn client(&mut self) -> Option<(&mut Node, &mut u64)> {
+        let client = self.programs.iter_mut().find(|program| !program.is_server)?;
+        Some((client.node.as_mut()?, &mut client.due))
+    }
+}
+
+impl Process for Machine {
+    fn write(&mut self, bytes: &[u8]) {
+        if let Some((node, due)) = self.client() {
+            node.write(bytes);
+            *due = 0;
+        }
+    }
+
+    fn run(&mut self, now: Clocks) -> io::Result<Slice> {
+        let devices = self.devices.clone();
+        self.arrived.drain(..).for_each(|packet| devices.network.borrow_mut().receive(packet, now.monotonic));
+        devices.network.borrow_mut().expire(now.monotonic);
+        devices.disk.borrow_mut().write_back(now.monotonic);
+        self.wake_programs();
+        let mut slice = Slice::empty(now.monotonic, Next::Waits);
+        for index in 0..self.programs.len() {
+            if self.programs[index].due <= now.monotonic
+                && let Some(next) = self.run_program(index, now, &mut slice)?
+            {
+                return Ok(Slice { next, ..slice });
+            }
+        }
+        slice.backlog = self.client().map_or(0, |(node, _)| node.backlog());
+        let syncs = devices.syncs.take();
+        if !syncs.is_empty() {
+            self.sync_count += 1;
+            self.syncs.insert(self.sync_count, syncs);
+            slice.sync = Some(self.sync_count);
+        }
+        let mut network = devices.network.borrow_mut();
+        let packets = network.transmit(slice.until);
+        (self.arrived, slice.packets) = packets.into_iter().partition(|packet| network.is_own(*packet.destination.ip()));
+        let deadlines = [network.deadline(), devices.disk.borrow().deadline(), self.arrived.first().map(|_| 0)];
+        slice.next = match self.programs.iter().map(|program| program.due).chain(deadlines.into_iter().flatten()).min() {
+            None | Some(u64::MAX) => Next::Waits,
+            Some(due) if due <= slice.until => Next::Busy,
+            Some(due) => Next::Sleeps(due),
+        };
+        Ok(slice)
+    }
+
+    fn receive(&mut self, packet: Packet) {
+        self.arrived.push(packet);
+    }
+
+    fn finish_sync(&mut self, sync: u64, has_succeeded: bool) {
+        for Sync { waiter: (group, id), scope, change_count, result } in self.syncs.remove(&sync).unwrap_or_default() {
+            if has_succeeded {
+                self.devices.disk.borrow_mut().sync(scope, change_count);
+            }
+            for Program { node, due, .. } in &mut self.programs {
+                let mut threads = node.iter_mut().filter(|node| node.group == group).flat_map(|node| &mut node.threads);
+                if let Some(thread) =
+                    threads.find(|thread| thread.id == id && matches!(thread.state, State::Blocked(Wait::Disk, _)))
+                {
+                    thread.state = State::Returning(if has_succeeded { result } else { (-libc::ENOSPC).into() });
+                    *due = 0;
+                }
+            }
+        }
+    }
+
+    fn cut_power(mut self: Box<Self>) -> io::Result<Option<String>> {
+        self.programs.clear();
+        self.devices.disk.borrow_mut().lose_changes(&mut self.random)
+    }
+}

@@ -1,0 +1,375 @@
+//! The sockets of a machine, and the packets that they exchange with the network. Nothing here touches a real socket.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use libc::*;
+
+use super::connection::{BUFFER_SIZE, Connection, Ends, Patience, Phase};
+use crate::supervisor::Errno;
+use crate::supervisor::random::Random;
+use crate::{Packet, PacketKind};
+
+const EPHEMERAL_PORTS: std::ops::Range<u64> = 32_768..61_000;
+const DATAGRAM_SIZE_MAX: usize = 65_507;
+const UNBOUND: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
+
+/// Counts a machine's sockets in the order of their creation.
+pub(in crate::supervisor) type SocketId = u64;
+
+enum Use {
+    /// A TCP socket that neither listens nor is connected.
+    Fresh,
+    Listening {
+        backlog: usize,
+        established: VecDeque<Ends>,
+    },
+    Stream(Ends),
+    Datagrams {
+        peer: Option<SocketAddrV4>,
+        queue: VecDeque<Packet>,
+    },
+}
+
+pub(in crate::supervisor) struct Socket {
+    used: Use,
+    pub(in crate::supervisor) local: SocketAddrV4,
+    /// The values of `setsockopt`, by level and name.
+    pub(in crate::supervisor) options: BTreeMap<(c_int, c_int), Vec<u8>>,
+    /// Counts the events that an edge-triggered epoll reports.
+    pub(in crate::supervisor) edges: u64,
+    /// Whether `connect` has yet to report its result.
+    is_connecting: bool,
+    has_stopped_reading: bool,
+}
+
+impl Socket {
+    pub(in crate::supervisor) fn is_stream(&self) -> bool {
+        !matches!(self.used, Use::Datagrams { .. })
+    }
+
+    pub(in crate::supervisor) fn is_listening(&self) -> bool {
+        matches!(self.used, Use::Listening { .. })
+    }
+
+    /// An option's value, as `N` integers of `SIZE` bytes.
+    pub(in crate::supervisor) fn option<const N: usize, const SIZE: usize>(&self, level: c_int, name: c_int) -> Option<[u64; N]> {
+        let words = self.options.get(&(level, name))?.chunks_exact(SIZE);
+        let numbers = words.map(|word| word.iter().rfold(0, |number, &byte| number << 8 | u64::from(byte)));
+        numbers.take(N).collect::<Vec<_>>().try_into().ok()
+    }
+
+    fn patience(&self) -> Patience {
+        let positive = |level, name| self.option::<1, 4>(level, name).map(|[value]| value).filter(|&value| value > 0);
+        let seconds = |name, default: u64| positive(IPPROTO_TCP, name).unwrap_or(default) * 1_000_000_000;
+        let count = positive(IPPROTO_TCP, TCP_KEEPCNT).unwrap_or(9) as u32;
+        Patience {
+            keep_alive: positive(SOL_SOCKET, SO_KEEPALIVE)
+                .map(|_| (seconds(TCP_KEEPIDLE, 7200), seconds(TCP_KEEPINTVL, 75), count)),
+            user_timeout: positive(IPPROTO_TCP, TCP_USER_TIMEOUT).map(|milliseconds| milliseconds * 1_000_000),
+        }
+    }
+
+    fn is_bound_to(&self, address: SocketAddrV4) -> bool {
+        let (own, other) = (self.local.ip(), address.ip());
+        self.local.port() == address.port() && (own == other || own.is_unspecified() || other.is_unspecified())
+    }
+}
+
+pub(in crate::supervisor) struct Network {
+    address: Ipv4Addr,
+    reachable: Vec<Ipv4Addr>,
+    random: Random,
+    sockets: BTreeMap<SocketId, Socket>,
+    last_socket: SocketId,
+    /// Each connection with its socket, which is the listening one until `accept`.
+    connections: BTreeMap<Ends, (SocketId, Connection)>,
+    outgoing: Vec<Packet>,
+    /// The sockets that have had an event since the machine last looked.
+    pub(super) woken: Vec<SocketId>,
+}
+
+impl Network {
+    pub(super) fn new(address: Ipv4Addr, reachable: Vec<Ipv4Addr>, random: Random) -> Network {
+        let (sockets, connections) = (BTreeMap::new(), BTreeMap::new());
+        Network { address, reachable, random, sockets, last_socket: 0, connections, outgoing: Vec::new(), woken: Vec::new() }
+    }
+
+    pub(super) fn is_own(&self, address: Ipv4Addr) -> bool {
+        address == self.address || address.is_loopback()
+    }
+
+    pub(in crate::supervisor) fn socket(&mut self, id: SocketId) -> &mut Socket {
+        self.sockets.get_mut(&id).unwrap_or_else(|| panic!("a descriptor has outlived socket {id}"))
+    }
+
+    fn connection(&mut self, id: SocketId) -> Result<&mut Connection, Errno> {
+        let Use::Stream(ends) = self.socket(id).used else { return Err(Errno(ENOTCONN)) };
+        Ok(&mut self.connections.get_mut(&ends).ok_or(Errno(ENOTCONN))?.1)
+    }
+
+    fn add(&mut self, used: Use, local: SocketAddrV4) -> SocketId {
+        self.last_socket += 1;
+        let socket = Socket { used, local, options: BTreeMap::new(), edges: 1, is_connecting: false, has_stopped_reading: false };
+        self.sockets.insert(self.last_socket, socket);
+        self.last_socket
+    }
+
+    pub(in crate::supervisor) fn open(&mut self, is_stream: bool) -> SocketId {
+        self.add(if is_stream { Use::Fresh } else { Use::Datagrams { peer: None, queue: VecDeque::new() } }, UNBOUND)
+    }
+
+    pub(in crate::supervisor) fn close(&mut self, id: SocketId) {
+        let Some(socket) = self.sockets.remove(&id) else { return };
+        let resets = socket.is_listening() || matches!(socket.option::<2, 4>(SOL_SOCKET, SO_LINGER), Some([(1..), 0]));
+        self.connections.values_mut().filter(|(owner, _)| *owner == id).for_each(|(_, connection)| connection.close(resets));
+    }
+
+    pub(in crate::supervisor) fn set_option(&mut self, id: SocketId, key: (c_int, c_int), value: Vec<u8>) {
+        self.socket(id).options.insert(key, value);
+        let patience = self.socket(id).patience();
+        self.connection(id).into_iter().for_each(|connection| connection.patience = patience);
+    }
+
+    pub(in crate::supervisor) fn bind(&mut self, id: SocketId, mut address: SocketAddrV4) -> Result<(), Errno> {
+        let is_stream = self.socket(id).is_stream();
+        if self.socket(id).local != UNBOUND {
+            return Err(Errno(EINVAL));
+        }
+        if !address.ip().is_unspecified() && !self.is_own(*address.ip()) {
+            return Err(Errno(EADDRNOTAVAIL));
+        }
+        let rivals = || self.sockets.values().filter(|other| other.is_stream() == is_stream);
+        if address.port() == 0 {
+            let first = self.random.within(EPHEMERAL_PORTS);
+            let mut ports = (first..EPHEMERAL_PORTS.end).chain(EPHEMERAL_PORTS.start..first).map(|port| port as u16);
+            address.set_port(ports.find(|&port| rivals().all(|other| other.local.port() != port)).ok_or(Errno(EADDRINUSE))?);
+        } else if rivals().any(|other| other.is_bound_to(address) && !matches!(other.used, Use::Stream(_))) {
+            return Err(Errno(EADDRINUSE));
+        }
+        self.socket(id).local = address;
+        Ok(())
+    }
+
+    fn bind_if_unbound(&mut self, id: SocketId) -> Result<(), Errno> {
+        if self.socket(id).local == UNBOUND { self.bind(id, UNBOUND) } else { Ok(()) }
+    }
+
+    /// The source and destination of the socket's packets to an address.
+    fn route(&mut self, id: SocketId, mut remote: SocketAddrV4) -> Result<(SocketAddrV4, SocketAddrV4), Errno> {
+        if remote.ip().is_unspecified() {
+            remote.set_ip(Ipv4Addr::LOCALHOST);
+        }
+        let can_leave = self.reachable.contains(remote.ip()) && !self.socket(id).local.ip().is_loopback();
+        if !can_leave && !self.is_own(*remote.ip()) {
+            return Err(Errno(ENETUNREACH));
+        }
+        self.bind_if_unbound(id)?;
+        let mut local = self.socket(id).local;
+        if local.ip().is_unspecified() {
+            local.set_ip(if remote.ip().is_loopback() { Ipv4Addr::LOCALHOST } else { self.address });
+        }
+        Ok((local, remote))
+    }
+
+    pub(in crate::supervisor) fn listen(&mut self, id: SocketId, wanted: usize) -> Result<(), Errno> {
+        match &mut self.socket(id).used {
+            used @ Use::Fresh => *used = Use::Listening { backlog: wanted, established: VecDeque::new() },
+            Use::Listening { backlog, .. } => *backlog = wanted,
+            Use::Stream(_) => return Err(Errno(EINVAL)),
+            Use::Datagrams { .. } => return Err(Errno(EOPNOTSUPP)),
+        }
+        self.bind_if_unbound(id)
+    }
+
+    pub(in crate::supervisor) fn accept(&mut self, listener: SocketId) -> Result<(SocketId, SocketAddrV4), Errno> {
+        let Socket { used: Use::Listening { established, .. }, options, .. } = self.socket(listener) else {
+            return Err(Errno(EINVAL));
+        };
+        let (ends, options) = (established.pop_front().ok_or(Errno(EAGAIN))?, options.clone());
+        let id = self.add(Use::Stream(ends), ends.local);
+        self.connections.entry(ends).and_modify(|(owner, _)| *owner = id);
+        options.into_iter().for_each(|(key, value)| self.set_option(id, key, value));
+        Ok((id, ends.remote))
+    }
+
+    /// Starts to connect, or reports how that has gone since an earlier call.
+    pub(in crate::supervisor) fn connect(&mut self, id: SocketId, remote: SocketAddrV4, now: u64) -> Result<(), Errno> {
+        if self.socket(id).is_connecting {
+            let Connection { phase, error, .. } = self.connection(id)?;
+            let result = match phase {
+                Phase::Connecting => return Err(Errno(EALREADY)),
+                Phase::Aborted => Err(error.take().unwrap_or(Errno(ECONNABORTED))),
+                Phase::Accepting | Phase::Open => Ok(()),
+            };
+            self.socket(id).is_connecting = false;
+            if result.is_err() {
+                self.connection(id)?.close(false);
+                self.socket(id).used = Use::Fresh;
+            }
+            return result;
+        }
+        if matches!(self.socket(id).used, Use::Stream(_) | Use::Listening { .. }) {
+            return Err(Errno(EISCONN));
+        }
+        let (local, remote) = self.route(id, remote)?;
+        let ends = Ends { local, remote, id: self.random.next() as u32 };
+        let socket = self.socket(id);
+        socket.local = local;
+        if let Use::Datagrams { peer, .. } = &mut socket.used {
+            *peer = Some(remote);
+            return Ok(());
+        }
+        (socket.used, socket.is_connecting) = (Use::Stream(ends), true);
+        let mut connection = Connection::new(ends, Phase::Connecting, now);
+        connection.patience = socket.patience();
+        self.connections.insert(ends, (id, connection));
+        Err(Errno(EINPROGRESS))
+    }
+
+    pub(in crate::supervisor) fn peer(&mut self, id: SocketId) -> Result<SocketAddrV4, Errno> {
+        let is_open = self.connection(id).is_ok_and(|connection| connection.phase == Phase::Open);
+        match self.socket(id).used {
+            Use::Stream(Ends { remote, .. }) if is_open => Ok(remote),
+            Use::Datagrams { peer: Some(peer), .. } => Ok(peer),
+            _ => Err(Errno(ENOTCONN)),
+        }
+    }
+
+    pub(in crate::supervisor) fn shut_down(&mut self, id: SocketId, how: c_int) -> Result<(), Errno> {
+        if !self.socket(id).is_listening() {
+            self.peer(id)?;
+        }
+        if how != SHUT_RD {
+            self.connection(id).into_iter().for_each(Connection::end_writing);
+        }
+        self.socket(id).has_stopped_reading |= how != SHUT_WR;
+        self.wake(id);
+        Ok(())
+    }
+
+    pub(in crate::supervisor) fn take_error(&mut self, id: SocketId) -> Option<Errno> {
+        self.connection(id).ok()?.error.take()
+    }
+
+    /// Returns how many bytes were taken.
+    pub(in crate::supervisor) fn send(&mut self, id: SocketId, bytes: &[u8], to: Option<SocketAddrV4>) -> Result<usize, Errno> {
+        let Use::Datagrams { peer, .. } = self.socket(id).used else {
+            return self.connection(id).map_err(|_| Errno(EPIPE))?.write(bytes);
+        };
+        if bytes.len() > DATAGRAM_SIZE_MAX {
+            return Err(Errno(EMSGSIZE));
+        }
+        let (local, remote) = self.route(id, to.or(peer).ok_or(Errno(EDESTADDRREQ))?)?;
+        self.outgoing.push(Packet { payload: bytes.to_vec(), ..Packet::new(PacketKind::Datagram, local, remote, 0) });
+        Ok(bytes.len())
+    }
+
+    /// Returns at most `size` bytes of a stream, or a whole datagram with its sender.
+    pub(in crate::supervisor) fn read(
+        &mut self,
+        id: SocketId,
+        size: usize,
+        peeks: bool,
+    ) -> Result<(Vec<u8>, Option<SocketAddrV4>), Errno> {
+        let result = match &mut self.socket(id).used {
+            Use::Datagrams { queue, .. } => {
+                let packet = if peeks { queue.front().cloned() } else { queue.pop_front() };
+                packet.map(|packet| (packet.payload, Some(packet.source))).ok_or(Errno(EAGAIN))
+            }
+            _ => self.connection(id)?.read(size, peeks).map(|bytes| (bytes, None)),
+        };
+        if result == Err(Errno(EAGAIN)) && self.socket(id).has_stopped_reading { Ok((Vec::new(), None)) } else { result }
+    }
+
+    pub(in crate::supervisor) fn readable_size(&mut self, id: SocketId) -> usize {
+        match &self.socket(id).used {
+            Use::Datagrams { queue, .. } => queue.front().map_or(0, |packet| packet.payload.len()),
+            _ => self.connection(id).map_or(0, |connection| connection.readable_size()),
+        }
+    }
+
+    /// The events of `poll`.
+    pub(in crate::supervisor) fn readiness(&mut self, id: SocketId) -> c_short {
+        let events = match &self.socket(id).used {
+            Use::Fresh => POLLOUT | POLLHUP,
+            Use::Listening { established, .. } => POLLIN * c_short::from(!established.is_empty()),
+            Use::Datagrams { queue, .. } => POLLOUT | (POLLIN * c_short::from(!queue.is_empty())),
+            Use::Stream(_) => self.connection(id).map_or(POLLHUP, |connection| connection.readiness()),
+        };
+        if self.socket(id).has_stopped_reading { events | POLLIN | POLLRDHUP } else { events }
+    }
+
+    fn wake(&mut self, id: SocketId) {
+        if let Some(socket) = self.sockets.get_mut(&id) {
+            socket.edges += 1;
+            self.woken.push(id);
+        }
+    }
+
+    pub(super) fn receive(&mut self, packet: Packet, now: u64) {
+        let ends = Ends { local: packet.destination, remote: packet.source, id: packet.connection };
+        if packet.kind == PacketKind::Datagram {
+            return self.receive_datagram(packet);
+        }
+        if self.connections.contains_key(&ends) {
+            return self.change(ends, |connection| connection.receive(packet, now));
+        }
+        let listener = self.sockets.iter().find(|(_, socket)| socket.is_listening() && socket.is_bound_to(ends.local));
+        match (packet.kind, listener) {
+            (PacketKind::Syn, Some((&id, Socket { used: Use::Listening { backlog, established }, .. }))) => {
+                if established.len() <= *backlog {
+                    self.connections.insert(ends, (id, Connection::new(ends, Phase::Accepting, now)));
+                }
+            }
+            (PacketKind::Reset, _) => {}
+            _ => self.outgoing.push(Packet::new(PacketKind::Reset, ends.local, ends.remote, ends.id)),
+        }
+    }
+
+    fn receive_datagram(&mut self, packet: Packet) {
+        let receiver = self.sockets.iter_mut().find(|(_, socket)| !socket.is_stream() && socket.is_bound_to(packet.destination));
+        let Some((&id, Socket { used: Use::Datagrams { peer, queue }, .. })) = receiver else { return };
+        let queued: usize = queue.iter().map(|queued| queued.kind.header_size() + queued.payload.len()).sum();
+        if peer.is_none_or(|peer| peer == packet.source) && queued < BUFFER_SIZE {
+            queue.push_back(packet);
+            self.wake(id);
+        }
+    }
+
+    /// Applies an event to a connection, and tells its socket if the program can notice a difference.
+    fn change(&mut self, ends: Ends, apply: impl FnOnce(&mut Connection)) {
+        let Some((id, connection)) = self.connections.get_mut(&ends) else { return };
+        let (id, phase, before) = (*id, connection.phase, (connection.readiness(), connection.readable_size()));
+        apply(connection);
+        let is_noticeable = before != (connection.readiness(), connection.readable_size());
+        match (phase, connection.phase, self.sockets.get_mut(&id).map(|socket| &mut socket.used)) {
+            (Phase::Accepting, Phase::Open, Some(Use::Listening { established, .. })) => established.push_back(ends),
+            (Phase::Accepting, Phase::Aborted, _) => return connection.close(false),
+            _ => {}
+        }
+        if is_noticeable {
+            self.wake(id);
+        }
+    }
+
+    pub(super) fn expire(&mut self, now: u64) {
+        let due = self.connections.iter().filter(|(_, (_, connection))| connection.deadline().is_some_and(|at| at <= now));
+        for ends in due.map(|(ends, _)| *ends).collect::<Vec<_>>() {
+            self.change(ends, |connection| connection.expire(now));
+        }
+    }
+
+    pub(super) fn deadline(&self) -> Option<u64> {
+        self.connections.values().filter_map(|(_, connection)| connection.deadline()).min()
+    }
+
+    /// The packets that may leave now.
+    pub(super) fn transmit(&mut self, now: u64) -> Vec<Packet> {
+        self.connections.retain(|_, (_, connection)| {
+            connection.transmit(now, &mut self.outgoing);
+            !connection.is_finished()
+        });
+        std::mem::take(&mut self.outgoing)
+    }
+}

@@ -1,0 +1,68 @@
+//! Connects a machine to the engine: its packets are messages, and its forced writes are those of the node's disk.
+
+use super::Handler;
+use crate::events::{NodeFact, Packet, Route};
+use crate::logging::print_note;
+use crate::roles::node_at;
+use quorate_host::{Lacking, Slice};
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::{Mutex, PoisonError};
+
+impl Handler<'_, '_> {
+    /// A machine that has not started yet loses the packet.
+    pub(super) fn receive_from_network(&mut self, packet: Rc<quorate_host::Packet>) {
+        if let Some(process) = &mut self.life.process {
+            process.receive(Rc::unwrap_or_clone(packet));
+            (self.life.has_work, self.life.last_input.0) = (true, self.now);
+        }
+    }
+
+    /// Acts on the parts of a slice that are not output.
+    pub(super) fn emit_events(&mut self, slice: &mut Slice) {
+        for packet in slice.packets.drain(..) {
+            let (to, kind) = (node_at(*packet.destination.ip()), self.state.kinds.index_of(Some(packet.kind.name())));
+            let contents = Some(Rc::new(packet));
+            self.ctx.send(to, Packet { kind, source: Rc::default(), body: Rc::default(), route: Route::ToPeer, contents });
+        }
+        slice.notes.drain(..).for_each(|words| self.ctx.fact(NodeFact::Noted(words)));
+        self.life.wanted_syncs.extend(slice.sync);
+        for lacking in slice.lacking.drain(..) {
+            tell_once(&lacking);
+            self.life.lacking.push(lacking);
+        }
+    }
+
+    /// Must be the last effect of a handler, because a full disk discards later ones.
+    pub(super) fn start_sync(&mut self) {
+        if !self.life.wanted_syncs.is_empty() {
+            self.force_record();
+        }
+    }
+
+    pub(super) fn force_record(&mut self) {
+        self.life.open_syncs.push_back(std::mem::take(&mut self.life.wanted_syncs));
+        self.ctx.append(());
+        self.ctx.sync();
+    }
+
+    /// The disk completes forced writes in order, and refuses one at once.
+    pub(super) fn finish_sync(&mut self, has_succeeded: bool) {
+        let syncs = if has_succeeded { self.life.open_syncs.pop_front() } else { self.life.open_syncs.pop_back() };
+        let Some(process) = &mut self.life.process else { return };
+        syncs.into_iter().flatten().for_each(|sync| process.finish_sync(sync, has_succeeded));
+        (self.life.has_work, self.life.last_input.0) = (true, self.now);
+    }
+}
+
+pub(super) fn describe_lacking(Lacking { program, call, advice, .. }: &Lacking) -> String {
+    let program = crate::envelope::excerpt(program);
+    format!("{program} made the system call {call}, which is not simulated and failed with ENOSYS; if that matters, {advice}")
+}
+
+fn tell_once(lacking: &Lacking) {
+    static TOLD: Mutex<BTreeSet<Lacking>> = Mutex::new(BTreeSet::new());
+    if !lacking.is_optional && TOLD.lock().unwrap_or_else(PoisonError::into_inner).insert(lacking.clone()) {
+        print_note(&format!("note: {}\n", describe_lacking(lacking)));
+    }
+}
