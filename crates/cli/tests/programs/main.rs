@@ -1,15 +1,22 @@
-//! Tests real programs as nodes. This program is also the node, if its first argument is `--node`.
+//! Tests real programs as nodes. This program is also the node, if its first argument is `--node` or `--server`.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the nodes are ordinary programs")]
 
 #[allow(dead_code, unused_imports, reason = "the helpers serve the other tests too")]
 #[path = "../common/mod.rs"]
 mod common;
+mod machines;
 mod node;
 mod pictures;
+mod servers;
 
 use common::{Output, TestFolder, assert_contains, check, collapse_whitespace};
 use libtest_mimic::{Arguments, Trial};
+use machines::{
+    a_crash_loses_only_what_was_not_synced, a_forced_write_takes_the_disks_time_or_fails, a_missing_call_is_named,
+    a_restarted_peer_resets_its_connections, sockets_work_through_a_faulty_network, the_real_network_is_out_of_reach,
+    wrong_roles_and_files_are_refused,
+};
 use pictures::{
     a_service_is_a_node_of_its_own, a_story_counts_periodic_messages, a_story_names_stale_answers_and_overlaps,
     a_story_names_the_dropped_message, a_story_tells_the_offsets_of_clocks, standard_error_is_exported_and_escaped,
@@ -20,6 +27,9 @@ fn main() {
     let arguments: Vec<String> = std::env::args().collect();
     if arguments.get(1).is_some_and(|first| first == "--node") {
         return node::run(&arguments[2..].iter().map(String::as_str).collect::<Vec<_>>());
+    }
+    if arguments.get(1).is_some_and(|first| first == "--server") {
+        return servers::run(&arguments[2], &arguments[3..]);
     }
     macro_rules! trials {
         ($($test:ident),* $(,)?) => { vec![$(trial(stringify!($test), $test)),*] };
@@ -52,6 +62,13 @@ fn main() {
         a_story_tells_the_offsets_of_clocks,
         a_service_is_a_node_of_its_own,
         standard_error_is_exported_and_escaped,
+        sockets_work_through_a_faulty_network,
+        a_restarted_peer_resets_its_connections,
+        the_real_network_is_out_of_reach,
+        a_crash_loses_only_what_was_not_synced,
+        a_forced_write_takes_the_disks_time_or_fails,
+        a_missing_call_is_named,
+        wrong_roles_and_files_are_refused,
     ];
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }

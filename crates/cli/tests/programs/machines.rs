@@ -1,0 +1,92 @@
+//! Tests of nodes with a simulated network and disk.
+
+use crate::common::{Output, TestFolder};
+use crate::{RunsLines, assert_says, folder, metric};
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::net::TcpListener;
+
+/// A scenario in which node 0 echoes, and node 1 runs `server`.
+fn scenario(server: &str, rest: &str) -> TestFolder {
+    let folder = folder();
+    folder.write("note", "{name}-of-{first:{address}}");
+    let text = format!(
+        "schema = 1\nname = \"machines\"\nduration = \"300s\"\nnodes = 2\nroles = {{ first = 0 }}\n{rest}\n[protocol.program]\n\
+         server = \"./node --server {server}\"\nfiles = [\"note\"]\nrole.first.server = \"./node --server echo\"\n"
+    );
+    folder.write("run.toml", text);
+    folder
+}
+
+fn run(folder: &TestFolder, flags: &str) -> Output {
+    folder.line(&format!("run run.toml --allow-programs {flags}"))
+}
+
+/// What the server has printed between angle brackets.
+fn report(output: &Output) -> String {
+    let text = output.stdout.split_once("| <").and_then(|(_, rest)| rest.split_once('>'));
+    text.unwrap_or_else(|| panic!("{}{}", output.stdout, output.stderr)).0.to_string()
+}
+
+pub(crate) fn sockets_work_through_a_faulty_network() {
+    let faults = "network = { latency = { uniform = [\"1ms\", \"9ms\"] }, loss = 0.02, duplication = 0.02 }\n\
+                  faults = [{ at = \"150ms\", for = \"2s\", partition = { isolate = 0 } }]";
+    let folder = scenario("talk", faults);
+    let [first, second] = [(), ()].map(|()| run(&folder, "--format json"));
+    assert_eq!(report(&first), "10.0.0.2 n1-of-10.0.0.1 hell");
+    assert_eq!(first.json()["digest"], second.json()["digest"]);
+    assert!(metric(&first.json(), "bytes.total") > (2 * 300_000 + (128 << 10)) as f64);
+}
+
+pub(crate) fn a_restarted_peer_resets_its_connections() {
+    let folder = scenario("outlive", "faults = [{ at = \"1s\", for = \"1s\", crash = 0 }]");
+    let output = run(&folder, "--format json");
+    assert_eq!(report(&output), "ConnectionReset");
+    assert!((2.0..3.0).contains(&output.json()["ended"]["at"].as_f64().unwrap()));
+}
+
+pub(crate) fn the_real_network_is_out_of_reach() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let folder = scenario(&format!("trespass {}", listener.local_addr().unwrap()), "");
+    assert_eq!(report(&run(&folder, "")), "ConnectionRefused");
+    listener.set_nonblocking(true).unwrap();
+    assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+}
+
+pub(crate) fn a_crash_loses_only_what_was_not_synced() {
+    let outcomes = |at: &str, seeds: u32| -> BTreeSet<String> {
+        let folder = scenario("store", &format!("faults = [{{ at = \"{at}\", for = \"1s\", crash = 1 }}]"));
+        (1..=seeds).map(|seed| report(&run(&folder, &format!("--seed {seed}")))).collect()
+    };
+    let early = outcomes("1s", 30);
+    let (logs, states): (BTreeSet<&str>, BTreeSet<&str>) = early.iter().filter_map(|outcome| outcome.split_once(',')).unzip();
+    assert_eq!((logs, states), (["a", "ab", "abc"].into(), ["new", "old"].into()));
+    assert_eq!(outcomes("40s", 3), ["abc,new".to_string()].into());
+}
+
+pub(crate) fn a_forced_write_takes_the_disks_time_or_fails() {
+    let faults = "disks.sync = \"5ms\"\nfaults = [{ at = \"1500ms\", for = \"1s\", slow-disk = { nodes = 1, factor = 10 } }, \
+                  { at = \"2500ms\", for = \"1s\", full-disk = 1 }]";
+    assert_eq!(report(&run(&scenario("sync", faults), "")), "5ms 50ms StorageFull 5ms");
+}
+
+pub(crate) fn a_missing_call_is_named() {
+    let folder = scenario("watch", "");
+    let advice = "made the system call inotify_init1, which is not simulated and failed with ENOSYS; if that matters, switch off";
+    assert_says(&run(&folder, ""), 1, &["n1 has a server that exited with status 0", "<Unsupported>", advice]);
+    assert_says(&run(&folder, "--set protocol.program.restart-after=100s"), 0, &[advice]);
+}
+
+pub(crate) fn wrong_roles_and_files_are_refused() {
+    for (rest, flags, message) in [
+        ("", "--set protocol.program.role.second.server=x", "no node has the role \"second\""),
+        ("", "--set protocol.program.files=missing", "cannot read"),
+        ("", "--set protocol.program.files=../note", "no path within"),
+        ("", "--set protocol.program.server=./missing", "there is no file missing"),
+        ("", "--set protocol.program.real-time=true", "need simulated time"),
+        ("disks.capacity = \"1MB\"", "", "has no size"),
+        ("workload.updates = { at = \"1s\", from = 0 }", "", "has no command to answer it"),
+    ] {
+        assert_says(&run(&scenario("echo", rest), flags), 2, &[message]);
+    }
+}

@@ -1,0 +1,114 @@
+//! The servers that the tests of machines run. One that has something to report prints it and exits, which ends the run.
+
+use std::fs::{self, File};
+use std::io::{ErrorKind, Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream, UdpSocket};
+use std::thread::{sleep, spawn};
+use std::time::{Duration, Instant};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+pub(crate) fn run(name: &str, arguments: &[String]) {
+    let report = match name {
+        "echo" => echo(),
+        "talk" => talk(),
+        "outlive" => outlive(),
+        "trespass" => format!("{:?}", TcpStream::connect(&arguments[0]).unwrap_err().kind()),
+        "store" => store(),
+        "sync" => sync(),
+        "watch" => watch(),
+        other => panic!("there is no server {other}"),
+    };
+    println!("<{report}>");
+}
+
+/// Echoes on port 7, and never reads on port 9.
+fn echo() -> String {
+    let (listener, _deaf) = (TcpListener::bind("0.0.0.0:7").unwrap(), TcpListener::bind("0.0.0.0:9").unwrap());
+    assert_eq!(TcpListener::bind("127.0.0.1:7").unwrap_err().kind(), ErrorKind::AddrInUse);
+    let datagrams = UdpSocket::bind("0.0.0.0:7").unwrap();
+    spawn(move || {
+        let mut buffer = [0; 100];
+        while let Ok((size, sender)) = datagrams.recv_from(&mut buffer) {
+            datagrams.send_to(&buffer[..size], sender).unwrap();
+        }
+    });
+    loop {
+        let (stream, _) = listener.accept().unwrap();
+        spawn(move || std::io::copy(&mut &stream, &mut &stream));
+    }
+}
+
+fn talk() -> String {
+    sleep(SECOND / 10);
+    let (stream, sent) = (TcpStream::connect("n0:7").unwrap(), (0..300_000).map(|index| (index % 251) as u8).collect::<Vec<_>>());
+    let (mut writer, copy, mut echoed) = (stream.try_clone().unwrap(), sent.clone(), Vec::new());
+    spawn(move || writer.write_all(&copy).and_then(|()| writer.shutdown(Shutdown::Write)));
+    (&stream).read_to_end(&mut echoed).unwrap();
+    assert!(echoed == sent);
+    assert_eq!(
+        TcpStream::connect_timeout(&"10.0.0.1:8".parse().unwrap(), 60 * SECOND).unwrap_err().kind(),
+        ErrorKind::ConnectionRefused
+    );
+
+    let mut unread = TcpStream::connect("n0:9").unwrap();
+    unread.set_write_timeout(Some(20 * SECOND)).unwrap();
+    let buffered: usize = std::iter::from_fn(|| unread.write(&sent).ok()).sum();
+    assert!((128 << 10..=256 << 10).contains(&buffered), "{buffered}");
+
+    let (datagrams, mut buffer) = (UdpSocket::bind("0.0.0.0:0").unwrap(), [0; 4]);
+    datagrams.set_read_timeout(Some(SECOND)).unwrap();
+    while datagrams.send_to(b"hello", "n0:7").and_then(|_| datagrams.recv(&mut buffer)).is_err() {}
+    format!("{} {} {}", stream.local_addr().unwrap().ip(), fs::read_to_string("note").unwrap(), String::from_utf8_lossy(&buffer))
+}
+
+/// Talks to a peer that crashes and restarts.
+fn outlive() -> String {
+    sleep(SECOND / 10);
+    let mut stream = TcpStream::connect("n0:7").unwrap();
+    loop {
+        if let Err(error) = stream.write_all(b"x").and_then(|()| stream.read_exact(&mut [0])) {
+            return format!("{:?}", error.kind());
+        }
+        sleep(SECOND / 10);
+    }
+}
+
+/// Changes files in its first life, and reports them in its second.
+fn store() -> String {
+    if let Ok(log) = fs::read_to_string("log") {
+        return format!("{log},{}", fs::read_to_string("state").unwrap());
+    }
+    let create = |name: &str, text: &str| {
+        let mut file = File::create(name).unwrap();
+        file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map(|()| file).unwrap()
+    };
+    let mut log = create("log", "a");
+    create("state", "old");
+    create("state.new", "new");
+    fs::rename("state.new", "state").unwrap();
+    log.write_all(b"b").and_then(|()| log.write_all(b"c")).unwrap();
+    sleep(1000 * SECOND);
+    unreachable!("the scenario crashes the node")
+}
+
+fn sync() -> String {
+    let file = File::create("file").unwrap();
+    let attempt = |_| {
+        sleep(SECOND);
+        let start = Instant::now();
+        file.sync_data().map_or_else(|error| format!("{:?}", error.kind()), |()| format!("{}ms", start.elapsed().as_millis()))
+    };
+    [0; 4].map(attempt).join(" ")
+}
+
+fn watch() -> String {
+    #[cfg(target_os = "linux")]
+    {
+        unsafe extern "C" {
+            safe fn inotify_init1(flags: i32) -> i32;
+        }
+        assert_eq!(inotify_init1(0), -1);
+    }
+    format!("{:?}", std::io::Error::last_os_error().kind())
+}
