@@ -216,12 +216,13 @@ impl<A: Actor> Recording<A> {
         if !self.should_store(at, from, to) {
             return;
         }
-        let (content, operation) = match content() {
+        let content = content();
+        let (content, operation) = match content {
             MessageContent::Message(message) => {
                 self.content_bytes += message.wire_len();
                 (push_detail(&mut self.messages, message), None)
             }
-            content @ (MessageContent::Request(operation, _) | MessageContent::Response(operation, _)) => {
+            MessageContent::Request(operation, _) | MessageContent::Response(operation, _) => {
                 (push_detail(&mut self.client_messages, content), Some(operation))
             }
         };
