@@ -343,6 +343,10 @@ fn quick_benchmarks_run_and_have_all_keys() {
     for workload in items(&report["workloads"]) {
         assert_has_values(workload, "name nodes events_per_second hold_per_second engine_over_hold bytes_per_node digest");
     }
+    for family in items(&report["swarms"]["families"]).iter().chain([&report["swarms"]["all"]]) {
+        assert_has_values(family, "name swarms seconds_per_seed slowest digest");
+        assert!(family["events_per_second"].as_f64().is_some_and(|rate| rate > 0.0), "{family}");
+    }
     for data_type in items(&report["types"]) {
         assert_has_values(data_type, "name operations operations_per_second merges_per_second delta_over_state digest");
     }

@@ -18,7 +18,7 @@ pub(super) struct EngineBenchmark {
     nodes: u32,
     /// Number of events to measure, or `u64::MAX` to run until the workload ends, as gossip does.
     events: u64,
-    /// The lowest acceptable ratio of the engine's speed to that of the bare queue.
+    /// Only for the released JSON field `floor`. It judges nothing, because the bare queue gets faster with the engine.
     ratio_min: f64,
 }
 
@@ -169,15 +169,14 @@ pub(super) fn compare_gossip(quick: bool) -> Result<Value, String> {
     }))
 }
 
-pub(super) const WORKLOAD_COLUMNS: [Column<'_>; 9] = [
+pub(super) const WORKLOAD_COLUMNS: [Column<'_>; 8] = [
     ("engine", 8, |row| text(&row["name"])),
     ("nodes", 9, |row| number(&row["nodes"], 1.0, 0)),
     ("M events/s", 11, |row| number(&row["events_per_second"], 1e6, 1)),
     ("M hold/s", 11, |row| number(&row["hold_per_second"], 1e6, 1)),
     ("ratio", 8, |row| number(&row["engine_over_hold"], 1.0, 2)),
-    ("floor", 7, |row| number(&row["floor"], 1.0, 2)),
     ("B/node", 8, |row| number(&row["bytes_per_node"], 1.0, 0)),
-    ("", 11, |row| signed_percent(&row["observing"], 0)),
+    ("observing", 11, |row| signed_percent(&row["observing"], 0)),
     DIGEST_LINE,
 ];
 

@@ -9,6 +9,7 @@ mod crdt;
 mod engine;
 mod histories;
 mod raft;
+mod swarms;
 mod sweep;
 mod table;
 mod workloads;
@@ -28,6 +29,7 @@ pub(crate) fn run_benchmarks(request: &BenchmarkRequest<'_>) -> Result<(String, 
 
 /// The results of the benchmarks. A field is empty if its benchmark did not run.
 struct Report {
+    swarms: Option<Value>,
     workloads: Vec<Value>,
     queues: Vec<Value>,
     gossip: Option<Value>,
@@ -42,7 +44,7 @@ struct Report {
 /// # Errors
 /// If the name is unknown or a benchmark fails.
 fn measure(request: &BenchmarkRequest<'_>) -> Result<Report, String> {
-    let groups = ["queue", "gossip", "check", "raft", "commit", "crdt", "sweep", "coverage"];
+    let groups = ["swarms", "queue", "gossip", "check", "raft", "commit", "crdt", "sweep", "coverage"];
     let names: Vec<&str> = ENGINE_BENCHMARKS.iter().map(|benchmark| benchmark.name).chain(groups).collect();
     if let Some(name) = request.name.filter(|name| !names.contains(name)) {
         return Err(format!("unknown benchmark {name:?}; choose from {}", names.join(", ")));
@@ -51,6 +53,7 @@ fn measure(request: &BenchmarkRequest<'_>) -> Result<Report, String> {
     let is_selected = |benchmark: &str| request.name.is_none_or(|name| name == benchmark);
     let workloads = ENGINE_BENCHMARKS.iter().filter(|benchmark| is_selected(benchmark.name));
     Ok(Report {
+        swarms: is_selected("swarms").then(|| swarms::measure(quick)).transpose()?,
         workloads: workloads.map(|benchmark| benchmark.measure(quick)).collect::<Result<_, _>>()?,
         queues: if is_selected("queue") { engine::compare_queues(quick) } else { Vec::new() },
         gossip: is_selected("gossip").then(|| engine::compare_gossip(quick)).transpose()?,
@@ -65,11 +68,12 @@ fn measure(request: &BenchmarkRequest<'_>) -> Result<Report, String> {
 
 impl Report {
     fn to_json(&self) -> Value {
-        json!({ "quorate": env!("CARGO_PKG_VERSION"), "workloads": self.workloads, "queues": self.queues, "gossip": self.gossip, "judges": self.checkers, "raft": self.raft, "commit": self.commit, "types": self.data_types, "sweep": self.sweep, "coverage": self.coverage })
+        json!({ "quorate": env!("CARGO_PKG_VERSION"), "swarms": self.swarms, "workloads": self.workloads, "queues": self.queues, "gossip": self.gossip, "judges": self.checkers, "raft": self.raft, "commit": self.commit, "types": self.data_types, "sweep": self.sweep, "coverage": self.coverage })
     }
 
     fn to_text(&self) -> String {
         let mut text = String::new();
+        self.swarms.iter().for_each(|report| swarms::append_text(&mut text, report));
         append_table(&mut text, &engine::WORKLOAD_COLUMNS, &self.workloads);
         append_table(&mut text, &engine::QUEUE_COLUMNS, &self.queues);
         append_table(&mut text, &engine::GOSSIP_COLUMNS, self.gossip.as_slice());

@@ -237,7 +237,7 @@ pub(crate) struct HistoryFlags {
 
 #[derive(Args)]
 pub(crate) struct BenchFlags {
-    /// Benchmark to run: W1, W2-1e5, W2-1e6, W3, queue, gossip, check, raft, commit, crdt, coverage or sweep. Default: all.
+    /// Benchmark to run: swarms, W1, W2-1e5, W2-1e6, W3, queue, gossip, check, raft, commit, crdt, coverage or sweep. Default: all.
     pub(crate) name: Option<String>,
     /// Use tiny sizes, to test that the benchmarks work. The results are not meaningful.
     #[arg(long)]
