@@ -92,7 +92,11 @@ pub(crate) fn rewrite(trace: &mut Trace, shared: &Shared, outcome: &Outcome, sel
     let is_unfit = |letter: char| is_hidden(letter) || letter.is_whitespace() || matches!(letter, '"' | '\\');
     let names = shared.options.node_names.iter().map(|name| name.replace(is_unfit, "_"));
     let names = names.chain(services.iter().map(|service| service.name().to_string())).collect();
-    trace.set_program_names(ProgramNames { names, service_count: services.len() as u32 });
+    trace.set_program_names(ProgramNames {
+        names,
+        service_count: services.len() as u32,
+        has_machines: shared.options.has_machines,
+    });
 }
 
 /// The kinds of clients follow those of the nodes, of which the unused ones are gone.

@@ -45,6 +45,19 @@ pub(crate) fn a_restarted_peer_resets_its_connections() {
     assert!((2.0..3.0).contains(&output.json()["ended"]["at"].as_f64().unwrap()));
 }
 
+pub(crate) fn epoll_and_select_see_sockets_beside_pipes() {
+    let output = run(&scenario("multiplex", "network.latency = \"5ms\""), "");
+    assert_eq!(report(&output), "[] [1] after 10ms, level [1], edge [1] [], both [1, 2], select 2 0");
+}
+
+pub(crate) fn a_story_leaves_out_handshakes() {
+    let folder = scenario("outlive", "faults = [{ at = \"1s\", for = \"1s\", crash = 0 }]");
+    let story =
+        folder.line("shrink run.toml --allow-programs --runs 1 --out small.toml --format json").json()["story"].to_string();
+    assert!(story.contains("n0 crashes (memory is lost, synced files survive)") && story.contains("n0 is down"), "{story}");
+    assert!(!story.contains("syn-ack") && !story.contains("ack (port"), "{story}");
+}
+
 pub(crate) fn the_real_network_is_out_of_reach() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let folder = scenario(&format!("trespass {}", listener.local_addr().unwrap()), "");

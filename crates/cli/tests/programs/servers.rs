@@ -14,6 +14,8 @@ pub(crate) fn run(name: &str, arguments: &[String]) {
         "talk" => talk(),
         "outlive" => outlive(),
         "trespass" => format!("{:?}", TcpStream::connect(&arguments[0]).unwrap_err().kind()),
+        #[cfg(target_os = "linux")]
+        "multiplex" => multiplex(),
         "store" => store(),
         "sync" => sync(),
         "watch" => watch(),
@@ -74,6 +76,51 @@ fn outlive() -> String {
     }
 }
 
+/// Waits for a simulated socket (1) and a real pipe (2) together.
+#[cfg(target_os = "linux")]
+fn multiplex() -> String {
+    use libc::{
+        EPOLL_CTL_ADD, EPOLL_CTL_MOD, EPOLLET, EPOLLIN, FD_SET, c_int, epoll_create1, epoll_ctl, epoll_event, epoll_wait,
+    };
+    use libc::{fd_set, select, timeval};
+    use std::os::fd::AsRawFd;
+    sleep(SECOND / 10);
+    let (mut stream, (mut pipe, mut pipe_input)) = (TcpStream::connect("n0:7").unwrap(), std::io::pipe().unwrap());
+    let descriptors = [stream.as_raw_fd(), pipe.as_raw_fd()];
+    // SAFETY: the call has no pointers.
+    let set = unsafe { epoll_create1(0) };
+    let control = |operation, index: usize, events: c_int| {
+        let mut event = epoll_event { events: events as u32, u64: index as u64 + 1 };
+        // SAFETY: the event outlives the call.
+        assert_eq!(unsafe { epoll_ctl(set, operation, descriptors[index], &mut event) }, 0);
+    };
+    let wait = || {
+        let mut events = [epoll_event { events: 0, u64: 0 }; 2];
+        // SAFETY: the array has room for two events.
+        let count = unsafe { epoll_wait(set, events.as_mut_ptr(), 2, 1000) };
+        let mut ready: Vec<u64> = events[..count as usize].iter().map(|event| event.u64).collect();
+        ready.sort_unstable();
+        format!("{ready:?}")
+    };
+    // SAFETY: an empty set is all zeros, both descriptors fit into it, and the arguments outlive the call.
+    let count_readable = || unsafe {
+        let (mut readable, none): (fd_set, _) = (std::mem::zeroed(), std::ptr::null_mut());
+        descriptors.iter().for_each(|descriptor| FD_SET(*descriptor, &mut readable));
+        select(descriptors[0].max(descriptors[1]) + 1, &mut readable, none, none, &mut timeval { tv_sec: 1, tv_usec: 0 })
+    };
+    (0..2).for_each(|index| control(EPOLL_CTL_ADD, index, EPOLLIN));
+    let (idle, start) = (wait(), Instant::now());
+    stream.write_all(b"x").unwrap();
+    let mut report = format!("{idle} {} after {}ms, level {}", wait(), start.elapsed().as_millis(), wait());
+    control(EPOLL_CTL_MOD, 0, EPOLLIN | EPOLLET);
+    report += &format!(", edge {} {}", wait(), wait());
+    control(EPOLL_CTL_MOD, 0, EPOLLIN);
+    pipe_input.write_all(b"x").unwrap();
+    report += &format!(", both {}, select {}", wait(), count_readable());
+    stream.read_exact(&mut [0]).and_then(|()| pipe.read_exact(&mut [0])).unwrap();
+    format!("{report} {}", count_readable())
+}
+
 /// Changes files in its first life, and reports them in its second.
 fn store() -> String {
     if let Ok(log) = fs::read_to_string("log") {
@@ -104,11 +151,7 @@ fn sync() -> String {
 
 fn watch() -> String {
     #[cfg(target_os = "linux")]
-    {
-        unsafe extern "C" {
-            safe fn inotify_init1(flags: i32) -> i32;
-        }
-        assert_eq!(inotify_init1(0), -1);
-    }
+    // SAFETY: the call has no pointers.
+    assert_eq!(unsafe { libc::inotify_init1(0) }, -1);
     format!("{:?}", std::io::Error::last_os_error().kind())
 }

@@ -244,6 +244,8 @@ pub struct ProgramNames {
     pub names: Vec<String>,
     /// How many of the last ids are services outside the cluster, which no fault affects.
     pub service_count: u32,
+    /// Whether the nodes are machines, whose messages are packets and whose crashes lose unsynced changes.
+    pub has_machines: bool,
 }
 
 impl Trace {

@@ -175,7 +175,7 @@ fn select_messages(
                 written_values.extend(body(arrow).written_value().map(|value| (value, None)));
                 continue;
             }
-            Novelty::OfClient | Novelty::Answers(_) => continue,
+            Novelty::OfClient | Novelty::Upkeep | Novelty::Answers(_) => continue,
             Novelty::New => {
                 let link = (arrow.from, arrow.to, arrow.loss.is_some());
                 match carried_value().is_some_and(|value| carriers.insert((value, link))) || is_own {

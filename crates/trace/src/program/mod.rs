@@ -16,6 +16,10 @@ pub(crate) fn has_programs(trace: &Trace) -> bool {
     trace.program_names().is_some()
 }
 
+pub(crate) fn has_machines(trace: &Trace) -> bool {
+    trace.program_names().is_some_and(|names| names.has_machines)
+}
+
 /// The number of nodes that are not services.
 pub(crate) fn replica_count(trace: &Trace) -> u32 {
     trace.nodes - trace.program_names().map_or(0, |names| names.service_count)

@@ -1,6 +1,6 @@
 //! Tells the messages of programs that say something new from those that repeat earlier ones, such as heartbeats and retries.
 
-use super::{content, is_service};
+use super::{content, has_machines, is_service};
 use crate::arrows::Arrow;
 use crate::excerpt::handler_of;
 use crate::words::json::Body;
@@ -16,6 +16,8 @@ pub(crate) enum Novelty {
     Repeats(usize),
     /// A delivered reply that has only a `type`.
     Acknowledges,
+    /// A packet that only maintains a connection, or by which servers get ready before the first fault.
+    Upkeep,
     /// The delivered answer of a service, which counts as part of the request with this index.
     Answers(usize),
     /// A client's request, or the response to one.
@@ -40,7 +42,9 @@ pub(crate) fn classify(trace: &Trace, arrows: &[Arrow]) -> Vec<Message> {
         arrows.iter().map(|arrow| Body::parse(content(trace, &trace.events[original_send(trace, arrow)]))).collect();
     let counters = counters(trace, arrows, &bodies);
     let describe = |(arrow, body): (&Arrow, &Body)| {
-        let fields = body.fields().filter(|(name, _)| !counters.contains(&(arrow.kind, *name)));
+        // The size of a binary packet says nothing about its meaning.
+        let is_size = |name: &str| has_machines(trace) && name == "bytes";
+        let fields = body.fields().filter(|(name, _)| !counters.contains(&(arrow.kind, *name)) && !is_size(name));
         let gist = fields.map(|(name, value)| format!("{name}={value};")).collect();
         Message { novelty: Novelty::New, gist, answer: None, is_reply: body.is_reply(), is_cut: body.is_cut }
     };
@@ -62,6 +66,8 @@ pub(crate) fn classify(trace: &Trace, arrows: &[Arrow]) -> Vec<Message> {
             message.novelty = Novelty::OfClient;
         } else if message.novelty != Novelty::New {
             continue;
+        } else if has_machines(trace) && is_upkeep(trace, arrow) {
+            message.novelty = Novelty::Upkeep;
         } else if message.is_reply && arrow.loss.is_none() && bodies[index].fields().next().is_none() {
             message.novelty = Novelty::Acknowledges;
         } else {
@@ -81,6 +87,16 @@ pub(crate) fn classify(trace: &Trace, arrows: &[Arrow]) -> Vec<Message> {
         }
     }
     messages
+}
+
+fn is_upkeep(trace: &Trace, arrow: &Arrow) -> bool {
+    let is_early = trace.faults.first().is_none_or(|(at, _)| arrow.sent_at < *at);
+    match trace.kinds[arrow.kind].name {
+        "data" | "datagram" => is_early && arrow.loss.is_none() && trace.events[arrow.event].operation.is_none(),
+        "syn" => arrow.loss.is_none(),
+        "syn-ack" | "ack" | "probe" | "fin" | "reset" => true,
+        _ => false,
+    }
 }
 
 /// The index of the event that has the arrow's content.

@@ -44,7 +44,7 @@ pub(super) fn message_clauses(trace: &Trace, arrows: &[Arrow], named: &[&TracedO
             }
             Novelty::Repeats(first) if arrow.loss.is_some() => lost_again.entry(first).or_default().push(index),
             Novelty::Repeats(_) => repetitions.entry((arrow.kind, arrow.is_duplicate)).or_default().push(index),
-            Novelty::Acknowledges | Novelty::Answers(_) | Novelty::OfClient => {}
+            Novelty::Acknowledges | Novelty::Upkeep | Novelty::Answers(_) | Novelty::OfClient => {}
         }
     }
     let mut groups: Vec<Vec<usize>> = groups.into_values().flat_map(|group| split_by_sender(arrows, group)).collect();

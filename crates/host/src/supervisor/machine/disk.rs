@@ -281,3 +281,23 @@ fn read(file: &File, start: u64, end: u64) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; end.saturating_sub(start) as usize];
     file.read_exact_at(&mut bytes, start).map(|()| bytes)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_is_torn_only_between_sectors() {
+        let outcome = |seed: u64| {
+            let folder = tempfile::tempdir().unwrap();
+            let (path, mut disk) = (folder.path().join("file"), Disk::new(folder.path()).unwrap());
+            fs::write(&path, [1; 1000]).unwrap();
+            disk.before_write(&path, Some(100), 1200, 0).unwrap();
+            File::options().write(true).open(&path).unwrap().write_all_at(&[2; 1200], 100).unwrap();
+            disk.lose_changes(&mut Random::new(seed)).unwrap();
+            fs::read(&path).unwrap()
+        };
+        let written_until = |end: usize| (0..end.max(1000)).map(|at| 1 + u8::from((100..end).contains(&at))).collect::<Vec<_>>();
+        assert_eq!((0..100).map(outcome).collect::<BTreeSet<_>>(), [0, 512, 1024, 1300].map(written_until).into());
+    }
+}

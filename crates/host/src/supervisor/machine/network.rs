@@ -373,3 +373,20 @@ impl Network {
         std::mem::take(&mut self.outgoing)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_addresses_of_nodes_are_reachable() {
+        let [own, peer, other] = [1, 2, 3].map(|last| Ipv4Addr::new(10, 0, 0, last));
+        for (address, expected, packet_count) in [(peer, EINPROGRESS, 2), (other, ENETUNREACH, 0)] {
+            let (mut network, remote) = (Network::new(own, vec![own, peer], Random::new(1)), SocketAddrV4::new(address, 7));
+            let [stream, datagrams] = [true, false].map(|is_stream| network.open(is_stream));
+            assert_eq!(network.connect(stream, remote, 0), Err(Errno(expected)));
+            assert_eq!(network.send(datagrams, b"x", Some(remote)).is_ok(), address == peer);
+            assert_eq!(network.transmit(0).len(), packet_count);
+        }
+    }
+}
