@@ -76,6 +76,8 @@ pub fn every_check_is_judged_in_some_setting(suite: &Suite) {
         let passed_checks = |report: Report| report.checks.into_iter().filter(|check| check.verdict == Verdict::Ok);
         let run_in_worlds = |options| [World::Partition, World::FaultFree].map(|world| world.run(protocol, 1, &options, "right"));
         let reports = suite.option_variations(protocol).into_iter().flat_map(run_in_worlds);
+        // A statistical check needs the hundreds of operations of this world.
+        let reports = reports.chain([World::Crashes.run(protocol, 1, &suite.default_options(protocol), "right")]);
         let passed_check_names: Vec<&str> = reports.flat_map(passed_checks).map(|check| check.name).collect();
         for check in protocol.checks {
             assert!(passed_check_names.contains(&check.name), "{}: no setting passes the check {}", protocol.name, check.name);
