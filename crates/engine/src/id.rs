@@ -2,6 +2,7 @@
 
 #![warn(missing_docs)]
 
+use std::cmp::Ordering;
 use std::fmt;
 
 #[doc(hidden)]
@@ -13,6 +14,7 @@ pub struct NodeId(pub u32);
 
 impl NodeId {
     /// The index of this node in tables with an entry per node.
+    #[inline]
     pub fn index(self) -> usize {
         self.0 as usize
     }
@@ -38,12 +40,28 @@ impl OpId {
 
 /// Identifies an update of the replicated state: the `number`-th update that the replica `origin` created for a client. As in a
 /// version vector, a single number `k` can then stand for the first `k` updates of an origin.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct UpdateId {
     /// The replica that created the update.
     pub origin: NodeId,
     /// The sequence number at the origin, from 1.
     pub number: u32,
+}
+
+/// By origin, then number. One comparison of words needs no branch, which speeds up the many maps with these keys.
+impl Ord for UpdateId {
+    #[inline]
+    fn cmp(&self, other: &UpdateId) -> Ordering {
+        let key = |id: &UpdateId| u64::from(id.origin.0) << 32 | u64::from(id.number);
+        key(self).cmp(&key(other))
+    }
+}
+
+impl PartialOrd for UpdateId {
+    #[inline]
+    fn partial_cmp(&self, other: &UpdateId) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 /// Traces turn this output into prose, where "update" reads better than the type's name.
@@ -78,16 +96,24 @@ impl NodeSet {
 
     /// The union of half-open ranges, which may overlap and be in any order.
     pub fn from_ranges(ranges: impl IntoIterator<Item = (u32, u32)>) -> NodeSet {
-        let mut sorted: Vec<_> = ranges.into_iter().filter(|(low, high)| low < high).collect();
-        sorted.sort_unstable();
-        let mut merged: Vec<(u32, u32)> = Vec::with_capacity(sorted.len());
-        for (low, high) in sorted {
-            match merged.last_mut() {
-                Some(last) if low <= last.1 => last.1 = last.1.max(high),
-                _ => merged.push((low, high)),
+        NodeSet::merge_ranges(ranges.into_iter().collect())
+    }
+
+    fn merge_ranges(mut ranges: Vec<(u32, u32)>) -> NodeSet {
+        ranges.retain(|(low, high)| low < high);
+        ranges.sort_unstable();
+        ranges.dedup_by(|(low, high), (_, earlier_high)| {
+            let touches = low <= earlier_high;
+            if touches {
+                *earlier_high = *high.max(earlier_high);
             }
+            touches
+        });
+        // A set of a million consecutive nodes must not keep the memory of as many ranges.
+        if ranges.capacity() > 2 * ranges.len() + 16 {
+            ranges.shrink_to_fit();
         }
-        NodeSet { ranges: merged }
+        NodeSet { ranges }
     }
 
     /// The ranges, sorted and disjoint.
@@ -117,6 +143,7 @@ impl NodeSet {
     }
 
     /// Whether the node belongs to the set.
+    #[inline]
     pub fn contains(&self, node: NodeId) -> bool {
         let next_range = self.ranges.partition_point(|&(low, _)| low <= node.0);
         next_range > 0 && node.0 < self.ranges[next_range - 1].1

@@ -236,7 +236,7 @@ impl UpdateTracker {
     }
 
     #[inline(always)]
-    fn record_holder_change(&mut self, now: Time, index: u32, delta: i64) {
+    fn record_holder_change(&mut self, now: Time, index: u32, delta: i32) {
         self.curves.record(index as usize, now.since(self.updates[index as usize].accepted_at), delta);
     }
 
@@ -275,7 +275,7 @@ impl UpdateTracker {
                 holder_flags_and_digests().filter(|(holds, digest)| !holds && holder_digests.contains(digest)).count() as u32;
             self.updates[index as usize].holders += equal_replicas;
             if let Some(since) = converged_since {
-                self.record_holder_change(since.max(accepted_at), index, i64::from(equal_replicas));
+                self.record_holder_change(since.max(accepted_at), index, equal_replicas.cast_signed());
             }
         }
         self.recount_missing();

@@ -231,6 +231,7 @@ impl Links {
         self.graph.as_ref().is_none_or(|graph| graph.has_edge(one, other))
     }
 
+    #[inline]
     pub(crate) fn next_hop(&mut self, from: NodeId, to: NodeId) -> NextHop {
         let Some(graph) = &self.graph else { return NextHop::Direct };
         if graph.has_edge(from, to) {
@@ -274,6 +275,7 @@ impl Links {
     ///
     /// # Errors
     /// Returns the cause if the message is lost or a queue is full.
+    #[inline]
     pub(crate) fn transmit(&mut self, now: Time, link: Endpoints, bytes: u64, draw: u64) -> Result<(Transit, Nanos), DropCause> {
         self.transmit_over(now, link, link, bytes, draw)
     }

@@ -96,19 +96,18 @@ impl LinkRules {
     /// Whether [`LinkRules::apply`] may affect the message with this draw. Ignores burst loss.
     #[inline]
     pub(super) fn may_affect_message(&self, draw: u64) -> bool {
-        let happens = |probability: Probability, number| !probability.is_never() && probability.happens(lane(draw, number));
-        happens(self.loss, LOSS_LANE)
-            || happens(self.duplication, DUPLICATION_LANE)
-            || self.reordering.as_ref().is_some_and(|(probability, _)| happens(*probability, REORDERING_LANE))
+        happens(self.loss, draw, LOSS_LANE)
+            || happens(self.duplication, draw, DUPLICATION_LANE)
+            || self.reordering.as_ref().is_some_and(|(probability, _)| happens(*probability, draw, REORDERING_LANE))
             || self.extra_delay.is_some()
             || self.draw_corruption(draw).is_some()
     }
 
     /// Draws the effects on a message from one node to another; `None` if it is lost.
+    #[inline(always)]
     pub(super) fn apply(&self, from: NodeId, to: NodeId, draw: u64, burst_states: &mut BurstStates) -> Option<MessageEffects> {
-        let lost_in_burst =
-            self.bursts.is_some_and(|bursts| bursts.draw_loss(burst_states.entry((from, to)).or_insert(false), draw));
-        if lost_in_burst || self.loss.happens(lane(draw, LOSS_LANE)) {
+        let lost_in_burst = self.bursts.as_ref().is_some_and(|bursts| bursts.draw_loss(burst_states, (from, to), draw));
+        if lost_in_burst || happens(self.loss, draw, LOSS_LANE) {
             return None;
         }
         let reordering_delay = match &self.reordering {
@@ -118,11 +117,12 @@ impl LinkRules {
             _ => 0,
         };
         let extra_delay = self.extra_delay.as_ref().map_or(0, |extra_delay| extra_delay.sample(lane(draw, EXTRA_DELAY_LANE)));
-        let duplicated = self.duplication.happens(lane(draw, DUPLICATION_LANE));
+        let duplicated = happens(self.duplication, draw, DUPLICATION_LANE);
         Some(MessageEffects { reordering_delay, extra_delay, duplicated, corruption: self.draw_corruption(draw) })
     }
 
     /// Draws whether the message is corrupted. The result does not depend on the other effects.
+    #[inline]
     pub(super) fn draw_corruption(&self, draw: u64) -> Option<TransitCorruption> {
         let corruption = self.corruption.filter(|corruption| corruption.probability.happens(lane(draw, CORRUPTION_LANE)))?;
         let is_undetected = corruption.undetected.happens(lane(draw, UNDETECTED_CORRUPTION_LANE));
@@ -134,9 +134,17 @@ impl LinkRules {
     }
 }
 
+/// Derives no random value for an effect that the link does not have.
+#[inline(always)]
+fn happens(probability: Probability, draw: u64, lane_number: u32) -> bool {
+    !probability.is_never() && probability.happens(lane(draw, lane_number))
+}
+
 impl BurstLoss {
     /// Returns whether the link loses this message, and advances the link's state for the next message.
-    fn draw_loss(&self, is_bad: &mut bool, draw: u64) -> bool {
+    #[inline(never)]
+    fn draw_loss(&self, states: &mut BurstStates, link: (NodeId, NodeId), draw: u64) -> bool {
+        let is_bad = states.entry(link).or_insert(false);
         let (loss, transition) = if *is_bad { (self.loss_bad, self.bad_to_good) } else { (self.loss_good, self.good_to_bad) };
         *is_bad ^= transition.happens(lane(draw, BURST_TRANSITION_LANE));
         loss.happens(lane(draw, BURST_LOSS_LANE))

@@ -128,10 +128,10 @@ impl Chunks {
             self.segments.push(Vec::with_capacity(capacity));
         }
         if self.segments.len() == 1 {
-            // Grow by a quarter: most simulations are small, and many may run in parallel.
+            // Double at first, because a short run would spend a tenth of its time on copies. Then grow by a quarter, to save memory.
             let first = &mut self.segments[0];
             if first.len() == first.capacity() {
-                first.reserve_exact((first.len() / 4).max(16).min(SEGMENT_CHUNKS - first.len()));
+                first.reserve_exact((first.len() / 4).max(first.len().clamp(32, 128)).min(SEGMENT_CHUNKS - first.len()));
             }
         }
         let chunks_before = (self.segments.len() - 1) * SEGMENT_CHUNKS;

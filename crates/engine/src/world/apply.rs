@@ -142,8 +142,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Effect::Broadcast(message) => self.broadcast(id, depth.saturating_add(1), &message),
             Effect::AddRecipient(to) => self.multicast_recipients.push(to),
             Effect::Multicast(message) => {
-                let to = std::mem::take(&mut self.multicast_recipients);
-                self.multicast(id, to, depth.saturating_add(1), &message);
+                let mut to = std::mem::take(&mut self.multicast_recipients);
+                self.multicast(id, &mut to, depth.saturating_add(1), &message);
+                self.multicast_recipients = to;
             }
             Effect::CancelTimer(timer) => self.nodes[id.index()].timers.slots_mut()[timer.index()].cancel(),
             Effect::Reply(operation, response) => self.reply(id, operation, depth, ReplyBody::Response(response)),

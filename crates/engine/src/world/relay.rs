@@ -71,15 +71,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.notify_sends(from, message.kind(), recipient_count as usize);
     }
 
-    /// Sends a message to these replicas, except the sender.
-    pub(super) fn multicast(&mut self, from: NodeId, mut to: Vec<NodeId>, depth: u16, message: &A::Message) {
+    /// Sends a message to these replicas, except the sender. Leaves the list empty.
+    pub(super) fn multicast(&mut self, from: NodeId, to: &mut Vec<NodeId>, depth: u16, message: &A::Message) {
         to.sort_unstable();
         to.dedup();
         to.retain(|to| *to != from);
-        let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(to.into_iter(), from, depth, message) };
+        let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(to.drain(..), from, depth, message) };
         let recipient_count = to.len();
         let (reachable, unreachable_recipients): (Vec<NodeId>, Vec<NodeId>) =
-            to.into_iter().partition(|to| tree.parent(*to).is_some());
+            to.drain(..).partition(|to| tree.parent(*to).is_some());
         for to in unreachable_recipients {
             self.record_missing_route(from, to, message);
         }
