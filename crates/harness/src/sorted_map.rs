@@ -103,6 +103,19 @@ impl<K: Ord + Copy, V: PartialEq + Clone> SortedMap<K, V> {
         })
     }
 
+    /// A left join: yields `(key, our value, their value)` for each of our keys, in ascending order. It takes one step for each key
+    /// if both maps have the same keys, and at most a binary search otherwise.
+    pub fn paired_with<'a>(&'a self, theirs: &'a SortedMap<K, V>) -> impl Iterator<Item = (K, &'a V, Option<&'a V>)> {
+        let mut rest = &theirs.entries[..];
+        self.entries.iter().map(move |(key, value)| {
+            if rest.first().is_some_and(|(first, _)| first < key) {
+                rest = &rest[rest.partition_point(|(other, _)| other < key)..];
+            }
+            let is_shared = rest.first().is_some_and(|(first, _)| first == key);
+            (*key, value, if is_shared { rest.split_off_first().map(|(_, value)| value) } else { None })
+        })
+    }
+
     /// The union of two maps, using `combine` for keys that are in both. Allocates only if the result differs from both inputs.
     pub fn merge(&self, theirs: &SortedMap<K, V>, combine: impl Fn(&V, &V) -> V) -> Merged<SortedMap<K, V>> {
         let (mut result_equals_ours, mut result_equals_theirs) = (true, true);
@@ -136,6 +149,15 @@ impl<K: Ord + Copy, V: PartialEq + Clone> SortedMap<K, V> {
 
     /// Replaces this map with the result of [`SortedMap::merge`]. Returns whether the map changed.
     pub fn merge_in_place(&mut self, theirs: &SortedMap<K, V>, combine: impl Fn(&V, &V) -> V) -> bool {
+        if self.keys().eq(theirs.keys()) {
+            let mut has_changed = false;
+            for ((_, ours), (_, theirs)) in self.entries.iter_mut().zip(&theirs.entries) {
+                let value = combine(ours, theirs);
+                has_changed |= value != *ours;
+                *ours = value;
+            }
+            return has_changed;
+        }
         match self.merge(theirs, combine) {
             Merged::Ours => return false,
             Merged::Theirs => *self = theirs.clone(),
@@ -183,6 +205,10 @@ mod tests {
                     expected.entry(key).and_modify(|our_value| *our_value = (*our_value).max(*value)).or_insert(*value);
                 }
                 let expected: SortedMap<u32, u32> = expected.into_iter().collect();
+                let mut in_place = ours.clone();
+                assert_eq!(in_place.merge_in_place(&theirs, |ours, theirs| *ours.max(theirs)), ours != expected);
+                assert_eq!(in_place, expected);
+                assert!(ours.paired_with(&theirs).eq(ours.iter().map(|(key, value)| (key, value, theirs.get(key)))));
                 let merged = ours.merge(&theirs, |our_value, their_value| *our_value.max(their_value));
                 match merged {
                     Merged::Ours => assert_eq!(ours, expected),

@@ -47,19 +47,33 @@ impl<K: Ord + Copy> VersionVector<K> {
 
     /// Includes the events of `writer` up to this number.
     pub fn raise(&mut self, writer: K, count: u32) {
-        if count > self.count(writer) {
-            self.counts.insert(writer, count);
+        match self.counts.get_mut(writer) {
+            Some(known) => *known = count.max(*known),
+            None if count > 0 => self.counts.insert(writer, count),
+            None => {}
         }
     }
 
     /// Includes the events of `other`: takes the maximum of each writer's count.
     pub fn merge(&mut self, other: &VersionVector<K>) {
-        other.iter().for_each(|(writer, count)| self.raise(writer, count));
+        if self.len() == other.len() {
+            self.counts.merge_in_place(&other.counts, |ours, theirs| *ours.max(theirs));
+        } else {
+            other.iter().for_each(|(writer, count)| self.raise(writer, count));
+        }
     }
 
     /// Whether this vector includes all events of `other`.
     pub fn covers(&self, other: &VersionVector<K>) -> bool {
-        other.iter().all(|(writer, count)| self.count(writer) >= count)
+        other.ahead_of(self).next().is_none()
+    }
+
+    /// The events that `other` lacks: for each writer that has any, the first and the last of their numbers.
+    pub fn ahead_of<'a>(&'a self, other: &'a VersionVector<K>) -> impl Iterator<Item = (K, u32, u32)> {
+        self.counts.paired_with(&other.counts).filter_map(|(writer, &ours, theirs)| {
+            let theirs = theirs.copied().unwrap_or(0);
+            (theirs < ours).then(|| (writer, theirs + 1, ours))
+        })
     }
 
     /// Whether each vector has an event that the other lacks.

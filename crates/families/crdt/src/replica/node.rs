@@ -63,12 +63,9 @@ impl Replica {
 
     /// Like [`Replica::mark_applied`], for all operations in `operations`.
     pub(super) fn mark_all_applied(&mut self, ctx: &mut Ctx<'_>, operations: &VersionVector) {
-        for (origin, count) in operations.iter() {
-            let first_new = self.version_vector.count(origin) + 1;
-            if first_new <= count {
-                let update_number = |number| origin.dot(number).to_update_id().number;
-                ctx.report_applied_range(origin.node, update_number(first_new), update_number(count));
-            }
+        for (origin, first, last) in operations.ahead_of(&self.version_vector) {
+            let update_number = |number| origin.dot(number).to_update_id().number;
+            ctx.report_applied_range(origin.node, update_number(first), update_number(last));
         }
         self.version_vector.merge(operations);
     }

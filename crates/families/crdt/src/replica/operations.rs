@@ -78,10 +78,8 @@ impl Replica {
     /// operations, also sends the local version vector, so that the peer sends those operations.
     pub(super) fn handle_version_vector(&self, ctx: &mut Ctx<'_>, from: NodeId, their_vector: &VersionVector, wants_reply: bool) {
         let delivered = &self.operations.delivered;
-        let missing = self.version_vector.iter().flat_map(|(origin, count)| {
-            let first_missing = their_vector.count(origin) + 1;
-            (first_missing <= count).then(|| delivered.range(origin.dot(first_missing)..=origin.dot(count))).into_iter().flatten()
-        });
+        let ahead = self.version_vector.ahead_of(their_vector);
+        let missing = ahead.flat_map(|(origin, first, last)| delivered.range(origin.dot(first)..=origin.dot(last)));
         let missing: Vec<Rc<Envelope>> = missing.map(|(_, envelope)| Rc::clone(envelope)).collect();
         if !missing.is_empty() {
             ctx.send(from, Message::Operations(Rc::new(missing)));

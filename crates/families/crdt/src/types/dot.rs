@@ -3,12 +3,13 @@
 use quorate::version_vector;
 use quorate_derive::Wire;
 use quorate_engine::{NodeId, Sink, UpdateId, Wire};
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::fmt;
 
 /// The actor id under which a replica numbers its operations: a node id and a generation. A node that loses its disk starts a new
 /// generation, because the node no longer knows which sequence numbers it has used.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Origin {
     pub node: NodeId,
     /// The node's restart count when the generation began. The simulator preserves this count even if the disk is lost.
@@ -16,7 +17,7 @@ pub struct Origin {
 }
 
 /// The unique id of an operation: its origin and a sequence number.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Dot {
     pub origin: Origin,
     /// The sequence number. Starts at 1 for each origin, and is at most [`SEQUENCE_NUMBER_MAX`].
@@ -26,7 +27,44 @@ pub struct Dot {
 /// The highest sequence number in one generation. The wire format packs the generation and the sequence number into four bytes.
 pub const SEQUENCE_NUMBER_MAX: u32 = (1 << 24) - 1;
 
+/// By node, then generation, in one comparison.
+impl Ord for Origin {
+    #[inline]
+    fn cmp(&self, other: &Origin) -> Ordering {
+        let key = |origin: &Origin| origin.sort_key();
+        key(self).cmp(&key(other))
+    }
+}
+
+impl PartialOrd for Origin {
+    #[inline]
+    fn partial_cmp(&self, other: &Origin) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+/// By origin, then number, in one comparison.
+impl Ord for Dot {
+    #[inline]
+    fn cmp(&self, other: &Dot) -> Ordering {
+        let key = |dot: &Dot| u128::from(dot.origin.sort_key()) << 64 | u128::from(dot.number);
+        key(self).cmp(&key(other))
+    }
+}
+
+impl PartialOrd for Dot {
+    #[inline]
+    fn partial_cmp(&self, other: &Dot) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
 impl Origin {
+    #[inline]
+    fn sort_key(self) -> u64 {
+        u64::from(self.node.0) << 8 | u64::from(self.generation)
+    }
+
     /// The origin of a node that has never lost its disk.
     pub const fn initial(node: NodeId) -> Origin {
         Origin { node, generation: 0 }
@@ -85,6 +123,11 @@ impl VersionVector {
         self.counts.covers(&other.counts)
     }
 
+    /// For each origin of which `other` lacks operations, the first and the last of their numbers.
+    pub(crate) fn ahead_of<'a>(&'a self, other: &'a VersionVector) -> impl Iterator<Item = (Origin, u32, u32)> {
+        self.counts.ahead_of(&other.counts)
+    }
+
     /// Each origin with its count, in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = (Origin, u32)> {
         self.counts.iter()
@@ -115,16 +158,21 @@ impl CausalContext {
     }
 
     pub fn insert(&mut self, dot: Dot) {
-        if !self.vector.contains(dot) {
+        let count = self.vector.count(dot.origin);
+        if self.cloud.is_empty() && dot.number.checked_sub(1) == Some(count) {
+            self.vector.extend_to(dot);
+        } else if dot.number > count {
             self.cloud.insert(dot);
             self.compact(dot.origin);
         }
     }
 
     pub fn merge(&mut self, other: &CausalContext) {
-        for (origin, count) in other.vector.iter() {
-            if count > self.vector.count(origin) {
-                self.vector.extend_to(origin.dot(count));
+        if self.cloud.is_empty() {
+            self.vector.merge(&other.vector);
+        } else {
+            for (origin, _, last) in other.vector.ahead_of(&self.vector).collect::<Vec<_>>() {
+                self.vector.extend_to(origin.dot(last));
                 self.compact(origin);
             }
         }

@@ -109,9 +109,14 @@ impl<S: MapSemantics> LatticeMap<S> {
         self.total += increase;
     }
 
-    fn filtered(&self, is_wanted: impl Fn(S::Key, &S::Payload) -> bool) -> LatticeMap<S> {
-        let wanted = self.entries.iter().filter(|(key, payload)| is_wanted(*key, payload));
-        LatticeMap::with_entries(wanted.map(|(key, payload)| (key, payload.clone())).collect())
+    fn copy_of<'a>(entries: impl IntoIterator<Item = (S::Key, &'a S::Payload)>) -> LatticeMap<S> {
+        LatticeMap::with_entries(entries.into_iter().map(|(key, payload)| (key, payload.clone())).collect())
+    }
+
+    /// The entries that `known` lacks, or that would change the corresponding entry in `known`.
+    fn news_for(&self, config: &CrdtConfig, known: &LatticeMap<S>) -> Vec<(S::Key, &S::Payload)> {
+        let is_news = |ours: &_, theirs: Option<&_>| theirs.is_none_or(|theirs| S::join(config, theirs, ours) != *theirs);
+        self.entries.select_against(&known.entries, is_news)
     }
 }
 
@@ -134,14 +139,17 @@ impl<S: MapSemantics> Crdt for LatticeMap<S> {
     }
 
     fn merge(&mut self, config: &CrdtConfig, other: &LatticeMap<S>) {
-        other.entries.iter().for_each(|(key, theirs)| self.join_entry(config, key, theirs));
+        // Most entries of a whole state are known, and most of a delta are not.
+        if other.len() > self.len() / 2 {
+            other.news_for(config, self).into_iter().for_each(|(key, theirs)| self.join_entry(config, key, theirs));
+        } else {
+            other.entries.iter().for_each(|(key, theirs)| self.join_entry(config, key, theirs));
+        }
     }
 
     fn minimal_delta(&self, config: &CrdtConfig, known: &LatticeMap<S>) -> Option<LatticeMap<S>> {
-        // Keep only the entries that `known` lacks, or that would change the corresponding entry in `known`.
-        let delta =
-            self.filtered(|key, ours| known.entries.get(key).is_none_or(|theirs| S::join(config, theirs, ours) != *theirs));
-        (!delta.is_empty()).then_some(delta)
+        let news = self.news_for(config, known);
+        (!news.is_empty()).then(|| LatticeMap::copy_of(news))
     }
 
     fn value(&self, config: &CrdtConfig) -> Value {
@@ -165,7 +173,7 @@ impl<S: MapSemantics> Crdt for LatticeMap<S> {
     }
 
     fn extract_pieces(&self, is_wanted: &dyn Fn(u64) -> bool) -> LatticeMap<S> {
-        self.filtered(|key, _| is_wanted(piece_id(key.piece_number())))
+        LatticeMap::copy_of(self.entries.iter().filter(|(key, _)| is_wanted(piece_id(key.piece_number()))))
     }
 }
 

@@ -95,8 +95,8 @@ impl Tree {
 
     /// The moves that `other` lacks, in ascending order.
     fn moves_missing_in(&self, other: &Tree) -> Vec<(MoveTimestamp, Move)> {
-        let missing = self.moves.iter().filter(|(timestamp, _)| !other.moves.contains(*timestamp));
-        missing.map(|(timestamp, missing_move)| (timestamp, *missing_move)).collect()
+        let missing = self.moves.select_against(&other.moves, |_, known| known.is_none());
+        missing.into_iter().map(|(timestamp, missing_move)| (timestamp, *missing_move)).collect()
     }
 
     /// Picks a new parent for `node` uniformly at random from the nodes that would not create a cycle.

@@ -32,9 +32,8 @@ fn minimal_delta_entries<K: Ord + Copy, V: PartialEq + Clone>(
     ours: &SortedMap<K, V>,
     join: impl Fn(&V, &V) -> V,
 ) -> SortedMap<K, V> {
-    let missing =
-        ours.iter().filter(|(key, value)| known.get(*key).is_none_or(|known_value| join(known_value, value) != *known_value));
-    missing.map(|(key, value)| (key, value.clone())).collect()
+    let missing = ours.paired_with(known).filter(|(_, value, known)| known.is_none_or(|known| join(known, value) != *known));
+    missing.map(|(key, value, _)| (key, value.clone())).collect()
 }
 
 #[cfg(test)]
