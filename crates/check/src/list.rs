@@ -62,6 +62,8 @@ struct Replica {
     deleted: BTreeSet<u64>,
     /// The replica's last recorded list, unless it has delivered an edit since.
     list: Option<Vec<u64>>,
+    /// The last list whose adjacent pairs were recorded. The next one usually differs in one place.
+    paired_list: Vec<u64>,
     /// The expected result of the replica's own edit, to be compared with its next list.
     expected: Option<ExpectedList>,
 }
@@ -147,7 +149,11 @@ impl ListMonitor {
             self.violation = Some(format!("list {list_number} of n{replica} {text}"));
             return false;
         }
-        for pair in list.windows(2) {
+        let previous = std::mem::replace(&mut state.paired_list, list.to_vec());
+        let equal_count = |pairs: &mut dyn Iterator<Item = (&u64, &u64)>| pairs.take_while(|(old, new)| old == new).count();
+        let start = equal_count(&mut previous.iter().zip(list)).saturating_sub(1);
+        let end = list.len() - equal_count(&mut previous.iter().rev().zip(list.iter().rev())).saturating_sub(1);
+        for pair in list.get(start..end).unwrap_or_default().windows(2) {
             self.adjacent_pairs.entry((pair[0], pair[1])).or_insert(ListReference { replica, list: list_number });
         }
         true
@@ -197,6 +203,11 @@ impl ListMonitor {
 impl Replica {
     /// Finds an element that the list should not contain, contains twice, or lacks.
     fn find_wrong_content(&self, list: &[u64]) -> Option<String> {
+        let mut sorted = list.to_vec();
+        sorted.sort_unstable();
+        if self.inserted.difference(&self.deleted).eq(&sorted) {
+            return None;
+        }
         let mut seen_elements = BTreeSet::new();
         for element in list {
             if !seen_elements.insert(*element) {
