@@ -148,40 +148,27 @@ impl Store {
 
     /// Executes the accesses without changing the store. Returns the read results, or `None` if an account would be overdrawn.
     pub fn dry_run(&self, accesses: &[Access]) -> Option<Vec<Value>> {
-        let (new_values, reads) = self.execute(accesses);
+        // A plain write can neither fail nor return anything, and its copy of a list is expensive.
+        if accesses.iter().all(|access| matches!(access.action, Action::Write(_))) {
+            return Some(Vec::new());
+        }
+        let (mut new_values, mut reads) = (BTreeMap::new(), Vec::new());
+        for access in accesses {
+            let stored = self.values.get(&access.key).unwrap_or(&self.initial_value);
+            if access.is_write() {
+                perform(new_values.entry(access.key).or_insert_with(|| stored.clone()), access.action);
+            } else {
+                reads.push(new_values.get(&access.key).unwrap_or(stored).clone());
+            }
+        }
         let has_no_overdraft = new_values.values().all(|value| !matches!(value, Value::Balance(balance) if *balance < 0));
         has_no_overdraft.then_some(reads)
     }
 
     pub fn apply(&mut self, accesses: &[Access]) {
-        let (new_values, _) = self.execute(accesses);
-        self.values.extend(new_values);
-    }
-
-    /// Computes the new value of each written key and the result of each read, without changing the store.
-    fn execute(&self, accesses: &[Access]) -> (BTreeMap<u32, Value>, Vec<Value>) {
-        let (mut new_values, mut reads) = (BTreeMap::new(), Vec::new());
-        for access in accesses {
-            let current =
-                new_values.get(&access.key).or_else(|| self.values.get(&access.key)).unwrap_or(&self.initial_value).clone();
-            let new_value = match (current, access.action) {
-                (current, Action::Read) => {
-                    reads.push(current);
-                    continue;
-                }
-                (Value::Register(_), Action::Write(value)) => Value::Register(Some(value)),
-                (Value::List(mut values), Action::Write(value)) => {
-                    values.push(value);
-                    Value::List(values)
-                }
-                (Value::Balance(balance), Action::Add(amount)) => Value::Balance(balance.saturating_add(amount)),
-                (current, action) => {
-                    unreachable!("cannot apply {action:?} to {current:?}: all requests of a run use the same object type")
-                }
-            };
-            new_values.insert(access.key, new_value);
+        for access in accesses.iter().filter(|access| access.is_write()) {
+            perform(self.values.entry(access.key).or_insert_with(|| self.initial_value.clone()), access.action);
         }
-        (new_values, reads)
     }
 
     /// The sum of all balances, minus the sum at the start.
@@ -189,6 +176,16 @@ impl Store {
         let balance = |value: &Value| if let Value::Balance(balance) = value { *balance } else { 0 };
         let initial_balance = balance(&self.initial_value);
         self.values.values().map(|value| balance(value) - initial_balance).sum()
+    }
+}
+
+fn perform(value: &mut Value, action: Action) {
+    match (value, action) {
+        (_, Action::Read) => {}
+        (Value::Register(register), Action::Write(value)) => *register = Some(value),
+        (Value::List(values), Action::Write(value)) => values.push(value),
+        (Value::Balance(balance), Action::Add(amount)) => *balance = balance.saturating_add(amount),
+        (value, action) => unreachable!("cannot apply {action:?} to {value:?}: all requests of a run use the same object type"),
     }
 }
 

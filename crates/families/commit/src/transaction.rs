@@ -1,16 +1,33 @@
 //! Transactions over accounts, registers or lists whose keys are spread over several nodes (the participants).
 
 use quorate::prelude::*;
+use std::cmp::Ordering;
 use std::fmt;
 
 /// Identifies one attempt to execute a client operation. Ids are ordered by age: a lower operation number is older.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct TxId {
     pub operation: OpId,
     /// The node that started the transaction.
     pub origin: NodeId,
     /// Unique per `origin`: the node's restart count in the upper 32 bits and a counter in the lower 32. See [`IdGenerator`].
     pub attempt: u64,
+}
+
+/// By the fields in their order, in one comparison.
+impl Ord for TxId {
+    #[inline]
+    fn cmp(&self, other: &TxId) -> Ordering {
+        let key = |tx: &TxId| u128::from(tx.operation.0) << 96 | u128::from(tx.origin.0) << 64 | u128::from(tx.attempt);
+        key(self).cmp(&key(other))
+    }
+}
+
+impl PartialOrd for TxId {
+    #[inline]
+    fn partial_cmp(&self, other: &TxId) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 impl TxId {

@@ -146,8 +146,10 @@ impl TotalOrder {
     pub(super) fn next_delivery(&self, epoch: Epoch, required: Stability, on_gap: OnGap) -> Option<(u64, Envelope)> {
         let is_ready =
             |accepted: &AcceptedMessage| accepted.is_stable || (required == Stability::Tentative && accepted.epoch == epoch);
-        let (number, accepted) = self.accepted.range(self.delivered_upto + 1..).find(|(_, accepted)| is_ready(accepted))?;
-        (*number == self.delivered_upto + 1 || on_gap == OnGap::Skip).then_some((*number, accepted.envelope))
+        let next = self.delivered_upto + 1;
+        let last = if on_gap == OnGap::Skip { u64::MAX } else { next };
+        let (number, accepted) = self.accepted.range(next..=last).find(|(_, accepted)| is_ready(accepted))?;
+        Some((*number, accepted.envelope))
     }
 
     /// Marks the message at `number` as delivered and returns it. The record of the delivery need not be durable yet.
