@@ -51,7 +51,7 @@ impl<'r> SharedInputs<'r> {
         let service_of = |access| ServiceTimeline::new(operations(plan, outcome, access), outcome.ended);
         SharedInputs {
             messages: outcome.ledger.between_replicas(),
-            sides: Sides::of(plan.nodes, outcome),
+            sides: Sides::totals(plan.nodes, outcome),
             fault_times: fault_times(outcome),
             all_operations: ServiceTimeline::new(outcome.operations.iter(), outcome.ended),
             reads: service_of(Access::Read),

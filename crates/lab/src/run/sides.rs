@@ -7,7 +7,7 @@ use quorate_engine::fault::{Fault, Partition, absent_at_start};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::time::Nanos;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The availability of both sides, in each period and in total.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -68,6 +68,10 @@ pub struct Requests {
 }
 
 impl Requests {
+    fn of(operation: &OperationOutcome) -> Requests {
+        Requests { sent: 1, answered: u64::from(operation.status == OperationStatus::Ok) }
+    }
+
     fn add(&mut self, other: Requests) {
         self.sent += other.sent;
         self.answered += other.answered;
@@ -85,30 +89,62 @@ const PERIODS_MAX: usize = 10_000;
 impl Sides {
     /// Assigns each operation to the period in which it was requested, and to the side of its node.
     pub fn of(nodes: u32, outcome: &Outcome) -> Sides {
-        let events = applied_faults(nodes, outcome, changes_connectivity);
-        if events.is_empty() {
-            return Sides::default();
-        }
-        let sent = outcome.operations.iter().filter_map(|operation| Some((operation.invoked()?, operation)));
-        let mut requests: Vec<(Time, &OperationOutcome)> = sent.collect();
-        requests.sort_by_key(|(invoked, _)| *invoked);
-        let mut requests = requests.as_slice();
-        let mut connectivity = Connectivity::new(nodes, outcome);
         let mut collector = PeriodCollector::default();
-        // Nodes may be absent from the start, before the first event.
-        let mut from = Time::ZERO;
-        for (to, fault) in events.iter().map(|(at, fault)| (*at, Some(fault))).chain([(outcome.ended, None)]) {
-            let until = if fault.is_some() { to } else { Time::NEVER };
-            let (in_period, later) = requests.split_at(requests.partition_point(|(invoked, _)| *invoked < until));
-            requests = later;
-            let should_record = !in_period.is_empty() || (from < to && collector.periods.len() < PERIODS_MAX);
-            if connectivity.is_disrupted() && should_record {
-                collector.add(from, to, connectivity.sides(), in_period);
+        for_each_disruption(nodes, outcome, &mut |from, to, connectivity, requests| {
+            if !requests.is_empty() || (from < to && collector.periods.len() < PERIODS_MAX) {
+                collector.add(from, to, connectivity.sides(), requests);
             }
-            fault.into_iter().for_each(|fault| connectivity.apply(fault));
-            from = to;
+        });
+        let mut sides = Sides { periods: collector.periods, ..Sides::default() };
+        for side in sides.periods.iter().flat_map(|period| &period.sides) {
+            let total = if side.reachability == Reachability::Majority { &mut sides.majority } else { &mut sides.minority };
+            total.add(side.requests);
         }
-        collector.finish()
+        sides
+    }
+
+    /// Like [`Sides::of`], but without the periods, which take most of its time.
+    pub(super) fn totals(nodes: u32, outcome: &Outcome) -> Sides {
+        let mut totals = Sides::default();
+        for_each_disruption(nodes, outcome, &mut |_, _, connectivity, requests| {
+            let sides = if requests.is_empty() { Vec::new() } else { connectivity.sides() };
+            for (_, operation) in requests {
+                match sides.iter().find(|(nodes, _)| nodes.contains(operation.to)) {
+                    Some((_, Reachability::Majority)) => totals.majority.add(Requests::of(operation)),
+                    Some(_) => totals.minority.add(Requests::of(operation)),
+                    None => {}
+                }
+            }
+        });
+        totals
+    }
+}
+
+/// An operation with the time of its request.
+type TimedOperation<'a> = (Time, &'a OperationOutcome);
+
+/// Visits each interval in which nodes are cut off or down, with its start, its end and the operations that were requested in it.
+fn for_each_disruption(nodes: u32, outcome: &Outcome, visit: &mut impl FnMut(Time, Time, &Connectivity, &[TimedOperation<'_>])) {
+    let events = applied_faults(nodes, outcome, changes_connectivity);
+    if events.is_empty() {
+        return;
+    }
+    let sent = outcome.operations.iter().filter_map(|operation| Some((operation.invoked()?, operation)));
+    let mut requests: Vec<TimedOperation<'_>> = sent.collect();
+    requests.sort_by_key(|(invoked, _)| *invoked);
+    let mut requests = requests.as_slice();
+    let mut connectivity = Connectivity::new(nodes, outcome);
+    // Nodes may be absent from the start, before the first event.
+    let mut from = Time::ZERO;
+    for (to, fault) in events.iter().map(|(at, fault)| (*at, Some(fault))).chain([(outcome.ended, None)]) {
+        let until = if fault.is_some() { to } else { Time::NEVER };
+        let (in_period, later) = requests.split_at(requests.partition_point(|(invoked, _)| *invoked < until));
+        requests = later;
+        if connectivity.is_disrupted() {
+            visit(from, to, &connectivity, in_period);
+        }
+        fault.into_iter().for_each(|fault| connectivity.apply(fault));
+        from = to;
     }
 }
 
@@ -183,9 +219,10 @@ impl Connectivity {
     fn sides(&self) -> Vec<(NodeSet, Reachability)> {
         let unavailable = [&self.crashed, &self.paused, &self.absent];
         let sets = unavailable.into_iter().chain(self.partitions.iter().flat_map(|(_, partition)| partition.sets()));
-        let mut boundaries: BTreeSet<u32> = sets.flat_map(NodeSet::ranges).flat_map(|&(low, high)| [low, high]).collect();
-        boundaries.extend([0, self.nodes]);
-        let boundaries: Vec<u32> = boundaries.into_iter().collect();
+        let mut boundaries = Vec::with_capacity(32);
+        boundaries.extend(sets.flat_map(NodeSet::ranges).flat_map(|&(low, high)| [low, high]).chain([0, self.nodes]));
+        boundaries.sort_unstable();
+        boundaries.dedup();
         // The boundaries split the node ids into ranges whose nodes belong to exactly the same sets, so the first node represents
         // its range. The key is `None` for nodes that are down.
         let mut ranges_by_membership: BTreeMap<Option<Vec<u64>>, Vec<(u32, u32)>> = BTreeMap::new();
@@ -238,7 +275,7 @@ type SidesKey = Vec<(Vec<(u32, u32)>, Reachability)>;
 
 impl PeriodCollector {
     /// Adds an interval in which the sides did not change, and the operations sent in it. Equal sides share one [`Period`].
-    fn add(&mut self, from: Time, to: Time, sides: Vec<(NodeSet, Reachability)>, requests: &[(Time, &OperationOutcome)]) {
+    fn add(&mut self, from: Time, to: Time, sides: Vec<(NodeSet, Reachability)>, requests: &[TimedOperation<'_>]) {
         if from == to && requests.is_empty() {
             return;
         }
@@ -255,26 +292,17 @@ impl PeriodCollector {
         period.total_length += to.since(from);
         period.to = to;
         for (_, operation) in requests {
-            let answered = u64::from(operation.status == OperationStatus::Ok);
             if let Some(side) = period.sides.iter_mut().find(|side| side.nodes.contains(operation.to)) {
-                side.requests.add(Requests { sent: 1, answered });
+                side.requests.add(Requests::of(operation));
             }
         }
-    }
-
-    fn finish(self) -> Sides {
-        let mut sides = Sides { periods: self.periods, ..Sides::default() };
-        for side in sides.periods.iter().flat_map(|period| &period.sides) {
-            let total = if side.reachability == Reachability::Majority { &mut sides.majority } else { &mut sides.minority };
-            total.add(side.requests);
-        }
-        sides
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeSet;
 
     const NODES: u32 = 7;
 
