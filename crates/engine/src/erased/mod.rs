@@ -2,12 +2,14 @@
 //!
 //! The engine is generic over the actor, so the compiler normally builds it again for every protocol, which takes several
 //! seconds each time. The functions of this module erase the types instead: they wrap the actor, its messages and its other
-//! values in trait objects. The results are the same, but each message costs an allocation and a few indirect calls.
+//! values in trait objects. The results are the same, but each message costs a few indirect calls, and an allocation
+//! unless it is small.
 
 mod actions;
 mod actor;
 mod monitor;
 mod protocol;
+mod stored;
 mod values;
 
 use crate::actor::Actor;

@@ -1,8 +1,6 @@
 //! Type-erased messages, log records, requests, responses, facts and timers: their concrete types are known only at run time.
-//!
-//! Values are reference-counted, so the engine can copy them (for a broadcast, a trace or an explored state) without knowing
-//! their type. The last owner takes the value out without cloning it.
 
+use super::stored::{CloneStored, Stored, is_stored_inline, store};
 use crate::actor::{Fact, Leadership, Message, MessageKind, Timer};
 use crate::signature::Forger;
 use crate::timers::TimerSlot;
@@ -61,14 +59,59 @@ pub(super) fn downcast<T: Any + Clone>(shared: Rc<dyn Any>) -> T {
     Rc::unwrap_or_clone(shared.downcast().expect(TYPE_MISMATCH))
 }
 
+/// Implements the methods that a tuple struct needs whose first field is a [`Stored`] object of the given trait.
+macro_rules! store_by_value {
+    ($($erased:ty: $object:ident, $clone:ident;)*) => {$(
+        impl CloneStored for dyn $object {
+            #[inline]
+            fn clone_stored(&self) -> Stored<dyn $object> {
+                self.$clone()
+            }
+        }
+
+        impl $erased {
+            #[inline]
+            pub(super) fn get<T: Any>(&self) -> &T {
+                downcast_ref(&*self.0)
+            }
+
+            #[inline]
+            pub(super) fn into_inner<T: Any + Clone>(self) -> T {
+                if const { is_stored_inline::<T>() } {
+                    return self.get::<T>().clone();
+                }
+                let Stored::Shared(shared) = self.0 else { panic!("{TYPE_MISMATCH}") };
+                downcast(shared)
+            }
+        }
+    )*};
+}
+
+store_by_value! {
+    ErasedValue: WireValue, clone_value;
+    ErasedMessage: MessageValue, clone_message;
+    ErasedFact: FactValue, clone_fact;
+}
+
+/// Clones an inline value. For other types this is never called, and the condition saves compiling their `clone`.
+#[inline]
+fn clone_inline<T: Clone>(value: &T) -> T {
+    if const { is_stored_inline::<T>() } { value.clone() } else { unreachable!("a shared value is not cloned") }
+}
+
 /// [`Wire`] for trait objects. The length and the digest have their own methods, to avoid an indirect call per encoded field.
 pub(super) trait WireValue: Comparable + Debug {
+    fn clone_value(&self) -> Stored<dyn WireValue>;
     fn encode_into(&self, sink: &mut dyn Sink);
     fn encoded_len(&self) -> u64;
     fn encoded_digest(&self) -> u64;
 }
 
-impl<T: Wire + Comparable + Debug> WireValue for T {
+impl<T: Wire + Comparable + Clone + Debug> WireValue for T {
+    fn clone_value(&self) -> Stored<dyn WireValue> {
+        ErasedValue::new(clone_inline(self)).0
+    }
+
     fn encode_into(&self, sink: &mut dyn Sink) {
         self.encode(&mut DynSink(sink));
     }
@@ -113,29 +156,26 @@ impl Sink for DynSink<'_> {
 
 /// A record, a request or a response.
 #[derive(Clone)]
-pub(crate) struct ErasedValue(Rc<dyn WireValue>);
+pub(crate) struct ErasedValue(Stored<dyn WireValue>);
 
 impl ErasedValue {
     pub(super) fn new<T: WireValue>(value: T) -> ErasedValue {
-        ErasedValue(Rc::new(value))
-    }
-
-    pub(super) fn get<T: Any>(&self) -> &T {
-        downcast_ref(&*self.0)
-    }
-
-    pub(super) fn into_inner<T: Any + Clone>(self) -> T {
-        downcast(self.0)
+        ErasedValue(store!(value: T))
     }
 }
 
 /// [`Message`] for trait objects.
 trait MessageValue: WireValue {
+    fn clone_message(&self) -> Stored<dyn MessageValue>;
     /// `forger` is `None` if the network corrupts the message, and `Some` if a byzantine sender does.
     fn forged(&self, choice: u64, forger: Option<&Forger<'_>>) -> Option<ErasedMessage>;
 }
 
 impl<M: Message> MessageValue for M {
+    fn clone_message(&self) -> Stored<dyn MessageValue> {
+        ErasedMessage::new(clone_inline(self)).0
+    }
+
     fn forged(&self, choice: u64, forger: Option<&Forger<'_>>) -> Option<ErasedMessage> {
         forger.map_or_else(|| self.forge(choice), |forger| self.forge_signed(choice, forger)).map(ErasedMessage::new)
     }
@@ -143,25 +183,17 @@ impl<M: Message> MessageValue for M {
 
 /// A message, with the index of its kind. The index is cached because the engine reads it several times per message.
 #[derive(Clone)]
-pub(crate) struct ErasedMessage(Rc<dyn MessageValue>, usize);
+pub(crate) struct ErasedMessage(Stored<dyn MessageValue>, usize);
 
 impl ErasedMessage {
     #[inline(never)]
     pub(crate) fn new<M: Message>(message: M) -> ErasedMessage {
         let kind = message.kind();
-        ErasedMessage(Rc::new(message), kind)
+        ErasedMessage(store!(message: M), kind)
     }
 
     pub(crate) fn as_any(&self) -> &dyn Any {
         &*self.0
-    }
-
-    pub(super) fn get<M: Message>(&self) -> &M {
-        downcast_ref(&*self.0)
-    }
-
-    pub(super) fn into_inner<M: Message>(self) -> M {
-        downcast(self.0)
     }
 }
 
@@ -203,6 +235,7 @@ macro_rules! encode_by_value {
 
 /// [`Fact`] for trait objects.
 trait FactValue: Comparable + Debug {
+    fn clone_fact(&self) -> Stored<dyn FactValue>;
     fn kind_index(&self) -> Option<usize>;
     fn summary_text(&self) -> &'static str;
     fn story_text(&self) -> Option<&'static str>;
@@ -211,6 +244,10 @@ trait FactValue: Comparable + Debug {
 }
 
 impl<F: Fact> FactValue for F {
+    fn clone_fact(&self) -> Stored<dyn FactValue> {
+        ErasedFact::new(clone_inline(self)).0
+    }
+
     fn kind_index(&self) -> Option<usize> {
         self.kind()
     }
@@ -233,19 +270,11 @@ impl<F: Fact> FactValue for F {
 }
 
 #[derive(Clone)]
-pub(crate) struct ErasedFact(Rc<dyn FactValue>);
+pub(crate) struct ErasedFact(Stored<dyn FactValue>);
 
 impl ErasedFact {
     pub(super) fn new<F: Fact>(fact: F) -> ErasedFact {
-        ErasedFact(Rc::new(fact))
-    }
-
-    pub(super) fn get<F: Fact>(&self) -> &F {
-        downcast_ref(&*self.0)
-    }
-
-    pub(super) fn into_inner<F: Fact>(self) -> F {
-        downcast(self.0)
+        ErasedFact(store!(fact: F))
     }
 }
 
@@ -299,5 +328,26 @@ impl Timer for ErasedTimer {
 
     fn from_index(index: usize) -> ErasedTimer {
         ErasedTimer(index)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn is_inline_and_survives<T: WireValue + Wire + Clone + Eq>(value: T) -> bool {
+        let erased = ErasedValue::new(value.clone());
+        let is_inline = matches!(erased.0, Stored::Inline(_));
+        let clones = vec![erased.clone(), erased];
+        assert_eq!((&clones[0], clones[0].wire_digest()), (&clones[1], value.wire_digest()));
+        clones.into_iter().for_each(|clone| assert_eq!(clone.into_inner::<T>(), value));
+        is_inline
+    }
+
+    #[test]
+    fn only_small_plain_values_are_inline() {
+        let five_words = ((1_u64, 2_u64), (3_u64, 4_u64), 5_u64);
+        assert!(is_inline_and_survives(()) && is_inline_and_survives(7_u8) && is_inline_and_survives(five_words));
+        assert!(!is_inline_and_survives((five_words, 6_u64)) && !is_inline_and_survives(vec![1_u64]));
     }
 }
