@@ -191,6 +191,11 @@ impl<R: Wire> Disk<R> {
         self.durable_count = count as u32;
     }
 
+    /// Takes the records out, or puts them back. The disk must not be used in between.
+    pub(crate) fn swap_records(&mut self, records: &mut Vec<R>) {
+        std::mem::swap(&mut self.records, records);
+    }
+
     /// All records in the log, durable or not, as they were appended: corruption is not applied.
     pub(crate) fn records(&self) -> &[R] {
         &self.records

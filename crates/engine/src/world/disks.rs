@@ -245,19 +245,31 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Reads a disk for recovery. Returns (readable records, damage found, whether the disk was replaced since the last start).
-    pub(super) fn read_disk(&mut self, id: NodeId) -> (Vec<A::Record>, Option<Damage>, bool) {
+    /// Cuts the log down to its readable records. Returns (damage found, whether the disk was replaced since the last start).
+    pub(super) fn read_disk(&mut self, id: NodeId) -> (Option<Damage>, bool) {
         let Some(disk) = self.disks.by_node.get_mut(id.index()) else {
             self.actions.for_each(|checker| checker.on_restart(id, 0));
-            return (Vec::new(), None, false);
+            return (None, false);
         };
         let report = disk.recover();
-        let (records, is_new) = (disk.records().to_vec(), disk.is_new_at_start());
-        self.actions.for_each(|checker| checker.on_restart(id, records.len()));
+        let (record_count, is_new) = (disk.records().len(), disk.is_new_at_start());
+        self.actions.for_each(|checker| checker.on_restart(id, record_count));
         self.disks.totals.torn += report.torn;
         self.disks.totals.corrupt += report.corrupt;
         self.record_lost_records(report.lost, report.fault);
-        (records, report.damage, is_new)
+        (report.damage, is_new)
+    }
+
+    /// Lends a node's log to `read`, which must not use the disk. A copy would take as long as most recoveries.
+    pub(super) fn lend_records<R>(&mut self, id: NodeId, read: impl FnOnce(&mut Self, &[A::Record]) -> R) -> R {
+        let mut records = Vec::new();
+        let swap = |world: &mut Self, records: &mut Vec<A::Record>| {
+            world.disks.by_node.get_mut(id.index()).into_iter().for_each(|disk| disk.swap_records(records));
+        };
+        swap(self, &mut records);
+        let result = read(self, &records);
+        swap(self, &mut records);
+        result
     }
 
     /// Flips random bits on a disk. Returns whether it flipped any.

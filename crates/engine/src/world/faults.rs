@@ -297,12 +297,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         self.set_status(id, NodeStatus::Up, RESTART_MARK);
         self.convergence.restart(self.now, id);
-        let (records, damage, is_new) = self.read_disk(id);
-        self.run_handler(id, 0, |actor, ctx| {
+        let (damage, is_new) = self.read_disk(id);
+        let record_count = self.lend_records(id, |world, records| {
+            let (actor, mut ctx, _) = world.handler_parts(id);
             (ctx.damage, ctx.disk_is_new) = (damage, is_new);
-            actor.recover(ctx, &records);
+            actor.recover(&mut ctx, records);
+            records.len()
         });
-        self.restart_twin(id, records, damage, is_new);
+        self.finish_handler(id, 0);
+        self.restart_twin(id, record_count, damage, is_new);
         true
     }
 }

@@ -366,6 +366,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn run_handler(&mut self, id: NodeId, depth: u16, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
         let (actor, mut ctx, _) = self.handler_parts(id);
         handler(actor, &mut ctx);
+        self.finish_handler(id, depth);
+    }
+
+    #[inline(always)]
+    fn finish_handler(&mut self, id: NodeId, depth: u16) {
         if !self.effects.is_empty() {
             self.apply_effects(id, depth);
         }

@@ -180,9 +180,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Restarts the twin from its own log, after the original has restarted from `records`. The twin gets the original's log if
-    /// it has none, or if the disk was replaced.
-    pub(super) fn restart_twin(&mut self, id: NodeId, records: Vec<A::Record>, damage: Option<Damage>, disk_is_new: bool) {
+    /// Restarts the twin from its own log, after the original has restarted from `record_count` records. The twin gets those if
+    /// it has no log, or if the disk was replaced.
+    pub(super) fn restart_twin(&mut self, id: NodeId, record_count: usize, damage: Option<Damage>, disk_is_new: bool) {
         let is_down = self.nodes[id.index()].status == NodeStatus::Down;
         let Some(twinned) = self.byzantine.twins.nodes.get_mut(&id).filter(|_| !is_down) else { return };
         let (records, damage, disk_is_new) = match twinned.twin.take() {
@@ -190,7 +190,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 twin.records.truncate(twin.durable_count);
                 (twin.records, None, twin.wiped_count > 0)
             }
-            _ => (records, damage, disk_is_new),
+            _ => {
+                let mut records = self.initial_records(id);
+                records.truncate(record_count);
+                (records, damage, disk_is_new)
+            }
         };
         self.install_twin(id, A::new(id, self.setup.nodes, &self.options), records.clone());
         self.run_twin_handler(id, 0, |actor, ctx| {
