@@ -38,15 +38,17 @@ impl<V: Clone> PagedMap<V> {
         page.search(key).ok().map(|index| &page.entries[index].1)
     }
 
+    /// Returns the value that the key had.
     #[inline]
-    pub(super) fn insert(&mut self, key: u32, value: V) {
+    pub(super) fn insert(&mut self, key: u32, value: V) -> Option<V> {
         let new_page = || Arc::new(Page { entries: VecDeque::new(), encoding: OnceLock::new() });
         let page = self.pages.entry(key / PAGE_KEYS).or_insert_with(new_page);
         match page.search(key) {
-            Ok(index) => Page::entries_mut(page)[index].1 = value,
+            Ok(index) => Some(std::mem::replace(&mut Page::entries_mut(page)[index].1, value)),
             Err(index) => {
                 Page::entries_mut(page).insert(index, (key, value));
                 self.len += 1;
+                None
             }
         }
     }
@@ -118,6 +120,11 @@ impl<V: Clone> Page<V> {
         if self.entries.back().is_none_or(|(last, _)| *last < key) {
             return Err(self.entries.len());
         }
+        // In a page without gaps, the key gives the index.
+        let index = (key % PAGE_KEYS) as usize;
+        if self.entries.get(index).is_some_and(|(other, _)| *other == key) {
+            return Ok(index);
+        }
         self.entries.binary_search_by_key(&key, |(other, _)| *other)
     }
 
@@ -165,17 +172,14 @@ mod tests {
             match random.below(1, step, 5) {
                 0 => assert_eq!(map.remove(key), oracle.remove(&key)),
                 1 => assert_eq!(map.pop_first(), oracle.pop_first().map(|(_, value)| value)),
-                _ => {
-                    map.insert(key, step);
-                    oracle.insert(key, step);
-                }
+                _ => assert_eq!(map.insert(key, step), oracle.insert(key, step)),
             }
             assert_eq!(map.wire_len(), oracle.wire_len());
             clones.extend((step % 50 == 0).then(|| (map.clone(), oracle.clone())));
         }
         for (clone, oracle) in clones {
             let mut rebuilt = PagedMap::default();
-            oracle.into_iter().for_each(|(key, value)| rebuilt.insert(key, value));
+            oracle.into_iter().for_each(|(key, value)| _ = rebuilt.insert(key, value));
             assert_eq!((clone.wire_digest(), clone), (rebuilt.wire_digest(), rebuilt));
         }
     }

@@ -1,15 +1,15 @@
 //! The registers of the state machine, one per key.
 
+use super::paged_map::PagedMap;
 use super::{Access, Changes, Request, Response};
 use quorate_derive::Wire;
+use quorate_engine::wire::Sink;
 use quorate_engine::{UpdateId, Wire};
-use std::collections::BTreeMap;
 
-#[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Registers {
-    by_key: BTreeMap<u32, Register>,
+    by_key: PagedMap<Register>,
     /// The wrapping sum of the digests of all registers, maintained incrementally.
-    #[wire(skip)]
     pub(super) digest: u64,
 }
 
@@ -66,12 +66,12 @@ impl Registers {
 
     /// For each key in both states, yields (its latest update in `previous`, its latest update in `self`).
     pub(super) fn replacements(&self, previous: &Registers) -> impl Iterator<Item = (UpdateId, UpdateId)> {
-        let replacement = |(key, old): (&u32, &Register)| self.by_key.get(key).map(|new| (old.update, new.update));
+        let replacement = |(key, old): &(u32, Register)| self.by_key.get(*key).map(|new| (old.update, new.update));
         previous.by_key.iter().filter_map(replacement)
     }
 
     pub(super) fn updates(&self) -> impl Iterator<Item = UpdateId> {
-        self.by_key.values().map(|register| register.update)
+        self.by_key.iter().map(|(_, register)| register.update)
     }
 
     /// Each key and value, in ascending order of keys.
@@ -84,11 +84,11 @@ impl Registers {
     }
 
     pub(super) fn len(&self) -> usize {
-        self.by_key.len()
+        self.by_key.len() as usize
     }
 
     fn value(&self, key: u32) -> Option<u64> {
-        self.by_key.get(&key).map(|register| register.value)
+        self.by_key.get(key).map(|register| register.value)
     }
 
     /// Writes a value and returns the superseded update, if any.
@@ -100,6 +100,14 @@ impl Registers {
         let old = old?;
         self.digest = self.digest.wrapping_sub(old.digest);
         Some(old.update)
+    }
+}
+
+/// Like a `BTreeMap`. The encoding of a [`PagedMap`] has another digest, which would change the digests of runs.
+impl Wire for Registers {
+    fn encode(&self, sink: &mut impl Sink) {
+        sink.u32(self.by_key.len());
+        self.by_key.iter().for_each(|entry| entry.encode(sink));
     }
 }
 
