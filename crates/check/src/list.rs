@@ -64,6 +64,9 @@ struct Replica {
     list: Option<Vec<u64>>,
     /// The last list whose adjacent pairs were recorded. The next one usually differs in one place.
     paired_list: Vec<u64>,
+    /// The elements that deliveries have made visible since `paired_list`, and those that they have hidden.
+    shown_since: Vec<u64>,
+    hidden_since: Vec<u64>,
     /// The expected result of the replica's own edit, to be compared with its next list.
     expected: Option<ExpectedList>,
 }
@@ -120,8 +123,10 @@ impl ListMonitor {
         let replica = self.replicas.entry(replica).or_default();
         let Some(effect) = self.edits.get(&edit) else { return };
         if replica.delivered.insert(edit) {
-            replica.inserted.extend(&effect.inserted);
-            replica.deleted.extend(&effect.deleted);
+            let is_shown = |element: &&u64| replica.inserted.insert(**element) && !replica.deleted.contains(element);
+            replica.shown_since.extend(effect.inserted.iter().filter(is_shown));
+            let is_hidden = |element: &&u64| replica.deleted.insert(**element) && replica.inserted.contains(element);
+            replica.hidden_since.extend(effect.deleted.iter().filter(is_hidden));
             (replica.list, replica.expected) = (None, None);
         }
     }
@@ -142,18 +147,21 @@ impl ListMonitor {
         }
         let list_number = self.list_count;
         let state = self.replicas.entry(replica).or_default();
-        let violation = state.find_wrong_content(list).or_else(|| state.find_wrong_position(list));
+        let previous = std::mem::replace(&mut state.paired_list, list.to_vec());
+        let prefix = previous.iter().zip(list).take_while(|(old, new)| old == new).count();
+        let (old_rest, new_rest) = (previous[prefix..].iter().rev(), list[prefix..].iter().rev());
+        let suffix = old_rest.zip(new_rest).take_while(|(old, new)| old == new).count();
+        let changed = prefix..list.len() - suffix;
+        let is_explained = state.deliveries_explain(&previous[prefix..previous.len() - suffix], &list[changed.clone()]);
+        let wrong_content = if is_explained { None } else { state.find_wrong_content(list) };
+        let violation = wrong_content.or_else(|| state.find_wrong_position(list));
         state.list = Some(list.to_vec());
         state.expected = None;
         if let Some(text) = violation {
             self.violation = Some(format!("list {list_number} of n{replica} {text}"));
             return false;
         }
-        let previous = std::mem::replace(&mut state.paired_list, list.to_vec());
-        let equal_count = |pairs: &mut dyn Iterator<Item = (&u64, &u64)>| pairs.take_while(|(old, new)| old == new).count();
-        let start = equal_count(&mut previous.iter().zip(list)).saturating_sub(1);
-        let end = list.len() - equal_count(&mut previous.iter().rev().zip(list.iter().rev())).saturating_sub(1);
-        for pair in list.get(start..end).unwrap_or_default().windows(2) {
+        for pair in list[changed.start.saturating_sub(1)..list.len().min(changed.end + 1)].windows(2) {
             self.adjacent_pairs.entry((pair[0], pair[1])).or_insert(ListReference { replica, list: list_number });
         }
         true
@@ -201,13 +209,20 @@ impl ListMonitor {
 }
 
 impl Replica {
+    /// Whether the deliveries since the last list turn the elements of `old` into those of `new`, the parts in which the two lists
+    /// differ. The last list had the right content, so the new one then has it too.
+    fn deliveries_explain(&mut self, old: &[u64], new: &[u64]) -> bool {
+        let sorted_with = |since: &mut Vec<u64>, part: &[u64]| {
+            let mut elements = std::mem::take(since);
+            elements.extend(part);
+            elements.sort_unstable();
+            elements
+        };
+        sorted_with(&mut self.shown_since, old) == sorted_with(&mut self.hidden_since, new)
+    }
+
     /// Finds an element that the list should not contain, contains twice, or lacks.
     fn find_wrong_content(&self, list: &[u64]) -> Option<String> {
-        let mut sorted = list.to_vec();
-        sorted.sort_unstable();
-        if self.inserted.difference(&self.deleted).eq(&sorted) {
-            return None;
-        }
         let mut seen_elements = BTreeSet::new();
         for element in list {
             if !seen_elements.insert(*element) {
