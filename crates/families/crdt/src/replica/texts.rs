@@ -59,7 +59,10 @@ fn positional_changes(config: &CrdtConfig, text: &Text, envelope: &Envelope, req
 
 /// The hashed ids of the visible characters, in document order.
 pub(crate) fn character_ids(text: &Text) -> Vec<u64> {
-    text.characters().map(|(id, _)| id.wire_digest()).collect()
+    let mut ids = Vec::with_capacity(text.length() as usize);
+    // `collect` would resume the nested iterators for every character.
+    text.characters().for_each(|(id, _)| ids.push(id.wire_digest()));
+    ids
 }
 
 /// Applies `edits` to `ids`, the character ids of a text, and returns the positional changes. All edits must have explicit

@@ -1,6 +1,7 @@
 //! A sorted map that updates its digest (hash) incrementally, so that a large state need not be rehashed after every change.
 
 use super::dot::Dot;
+use super::pairing::select_against;
 use quorate_derive::Wire;
 use quorate_engine::Wire;
 use quorate_engine::random::mix;
@@ -78,26 +79,7 @@ impl<K: Ord + Copy + Wire, V: Wire> DigestedMap<K, V> {
 
     /// The entries that `is_wanted` accepts, given their value and that of `other`, in ascending order.
     pub(super) fn select_against(&self, other: &DigestedMap<K, V>, is_wanted: impl Fn(&V, Option<&V>) -> bool) -> Vec<(K, &V)> {
-        /// A search in the tree costs about as much as this many steps of an iterator.
-        const STEPS_PER_SEARCH: usize = 8;
-        if self.len() < other.len() / STEPS_PER_SEARCH {
-            return self.iter().filter(|(key, value)| is_wanted(value, other.get(*key))).collect();
-        }
-        let (mut rest, mut selected) = (other.entries.iter(), Vec::new());
-        let mut next = rest.next();
-        for (key, value) in &self.entries {
-            while next.is_some_and(|(other_key, _)| other_key < key) {
-                next = rest.next();
-            }
-            let shared = next.filter(|(other_key, _)| *other_key == key);
-            if shared.is_some() {
-                next = rest.next();
-            }
-            if is_wanted(value, shared.map(|(_, value)| value)) {
-                selected.push((*key, value));
-            }
-        }
-        selected
+        select_against(&self.entries, &other.entries, is_wanted)
     }
 
     pub fn range(&self, keys: impl RangeBounds<K>) -> impl DoubleEndedIterator<Item = (K, &V)> {

@@ -31,6 +31,7 @@ pub mod dot;
 pub mod lattice_map;
 pub mod laws;
 pub mod numbers;
+mod pairing;
 pub mod registers;
 mod request;
 pub mod sets;

@@ -2,6 +2,7 @@
 //! This state does not depend on the order in which operations arrive. `order.rs` derives the document order from this state.
 
 use crate::types::dot::Dot;
+use crate::types::pairing::select_against;
 use quorate_derive::Wire;
 use quorate_engine::random::mix;
 use quorate_engine::{Sink, Wire};
@@ -154,10 +155,12 @@ impl Content {
 
     /// The insertions and deletions that this text has and `known` lacks.
     pub(super) fn difference(&self, known: &Content) -> Content {
-        let inserted = self.inserted.iter().filter(|(dot, _)| !known.inserted.contains_key(dot));
-        let inserted = inserted.map(|(dot, insertion)| (*dot, insertion.clone())).collect();
+        let inserted = select_against(&self.inserted, &known.inserted, |_, known| known.is_none());
+        let inserted = inserted.into_iter().map(|(dot, insertion)| (dot, insertion.clone())).collect();
         let mut missing = Content { inserted, deleted: BTreeMap::new() };
-        self.deleted_spans().flat_map(|span| known.undeleted_parts(span)).for_each(|span| missing.delete(span));
+        for (first, &length) in select_against(&self.deleted, &known.deleted, |length, known| known < Some(length)) {
+            known.undeleted_parts(Span { first, length }).into_iter().for_each(|span| missing.delete(span));
+        }
         missing
     }
 

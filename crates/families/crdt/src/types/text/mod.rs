@@ -134,7 +134,7 @@ impl Crdt for Text {
     }
 
     fn merge(&mut self, config: &CrdtConfig, other: &Text) {
-        self.merge_content(config, &other.content);
+        self.merge_content(config, &other.content.difference(&self.content));
     }
 
     fn minimal_delta(&self, config: &CrdtConfig, known: &Text) -> Option<Text> {

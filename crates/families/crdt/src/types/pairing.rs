@@ -1,0 +1,33 @@
+//! Compares two ordered maps entry by entry: in one pass, or by searching if the first is much the smaller.
+
+use std::collections::BTreeMap;
+
+/// A search in the tree costs about as much as this many steps of an iterator.
+const STEPS_PER_SEARCH: usize = 8;
+
+/// The entries of `ours` that `is_wanted` accepts, given their value and that of `theirs`, in ascending order.
+pub(super) fn select_against<'a, K: Ord + Copy, V>(
+    ours: &'a BTreeMap<K, V>,
+    theirs: &BTreeMap<K, V>,
+    is_wanted: impl Fn(&V, Option<&V>) -> bool,
+) -> Vec<(K, &'a V)> {
+    if ours.len() < theirs.len() / STEPS_PER_SEARCH {
+        let wanted = ours.iter().filter(|(key, value)| is_wanted(value, theirs.get(key)));
+        return wanted.map(|(key, value)| (*key, value)).collect();
+    }
+    let (mut rest, mut selected) = (theirs.iter(), Vec::new());
+    let mut next = rest.next();
+    for (key, value) in ours {
+        while next.is_some_and(|(their_key, _)| their_key < key) {
+            next = rest.next();
+        }
+        let shared = next.filter(|(their_key, _)| *their_key == key);
+        if shared.is_some() {
+            next = rest.next();
+        }
+        if is_wanted(value, shared.map(|(_, value)| value)) {
+            selected.push((*key, value));
+        }
+    }
+    selected
+}
