@@ -70,16 +70,28 @@ impl Actor for Node {
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
+        // Most records are obsolete, so nothing is copied out of them before the end of the log.
+        let (mut prepared, mut acceptors) = (BTreeMap::new(), BTreeMap::new());
         for record in records {
             match record {
-                Record::Prepared(tx, work) => self.restore_prepared(*tx, (**work).clone()),
-                Record::Aborted(tx) => self.record_outcome(*tx, false),
-                Record::Committed(tx) => self.record_outcome(*tx, true),
+                Record::Prepared(tx, work) => {
+                    self.resource.restore_prepared(*tx);
+                    prepared.insert(*tx, &**work);
+                }
+                Record::Aborted(tx) | Record::Committed(tx) => {
+                    let accesses = prepared.remove(tx).map_or(&[][..], |work| &work.accesses);
+                    self.resource.record_outcome(*tx, accesses, matches!(record, Record::Committed(_)));
+                }
                 Record::Acceptor { tx, participants, promised, accepted } => {
-                    self.acceptor_states.insert(*tx, AcceptorState::from_record(participants, *promised, accepted));
+                    acceptors.insert(*tx, (participants, *promised, accepted));
                 }
             }
         }
+        prepared.into_iter().for_each(|(tx, work)| self.restore_prepared(tx, work.clone()));
+        self.acceptor_states = acceptors
+            .into_iter()
+            .map(|(tx, (participants, promised, accepted))| (tx, AcceptorState::from_record(participants, promised, accepted)))
+            .collect();
         self.resource.report_recovered(ctx);
         self.resume_in_doubt(ctx);
     }

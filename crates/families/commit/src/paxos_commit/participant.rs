@@ -39,9 +39,8 @@ impl Stage {
 }
 
 impl Node {
-    /// Replays a `Prepared` record after a restart. [`Node::resume_in_doubt`] reacquires the locks afterwards.
+    /// Restores a transaction that the log leaves in doubt. [`Node::resume_in_doubt`] reacquires the locks afterwards.
     pub(super) fn restore_prepared(&mut self, tx: TxId, work: Work) {
-        self.resource.restore_prepared(tx);
         self.participant_states.insert(tx, ParticipantState { work, stage: Stage::Prepared, ..ParticipantState::default() });
     }
 

@@ -7,7 +7,7 @@ use super::options::{Options, Presumption, Topology};
 use super::participant::{ParticipantState, Stage};
 use crate::{
     AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Reads,
-    ResourceManager, Store, Timer, TimerId, TimerQueue, Transaction, TxId, summarize,
+    ResourceManager, Store, Timer, TimerId, TimerQueue, Transaction, TxId, Work, summarize,
 };
 use quorate::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -59,6 +59,14 @@ pub struct Node {
     pub(super) client_table: ClientTable,
 }
 
+/// The transactions that the log replayed so far leaves open. Most of them end later in the log, so nothing is copied for them.
+#[derive(Default)]
+struct Unfinished<'r> {
+    /// The nodes that must learn this coordinator's decision.
+    receivers: BTreeMap<TxId, &'r [NodeId]>,
+    prepared: BTreeMap<TxId, &'r Work>,
+}
+
 impl Actor for Node {
     type Options = Options;
     type Message = Message;
@@ -84,13 +92,14 @@ impl Actor for Node {
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
-        let mut receivers_by_tx: BTreeMap<TxId, Vec<NodeId>> = BTreeMap::new();
-        records.iter().for_each(|record| self.replay_record(ctx, record, &mut receivers_by_tx));
+        let mut unfinished = Unfinished::default();
+        records.iter().for_each(|record| self.replay_record(ctx, record, &mut unfinished));
+        unfinished.prepared.into_iter().for_each(|(tx, work)| self.restore_prepared(tx, work.clone()));
         ctx.fact(Fact::Restarted);
         self.resource.report_recovered(ctx);
         // Tell the monitor which yes votes survived the crash.
         self.participant_states.keys().for_each(|&tx| ctx.fact(Fact::Voted { tx, yes: true }));
-        self.resume_as_coordinator(ctx, receivers_by_tx);
+        self.resume_as_coordinator(ctx, unfinished.receivers.into_iter().map(|(tx, nodes)| (tx, nodes.to_vec())).collect());
         self.resume_in_doubt(ctx);
     }
 
@@ -195,28 +204,32 @@ impl CommitActor for Node {
 
 impl Node {
     /// Replays a log record after a restart. Collects in `receivers` the participants that must learn each decision.
-    fn replay_record(&mut self, ctx: Ctx<'_, '_>, record: &Record, receivers: &mut BTreeMap<TxId, Vec<NodeId>>) {
+    fn replay_record<'r>(&mut self, ctx: Ctx<'_, '_>, record: &'r Record, unfinished: &mut Unfinished<'r>) {
+        let Unfinished { receivers, prepared } = unfinished;
         match record {
-            Record::Collecting(tx, participants) => _ = receivers.insert(*tx, participants.clone()),
+            Record::Collecting(tx, participants) => _ = receivers.insert(*tx, participants),
             Record::Decision { tx, commit, receivers: participants } => {
                 self.decisions.insert(*tx, *commit);
-                receivers.insert(*tx, participants.clone());
+                receivers.insert(*tx, participants);
             }
             Record::End(tx) => {
                 self.decisions.remove(tx);
                 self.remember_finished(ctx, *tx);
                 receivers.remove(tx);
             }
-            Record::Prepared(tx, work) => self.restore_prepared(*tx, (**work).clone()),
+            Record::Prepared(tx, work) => {
+                self.resource.restore_prepared(*tx);
+                prepared.insert(*tx, work);
+            }
             Record::Applied { tx, commit } => {
-                let state = self.participant_states.remove(tx).filter(|_| !self.heuristic_decisions.contains_key(tx));
-                self.resource.record_outcome(*tx, &state.unwrap_or_default().accesses, *commit);
+                let work = prepared.remove(tx).filter(|_| !self.heuristic_decisions.contains_key(tx));
+                self.resource.record_outcome(*tx, work.map_or(&[], |work| &work.accesses), *commit);
             }
             // Keep the participant state, so that the node still asks for the decision and never reports its guess as one.
             Record::HeuristicDecision { tx, commit } => {
                 self.heuristic_decisions.insert(*tx, *commit);
-                if let Some(state) = self.participant_states.get(tx).filter(|_| *commit) {
-                    self.resource.store.apply(&state.accesses);
+                if let Some(work) = prepared.get(tx).filter(|_| *commit) {
+                    self.resource.store.apply(&work.accesses);
                 }
             }
         }

@@ -51,9 +51,8 @@ impl Stage {
 }
 
 impl Node {
-    /// Replays a `Prepared` record after a restart. [`Node::resume_in_doubt`] reacquires the locks afterwards.
+    /// Restores a transaction that the log leaves in doubt. [`Node::resume_in_doubt`] reacquires the locks afterwards.
     pub(super) fn restore_prepared(&mut self, tx: TxId, work: Work) {
-        self.resource.restore_prepared(tx);
         let state =
             ParticipantState { accesses: work.accesses.clone(), work, stage: Stage::Prepared, ..ParticipantState::default() };
         self.participant_states.insert(tx, state);

@@ -54,8 +54,8 @@ pub struct ConsensusMonitor {
 struct Instance {
     /// The first value proposed in each ballot.
     proposed: BTreeMap<Ballot, Digest>,
-    /// The acceptors that have accepted each proposal.
-    accepted: BTreeMap<(Ballot, Digest), BTreeSet<NodeId>>,
+    /// Each proposal with each acceptor that has accepted it, sorted.
+    accepted: Vec<((Ballot, Digest), NodeId)>,
     chosen: Option<Digest>,
 }
 
@@ -103,9 +103,12 @@ impl ConsensusMonitor {
     /// Records an acceptance. If a majority has accepted the proposal, checks that no other value was chosen.
     fn check_accepted(&mut self, acceptor_count: u32, node: NodeId, instance: u64, ballot: Ballot, value: Digest) -> CheckResult {
         let Instance { proposed, accepted, chosen } = self.instances.entry(instance).or_default();
-        let acceptors = accepted.entry((ballot, value)).or_default();
-        acceptors.insert(node);
-        if !is_majority(acceptors.len(), acceptor_count) {
+        let proposal = (ballot, value);
+        if let Err(index) = accepted.binary_search(&(proposal, node)) {
+            accepted.insert(index, (proposal, node));
+        }
+        let first = accepted.partition_point(|(other, _)| *other < proposal);
+        if !is_majority(accepted[first..].partition_point(|(other, _)| *other == proposal), acceptor_count) {
             return Ok(());
         }
         ensure(AGREEMENT, *chosen.get_or_insert(value) == value, || {

@@ -147,8 +147,10 @@ impl TotalOrder {
         let is_ready =
             |accepted: &AcceptedMessage| accepted.is_stable || (required == Stability::Tentative && accepted.epoch == epoch);
         let next = self.delivered_upto + 1;
-        let last = if on_gap == OnGap::Skip { u64::MAX } else { next };
-        let (number, accepted) = self.accepted.range(next..=last).find(|(_, accepted)| is_ready(accepted))?;
+        let (number, accepted) = match on_gap {
+            OnGap::Skip => self.accepted.range(next..).find(|(_, accepted)| is_ready(accepted))?,
+            OnGap::Stop => self.accepted.get_key_value(&next).filter(|(_, accepted)| is_ready(accepted))?,
+        };
         Some((*number, accepted.envelope))
     }
 

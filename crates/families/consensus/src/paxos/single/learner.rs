@@ -61,8 +61,12 @@ impl Paxos {
             let learner = other_nodes.get(index);
             ctx.send(learner, Message::CatchUpRequest(self.catch_up_cursors.get(&learner).copied().unwrap_or(0)));
         }
-        let accepted = self.acceptors.iter().filter(|(_, acceptor)| acceptor.accepted_proposal(()).is_some());
-        let undecided_keys = accepted.map(|(key, _)| *key).filter(|key| !self.chosen_values.contains_key(key)).collect();
+        let mut chosen_keys = self.chosen_values.keys().peekable();
+        let unchosen = self.acceptors.iter().filter(|(key, _)| {
+            while chosen_keys.next_if(|chosen| chosen < key).is_some() {}
+            chosen_keys.next_if_eq(key).is_none()
+        });
+        let undecided_keys = unchosen.filter_map(|(key, acceptor)| acceptor.accepted_proposal(()).map(|_| *key)).collect();
         // Propose only for keys that have been undecided for a whole catch-up interval.
         let previously_undecided = std::mem::replace(&mut self.undecided_keys, undecided_keys);
         let still_undecided: Vec<u32> = previously_undecided.intersection(&self.undecided_keys).copied().collect();
