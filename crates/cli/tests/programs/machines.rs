@@ -66,15 +66,22 @@ pub(crate) fn the_real_network_is_out_of_reach() {
     assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
 }
 
+/// The different reports of a server that crashes at the given time.
+fn outcomes(server: &str, at: &str, seeds: u32) -> BTreeSet<String> {
+    let folder = scenario(server, &format!("faults = [{{ at = \"{at}\", for = \"1s\", crash = 1 }}]"));
+    (1..=seeds).map(|seed| report(&run(&folder, &format!("--seed {seed}")))).collect()
+}
+
+pub(crate) fn a_crash_loses_mapped_writes_that_were_not_synced() {
+    assert_eq!(outcomes("map", "1s", 30), ["a--", "ab-", "abc"].map(String::from).into());
+    assert_eq!(outcomes("map", "41s", 5), ["abc".to_string()].into());
+}
+
 pub(crate) fn a_crash_loses_only_what_was_not_synced() {
-    let outcomes = |at: &str, seeds: u32| -> BTreeSet<String> {
-        let folder = scenario("store", &format!("faults = [{{ at = \"{at}\", for = \"1s\", crash = 1 }}]"));
-        (1..=seeds).map(|seed| report(&run(&folder, &format!("--seed {seed}")))).collect()
-    };
-    let early = outcomes("1s", 30);
+    let early = outcomes("store", "1s", 30);
     let (logs, states): (BTreeSet<&str>, BTreeSet<&str>) = early.iter().filter_map(|outcome| outcome.split_once(',')).unzip();
     assert_eq!((logs, states), (["a", "ab", "abc"].into(), ["new", "old"].into()));
-    assert_eq!(outcomes("40s", 3), ["abc,new".to_string()].into());
+    assert_eq!(outcomes("store", "40s", 3), ["abc,new".to_string()].into());
 }
 
 pub(crate) fn a_forced_write_takes_the_disks_time_or_fails() {

@@ -13,9 +13,10 @@ mod servers;
 use common::{Output, TestFolder, assert_contains, check, collapse_whitespace};
 use libtest_mimic::{Arguments, Trial};
 use machines::{
-    a_crash_loses_only_what_was_not_synced, a_forced_write_takes_the_disks_time_or_fails, a_missing_call_is_named,
-    a_restarted_peer_resets_its_connections, a_story_leaves_out_handshakes, epoll_and_select_see_sockets_beside_pipes,
-    sockets_work_through_a_faulty_network, the_real_network_is_out_of_reach, wrong_roles_and_files_are_refused,
+    a_crash_loses_mapped_writes_that_were_not_synced, a_crash_loses_only_what_was_not_synced,
+    a_forced_write_takes_the_disks_time_or_fails, a_missing_call_is_named, a_restarted_peer_resets_its_connections,
+    a_story_leaves_out_handshakes, epoll_and_select_see_sockets_beside_pipes, sockets_work_through_a_faulty_network,
+    the_real_network_is_out_of_reach, wrong_roles_and_files_are_refused,
 };
 use pictures::{
     a_service_is_a_node_of_its_own, a_story_counts_periodic_messages, a_story_names_stale_answers_and_overlaps,
@@ -66,6 +67,7 @@ fn main() {
         a_restarted_peer_resets_its_connections,
         the_real_network_is_out_of_reach,
         a_crash_loses_only_what_was_not_synced,
+        a_crash_loses_mapped_writes_that_were_not_synced,
         a_forced_write_takes_the_disks_time_or_fails,
         a_missing_call_is_named,
         epoll_and_select_see_sockets_beside_pipes,

@@ -17,6 +17,8 @@ pub(crate) fn run(name: &str, arguments: &[String]) {
         #[cfg(target_os = "linux")]
         "multiplex" => multiplex(),
         "store" => store(),
+        #[cfg(target_os = "linux")]
+        "map" => map(),
         "sync" => sync(),
         "watch" => watch(),
         other => panic!("there is no server {other}"),
@@ -135,6 +137,29 @@ fn store() -> String {
     create("state.new", "new");
     fs::rename("state.new", "state").unwrap();
     log.write_all(b"b").and_then(|()| log.write_all(b"c")).unwrap();
+    sleep(1000 * SECOND);
+    unreachable!("the scenario crashes the node")
+}
+
+/// Writes three pages through a mapping, and forces only the first to disk.
+#[cfg(target_os = "linux")]
+fn map() -> String {
+    use libc::{MAP_SHARED, MS_ASYNC, MS_SYNC, PROT_WRITE, mmap, msync};
+    use std::os::fd::AsRawFd;
+    const PAGE: usize = 4096;
+    if let Ok(bytes) = fs::read("pages") {
+        return bytes.chunks(PAGE).map(|page| char::from(page[PAGE - 1].max(b'-'))).collect();
+    }
+    let file = File::options().read(true).write(true).create_new(true).open("pages").unwrap();
+    file.set_len(3 * PAGE as u64).unwrap();
+    // SAFETY: all accesses are within the mapping, which stays until the process ends.
+    unsafe {
+        let pages = mmap(std::ptr::null_mut(), 3 * PAGE, PROT_WRITE, MAP_SHARED, file.as_raw_fd(), 0);
+        for (index, flags) in [MS_SYNC, MS_ASYNC, MS_ASYNC].into_iter().enumerate() {
+            pages.cast::<u8>().add((index + 1) * PAGE - 1).write_volatile(b'a' + index as u8);
+            assert_eq!(msync(pages, 3 * PAGE, flags), 0);
+        }
+    }
     sleep(1000 * SECOND);
     unreachable!("the scenario crashes the node")
 }

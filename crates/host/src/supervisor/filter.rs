@@ -60,6 +60,21 @@ pub(super) fn program(has_devices: bool) -> Vec<sock_filter> {
         statement(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS),
         load(std::mem::offset_of!(seccomp_data, nr)),
     ];
+    if has_devices {
+        // A shared mapping of a file for writing stops, because the disk must watch that file.
+        let shares_for_writing = [
+            load(argument(3)),
+            statement(BPF_ALU | BPF_AND | BPF_K, (MAP_SHARED | MAP_ANONYMOUS) as u32),
+            skip(MAP_SHARED as u32, 0, 4),
+            load(argument(2)),
+            statement(BPF_ALU | BPF_AND | BPF_K, PROT_WRITE as u32),
+            skip(PROT_WRITE as u32, 0, 1),
+            stop,
+            allow,
+        ];
+        code.push(skip(SYS_mmap as u32, 0, shares_for_writing.len()));
+        code.extend(shares_for_writing);
+    }
     let harmless: Vec<_> = HARMLESS.iter().filter(|number| !has_devices || !OF_DEVICES.contains(number)).collect();
     for (index, &&number) in harmless.iter().enumerate() {
         let rest = harmless.len() - 1 - index;

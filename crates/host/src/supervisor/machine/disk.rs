@@ -10,6 +10,7 @@ use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
+use super::mapped::MappedFile;
 use crate::supervisor::files::FileId;
 use crate::supervisor::random::Random;
 
@@ -99,10 +100,20 @@ pub(in crate::supervisor) enum Scope {
     Nothing,
 }
 
+impl Scope {
+    fn covers(self, file: FileId) -> bool {
+        matches!(self, Scope::Everything) || matches!(self, Scope::File(synced) if synced == file)
+    }
+}
+
 pub(in crate::supervisor) struct Disk {
     /// Canonical.
     folder: PathBuf,
     files: BTreeMap<FileId, DirtyFile>,
+    /// The files that a program can write to through `mmap`, in the order of their first mapping.
+    mapped: Vec<(FileId, MappedFile)>,
+    /// When the next periodic search for changes of `mapped` is due.
+    next_search_at: u64,
     /// Each change with the file that got a name by it.
     names: VecDeque<Pending<(Option<FileId>, NameChange)>>,
     /// The number of changes so far.
@@ -115,7 +126,8 @@ pub(in crate::supervisor) fn file_id(metadata: &fs::Metadata) -> FileId {
 
 impl Disk {
     pub(super) fn new(folder: &Path) -> io::Result<Disk> {
-        Ok(Disk { folder: folder.canonicalize()?, files: BTreeMap::new(), names: VecDeque::new(), change_count: 0 })
+        let (files, mapped, names) = Default::default();
+        Ok(Disk { folder: folder.canonicalize()?, files, mapped, next_search_at: 0, names, change_count: 0 })
     }
 
     pub(in crate::supervisor) fn contains(&self, canonical: &Path) -> bool {
@@ -168,6 +180,7 @@ impl Disk {
     ) -> io::Result<()> {
         let Some(metadata) = fs::metadata(link).ok().filter(fs::Metadata::is_file) else { return Ok(()) };
         let id = file_id(&metadata);
+        self.find_mapped_writes(Scope::File(id), now)?;
         let mut dirty = match self.files.remove(&id) {
             Some(dirty) => dirty,
             None => {
@@ -176,10 +189,47 @@ impl Disk {
             }
         };
         if let Some(before) = save(&dirty.file, metadata.len())? {
+            if let Some(mapped) = self.mapped_file(id) {
+                mapped.changed_by_call = before.written.clone();
+            }
             dirty.changes.push_back(self.pending(before, now));
         }
         if !dirty.changes.is_empty() {
             self.files.insert(id, dirty);
+        }
+        Ok(())
+    }
+
+    /// Call this before a file is mapped for shared writing. `link` is the file's descriptor in `/proc`.
+    pub(in crate::supervisor) fn before_mapping(&mut self, link: &Path, now: u64) -> io::Result<()> {
+        let Some(metadata) = fs::metadata(link).ok().filter(fs::Metadata::is_file) else { return Ok(()) };
+        let Some(path) = link.canonicalize().ok().filter(|path| self.contains(path)) else { return Ok(()) };
+        if self.mapped_file(file_id(&metadata)).is_none() {
+            self.mapped.push((file_id(&metadata), MappedFile::new(open_for_undo(&path, &metadata)?, path)?));
+            self.next_search_at = (now + 1).next_multiple_of(WRITEBACK_INTERVAL_NS);
+        }
+        Ok(())
+    }
+
+    fn mapped_file(&mut self, id: FileId) -> Option<&mut MappedFile> {
+        self.mapped.iter_mut().find(|(other, _)| *other == id).map(|(_, mapped)| mapped)
+    }
+
+    /// Notes each page that was written through `mmap` as a change. Call this when a forced write of `scope` begins.
+    pub(in crate::supervisor) fn find_mapped_writes(&mut self, scope: Scope, now: u64) -> io::Result<()> {
+        for index in 0..self.mapped.len() {
+            let (id, mapped) = &mut self.mapped[index];
+            let (id, changes) = (*id, if scope.covers(*id) { mapped.take_changes()? } else { continue });
+            let size = mapped.file.metadata()?.len();
+            if !changes.is_empty() && !self.files.contains_key(&id) {
+                let (file, path) = (mapped.file.try_clone()?, mapped.path.clone());
+                self.files.insert(id, DirtyFile { file, path, changes: VecDeque::new() });
+            }
+            for (offset, bytes) in changes {
+                let written = offset..offset + bytes.len() as u64;
+                let pending = self.pending(Before { size, parts: vec![(offset, bytes)], written }, now);
+                self.files.entry(id).and_modify(|dirty| dirty.changes.push_back(pending));
+            }
         }
         Ok(())
     }
@@ -189,6 +239,7 @@ impl Disk {
         let named = change.to.as_ref().and_then(|path| Some((file_id(&fs::symlink_metadata(path).ok()?), path)));
         if let Some((id, path)) = named {
             self.files.entry(id).and_modify(|dirty| dirty.path.clone_from(path));
+            self.mapped_file(id).into_iter().for_each(|mapped| mapped.path.clone_from(path));
         }
         let pending = self.pending((named.map(|(id, _)| id), change), now);
         self.names.push_back(pending);
@@ -206,7 +257,7 @@ impl Disk {
         };
         self.names.retain(|change| change.number > last_name);
         self.files.retain(|id, dirty| {
-            if matches!(scope, Scope::Everything) || matches!(scope, Scope::File(synced) if synced == *id) {
+            if scope.covers(*id) {
                 dirty.changes.retain(|change| change.number > count);
             }
             !dirty.changes.is_empty()
@@ -216,10 +267,16 @@ impl Disk {
     /// When [`Disk::write_back`] has work.
     pub(super) fn deadline(&self) -> Option<u64> {
         let files = self.files.values().filter_map(|dirty| Some(dirty.changes.front()?.written_back_at));
-        files.chain(self.names.front().map(|change| change.written_back_at)).min()
+        let search = self.mapped.first().map(|_| self.next_search_at);
+        files.chain(self.names.front().map(|change| change.written_back_at)).chain(search).min()
     }
 
-    pub(super) fn write_back(&mut self, now: u64) {
+    pub(super) fn write_back(&mut self, now: u64) -> io::Result<()> {
+        if self.next_search_at <= now {
+            self.find_mapped_writes(Scope::Everything, now)?;
+            self.mapped.retain(|(_, mapped)| mapped.file.metadata().is_ok_and(|metadata| metadata.nlink() > 0));
+            self.next_search_at = (now + 1).next_multiple_of(WRITEBACK_INTERVAL_NS);
+        }
         if self.deadline().is_some_and(|deadline| deadline <= now) {
             let files =
                 self.files.values().flat_map(|dirty| &dirty.changes).map(|change| (change.written_back_at, change.number));
@@ -227,10 +284,12 @@ impl Disk {
             let count = all.filter(|(at, _)| *at <= now).map(|(_, number)| number).max();
             self.sync(Scope::Everything, count.unwrap_or(0));
         }
+        Ok(())
     }
 
     /// Undoes a random part of the pending changes. If it undid any, says so in words that follow the machine's name.
     pub(super) fn lose_changes(&mut self, random: &mut Random) -> io::Result<Option<String>> {
+        self.find_mapped_writes(Scope::Everything, self.next_search_at)?;
         // Real inodes must not decide the order of the draws.
         let mut files: Vec<DirtyFile> = std::mem::take(&mut self.files).into_values().collect();
         files.sort_by_key(|dirty| dirty.changes.front().map(|change| change.number));
@@ -299,5 +358,29 @@ mod tests {
         };
         let written_until = |end: usize| (0..end.max(1000)).map(|at| 1 + u8::from((100..end).contains(&at))).collect::<Vec<_>>();
         assert_eq!((0..100).map(outcome).collect::<BTreeSet<_>>(), [0, 512, 1024, 1300].map(written_until).into());
+    }
+
+    /// The test's own writes stand for those through a mapping: the disk is not told of them.
+    #[test]
+    fn mapped_writes_are_lost_in_order_with_other_changes() {
+        let outcome = |seed: u64| {
+            let folder = tempfile::tempdir().unwrap();
+            let (path, mut disk) = (folder.path().join("file"), Disk::new(folder.path()).unwrap());
+            let file = File::create(&path).unwrap();
+            file.set_len(1 << 36).unwrap();
+            let offsets = [0, 1, 2, 1 << 35];
+            disk.before_mapping(&path, 0).unwrap();
+            file.write_all_at(b"a", offsets[0]).unwrap();
+            disk.find_mapped_writes(Scope::Everything, 0).unwrap();
+            disk.sync(Scope::Everything, disk.change_count);
+            file.write_all_at(b"b", offsets[1]).unwrap();
+            disk.before_write(&path, Some(offsets[2]), 1, 0).unwrap();
+            file.write_all_at(b"c", offsets[2]).unwrap();
+            file.write_all_at(b"d", offsets[3]).unwrap();
+            disk.lose_changes(&mut Random::new(seed)).unwrap();
+            let file = File::open(&path).unwrap();
+            String::from_utf8(offsets.map(|at| read(&file, at, at + 1).unwrap()).concat()).unwrap().replace('\0', "-")
+        };
+        assert_eq!((0..100).map(outcome).collect::<BTreeSet<_>>(), ["a---", "ab--", "abc-", "abcd"].map(String::from).into());
     }
 }

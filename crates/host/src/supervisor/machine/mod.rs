@@ -5,6 +5,7 @@
 
 mod connection;
 pub(super) mod disk;
+mod mapped;
 pub(super) mod network;
 
 use std::cell::RefCell;
@@ -144,7 +145,7 @@ impl Process for Machine {
         let devices = self.devices.clone();
         self.arrived.drain(..).for_each(|packet| devices.network.borrow_mut().receive(packet, now.monotonic));
         devices.network.borrow_mut().expire(now.monotonic);
-        devices.disk.borrow_mut().write_back(now.monotonic);
+        devices.disk.borrow_mut().write_back(now.monotonic)?;
         self.wake_programs();
         let mut slice = Slice::empty(now.monotonic, Next::Waits);
         for index in 0..self.programs.len() {

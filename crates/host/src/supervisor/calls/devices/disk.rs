@@ -125,11 +125,29 @@ pub(super) fn write(node: &mut Node, devices: &Devices, thread: usize, file: Fil
     wait_for_disk(node, devices, thread, Scope::File(file), written)
 }
 
+/// The filter stops only shared mappings of files for writing.
+pub(super) fn map(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
+    let (tracee, [_, _, _, _, number, _]) = node.call(thread);
+    let result = devices.disk.borrow_mut().before_mapping(&link(tracee, number), node.clock.now);
+    recorded(node, result).map(|()| Outcome::Execute)
+}
+
+/// The file that is mapped at `address`. The inode in `maps` is not the one that `stat` reports on an overlay file system.
+fn file_at(tracee: Tracee, address: u64) -> Option<FileId> {
+    tracee.describe("maps").lines().find_map(|line| {
+        let (start, end) = line.split_once(' ')?.0.split_once('-')?;
+        let addresses = u64::from_str_radix(start, 16).ok()?..u64::from_str_radix(end, 16).ok()?;
+        let path = &line[line.find('/').filter(|_| addresses.contains(&address))?..];
+        Some(file_id(&Path::new(path).metadata().ok()?))
+    })
+}
+
 pub(super) fn sync(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
-    let (tracee, [number, ..]) = node.call(thread);
+    let (tracee, [number, _, flags, ..]) = node.call(thread);
     let scope = match node.threads[thread].number() {
         SYS_sync | SYS_syncfs => Scope::Everything,
-        SYS_msync => Scope::Nothing,
+        SYS_msync if flags as c_int & MS_SYNC == 0 => return SUCCESS,
+        SYS_msync => file_at(tracee, number).map_or(Scope::Nothing, Scope::File),
         _ => match node.descriptor(thread, number)?.kind {
             Kind::File(_) if link(tracee, number).is_dir() => Scope::Names,
             Kind::File(file) => Scope::File(file),
@@ -139,7 +157,9 @@ pub(super) fn sync(node: &mut Node, devices: &Devices, thread: usize) -> Answer 
     wait_for_disk(node, devices, thread, scope, 0)
 }
 
-fn wait_for_disk(node: &Node, devices: &Devices, thread: usize, scope: Scope, result: i64) -> Answer {
+fn wait_for_disk(node: &mut Node, devices: &Devices, thread: usize, scope: Scope, result: i64) -> Answer {
+    let found = devices.disk.borrow_mut().find_mapped_writes(scope, node.clock.now);
+    recorded(node, found)?;
     let (waiter, change_count) = ((node.group, node.threads[thread].id), devices.disk.borrow().change_count);
     devices.syncs.borrow_mut().push(Sync { waiter, scope, change_count, result });
     Ok(Outcome::Block(Wait::Disk, None))

@@ -27,6 +27,7 @@ pub(super) fn dispatch(node: &mut Node, devices: &Devices, thread: usize, call: 
         }
         SYS_mkdir | SYS_mkdirat | SYS_link | SYS_linkat | SYS_symlink | SYS_symlinkat => disk::change_name(node, devices, thread),
         SYS_truncate | SYS_ftruncate | SYS_fallocate => disk::resize(node, devices, thread),
+        SYS_mmap => disk::map(node, devices, thread),
         SYS_fsync | SYS_fdatasync | SYS_sync | SYS_syncfs | SYS_msync => disk::sync(node, devices, thread),
         // The bytes would pass the disk and the network. Callers fall back to `read` and `write`.
         SYS_sendfile => Err(crate::supervisor::Errno(EINVAL)),
