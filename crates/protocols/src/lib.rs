@@ -46,7 +46,11 @@ pub mod registry {
 
     /// A registry with all built-in protocols. Callers can add their own protocols to it.
     pub fn builtin() -> Registry {
-        crate::FAMILIES.iter().fold(Registry::new(), |registry, family| registry.and_family(family))
+        // Checking the names of all protocols takes longer than parsing a scenario.
+        static BUILTIN: std::sync::LazyLock<Registry> = std::sync::LazyLock::new(|| {
+            crate::FAMILIES.iter().fold(Registry::new(), |registry, family| registry.and_family(family))
+        });
+        BUILTIN.clone()
     }
 
     /// All built-in protocols, in the order in which `quorate list` shows them.
