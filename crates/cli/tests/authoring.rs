@@ -3,6 +3,7 @@
 use crate::common::{
     self, TestFolder, assert_fits_80_columns, check, collapse_whitespace, items, json, root, run, scenario, scenarios, tables,
 };
+use quorate_lab::describe::{TopicKind, find};
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Files, Source, parse, required_files};
 use quorate_protocols::registry::protocols;
@@ -93,12 +94,13 @@ fn show_prints_a_scenario_that_parses_to_the_same_plan() {
     let everything = root().join("crates/lab/tests/data/everything.toml").to_str().unwrap().to_string();
     for file in scenarios().iter().map(|name| scenario(name)).chain([everything]) {
         let expected = parse_plan_in(Path::new(&file).parent().unwrap(), &fs::read_to_string(&file).unwrap());
-        for format in ["toml", "json"] {
+        let [_, as_json] = ["toml", "json"].map(|format| {
             let shown = run(&["show", &file, "--format", format]);
             check(&shown, 0, &[]);
             assert_eq!(parse_plan(&shown.stdout), expected, "{file} as {format}");
-        }
-        assert_eq!(json(&["show", &file, "--format", "json"]), expected.to_json(), "{file}");
+            shown
+        });
+        assert_eq!(as_json.json(), expected.to_json(), "{file}");
     }
 }
 
@@ -163,12 +165,15 @@ fn every_listed_name_can_be_described() {
         let heading = fault_name.filter(|short_name| output.stdout.starts_with(&format!("{short_name}: "))).unwrap_or(name);
         assert!(output.stdout.contains(&format!("{heading}: ")), "{name}: {}", output.stdout);
         assert_fits_80_columns(&output.stdout);
-        let document = json(&["describe", name, "--format", "json"]);
-        for topic in document.as_array().unwrap() {
-            for key in ["name", "summary", "kind"] {
-                assert!(topic[key].is_string(), "{name}: {topic}");
-            }
-        }
+    }
+    // A process for each of the thousands of names is slow, so the command's JSON is compared with the library's for a few.
+    let registry = quorate_protocols::registry::builtin();
+    for name in expected {
+        let topics: Value = find(&registry, name).iter().map(|topic| topic.to_json(&registry)).collect();
+        assert_eq!(json(&["describe", name, "--format", "json"]), topics);
+    }
+    for topic in TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(&registry)).map(|topic| topic.to_json(&registry)) {
+        assert!(["name", "summary", "kind"].iter().all(|key| topic[key].is_string()), "{topic}");
     }
 }
 

@@ -7,6 +7,9 @@ use quorate_harness::registry::Registry;
 
 /// Whether two dotted paths are equal. `NAME` in the known one stands for the name of any table.
 fn matches(known: &str, path: &str) -> bool {
+    if !known.contains("NAME") {
+        return known == path;
+    }
     known.split('.').count() == path.split('.').count()
         && known.split('.').zip(path.split('.')).all(|(known, key)| known == key || known == "NAME")
 }
