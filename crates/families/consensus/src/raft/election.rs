@@ -6,7 +6,7 @@ use super::leader::Leader;
 use super::log::{Payload, Position, Term};
 use super::message::{Message, Timer, Vote};
 use super::monitor::Fact;
-use super::options::Mistake;
+use super::options::{Mistake, ReadMode};
 use super::server::{AfterSync, Ctx, Raft, Role};
 use quorate_engine::NodeId;
 use std::collections::BTreeSet;
@@ -98,7 +98,11 @@ impl Raft {
         self.notify_if_removed(ctx, from);
         // "If a server receives a RequestVote request within the minimum election timeout of hearing from a current leader, it
         // does not update its term or grant its vote" (thesis §4.2.3).
-        if ctx.options().check_quorum && !is_transfer && term > self.term && self.has_recent_leader_contact {
+        // Another message may have raised the term already. That does not end the lease of an earlier term's leader.
+        let is_first_vote_of_term = term == self.term && self.voted_for.is_none();
+        let would_break_lease = ctx.options().read_mode == ReadMode::Lease && is_first_vote_of_term && term > self.lease_term;
+        if ctx.options().check_quorum && !is_transfer && (term > self.term || would_break_lease) && self.has_recent_leader_contact
+        {
             return ctx.send(from, Message::Vote(Vote { leader: self.leader, ..self.refusal() }));
         }
         self.observe_term(ctx, term);

@@ -57,6 +57,8 @@ pub struct Raft {
     pub(super) leader: Option<NodeId>,
     /// Whether this server has heard from the leader within the minimum election timeout.
     pub(super) has_recent_leader_contact: bool,
+    /// With lease reads, the term of that contact. 0 if it was before the last start.
+    pub(super) lease_term: Term,
     /// The snapshot that is being received: the index of its last entry, and the number of bytes received.
     pub(super) incoming_snapshot: Option<(Index, u64)>,
     /// Requests that wait until a leader is known.
@@ -135,6 +137,7 @@ impl Actor for Raft {
             first_election: FirstElection::default(),
             leader: None,
             has_recent_leader_contact: false,
+            lease_term: 0,
             incoming_snapshot: None,
             waiting_requests: VecDeque::new(),
             unanswered_operations: BTreeMap::new(),
@@ -391,6 +394,9 @@ impl Raft {
             self.become_follower(ctx, Some(leader));
         }
         self.has_recent_leader_contact = true;
+        if ctx.options().read_mode == ReadMode::Lease {
+            self.lease_term = self.term;
+        }
         ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
         self.restart_election_timer(ctx);
     }

@@ -6,6 +6,7 @@ use super::leader::Leader;
 use super::marks;
 use super::message::{Message, Proposals, Record, Slot, Timer, Value};
 use super::monitor::{Fact, WHOLE_LOG};
+use super::options::ReadMode;
 use super::server::{AfterSync, Candidate, Ctx, MultiPaxos, Role};
 use crate::paxos::ballot::Ballot;
 use crate::paxos::is_majority;
@@ -52,7 +53,10 @@ impl MultiPaxos {
     pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, first_slot: Slot) {
         self.highest_round = self.highest_round.max(ballot.round);
         // While the leader is alive, withhold the promise and tell the candidate who leads.
-        if ctx.options().check_quorum && self.has_recent_leader_contact && self.leader != Some(from) {
+        // `leader` may come from an old hint, so it does not tell who holds a lease.
+        let is_leader =
+            self.leader == Some(from) && (ctx.options().read_mode != ReadMode::Lease || self.lease_holder == Some(from));
+        if ctx.options().check_quorum && self.has_recent_leader_contact && !is_leader {
             if let Some(leader) = self.leader {
                 ctx.send(from, Message::LeaderHint(leader));
             }
@@ -174,5 +178,37 @@ impl Candidate {
                 self.highest_proposals.insert(slot, proposal);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::options::Options;
+    use super::*;
+    use quorate::options::{Options as _, Values};
+    use quorate::registry::{Job, ReportDetail};
+    use quorate_engine::bench::Bench;
+    use quorate_engine::latency::Distribution;
+    use quorate_engine::setup::Setup;
+    use quorate_engine::time::SECOND;
+
+    #[test]
+    fn a_hint_does_not_end_a_lease_from_before_a_restart() {
+        let (setup, values) = (Setup::plain(1, 3, SECOND, Distribution::Constant { ns: 0 }), Values::defaults(Options::FIELDS));
+        let job =
+            Job { setup: &setup, options: &values, variant: "right", workload: &[], text: None, keep: ReportDetail::Metrics };
+        let options = Options { read_mode: ReadMode::Lease, check_quorum: true, ..Options::from_job(&job).unwrap() };
+        let mut bench = Bench::<MultiPaxos>::new(&options, vec![Vec::new(); 3]);
+        let ([holder, acceptor, candidate], low, high) =
+            ([0, 1, 2].map(NodeId), Ballot { round: 1, proposer: 0 }, Ballot { round: 2, proposer: 2 });
+        bench.inject(holder, acceptor, Message::Heartbeat { ballot: low, round: 1, leader_commit: 0 });
+        while bench.complete_write(acceptor) {}
+        assert!(bench.crash(acceptor) && bench.restart(acceptor));
+        bench.inject(holder, acceptor, Message::LeaderHint(candidate));
+        bench.inject(candidate, acceptor, Message::Prepare(high, 1));
+        assert_eq!(bench.replica(acceptor).acceptor.promised_ballot(), low);
+        assert!(bench.fire_timer(acceptor, Timer::LeaderSilence));
+        bench.inject(candidate, acceptor, Message::Prepare(high, 1));
+        assert_eq!(bench.replica(acceptor).acceptor.promised_ballot(), high);
     }
 }

@@ -50,6 +50,8 @@ pub struct MultiPaxos {
     /// Whether this server has heard from a leader within the minimum election timeout. If so, and `check_quorum` is set, the
     /// acceptor refuses other candidates.
     pub(super) has_recent_leader_contact: bool,
+    /// With lease reads, the leader of that contact. `None` if it was before the last start.
+    pub(super) lease_holder: Option<NodeId>,
     pub(super) requests_awaiting_leader: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied.
     pub(super) operations_awaiting_apply: BTreeSet<OpId>,
@@ -129,6 +131,7 @@ impl Actor for MultiPaxos {
             first_election: FirstElection::default(),
             leader: None,
             has_recent_leader_contact: false,
+            lease_holder: None,
             requests_awaiting_leader: VecDeque::new(),
             operations_awaiting_apply: BTreeSet::new(),
             has_lost_disk: false,
@@ -286,6 +289,7 @@ impl MultiPaxos {
         if from != self.me {
             self.become_follower(ctx, Some(from));
             self.has_recent_leader_contact = true;
+            self.lease_holder = (ctx.options().read_mode == ReadMode::Lease).then_some(from);
             ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
             self.restart_election_timer(ctx);
         }

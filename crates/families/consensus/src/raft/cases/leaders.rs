@@ -2,7 +2,7 @@
 
 use super::cluster::{Cluster, ServerId, id_of, node_of, node_set, test_options};
 use crate::raft::message::{Message, Vote};
-use crate::raft::options::Options;
+use crate::raft::options::{Options, ReadMode};
 use quorate_engine::workload::AdminCommand;
 
 /// Cuts the link between leader 1 and server 3, and lets server 3 campaign. Returns the leader to which server 3 then redirects
@@ -29,6 +29,34 @@ fn a_refused_vote_names_the_leader() {
         for (voter_hears_leader, leader) in [(true, 1), (false, 3)] {
             assert_eq!(leader_known_to_cut_off_server(pre_vote, voter_hears_leader), Some(leader), "pre-vote {pre_vote}");
         }
+    }
+}
+
+#[test]
+fn a_lease_outlasts_a_higher_term_and_a_restart() {
+    let options = Options { read_mode: ReadMode::Lease, check_quorum: true, ..test_options(1..=3, []) };
+    for restarts in [false, true] {
+        let mut cluster = Cluster::new(&options, vec![Default::default(); 3]);
+        cluster.forget_leaders();
+        cluster.campaign(1);
+        cluster.stabilize();
+        assert_eq!(cluster.server(1).leading_term(), Some(1));
+        cluster.raise_term(2, 2);
+        let last = cluster.server(3).log.last_position();
+        if restarts {
+            // The new term reaches the disk before the server refuses this request.
+            cluster.inject(3, 2, Message::RequestVote { term: 1, last, is_pre_vote: false, is_transfer: false });
+            cluster.crash(2);
+            cluster.restart(2);
+        }
+        assert_eq!(cluster.server(2).term, 2);
+        let vote_of_2 = |cluster: &mut Cluster| {
+            cluster.inject(3, 2, Message::RequestVote { term: 2, last, is_pre_vote: false, is_transfer: false });
+            cluster.server(2).voted_for.map(id_of)
+        };
+        assert_eq!(vote_of_2(&mut cluster), None, "server 1 may still hold a lease from server 2");
+        cluster.forget_leaders();
+        assert_eq!(vote_of_2(&mut cluster), Some(3));
     }
 }
 
