@@ -8,6 +8,7 @@ function keeps its index and all data its address, so calls stay direct and noth
 
     manifest.json   the number of functions, the length of the data section, and the parts of each protocol
     core            the sections before the code, and then the part that every run needs
+    rare            what few first runs need; the page adds it when the module traps without it
     any other       a part that one protocol needs, or several
 
 A part is a list of functions and a list of pieces of the data section. Each entry is the difference between its index or position
@@ -15,6 +16,7 @@ and the previous one, and then its content. Lists, contents and the core's secti
 """
 
 import json
+import re
 import struct
 import sys
 from collections import defaultdict
@@ -25,6 +27,16 @@ from web_wasm import CODE_SECTION, DATA_SECTION, Module, Span, leb
 
 # Defined in crates/web/src/exports.rs.
 REGISTRY_LAYOUT = "QUORATE_REGISTRY_LAYOUT"
+# Patterns for the mangled names of the functions that lead to the part `rare`. They must not be inlined.
+RARE_FUNCTIONS = [
+    r"quorate_web\d+many_seeds3run",
+    r"quorate_web\d+scenario.*Problems2of",
+    r"quorate_web\d+scenario.*Scenario6locate",
+    r"jsonc_parser\d+parse_to_ast\d+parse_to_ast",
+    # The checks that no built-in protocol runs. A scenario may still expect them.
+    r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots|unique)\d+judge",
+    r"quorate_check\d+membership\d+nothing_",
+]
 # Symbols that the same protocols use get a part of their own if that saves this many bytes of copies. Small parts compress
 # badly and cost a request each.
 SAVED_BYTES_MIN = 120_000
@@ -64,12 +76,19 @@ def read_registry(module):
     return entry_points, set().union(*(functions_at(entry, entry_bytes) for entry in entries))
 
 
+def rare_functions(module: Module) -> set[Span]:
+    found = [{span for name, span in module.spans.items() if span and re.search(pattern, name)} for pattern in RARE_FUNCTIONS]
+    assert all(found), "one of RARE_FUNCTIONS is not in the module"
+    return {span for spans in found for span in spans if span.section == CODE_SECTION}
+
+
 def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[str]]]:
     """Returns the functions and data of each part, and the parts of each protocol."""
     entry_points, registered = read_registry(module)
     # The page runs and traces a protocol only once it has its parts. It never calls the registry's other functions: the
     # exhaustive search, the stepwise replay and the tests of laws.
-    in_core = reachable(module, filter(None, map(module.spans.get, module.exported_names())), excluded=registered)
+    rare = rare_functions(module)
+    in_core = reachable(module, filter(None, map(module.spans.get, module.exported_names())), excluded=registered | rare)
     needs = {protocol: reachable(module, functions, excluded=in_core) for protocol, functions in entry_points.items()}
     spans_by_users = defaultdict(set)
     for span in sorted(set().union(*needs.values())):
@@ -77,6 +96,7 @@ def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[s
 
     parts = {f"protocol-{protocol}": set() for protocol in needs}
     parts["core"] = in_core | spans_by_users.pop(tuple(needs), set()) | module.segment_headers()
+    parts["rare"] = reachable(module, rare, excluded=in_core | registered) - parts["core"]
     parts_of = {protocol: [f"protocol-{protocol}"] for protocol in needs}
     for number, (users, spans) in enumerate(spans_by_users.items()):
         if (len(users) - 1) * sum(span.end - span.start for span in spans) >= SAVED_BYTES_MIN:

@@ -88,10 +88,14 @@ const leb = (number) => Uint8Array.from([0, 7, 14, 21, 28], (shift) => (number >
 
 const section = (id, pieces) => [Uint8Array.of(id), leb(totalLength(pieces)), ...pieces];
 
-/** Compiles a module that runs `protocol`. Without a protocol, the module only parses scenarios. */
-export async function loadModule(protocol) {
+/**
+ * Compiles a module that runs `protocol`. Without a protocol, the module only parses scenarios. Unless it `isComplete`, it traps
+ * in the code that a first result does not need.
+ */
+export async function loadModule(protocol, isComplete) {
   const { functionCount, dataBytes, partsOf } = await manifest;
-  const parts = (await Promise.all([core, ...(partsOf[protocol] ?? []).map(unpack)])).map((bytes) => new Reader(bytes));
+  const names = [...partsOf[protocol] ?? [], ...isComplete ? ['rare'] : []];
+  const parts = (await Promise.all([core, ...names.map(unpack)])).map((bytes) => new Reader(bytes));
   const beforeCode = parts[0].sized();
   const [functions, data] = [Array(functionCount).fill(TRAP), new Uint8Array(dataBytes)];
   for (const part of parts) {

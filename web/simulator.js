@@ -9,11 +9,14 @@ export class Simulator {
   /** A promise of the module, which has the code of `#protocol` only. */
   #module;
   #protocol;
+  /** Whether the module includes the part `rare`. */
+  #isComplete = false;
   #worker;
   #isBusy = false;
 
   /**
    * Cancels the previous request. The last message that `receive` gets is of the kind `done` or `crash`.
+   * If a part has to be loaded on the way, the messages `scenario` and `run` may come twice.
    * Only the simulator can tell which protocol a request needs, but a right `likelyProtocol` makes the first result come sooner.
    */
   ask(request, receive, likelyProtocol) {
@@ -38,6 +41,10 @@ export class Simulator {
         this.ask(request, receive);
       } else if (message.kind === 'panic') {
         panic = message.message;
+      } else if (message.kind === 'trap' && panic === undefined && !this.#isComplete) {
+        this.#isComplete = true;
+        this.#load(this.#protocol);
+        this.ask(request, receive);
       } else if (message.kind === 'trap') {
         crash(panic ?? `The run probably needs more memory than a page may have (${message.message}). Try fewer nodes or a shorter run.`);
       } else {
@@ -56,7 +63,7 @@ export class Simulator {
 
   #load(protocol) {
     this.#protocol = protocol;
-    this.#module = loadModule(protocol);
+    this.#module = loadModule(protocol, this.#isComplete);
   }
 
   #discardWorker() {

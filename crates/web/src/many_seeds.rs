@@ -10,6 +10,8 @@ use quorate_lab::report::text::{KeyMetric, Style, format_value};
 use quorate_lab::run::{ReportDetail, Verify, run_seed_with_detail, summarise};
 use serde_json::{Value, json};
 
+// Not inlined, so that `scripts/web-split.py` can keep it out of the first download.
+#[inline(never)]
 pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &mut dyn FnMut(Value)) -> Result<(), Problems> {
     let plan = &scenario.plan;
     let last_seed = first_seed.checked_add(count - 1).ok_or_else(|| {

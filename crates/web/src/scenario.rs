@@ -17,6 +17,8 @@ impl Problems {
         Problems(vec![json!({ "text": text })])
     }
 
+    // Not inlined, so that `scripts/web-split.py` can keep it out of the first download.
+    #[inline(never)]
     fn of(errors: &Errors, source: &Source<'_>, files: &Files) -> Problems {
         let problems = errors.problems.iter().enumerate().map(|(index, problem)| {
             let unlisted = if index + 1 == errors.problems.len() { errors.unlisted } else { 0 };
@@ -38,7 +40,9 @@ pub(crate) struct Scenario<'r> {
 impl Scenario<'_> {
     pub(crate) fn load(request: &Request) -> Result<Scenario<'_>, Problems> {
         let overrides = request.overrides()?;
-        Ok(Scenario { request, plan: parse(request, &overrides)?, overrides })
+        let mut files = Files::default();
+        let plan = parse_with_files(request, &overrides, &mut files);
+        Ok(Scenario { request, plan: plan.map_err(|errors| Problems::of(&errors, &source(request), &files))?, overrides })
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {
@@ -46,6 +50,8 @@ impl Scenario<'_> {
     }
 
     /// Points a failed run at the key that caused it, if there is one.
+    // Not inlined, like `Problems::of`.
+    #[inline(never)]
     pub(crate) fn locate(&self, seed: u64, failure: &RunFailure) -> Problems {
         let source = source(self.request);
         let errors = text::locate_error(&source, &self.overrides, &failure.path, &failure.message);
@@ -88,11 +94,15 @@ fn source(request: &Request) -> Source<'_> {
     Source { name: format!("{}.toml", request.scenario().unwrap_or("scenario")), bytes: request.text().as_bytes() }
 }
 
-/// Parses the request's text with these overrides.
-pub(crate) fn parse(request: &Request, overrides: &[Override]) -> Result<Plan, Problems> {
+/// Parses the request's text with these overrides. It words no errors, because the page loads the code for that only on demand.
+pub(crate) fn parse(request: &Request, overrides: &[Override]) -> Option<Plan> {
+    parse_with_files(request, overrides, &mut Files::default()).ok()
+}
+
+/// Adds the files that the scenario names to `files`.
+fn parse_with_files(request: &Request, overrides: &[Override], files: &mut Files) -> Result<Plan, Errors> {
     let source = source(request);
-    let mut files = Files::default();
-    let plan = text::required_files(&source, overrides).and_then(|required| {
+    text::required_files(&source, overrides).and_then(|required| {
         for file in required {
             let path = match file.base {
                 PathBase::Scenario => resolve(&source.name, &file.path),
@@ -102,9 +112,8 @@ pub(crate) fn parse(request: &Request, overrides: &[Override]) -> Result<Plan, P
             let content = request.file(&path).map(|content| content.as_bytes().to_vec());
             files.add(file, path, content.ok_or_else(|| "the playground has only the built-in data files".to_string()));
         }
-        text::parse_with(&registry::builtin(), &source, overrides, &files)
-    });
-    plan.map_err(|errors| Problems::of(&errors, &source, &files))
+        text::parse_with(&registry::builtin(), &source, overrides, files)
+    })
 }
 
 /// Resolves `path` against the folder of `scenario`.
