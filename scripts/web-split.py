@@ -33,8 +33,8 @@ RARE_FUNCTIONS = [
     r"quorate_web\d+scenario.*Problems2of",
     r"quorate_web\d+scenario.*Scenario6locate",
     r"jsonc_parser\d+parse_to_ast\d+parse_to_ast",
-    # The checks that no built-in protocol runs. A scenario may still expect them.
-    r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots|unique)\d+judge",
+    # Checks that mainly judge the histories of programs.
+    r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",
 ]
 # Symbols that the same protocols use get a part of their own if that saves this many bytes of copies. Small parts compress
