@@ -165,6 +165,10 @@ fn every_change_fails_and_is_named() {
         (&total, "\"messages.total\": 3", "results", "metric messages.total: 3 in the certificate"),
         (&format!("{total},"), "", "results", "metric messages.total: absent in the certificate"),
     ] {
+        // A build that does not know its commit takes the metric for one that was added since.
+        if new.is_empty() && document(&folder, "run.json")["version"]["commit"].is_null() {
+            continue;
+        }
         edit(&folder, "run.json", old, new);
         let named = format!("the checksum of the {part} does not match");
         let verify = || folder.run(&words("verify changed.json --prove 0 --out proof.json"));
@@ -213,6 +217,27 @@ fn another_version_is_named_and_cannot_be_refuted() {
     check(&verify(), 2, &["written by quorate 9", "future"]);
     edit(&folder, "run.json", "\"certificate\": 1", "\"certificate\": 2");
     check(&verify(), 2, &["has format 2", "use the version that wrote it"]);
+}
+
+#[test]
+fn checks_and_metrics_that_were_added_since_are_no_difference() {
+    let folder = certified();
+    let (version, verify) = (("\"quorate\": \"", "\"quorate\": \"9"), || folder.run(&words("verify changed.json")));
+    let total = format!("\"messages.total\": {},", document(&folder, "run.json")["results"]["metrics"]["messages.total"]);
+    forge(&folder, &[version, (&total, ""), ("\"converges\": \"ok\",", "")]);
+    check_finding(verify(), 0, &["VERIFIED", "not certified: check converges (ok), metric messages.total ("]);
+    let finding = folder.json(&words("verify changed.json"));
+    assert_eq!((&finding["differences"], &finding["added"][1]["name"]), (&json!([]), &json!("metric messages.total")));
+    assert_eq!(finding["added"][0], json!({ "name": "check converges", "replayed": "ok" }));
+
+    // The scenario decides which expectations there are.
+    forge(&folder, &[version, ("\"some\": \"held\"", "")]);
+    check_finding(verify(), 3, &["expectation some: absent in the certificate"]);
+
+    // Leaving out a violated check must not turn a failed run into one that held.
+    check(&folder.run(&words("certify mine.toml --set network.loss=1 --set expect.some=converges --out run.json")), 1, &[]);
+    forge(&folder, &[version, ("\"converges\": \"violation\",", ""), ("\"verdict\": \"failed\"", "\"verdict\": \"held\"")]);
+    check_finding(verify(), 3, &["verdict: held in the certificate", "check converges: absent in the certificate, violation in"]);
 }
 
 #[test]

@@ -78,6 +78,11 @@ impl Version {
         let commit = Some(version::commit().to_string()).filter(|commit| !commit.is_empty());
         Version { quorate: env!("CARGO_PKG_VERSION").to_string(), commit }
     }
+
+    /// Builds without a commit may differ although their versions are equal.
+    pub(super) fn is_same_source(&self, other: &Version) -> bool {
+        self == other && self.commit.is_some()
+    }
 }
 
 impl fmt::Display for Version {

@@ -78,6 +78,26 @@ impl Results {
         Ok((results, tree, report.verdict))
     }
 
+    /// Takes out the checks and metrics that `certified` lacks, since a later version may have added them, and returns their names
+    /// and values.
+    /// If the verdicts differ, a check that did not hold stays, because it may be the reason.
+    pub(super) fn remove_additions(&mut self, certified: &Results) -> Vec<(String, String)> {
+        let mut added = Vec::new();
+        let has_same_verdict = self.verdict == certified.verdict;
+        self.checks.retain(|name, verdict| {
+            let is_reason = !has_same_verdict && ["violation", "unknown"].contains(&verdict.as_str());
+            let stays = is_reason || certified.checks.contains_key(name);
+            added.extend((!stays).then(|| (format!("check {name}"), verdict.clone())));
+            stays
+        });
+        self.metrics.retain(|name, value| {
+            let stays = certified.metrics.contains_key(name);
+            added.extend((!stays).then(|| (format!("metric {name}"), value.0.to_string())));
+            stays
+        });
+        added
+    }
+
     pub(super) fn differences(&self, replayed: &Results) -> Vec<Difference> {
         let (certified, replayed) = (self.values(), replayed.values());
         let names: BTreeSet<_> = certified.keys().chain(replayed.keys()).collect();

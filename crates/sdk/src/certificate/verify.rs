@@ -23,6 +23,8 @@ struct Finding {
     /// What was found, and what follows from it.
     message: String,
     differences: Vec<Difference>,
+    /// The checks and metrics of the replay that the certificate's version did not have, with their values.
+    added: Vec<(String, String)>,
 }
 
 pub(crate) fn verify_certificate(registry: &Registry, flags: &VerifyFlags) -> Result<Status, CliError> {
@@ -46,6 +48,7 @@ pub(crate) fn verify_certificate(registry: &Registry, flags: &VerifyFlags) -> Re
             "message": finding.message,
             "edited": edited,
             "differences": finding.differences.iter().map(difference).collect::<Value>(),
+            "added": finding.added.iter().map(|(name, value)| json!({ "name": name, "replayed": value })).collect::<Value>(),
             "event": event,
             "certified_by": certificate.version,
             "root": certificate.results.root,
@@ -94,10 +97,10 @@ fn replay(registry: &Registry, flags: &VerifyFlags, certificate: &Certificate) -
     };
     let run_error = |failure| classify_failure(&failure, format!("{}, seed {seed}: {failure}", flags.file.display()));
     let plan = certificate.scenario.plan(registry, &flags.file).inspect_err(mention_version)?;
-    let (replayed, tree, _) = Results::of_run(&plan, seed, &run_error).inspect_err(mention_version)?;
-    let mut differences = certificate.results.differences(&replayed);
-    // Another version may have further checks and metrics, of which the certificate claims nothing.
-    differences.retain(|difference| other_version.is_none() || difference.certified.is_some());
+    let (mut replayed, tree, _) = Results::of_run(&plan, seed, &run_error).inspect_err(mention_version)?;
+    let is_same_source = certificate.version.is_same_source(&current);
+    let added = if is_same_source { Vec::new() } else { replayed.remove_additions(&certificate.results) };
+    let differences = certificate.results.differences(&replayed);
 
     let run = format!("The replay of {} with seed {seed}", plan.name);
     let (verdict, message) = match (differences.is_empty(), other_version) {
@@ -118,12 +121,12 @@ fn replay(registry: &Registry, flags: &VerifyFlags, certificate: &Certificate) -
         }
         flags.events.iter().try_for_each(|path| tree.write_events(path))?;
     }
-    Ok(Finding { verdict, message, differences })
+    Ok(Finding { verdict, message, differences, added })
 }
 
 impl Finding {
     fn new(verdict: VerdictStatus, message: String) -> Finding {
-        Finding { verdict, message, differences: Vec::new() }
+        Finding { verdict, message, differences: Vec::new(), added: Vec::new() }
     }
 
     /// `event` is the event that a proof has shown to belong to the root.
@@ -146,6 +149,12 @@ impl Finding {
         }
         if self.differences.len() > DIFFERENCES_SHOWN_MAX {
             details += &format!("  and {} more; --format json lists all\n", self.differences.len() - DIFFERENCES_SHOWN_MAX);
+        }
+        if !self.added.is_empty() {
+            let shown = self.added.iter().take(DIFFERENCES_SHOWN_MAX).map(|(name, value)| format!("{name} ({value})"));
+            let names = shown.collect::<Vec<_>>().join(", ");
+            let rest = if self.added.len() > DIFFERENCES_SHOWN_MAX { ", and more; --format json lists all" } else { "" };
+            append_wrapped(&mut details, "  ", &format!("Only in the replay, and so not certified: {names}{rest}"));
         }
         if details.is_empty() { text } else { format!("{text}\n{details}") }
     }
