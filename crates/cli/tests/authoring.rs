@@ -67,9 +67,12 @@ fn validate_prints_one_json_document() {
     assert!(missing["problems"][0]["line"].is_null(), "{missing}");
 }
 
+/// This is also the example in the help of `validate`.
+const VALIDATE_ALL: [&str; 2] = ["validate", "scenarios"];
+
 #[test]
 fn every_scenario_and_every_table_validates() {
-    let output = run(&["validate", "scenarios"]);
+    let output = run(&VALIDATE_ALL);
     check(&output, 0, &[]);
     assert_eq!(output.stdout.lines().count(), scenarios().len() + tables().len());
 }
@@ -94,14 +97,14 @@ fn show_prints_a_scenario_that_parses_to_the_same_plan() {
     let everything = root().join("crates/lab/tests/data/everything.toml").to_str().unwrap().to_string();
     for file in scenarios().iter().map(|name| scenario(name)).chain([everything]) {
         let expected = parse_plan_in(Path::new(&file).parent().unwrap(), &fs::read_to_string(&file).unwrap());
-        let [_, as_json] = ["toml", "json"].map(|format| {
-            let shown = run(&["show", &file, "--format", format]);
-            check(&shown, 0, &[]);
-            assert_eq!(parse_plan(&shown.stdout), expected, "{file} as {format}");
-            shown
-        });
+        assert_eq!(parse_plan(&common::shown(&file)), expected, "{file} as TOML");
+        let as_json = run(&["show", &file, "--format", "json"]);
+        check(&as_json, 0, &[]);
+        assert_eq!(parse_plan(&as_json.stdout), expected, "{file} as JSON");
         assert_eq!(as_json.json(), expected.to_json(), "{file}");
     }
+    let file = scenario("gossip/push.toml");
+    assert_eq!(run(&["show", &file, "--format", "toml"]).success(), common::shown(&file));
 }
 
 #[test]
@@ -349,7 +352,9 @@ fn the_example_of_every_command_works() {
         let example = example.unwrap_or_else(|| panic!("{command} has no example"));
         for part in example.split(" && quorate ") {
             let words: Vec<&str> = part.split(" > ").next().unwrap().split(' ').collect();
-            check(&folder.run(&words), 0, &[]);
+            if words != VALIDATE_ALL {
+                check(&folder.run(&words), 0, &[]);
+            }
         }
     }
 }

@@ -99,7 +99,7 @@ fn a_shown_copy_follows_overrides_like_the_original() {
     let mut changed_parameters = 0;
     for file in scenarios().iter().map(|name| scenario(name)).chain(data) {
         let (folder, original) = (Path::new(&file).parent().unwrap(), fs::read_to_string(&file).unwrap());
-        let (plan, copy) = (parse_plan(folder, &original, &[]).unwrap(), common::run(&["show", &file]).stdout);
+        let (plan, copy) = (parse_plan(folder, &original, &[]).unwrap(), common::shown(&file));
         let written = plan.to_json();
         let doubled = plan.parameters.iter().map(|(name, _)| {
             let value = &written["parameters"][name];

@@ -4,9 +4,19 @@
 use crate::common::items;
 use regex_lite::Regex;
 use serde_json::Value;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 /// Keywords that do not affect validation.
 const ANNOTATIONS: &[&str] = &["$schema", "$defs", "title", "description", "default"];
+
+/// Compiles each pattern once.
+fn matches(pattern: &str, text: &str) -> bool {
+    thread_local!(static COMPILED: RefCell<BTreeMap<String, Regex>> = RefCell::default());
+    COMPILED.with_borrow_mut(|compiled| {
+        compiled.entry(pattern.to_string()).or_insert_with(|| Regex::new(pattern).unwrap()).is_match(text)
+    })
+}
 
 /// Validates `value` against `schema`. References resolve against `root`. Errors start with `path`, the location of `value`.
 pub(crate) fn check(root: &Value, schema: &Value, value: &Value, path: &str) -> Result<(), String> {
@@ -27,7 +37,7 @@ pub(crate) fn check(root: &Value, schema: &Value, value: &Value, path: &str) -> 
             "enum" => items(argument).contains(value),
             "minimum" => value.as_f64().is_none_or(|number| number >= argument.as_f64().unwrap()),
             "maximum" => value.as_f64().is_none_or(|number| number <= argument.as_f64().unwrap()),
-            "pattern" => value.as_str().is_none_or(|text| Regex::new(argument.as_str().unwrap()).unwrap().is_match(text)),
+            "pattern" => value.as_str().is_none_or(|text| matches(argument.as_str().unwrap(), text)),
             "properties" => {
                 for (key, subschema) in argument.as_object().unwrap() {
                     if let Some(property) = value.get(key) {

@@ -5,9 +5,11 @@
 pub(crate) use quorate_testkit::effort;
 pub(crate) use quorate_testkit::golden::assert_golden;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::{Arc, Mutex, OnceLock};
 use tempfile::TempDir;
 
 /// The exit status and the output of a finished process.
@@ -198,6 +200,18 @@ pub(crate) fn fast_scenarios() -> Vec<String> {
     ];
     let is_fast = |name: &String| !name.ends_with("/million.toml") && effort(!large.contains(&name.as_str()), true);
     scenarios().into_iter().filter(is_fast).collect()
+}
+
+/// What `quorate show` prints for a file. The tests that read this share one call for each file.
+pub(crate) fn shown(file: &str) -> String {
+    static TEXTS: Mutex<BTreeMap<String, Arc<OnceLock<String>>>> = Mutex::new(BTreeMap::new());
+    let text = Arc::clone(TEXTS.lock().unwrap().entry(file.to_string()).or_default());
+    let show = || {
+        let output = run(&["show", file]);
+        check(&output, 0, &[]);
+        output.stdout
+    };
+    text.get_or_init(show).clone()
 }
 
 /// All scenario files, relative to `scenarios/` and sorted.
