@@ -71,5 +71,9 @@ pub use timers::TimerSlot;
 pub use trace::StateSummary;
 pub use wire::{SharedContent, Sink, Wire};
 
+/// Whether the compiler optimised this crate, at any level.
+#[doc(hidden)]
+pub const IS_OPTIMISED: bool = !cfg!(unoptimised);
+
 #[doc(hidden)]
 pub use released::{actor::*, id::*, monitor::*, reach, wire::*};

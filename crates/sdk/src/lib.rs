@@ -54,6 +54,7 @@ mod scenario_file;
 mod search;
 mod show;
 mod shrink;
+mod slow_build;
 mod spill;
 mod subject;
 mod sweep;
@@ -102,6 +103,7 @@ fn run_command(registry: &Registry) -> ExitCode {
     if let Err(error) = files::reserve_outputs(&command) {
         return error.report();
     }
+    let _running = slow_build::note_if_slow();
     let result = match &command {
         Command::Run(flags) => run::run_scenario(registry, flags),
         Command::Check(flags) => check::check_scenarios(registry, flags),

@@ -1,11 +1,12 @@
 //! Runs jobs on all cores, with a progress bar.
 
 use crate::output::CliError;
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle, WeakProgressBar};
 use rayon::prelude::*;
 use std::io::IsTerminal;
 use std::ops::{Range, RangeInclusive};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 /// Runs the jobs `0..count` and returns their results in order. On failure, returns the error of the lowest-numbered failing job,
 /// regardless of thread timing. Later jobs may be skipped. `unit` labels the progress bar.
@@ -131,5 +132,16 @@ pub(crate) fn progress_bar(count: u64, unit: &str) -> ProgressBar {
     // Shorten the bar for a long label, so that the line fits 80 columns.
     let bar_width = 44_usize.saturating_sub(unit.len()).clamp(8, 40);
     let style = ProgressStyle::with_template(&format!("{{bar:{bar_width}}} {{pos}}/{{len}} {unit}, {{per_sec}}, {{eta}} left"));
-    ProgressBar::with_draw_target(Some(count), target).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
+    let bar =
+        ProgressBar::with_draw_target(Some(count), target).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
+    *LATEST_BAR.lock().unwrap_or_else(PoisonError::into_inner) = Some(bar.downgrade());
+    bar
+}
+
+static LATEST_BAR: Mutex<Option<WeakProgressBar>> = Mutex::new(None);
+
+/// Prints to standard error from any thread. A progress bar makes room, and draws itself again below the text.
+pub(crate) fn print_above_progress(text: &str) {
+    let bar = LATEST_BAR.lock().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(WeakProgressBar::upgrade);
+    bar.unwrap_or_else(ProgressBar::hidden).suspend(|| crate::output::print_to_stderr(text));
 }
