@@ -98,6 +98,7 @@ runs:
             Linux-ARM64) target=aarch64-unknown-linux-gnu ;;
             macOS-X64) target=x86_64-apple-darwin ;;
             macOS-ARM64) target=aarch64-apple-darwin ;;
+            Windows-X64) target=x86_64-pc-windows-msvc ;;
             *) echo "::error::no release is made for $RUNNER_OS on $RUNNER_ARCH; leave version out, and it is built"; exit 2 ;;
         esac
         version=${VERSION#v} archive=quorate-${VERSION#v}-$target.tar.gz
@@ -111,7 +112,7 @@ runs:
             }
         done
         if command -v sha256sum > /dev/null; then sha256sum --check "$archive.sha256"; else shasum -a 256 --check "$archive.sha256"; fi
-        tar -xzf "$archive" -C bin quorate
+        tar -xzf "$archive" -C bin
 
     - name: Check
       id: check
