@@ -23,7 +23,7 @@ use crate::checks::Judgement;
 use crate::final_reads::select::{FinalReads, last_update_end};
 use crate::history::{Answer, Call, FinalMarks, History, Operation, Value};
 use crate::keys::check_each_key;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet, CompactSort};
 use updates::Updates;
 
 /// Reports the fact `final_reads` (their number), or for a violation `fault`, `element` and `operations`.
@@ -82,7 +82,7 @@ struct Knowledge<'a> {
     /// The additions that the reader has seen, and that are not known to be cancelled.
     seen: Vec<usize>,
     /// Maps each cancelled addition to the operation that shows it.
-    cancelled: BTreeMap<usize, &'a Operation>,
+    cancelled: ChunkMap<usize, &'a Operation>,
     /// Lower bounds on the first and the second addition that is not in `cancelled`.
     candidates: [usize; 2],
     witnesses: Vec<Witness<'a>>,
@@ -101,19 +101,19 @@ impl Knowledge<'_> {
 /// The knowledge of one process, or of a final read.
 struct View<'a, 'u> {
     history: &'a History,
-    updates: &'u BTreeMap<Value, Updates<'a>>,
-    elements: BTreeMap<Value, Knowledge<'a>>,
+    updates: &'u ChunkMap<Value, Updates<'a>>,
+    elements: ChunkMap<Value, Knowledge<'a>>,
     /// The elements whose absence from a read would tell something.
-    expected: BTreeSet<Value>,
+    expected: ChunkSet<Value>,
 }
 
 fn check_set(history: &History, final_reads: &[&Operation], budget: &mut Budget<'_>) -> Result<(), Stop> {
     budget.spend(sorting_steps(history.operations.len()))?;
     let updates = Updates::of_each_element(history);
-    let new_view = || View { history, updates: &updates, elements: BTreeMap::new(), expected: BTreeSet::new() };
+    let new_view = || View { history, updates: &updates, elements: ChunkMap::new(), expected: ChunkSet::new() };
     let mut settled = new_view();
     let mut operations: Vec<&Operation> = history.operations.iter().filter(|operation| operation.is_possible()).collect();
-    operations.sort_by_key(|operation| operation.process);
+    operations.compact_sort_by_key(|operation| operation.process);
     for session in operations.chunk_by(|operation, next| operation.process == next.process) {
         let mut view = new_view();
         budget.spend(history.initial_elements().len() as u64)?;

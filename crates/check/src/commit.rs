@@ -12,7 +12,7 @@
 //! because AC3 relies on them. Latency and durability are not checked. The check runs in O(n log n) time.
 
 use crate::Verdict;
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// A vote or decision of a process in a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,8 +56,8 @@ pub struct Transaction<'a> {
 pub fn judge(transaction: &Transaction<'_>) -> Verdict {
     let name = transaction.name;
     // Track each process's first vote and first decision, and the earliest decision overall. The flag means "yes" or "commit".
-    let mut votes: BTreeMap<u32, (bool, &Event)> = BTreeMap::new();
-    let mut decisions: BTreeMap<u32, (bool, &Event)> = BTreeMap::new();
+    let mut votes: ChunkMap<u32, (bool, &Event)> = ChunkMap::new();
+    let mut decisions: ChunkMap<u32, (bool, &Event)> = ChunkMap::new();
     let mut first_decision: Option<(bool, &Event)> = None;
     for event in transaction.events {
         match event.action {
@@ -88,8 +88,8 @@ pub fn judge(transaction: &Transaction<'_>) -> Verdict {
 /// Checks AC1 to AC3 at a decision. Returns the evidence of a violation.
 fn check_decision<'a>(
     transaction: &Transaction<'_>,
-    votes: &BTreeMap<u32, (bool, &Event)>,
-    decisions: &mut BTreeMap<u32, (bool, &'a Event)>,
+    votes: &ChunkMap<u32, (bool, &Event)>,
+    decisions: &mut ChunkMap<u32, (bool, &'a Event)>,
     earliest_decision: Option<(bool, &Event)>,
     commit: bool,
     event: &'a Event,
@@ -129,8 +129,8 @@ fn check_decision<'a>(
 /// Checks AC4 and AC5 after the last event.
 fn check_end(
     transaction: &Transaction<'_>,
-    votes: &BTreeMap<u32, (bool, &Event)>,
-    decisions: &BTreeMap<u32, (bool, &Event)>,
+    votes: &ChunkMap<u32, (bool, &Event)>,
+    decisions: &ChunkMap<u32, (bool, &Event)>,
 ) -> Verdict {
     let name = transaction.name;
     let all_voted_yes = transaction.participants.iter().all(|participant| votes.get(participant).is_some_and(|(yes, _)| *yes));

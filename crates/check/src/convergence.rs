@@ -11,7 +11,7 @@ use crate::describe::{describe_operation, describe_time};
 use crate::final_reads::select::{FinalReads, is_update, last_update_end, updated_elements};
 use crate::history::{Answer, Call, FinalMarks, History, Model, Operation, Outcome, Value};
 use crate::keys::check_each_key;
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 pub(crate) const MODELS: &[Model] =
     &[Model::Set, Model::Broadcast, Model::Counter, Model::Register, Model::CasRegister, Model::Kv];
@@ -59,7 +59,7 @@ fn compare(
     let element =
         |update: &Operation| if let Call::Add(element) | Call::Remove(element) = update.call { element } else { Value::NULL };
     let uncertain = history.operations.iter().filter(|operation| is_update(operation) && operation.outcome == Outcome::Unknown);
-    let uncertain: BTreeMap<Value, &Operation> = uncertain.map(|update| (element(update), update)).collect();
+    let uncertain: ChunkMap<Value, &Operation> = uncertain.map(|update| (element(update), update)).collect();
     if let Some(disagreement) = disagreements.iter().find(|disagreement| !uncertain.contains_key(&disagreement.element)) {
         let mut evidence = describe(history, disagreement);
         if let Some(end) = update_end {
@@ -90,7 +90,7 @@ fn compare_elements<'a>(
     budget: &mut Budget<'_>,
 ) -> Result<(Vec<Disagreement<'a>>, bool), Exhausted> {
     let mut full_reads: Vec<(&Operation, Vec<Value>)> = Vec::new();
-    let mut lookups: BTreeMap<Value, Vec<(&Operation, bool)>> = BTreeMap::new();
+    let mut lookups: ChunkMap<Value, Vec<(&Operation, bool)>> = ChunkMap::new();
     let mut elements = updated_elements(history);
     for read in reads {
         match (&read.call, read.answer()) {

@@ -3,7 +3,7 @@
 //! names the lost writes. It trusts the log, however, so it does not replace that check.
 
 use crate::{Verdict, list_first};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// A write, as its client saw it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,9 +20,9 @@ pub struct Write {
 
 /// Checks the final log, given as the [`Write::number`] of each entry.
 pub fn judge(writes: &[Write], log: &[u32]) -> Verdict {
-    let by_number: BTreeMap<u32, &Write> = writes.iter().map(|write| (write.number, write)).collect();
+    let by_number: ChunkMap<u32, &Write> = writes.iter().map(|write| (write.number, write)).collect();
     // Maps each write to its 1-based position in the log.
-    let mut positions: BTreeMap<u32, usize> = BTreeMap::new();
+    let mut positions: ChunkMap<u32, usize> = ChunkMap::new();
     // The most recently requested write among the entries so far. Comparing with this write alone finds every real-time
     // inversion.
     let mut latest_requested: Option<&Write> = None;

@@ -2,7 +2,7 @@
 //! update. The time until convergence is measured elsewhere.
 
 use crate::{LISTED_MAX, Verdict, list_first};
-use std::collections::BTreeMap;
+use quorate_collections::{ChunkMap, CompactSort};
 
 /// A live replica at the end of a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -49,7 +49,7 @@ pub fn judge(replicas: &[Replica], updates: &[AcknowledgedUpdate]) -> Verdict {
 
 /// Lists the replicas grouped by state, largest group first. Returns `None` if all states are equal.
 fn describe_disagreement(replicas: &[Replica]) -> Option<String> {
-    let mut by_digest: BTreeMap<u64, Vec<u32>> = BTreeMap::new();
+    let mut by_digest: ChunkMap<u64, Vec<u32>> = ChunkMap::new();
     for replica in replicas {
         by_digest.entry(replica.digest).or_default().push(replica.replica);
     }
@@ -57,7 +57,7 @@ fn describe_disagreement(replicas: &[Replica]) -> Option<String> {
         return None;
     }
     let mut groups: Vec<&Vec<u32>> = by_digest.values().collect();
-    groups.sort_by_key(|group| (std::cmp::Reverse(group.len()), group[0]));
+    groups.compact_sort_by_key(|group| (std::cmp::Reverse(group.len()), group[0]));
     let group_names: Vec<String> =
         groups.iter().take(LISTED_MAX).map(|group| list_first(group, |replica| format!("n{replica}"))).collect();
     let (replica_count, state_count) = (replicas.len(), groups.len());

@@ -19,7 +19,7 @@ use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::history::{Call, History, Init, Model};
 use crate::keys::check_each_key;
-use std::collections::BTreeMap;
+use quorate_collections::{ChunkMap, CompactSort};
 
 /// One execution of the critical section, as observed by the resource.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -66,7 +66,7 @@ pub fn judge_sections(sections: &[Section]) -> Verdict {
 /// Checks that the resource never accepts a token older than one that it has already accepted, and that no two holders share a
 /// token. `accesses` must be in the order in which the resource received them.
 pub fn judge_fencing(accesses: &[Access]) -> Verdict {
-    let mut holder_by_token: BTreeMap<u64, u64> = BTreeMap::new();
+    let mut holder_by_token: ChunkMap<u64, u64> = ChunkMap::new();
     let mut latest_accepted: Option<&Access> = None;
     for access in accesses {
         let first_holder = *holder_by_token.entry(access.token).or_insert(access.holder);
@@ -136,7 +136,7 @@ pub(crate) struct HoldInterval {
 /// Finds the first two intervals that overlap, the earlier one first. Intervals that only touch do not overlap.
 pub(crate) fn find_overlap(mut intervals: Vec<HoldInterval>) -> Option<(HoldInterval, HoldInterval)> {
     // Break ties by end time, because an empty interval may precede a longer interval with the same start.
-    intervals.sort_by_key(|interval| (interval.from, interval.to));
+    intervals.compact_sort_by_key(|interval| (interval.from, interval.to));
     let mut latest_ending: Option<HoldInterval> = None;
     for interval in intervals {
         match latest_ending {
@@ -160,7 +160,7 @@ struct Hold {
 fn hold_intervals(history: &History, budget: &mut Budget<'_>) -> Result<Vec<HoldInterval>, Exhausted> {
     budget.spend(sorting_steps(history.operations.len()))?;
     // The holds that no release has ended yet, by process.
-    let mut unreleased: BTreeMap<i64, Hold> = BTreeMap::new();
+    let mut unreleased: ChunkMap<i64, Hold> = ChunkMap::new();
     let mut holds: Vec<Hold> = Vec::new();
     let mut stray_releases: Vec<Release> = Vec::new();
     for (index, operation) in history.operations.iter().enumerate().filter(|(_, operation)| operation.is_possible()) {
@@ -226,7 +226,7 @@ struct StrayReleases {
 impl StrayReleases {
     fn new(strays: &[Release]) -> StrayReleases {
         let mut by_response = strays.to_vec();
-        by_response.sort_by_key(|release| release.response);
+        by_response.compact_sort_by_key(|release| release.response);
         let mut earliest = i128::MAX;
         for release in by_response.iter_mut().rev() {
             earliest = earliest.min(release.invoke);

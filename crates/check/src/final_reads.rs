@@ -13,8 +13,8 @@ use crate::checks::Judgement;
 use crate::counter::SubsetSums;
 use crate::history::{Answer, Call, FinalMarks, History, Init, Model, Operation, Value};
 use crate::keys::check_each_key;
+use quorate_collections::{ChunkMap, CompactSort};
 use select::FinalReads;
-use std::collections::BTreeMap;
 
 pub const MODELS: &[Model] = &[Model::Set, Model::Broadcast, Model::Counter];
 
@@ -62,7 +62,7 @@ fn check_sums(history: &History, reads: &[&Operation], budget: &mut Budget<'_>) 
     }
     // Process the reads in response order, so that the set of amounts that a read may include only grows.
     let mut reads = reads.to_vec();
-    reads.sort_by_key(|read| read.response);
+    reads.compact_sort_by_key(|read| read.response);
     let (mut sums, mut requested_count) = (SubsetSums::new(), 0);
     for read in reads {
         let Some(Answer::Number(value)) = read.answer() else { continue };
@@ -134,7 +134,7 @@ impl<'a> ChangeTimes<'a> {
 
 /// Checks the final reads of a set or broadcast.
 fn check_elements(history: &History, reads: &[&Operation], budget: &mut Budget<'_>) -> Result<Judgement, Exhausted> {
-    let mut elements: BTreeMap<Value, ElementChanges<'_>> = BTreeMap::new();
+    let mut elements: ChunkMap<Value, ElementChanges<'_>> = ChunkMap::new();
     let absent = || ElementChanges { additions: ChangeTimes::default(), removals: ChangeTimes::initial() };
     for value in history.initial_elements() {
         elements.insert(*value, ElementChanges { additions: ChangeTimes::initial(), removals: ChangeTimes::default() });

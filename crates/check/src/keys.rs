@@ -4,7 +4,7 @@ use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
 use crate::checks::Judgement;
 use crate::history::{History, Operation, Value};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// Checks each key separately. Returns the judgement of the first key with a violation, or else of the first key with an unknown
 /// verdict. The evidence names the key.
@@ -16,7 +16,7 @@ pub(crate) fn check_each_key(
     if history.operations.iter().all(|operation| operation.key == Value::NULL) {
         return judge(history, budget).unwrap_or_else(Judgement::from);
     }
-    let mut by_key: BTreeMap<Value, Vec<Operation>> = BTreeMap::new();
+    let mut by_key: ChunkMap<Value, Vec<Operation>> = ChunkMap::new();
     for operation in &history.operations {
         by_key.entry(operation.key).or_default().push(Operation { key: Value::NULL, ..operation.clone() });
     }

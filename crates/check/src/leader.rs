@@ -4,7 +4,7 @@
 
 use crate::Verdict;
 use crate::exclusion::{HoldInterval, find_overlap};
-use std::collections::BTreeMap;
+use quorate_collections::{ChunkMap, CompactSort};
 
 /// An observation that a node became leader, or claimed to be the leader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,7 +28,7 @@ pub struct LeadershipBelief {
 
 /// Checks that no term has two leaders. The same node may be reported repeatedly for its term.
 pub fn judge_terms(elections: &[Election]) -> Verdict {
-    let mut leaders: BTreeMap<u64, &Election> = BTreeMap::new();
+    let mut leaders: ChunkMap<u64, &Election> = ChunkMap::new();
     for election in elections {
         let first_election = leaders.entry(election.term).or_insert(election);
         if first_election.leader != election.leader {
@@ -45,7 +45,7 @@ pub fn judge_terms(elections: &[Election]) -> Verdict {
 /// ends.
 pub fn judge_leases(beliefs: &[LeadershipBelief]) -> Verdict {
     let mut sorted_beliefs: Vec<&LeadershipBelief> = beliefs.iter().collect();
-    sorted_beliefs.sort_by_key(|belief| (belief.leader, belief.from));
+    sorted_beliefs.compact_sort_by_key(|belief| (belief.leader, belief.from));
     // Merge the overlapping leases of each node, which result from early renewal.
     let mut intervals: Vec<HoldInterval> = Vec::new();
     for belief in sorted_beliefs {

@@ -16,7 +16,7 @@ mod typing;
 use crate::Verdict;
 use crate::budget::Budget;
 use crate::traces::graph::shortest_path;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 pub use typing::Interleaving;
 use typing::TypingRuns;
 
@@ -38,10 +38,10 @@ pub struct Change {
 /// Checks the edits, deliveries and list contents that replicas report. Elements, edits and replicas are identified by numbers.
 #[derive(Clone, Debug, Default)]
 pub struct ListMonitor {
-    edits: BTreeMap<u64, EditEffect>,
-    replicas: BTreeMap<u32, Replica>,
+    edits: ChunkMap<u64, EditEffect>,
+    replicas: ChunkMap<u32, Replica>,
     /// For each pair of adjacent elements, the first list in which they occurred.
-    adjacent_pairs: BTreeMap<(u64, u64), ListReference>,
+    adjacent_pairs: ChunkMap<(u64, u64), ListReference>,
     typing_runs: TypingRuns,
     list_count: u64,
     violation: Option<String>,
@@ -57,9 +57,9 @@ struct EditEffect {
 /// The edits that a replica has delivered, and the elements that they inserted and deleted.
 #[derive(Clone, Debug, Default)]
 struct Replica {
-    delivered: BTreeSet<u64>,
-    inserted: BTreeSet<u64>,
-    deleted: BTreeSet<u64>,
+    delivered: ChunkSet<u64>,
+    inserted: ChunkSet<u64>,
+    deleted: ChunkSet<u64>,
     /// The replica's last recorded list, unless it has delivered an edit since.
     list: Option<Vec<u64>>,
     /// The last list whose adjacent pairs were recorded. The next one usually differs in one place.
@@ -223,7 +223,7 @@ impl Replica {
 
     /// Finds an element that the list should not contain, contains twice, or lacks.
     fn find_wrong_content(&self, list: &[u64]) -> Option<String> {
-        let mut seen_elements = BTreeSet::new();
+        let mut seen_elements = ChunkSet::new();
         for element in list {
             if !seen_elements.insert(*element) {
                 return Some(format!("contains element {element} twice"));
@@ -273,8 +273,8 @@ fn apply_changes(mut list: Vec<u64>, changes: &[Change]) -> Option<Vec<u64>> {
 const CYCLES_SEARCHED_MAX: usize = 200;
 
 /// Finds a short cycle in the graph whose edges are the pairs of adjacent elements.
-fn find_cycle(pairs: &BTreeMap<(u64, u64), ListReference>) -> Option<Vec<u64>> {
-    let elements: BTreeSet<u64> = pairs.keys().flat_map(|(before, after)| [*before, *after]).collect();
+fn find_cycle(pairs: &ChunkMap<(u64, u64), ListReference>) -> Option<Vec<u64>> {
+    let elements: ChunkSet<u64> = pairs.keys().flat_map(|(before, after)| [*before, *after]).collect();
     let elements: Vec<u64> = elements.into_iter().collect();
     let number_of = |element: &u64| elements.binary_search(element).expect("all elements of the pairs were collected");
     let mut successors: Vec<Vec<u32>> = vec![Vec::new(); elements.len()];

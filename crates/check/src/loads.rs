@@ -7,7 +7,7 @@ use crate::history::{
 };
 use crate::test_random::TestRandom;
 pub use crate::test_random::TestRandom as Chance;
-use std::collections::BTreeMap;
+use quorate_collections::{ChunkMap, CompactSort};
 
 /// The times at which an operation is invoked, takes effect and returns.
 struct Span {
@@ -30,7 +30,7 @@ fn random_spans(random: &mut TestRandom, processes: u64, operations: usize) -> V
         idle_from[process] = response + 1;
         spans.push(Span { process: process as i64, invoke, effect, response });
     }
-    spans.sort_by_key(|span| (span.effect, span.process));
+    spans.compact_sort_by_key(|span| (span.effect, span.process));
     spans
 }
 
@@ -47,7 +47,7 @@ fn history(model: Model, names: ValueTable, timed_operations: Vec<TimedOperation
             response: Some(span.response),
         })
         .collect();
-    operations.sort_by_key(|operation| (operation.invoke, operation.process));
+    operations.compact_sort_by_key(|operation| (operation.invoke, operation.process));
     for (operation, id) in operations.iter_mut().zip(0..) {
         operation.id = id;
     }
@@ -137,7 +137,7 @@ pub fn list_append(transactions: usize, seed: u64) -> History {
     let mut names = ValueTable::default();
     let mut active_keys: Vec<i64> = (0..KEYS.cast_signed()).collect();
     let mut next_key = KEYS.cast_signed();
-    let mut lists: BTreeMap<i64, Vec<Value>> = BTreeMap::new();
+    let mut lists: ChunkMap<i64, Vec<Value>> = ChunkMap::new();
     let mut timed_operations = Vec::with_capacity(transactions);
     for span in random_spans(&mut random, 10, transactions) {
         let (mut accesses, mut read_results) = (Vec::new(), Vec::new());

@@ -22,7 +22,7 @@ use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Message, Model, Operation, Value};
 use crate::{Verdict, list_first, pluralize};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 pub const MODELS: &[Model] = &[Model::Log];
 
@@ -87,17 +87,17 @@ type Observations<'a> = Vec<(Value, &'a Operation)>;
 struct Logs<'a> {
     history: &'a History,
     /// Keyed by (log, message).
-    messages: BTreeMap<(Value, Value), MessageHistory<'a>>,
+    messages: ChunkMap<(Value, Value), MessageHistory<'a>>,
     /// Keyed by (log, offset).
-    offsets: BTreeMap<(Value, i64), Observations<'a>>,
+    offsets: ChunkMap<(Value, i64), Observations<'a>>,
     /// The index of each entry of `offsets`, for counting the messages between two offsets.
-    ranks: BTreeMap<(Value, i64), usize>,
+    ranks: ChunkMap<(Value, i64), usize>,
 }
 
 impl<'a> Logs<'a> {
     fn new(history: &'a History, budget: &mut Budget<'_>) -> Result<Logs<'a>, Exhausted> {
         budget.spend(sorting_steps(history.operations.len()))?;
-        let mut logs = Logs { history, messages: BTreeMap::new(), offsets: BTreeMap::new(), ranks: BTreeMap::new() };
+        let mut logs = Logs { history, messages: ChunkMap::new(), offsets: ChunkMap::new(), ranks: ChunkMap::new() };
         for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
             match (&operation.call, operation.answer()) {
                 (Call::Send(value), answer) => {
@@ -153,7 +153,7 @@ impl<'a> Logs<'a> {
 
     /// Finds a message that was never sent, or is in its log more often than it was sent.
     fn find_phantom_or_duplicate(&self) -> Option<Anomaly<'a>> {
-        let mut occurrences: BTreeMap<(Value, Value), Vec<(i64, &'a Operation)>> = BTreeMap::new();
+        let mut occurrences: ChunkMap<(Value, Value), Vec<(i64, &'a Operation)>> = ChunkMap::new();
         for ((key, offset), observations) in &self.offsets {
             for (value, operation) in observations {
                 occurrences.entry((*key, *value)).or_default().push((*offset, operation));
@@ -185,7 +185,7 @@ impl<'a> Logs<'a> {
     }
 
     fn find_reordered_send(&self) -> Option<Anomaly<'a>> {
-        let mut latest: BTreeMap<(i64, Value), (i64, &Operation)> = BTreeMap::new();
+        let mut latest: ChunkMap<(i64, Value), (i64, &Operation)> = ChunkMap::new();
         self.history.operations.iter().find_map(|operation| {
             let (Call::Send(_), Some(Answer::Number(offset))) = (&operation.call, operation.answer()) else { return None };
             let (previous_offset, previous) = latest.insert((operation.process, operation.key), (*offset, operation))?;
@@ -202,7 +202,7 @@ impl<'a> Logs<'a> {
 
     /// Finds a poll that does not continue where the previous one of the process ended.
     fn find_repeated_or_skipped_poll(&self) -> Option<Anomaly<'a>> {
-        let mut positions: BTreeMap<i64, ConsumerPositions<'a>> = BTreeMap::new();
+        let mut positions: ChunkMap<i64, ConsumerPositions<'a>> = ChunkMap::new();
         for operation in self.history.operations.iter().filter(|operation| operation.is_ok()) {
             let positions = positions.entry(operation.process).or_default();
             match (&operation.call, operation.answer()) {
@@ -262,7 +262,7 @@ impl<'a> Logs<'a> {
 
     /// Finds an acknowledged message that was never polled, although a consumer read past it.
     fn find_lost_message(&self) -> Option<Anomaly<'a>> {
-        let mut last_polls: BTreeMap<Value, (i64, &Operation)> = BTreeMap::new();
+        let mut last_polls: ChunkMap<Value, (i64, &Operation)> = ChunkMap::new();
         for operation in &self.history.operations {
             let Some(Answer::Messages(messages)) = operation.answer() else { continue };
             for message in messages {
@@ -288,9 +288,9 @@ impl<'a> Logs<'a> {
     }
 
     /// Returns, for each log, the last empty poll by a process that was assigned the log.
-    fn find_empty_polls(&self) -> BTreeMap<Value, &'a Operation> {
-        let mut empty_polls: BTreeMap<Value, &Operation> = BTreeMap::new();
-        let mut assigned_logs: BTreeMap<i64, Vec<Value>> = BTreeMap::new();
+    fn find_empty_polls(&self) -> ChunkMap<Value, &'a Operation> {
+        let mut empty_polls: ChunkMap<Value, &Operation> = ChunkMap::new();
+        let mut assigned_logs: ChunkMap<i64, Vec<Value>> = ChunkMap::new();
         for operation in self.history.operations.iter().filter(|operation| operation.is_ok()) {
             let keys = assigned_logs.entry(operation.process).or_default();
             match (&operation.call, operation.answer()) {
@@ -311,7 +311,7 @@ impl<'a> Logs<'a> {
 #[derive(Default)]
 struct ConsumerPositions<'a> {
     /// The last offset polled from each log, with the poll that returned it.
-    latest: BTreeMap<Value, (i64, &'a Operation)>,
+    latest: ChunkMap<Value, (i64, &'a Operation)>,
     /// Whether the consumer used `subscribe`. The system then assigns the logs, so a poll need not continue the previous poll.
     is_subscribed: bool,
 }

@@ -10,7 +10,7 @@ use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::history::{Act, Answer, Call, History, Model, Operation, ReadResult, Scalar, Value, read_results};
 use crate::traces::graph::{Graph, shortest_path};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::RwRegister];
 
@@ -116,7 +116,7 @@ fn find_overlap(ranges: &[ValueRange]) -> Option<(ValueRange, ValueRange)> {
 /// before and one after the operations that saw only that value.
 fn order_graph(history: &History, ranges: &[ValueRange]) -> Vec<Vec<u32>> {
     let mut graph: Vec<Vec<u32>> = vec![Vec::new(); history.operations.len()];
-    let mut latest: BTreeMap<i64, u32> = BTreeMap::new();
+    let mut latest: ChunkMap<i64, u32> = ChunkMap::new();
     for (operation, index) in history.operations.iter().zip(0..).filter(|(operation, _)| operation.is_ok()) {
         if let Some(previous) = latest.insert(operation.process, index) {
             graph[previous as usize].push(index);
@@ -202,7 +202,7 @@ fn describe_overlap(history: &History, first: ValueRange, second: ValueRange) ->
 }
 
 fn describe_cycle(history: &History, ranges: &[ValueRange], cycle: &[u32]) -> Judgement {
-    let mut by_operation: BTreeMap<u32, Vec<ValueRange>> = BTreeMap::new();
+    let mut by_operation: ChunkMap<u32, Vec<ValueRange>> = ChunkMap::new();
     for range in ranges.iter().filter(|range| cycle.contains(&range.operation)) {
         by_operation.entry(range.operation).or_default().push(*range);
     }

@@ -11,7 +11,7 @@ use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Model, Operation, Value};
 use crate::keys::check_each_key;
 use crate::{Verdict, pluralize};
-use std::collections::BTreeMap;
+use quorate_collections::{ChunkMap, CompactSort};
 
 pub const MODELS: &[Model] = &[Model::Queue, Model::Stack];
 
@@ -70,7 +70,7 @@ impl Element<'_> {
 }
 
 struct Elements<'a> {
-    by_value: BTreeMap<Value, Element<'a>>,
+    by_value: ChunkMap<Value, Element<'a>>,
     /// The number of removals with an unknown outcome.
     uncertain_removals: usize,
 }
@@ -78,7 +78,7 @@ struct Elements<'a> {
 impl<'a> Elements<'a> {
     fn new(history: &'a History, budget: &mut Budget<'_>) -> Result<Elements<'a>, Exhausted> {
         budget.spend(sorting_steps(history.operations.len()))?;
-        let mut elements = Elements { by_value: BTreeMap::new(), uncertain_removals: 0 };
+        let mut elements = Elements { by_value: ChunkMap::new(), uncertain_removals: 0 };
         for value in history.initial_elements() {
             elements.by_value.entry(*value).or_default().initial_count += 1;
         }
@@ -98,7 +98,7 @@ impl<'a> Elements<'a> {
             }
         }
         for element in elements.by_value.values_mut() {
-            element.removals.sort_by_key(|removal| removal.response);
+            element.removals.compact_sort_by_key(|removal| removal.response);
         }
         Ok(elements)
     }
@@ -113,7 +113,7 @@ fn find_excess_removal(history: &History, elements: &Elements<'_>) -> Option<Jud
     elements.by_value.iter().find_map(|(value, element)| {
         let mut insertions: Vec<&Operation> =
             element.certain_insertions.iter().chain(&element.uncertain_insertions).copied().collect();
-        insertions.sort_by_key(|insertion| insertion.invoke);
+        insertions.compact_sort_by_key(|insertion| insertion.invoke);
         // Match greedily: the removal that returned first gets the insertion that was invoked first.
         let (removal, index) = element.removals.iter().zip(0..).skip(element.initial_count).find(|(removal, index)| {
             insertions.get(index - element.initial_count).is_none_or(|insertion| Some(insertion.invoke) > removal.response)

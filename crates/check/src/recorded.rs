@@ -8,7 +8,7 @@ use crate::checks::{Check, Judgement};
 use crate::history::{Answer, Call, FinalMarks, History, Operation, Recording, write};
 use crate::isolation::{self, KeyOrder, Level};
 use crate::{Verdict, add_wins, convergence, final_reads, membership, pluralize};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// Runs a check that supports the model of the history. `key_order` applies to isolation levels.
 pub fn judge(recording: &Recording, check: &Check, key_order: KeyOrder, budget: &mut Budget<'_>) -> Judgement {
@@ -59,7 +59,7 @@ fn has_removals(history: &History) -> bool {
 /// operation that never succeeded.
 pub fn notes(recording: &Recording) -> Vec<String> {
     let history = &recording.history;
-    let mut counts: BTreeMap<&str, (u64, bool)> = BTreeMap::new();
+    let mut counts: ChunkMap<&str, (u64, bool)> = ChunkMap::new();
     if describe_lack_of_answers(history).is_none() {
         for operation in &history.operations {
             let (count, has_succeeded) = counts.entry(write::name(history.model, &operation.call)).or_default();

@@ -2,7 +2,7 @@
 //! acknowledged write whose author had seen it. Any of several concurrent writes may win. Earlier reads are not checked.
 
 use crate::Verdict;
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// A write to a register. No two writes may have the same value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +27,7 @@ pub struct FinalValue {
 /// means that the replicas had time to converge. Without it, they may still hold overwritten values, so only a value that was
 /// never written is a violation.
 pub fn judge(writes: &[Write], final_values: &[FinalValue], settled: bool) -> Verdict {
-    let by_value: BTreeMap<(u32, u64), &Write> = writes.iter().map(|write| ((write.key, write.value), write)).collect();
+    let by_value: ChunkMap<(u32, u64), &Write> = writes.iter().map(|write| ((write.key, write.value), write)).collect();
     for final_value in final_values {
         if !by_value.contains_key(&(final_value.key, final_value.value)) {
             return Verdict::Violation(format!(
@@ -40,7 +40,7 @@ pub fn judge(writes: &[Write], final_values: &[FinalValue], settled: bool) -> Ve
         return Verdict::Unknown("the replicas had not settled at the end".to_string());
     }
     // Maps each overwritten (key, value) to the value of an acknowledged write that superseded it.
-    let mut overwritten: BTreeMap<(u32, u64), u64> = BTreeMap::new();
+    let mut overwritten: ChunkMap<(u32, u64), u64> = ChunkMap::new();
     for write in writes.iter().filter(|write| write.acknowledged) {
         let mut older_value = write.previous;
         while let Some(value) = older_value {

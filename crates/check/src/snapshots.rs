@@ -19,7 +19,7 @@ use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::history::{Act, Answer, Call, History, Model, Operation, ReadResult, Value, read_results};
 use crate::keys::check_each_key;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet, CompactSort};
 
 pub const MODELS: &[Model] = &[Model::Set, Model::MultiRegister, Model::RwRegister, Model::ListAppend];
 
@@ -77,7 +77,7 @@ struct Snapshot<'a> {
 /// The writes and reads of a history. An *item* is a key or a set element.
 struct Observations<'a> {
     history: &'a History,
-    writes: BTreeMap<Value, Write<'a>>,
+    writes: ChunkMap<Value, Write<'a>>,
     snapshots: Vec<Snapshot<'a>>,
     /// One of the keys or elements that had to be skipped, if any. It makes the verdict unknown.
     unchecked: Option<Value>,
@@ -86,7 +86,7 @@ struct Observations<'a> {
 impl<'a> Observations<'a> {
     fn new(history: &'a History, budget: &mut Budget<'_>) -> Result<Observations<'a>, Exhausted> {
         budget.spend(sorting_steps(history.operations.len()))?;
-        let mut writes: BTreeMap<Value, Write<'a>> = BTreeMap::new();
+        let mut writes: ChunkMap<Value, Write<'a>> = ChunkMap::new();
         // Keys and elements that may return to their initial state.
         let mut unchecked: Vec<Value> = history.initial_elements().to_vec();
         for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
@@ -142,7 +142,7 @@ impl<'a> Observations<'a> {
 
 /// Collects the keys that a transaction saw as written or unwritten, excluding keys that it had already written itself.
 fn transaction_snapshot<'a>(history: &History, read: &'a Operation) -> Snapshot<'a> {
-    let (mut seen, mut missed, mut own_writes) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let (mut seen, mut missed, mut own_writes) = (Vec::new(), Vec::new(), ChunkSet::new());
     let Call::Transaction(accesses) = &read.call else { return Snapshot { read, seen, missed: Some(missed) } };
     let mut results = read_results(read.answer()).iter();
     for access in accesses {
@@ -166,7 +166,7 @@ fn transaction_snapshot<'a>(history: &History, read: &'a Operation) -> Snapshot<
 fn find_fork(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result<Option<Judgement>, Exhausted> {
     // Reads of the whole set must form a chain: sorted by size, each is a superset of the previous read.
     let mut full_reads: Vec<&Snapshot<'_>> = observations.snapshots.iter().filter(|snapshot| snapshot.missed.is_none()).collect();
-    full_reads.sort_by_key(|snapshot| snapshot.seen.len());
+    full_reads.compact_sort_by_key(|snapshot| snapshot.seen.len());
     for pair in full_reads.windows(2) {
         budget.spend(pair[1].seen.len() as u64)?;
         let only_in = |one: &Snapshot<'_>, other: &Snapshot<'_>| {
@@ -178,7 +178,7 @@ fn find_fork(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result
     }
     // Index the other reads by (key seen, key missed). A fork exists if the reversed pair occurs too.
     const BYTES_PER_PAIR: u64 = 64;
-    let mut reads: BTreeMap<(Value, Value), &Operation> = BTreeMap::new();
+    let mut reads: ChunkMap<(Value, Value), &Operation> = ChunkMap::new();
     for snapshot in &observations.snapshots {
         for missed in snapshot.missed.iter().flatten() {
             budget.spend(snapshot.seen.len() as u64)?;

@@ -15,7 +15,7 @@ use crate::checks::Judgement;
 use crate::history::{History, Model, Value};
 use crate::pluralize;
 use crate::traces::{AccessTrace, Source};
-use std::collections::BTreeMap;
+use quorate_collections::{ChunkMap, CompactSort};
 
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::Kv, Model::RwRegister];
 
@@ -96,7 +96,7 @@ pub fn measure(history: &History, budget: &mut Budget<'_>) -> Result<Staleness, 
     let trace = AccessTrace::new(history);
     budget.spend(3 * sorting_steps(trace.events.len()))?;
     let effect_times = effect_times(&trace);
-    let mut reads_by_key: BTreeMap<Value, Vec<TimedRead>> = BTreeMap::new();
+    let mut reads_by_key: ChunkMap<Value, Vec<TimedRead>> = ChunkMap::new();
     for event in 0..trace.events.len() {
         let known_since = match trace.source(event) {
             Some(Source::Initial) => i64::MIN,
@@ -116,7 +116,7 @@ pub fn measure(history: &History, budget: &mut Budget<'_>) -> Result<Staleness, 
         let known_writes: Vec<(i64, i64)> = writes.get(&key).map_or(Vec::new(), |writes| {
             writes.iter().filter_map(|write| Some((trace.operation(*write).invoke, effect_times[*write]?))).collect()
         });
-        reads.sort_by_key(|read| read.invoke);
+        reads.compact_sort_by_key(|read| read.invoke);
         for (read, time, versions) in measure_reads(known_writes, &reads) {
             staleness.record(&trace, read, time, versions);
         }
@@ -170,7 +170,7 @@ fn measure_reads(mut writes: Vec<(i64, i64)>, reads: &[TimedRead]) -> Vec<(Timed
         first_known[index] = first_known[index + 1].min(*known);
     }
     let mut by_effect: Vec<usize> = (0..writes.len()).collect();
-    by_effect.sort_by_key(|index| writes[*index].1);
+    by_effect.compact_sort_by_key(|index| writes[*index].1);
     let mut known_writes = FenwickTree::new(writes.len());
     let mut not_yet_known = by_effect.into_iter().peekable();
     let mut staleness_of_reads = Vec::with_capacity(reads.len());

@@ -13,16 +13,16 @@
 //! only by comparison with other replicas and by the outcome.
 
 use crate::{Verdict, list_first, pluralize};
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 use std::fmt::Display;
 
 /// Checks the deliveries and states that replicas report. Stores each replica's delivered updates, and one digest for each
 /// distinct set of updates.
 #[derive(Clone, Debug, Default)]
 pub struct ConvergenceMonitor {
-    delivered: BTreeMap<u32, DeliveredSet>,
+    delivered: ChunkMap<u32, DeliveredSet>,
     /// The first state observed for each set of updates, keyed by [`DeliveredSet::sum`].
-    states: BTreeMap<u128, ObservedState>,
+    states: ChunkMap<u128, ObservedState>,
     steps: u64,
     violation: Option<String>,
 }
@@ -30,7 +30,7 @@ pub struct ConvergenceMonitor {
 /// The updates that a replica has delivered, and the sum of their hashes.
 #[derive(Clone, Debug, Default)]
 struct DeliveredSet {
-    updates: BTreeSet<u64>,
+    updates: ChunkSet<u64>,
     sum: u128,
 }
 
@@ -102,10 +102,10 @@ impl ConvergenceMonitor {
         if !settled {
             return Verdict::Unknown("all states agreed, but the replicas had not settled at the end".to_string());
         }
-        let no_updates = BTreeSet::new();
+        let no_updates = ChunkSet::new();
         let updates_of = |replica: &u32| self.delivered.get(replica).map_or(&no_updates, |delivered| &delivered.updates);
-        let acknowledged: BTreeSet<u64> = acknowledged.iter().copied().collect();
-        let required: BTreeSet<u64> = live.iter().flat_map(updates_of).copied().chain(acknowledged.iter().copied()).collect();
+        let acknowledged: ChunkSet<u64> = acknowledged.iter().copied().collect();
+        let required: ChunkSet<u64> = live.iter().flat_map(updates_of).copied().chain(acknowledged.iter().copied()).collect();
         for replica in live {
             let missing: Vec<u64> = required.difference(updates_of(replica)).copied().collect();
             let lost: Vec<u64> = missing.iter().copied().filter(|update| acknowledged.contains(update)).collect();
@@ -244,8 +244,8 @@ mod tests {
         for seed in seeds {
             let mut random = Random::new(seed);
             let is_faulty = random.one_in(2);
-            let (mut monitor, mut delivered_sets) = (ConvergenceMonitor::default(), [const { BTreeSet::new() }; 3]);
-            let mut observed_states: Vec<(BTreeSet<u64>, u128)> = Vec::new();
+            let (mut monitor, mut delivered_sets) = (ConvergenceMonitor::default(), [const { ChunkSet::new() }; 3]);
+            let mut observed_states: Vec<(ChunkSet<u64>, u128)> = Vec::new();
             let mut is_consistent = true;
             for _ in 0..30 {
                 let replica = random.below(3) as usize;
@@ -266,7 +266,7 @@ mod tests {
                 is_consistent &= agrees_with_earlier;
             }
             assert_eq!(matches!(monitor.judge(&[], &[], UNSETTLED), Verdict::Violation(_)), !is_consistent, "seed {seed}");
-            let union: BTreeSet<u64> = delivered_sets.iter().flatten().copied().collect();
+            let union: ChunkSet<u64> = delivered_sets.iter().flatten().copied().collect();
             let acknowledged: Vec<u64> = union.iter().copied().filter(|_| random.one_in(3)).collect();
             let all_delivered = delivered_sets.iter().all(|set| *set == union);
             assert_eq!(

@@ -6,6 +6,7 @@ use crate::history::read::Reader;
 use crate::history::{
     Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
 };
+use quorate_collections::CompactSort;
 
 /// Readable values for the `settled` argument of checkers.
 pub(crate) const SETTLED: bool = true;
@@ -113,7 +114,7 @@ impl HistoryBuilder {
 
     /// Sorts the operations by invocation and returns the history.
     pub(crate) fn finish(mut self) -> History {
-        self.history.operations.sort_by_key(|operation| operation.invoke);
+        self.history.operations.compact_sort_by_key(|operation| operation.invoke);
         self.history
     }
 }
@@ -340,13 +341,13 @@ pub(crate) fn random_slots(random: &mut Random, count: u64, processes: u64, unkn
         *clock = response;
         *process += if is_unknown { processes as i64 } else { 0 };
     }
-    slots.sort_by_key(|slot| slot.invoke);
+    slots.compact_sort_by_key(|slot| slot.invoke);
     slots
 }
 
 /// Returns the indices of the slots that take effect, sorted by effect time.
 pub(crate) fn effect_order(slots: &[Slot]) -> Vec<usize> {
     let mut order: Vec<usize> = (0..slots.len()).filter(|index| slots[*index].effect_time.is_some()).collect();
-    order.sort_by_key(|index| slots[*index].effect_time);
+    order.compact_sort_by_key(|index| slots[*index].effect_time);
     order
 }

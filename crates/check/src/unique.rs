@@ -6,7 +6,7 @@ use crate::budget::{Budget, Exhausted};
 use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Operation, Value};
 use crate::keys::check_each_key;
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// Checks that all acknowledged ids differ. Reports the fact `acknowledged` (their number), or for a violation `operations` (the
 /// first two operations that got the same id).
@@ -15,7 +15,7 @@ pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
 }
 
 fn check_ids(history: &History, budget: &mut Budget<'_>) -> Result<Judgement, Exhausted> {
-    let mut operations_by_id: BTreeMap<Value, &Operation> = BTreeMap::new();
+    let mut operations_by_id: ChunkMap<Value, &Operation> = ChunkMap::new();
     for operation in &history.operations {
         budget.spend(1)?;
         let (Call::Generate, Some(Answer::Value(id))) = (&operation.call, operation.answer()) else { continue };

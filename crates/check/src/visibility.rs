@@ -11,6 +11,7 @@ mod tests;
 
 use crate::{Verdict, pluralize};
 use evaluator::Evaluator;
+use quorate_collections::ChunkMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -167,7 +168,7 @@ const OPERATIONS_EVALUATED_MAX: usize = 20_000_000;
 
 /// Checks that each observed value equals the value that the specification gives for the replica's visible operations.
 pub fn judge(specification: Specification, events: &[Event], observations: &[Observation]) -> Verdict {
-    let events_by_id: BTreeMap<(u64, u32), &Event> = events.iter().map(|event| (event.id(), event)).collect();
+    let events_by_id: ChunkMap<(u64, u32), &Event> = events.iter().map(|event| (event.id(), event)).collect();
     let mut operations_left = OPERATIONS_EVALUATED_MAX;
     let (mut evaluator, mut evaluated) = (Evaluator::new(specification), &[][..]);
     let mut first_wrong: Option<(usize, TypeValue)> = None;
@@ -216,7 +217,7 @@ type ObservationGroup<'a> = (&'a [(u64, u32)], Vec<usize>);
 
 /// Orders the groups by replica and size, so that a version vector usually covers its predecessor.
 fn group_by_version_vector(observations: &[Observation]) -> Vec<ObservationGroup<'_>> {
-    let mut groups: BTreeMap<&[(u64, u32)], Vec<usize>> = BTreeMap::new();
+    let mut groups: ChunkMap<&[(u64, u32)], Vec<usize>> = ChunkMap::new();
     for (index, observation) in observations.iter().enumerate() {
         groups.entry(&observation.visible).or_default().push(index);
     }

@@ -270,7 +270,7 @@ mod tests {
         assert!((gain_after(16) as f64 / expected_gain - 1.0).abs() < 1e-3, "got {}, expected {expected_gain}", gain_after(16));
         assert!((gain_after(32) as f64 / (2.0 * expected_gain) - 1.0).abs() < 1e-3);
         assert_eq!((gain_after(64), gain_after(640)), (0, 0), "a whole period adds nothing");
-        let readings: std::collections::BTreeSet<_> =
+        let readings: crate::collections::ChunkSet<_> =
             (0..1_000).map(|n| Clock::new(0, 0).with_wander(&wander, n << 54).elapsed(Time(10 * SECOND))).collect();
         assert!(readings.len() > 20, "different draws must give different phases");
     }

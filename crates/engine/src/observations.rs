@@ -3,12 +3,12 @@
 
 #![warn(missing_docs)]
 
+use crate::collections::ChunkMap;
 use crate::coverage::Coverage;
 use crate::id::NodeId;
 use crate::monitoring::ObservedValues;
 use crate::time::Time;
 use crate::wire::Wire;
-use std::collections::BTreeMap;
 
 /// A quantity that a protocol measures. Usually derived.
 pub trait Metric: Copy {
@@ -52,7 +52,7 @@ const BUCKET_BITS: u32 = 8;
 /// buckets for each power of two.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct Summary {
-    buckets: BTreeMap<u32, Bucket>,
+    buckets: ChunkMap<u32, Bucket>,
     count: u64,
     sum: f64,
 }

@@ -3,9 +3,9 @@
 //! The classes are rebuilt whenever a partition starts or ends.
 
 use crate::activations::{Activations, EndedActivations};
+use crate::collections::ChunkMap;
 use crate::fault::Partition;
 use crate::id::{NodeId, NodeSet};
-use std::collections::BTreeMap;
 
 pub const PARTITION_CLASSES_MAX: usize = 64;
 
@@ -190,7 +190,7 @@ impl Partitions {
         let mut class_sets: Vec<Vec<u64>> = vec![Vec::new()];
         for active in &self.active {
             assert!(active.partition.set_count() <= 64, "a partition has at most 64 groups");
-            let mut class_index: BTreeMap<(u8, u64), usize> = BTreeMap::new();
+            let mut class_index: ChunkMap<(u8, u64), usize> = ChunkMap::new();
             let mut new_class_sets: Vec<Vec<u64>> = Vec::new();
             for (node, class) in classes.iter_mut().enumerate() {
                 let containing_sets = active.partition.containing_sets(NodeId(node as u32));

@@ -1,9 +1,9 @@
 //! Finds the answers that a leader gives while another node also leads. Such a state may last no simulated time: a paused leader
 //! resumes, answers the request that waited for it, and then learns of its successor. Only the order of events reveals it.
 
+use crate::collections::ChunkSet;
 use crate::id::NodeId;
 use crate::time::Time;
-use std::collections::BTreeSet;
 
 /// A leader answered a client while another running node also led.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -19,10 +19,10 @@ pub struct ContestedAnswer {
 /// The nodes that have announced that they lead, and have neither stepped down nor crashed.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct RivalLeaders {
-    running: BTreeSet<NodeId>,
-    paused: BTreeSet<NodeId>,
+    running: ChunkSet<NodeId>,
+    paused: ChunkSet<NodeId>,
     /// The leaders that have answered since a leader last joined `running`.
-    have_answered: BTreeSet<NodeId>,
+    have_answered: ChunkSet<NodeId>,
     pub(crate) contested_answers: Vec<ContestedAnswer>,
 }
 

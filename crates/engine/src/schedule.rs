@@ -3,11 +3,11 @@
 //!
 //! Each event has a causal `depth`: the number of messages in the chain that led to it.
 
+use crate::collections::ChunkMap;
 use crate::id::{NodeId, OpId};
 use crate::ledger::LinkClass;
 use crate::queue::{Entry, Key, Payload, Store, Tag, Wheel};
 use crate::world::Envelope;
-use std::collections::BTreeMap;
 
 pub(crate) trait Schedule<M> {
     /// Whether events happen at their scheduled time. If `false`, links draw no delays or losses, and timers are not queued.
@@ -210,9 +210,9 @@ impl<M> TimedSchedule<M> {
 #[derive(Clone, Debug)]
 pub(crate) struct UnorderedSchedule<M> {
     /// The messages in flight, keyed by sender and sequence number.
-    pub(crate) messages: BTreeMap<(NodeId, u32), SentMessage<M>>,
+    pub(crate) messages: ChunkMap<(NodeId, u32), SentMessage<M>>,
     /// Maps (node, event) to the event's causal depth. Equal events are stored only once.
-    pub(crate) events: BTreeMap<(NodeId, Event), u16>,
+    pub(crate) events: ChunkMap<(NodeId, Event), u16>,
 }
 
 #[derive(Clone, Debug)]
@@ -236,7 +236,7 @@ impl<M> Schedule<M> for UnorderedSchedule<M> {
     const TIMED: bool = false;
 
     fn new() -> UnorderedSchedule<M> {
-        UnorderedSchedule { messages: BTreeMap::new(), events: BTreeMap::new() }
+        UnorderedSchedule { messages: ChunkMap::new(), events: ChunkMap::new() }
     }
 
     fn push_message(&mut self, key: Key, to: NodeId, depth: u16, class: LinkClass, message: M) {

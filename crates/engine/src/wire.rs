@@ -2,6 +2,7 @@
 
 #![warn(missing_docs)]
 
+use crate::collections::{ChunkMap, ChunkSet};
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::random::Hasher64;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -428,6 +429,8 @@ encode_collections! {
     VecDeque<T> where T;
     BTreeSet<T> where T;
     BTreeMap<K, V> where K, V;
+    ChunkSet<T> where T;
+    ChunkMap<K, V> where K, V;
 }
 
 impl<A: Wire, B: Wire> Wire for (A, B) {

@@ -1,9 +1,9 @@
 //! Consistent hashing (Karger et al., "Consistent hashing and random trees", STOC 1997), with the virtual nodes and preference
 //! lists of Dynamo (DeCandia et al., SOSP 2007).
 
+use quorate_engine::collections::{ChunkSet, CompactSort};
 use quorate_engine::random::mix;
 use quorate_engine::{NodeId, Sink, Wire};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Assigns keys to nodes, so that few keys move when a node joins or leaves. Each node has several positions (*virtual nodes*) on
@@ -37,7 +37,7 @@ impl HashRing {
         self.remove(node);
         let positions = Arc::make_mut(&mut self.positions);
         positions.extend(positions_of(node, virtual_nodes));
-        positions.sort();
+        positions.compact_sort();
     }
 
     /// Removes a node. Its keys go to their next successors.
@@ -52,7 +52,7 @@ impl HashRing {
 
     /// All nodes, each once, starting with the owner of the key. The first N are the key's preference list.
     pub fn successors(&self, key: u64) -> impl Iterator<Item = NodeId> {
-        let mut seen = BTreeSet::new();
+        let mut seen = ChunkSet::new();
         self.clockwise_from(key).filter(move |node| seen.insert(*node))
     }
 

@@ -2,7 +2,7 @@
 //! are known only at run time.
 
 use crate::registry::Protocol;
-use std::collections::BTreeSet;
+use quorate_engine::collections::ChunkSet;
 use std::sync::{Mutex, PoisonError};
 
 /// The family of that protocol.
@@ -23,7 +23,7 @@ pub fn is_hosted(protocol: &Protocol) -> bool {
 
 /// Gives the name of a kind of message the lifetime of a declared one. Each distinct name is stored once.
 pub fn intern(name: &str) -> &'static str {
-    static NAMES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    static NAMES: Mutex<ChunkSet<&str>> = Mutex::new(ChunkSet::new());
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
     let name = names.get(name).copied().unwrap_or_else(|| String::leak(name.to_string()));
     names.insert(name);

@@ -59,8 +59,9 @@
 mod tests;
 
 use quorate_derive::Wire;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Actor, Context, Message, MessageKind, MessagePurpose, Nanos, NodeId, Sink, Wire};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// A packet on a link. Sequence numbers start at 1 and are separate for each pair of sender and receiver.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -99,13 +100,13 @@ pub struct LinkOptions<T> {
 /// A node's links to all of its peers.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Links<B> {
-    peers: BTreeMap<NodeId, Peer<B>>,
+    peers: ChunkMap<NodeId, Peer<B>>,
     is_timer_set: bool,
 }
 
 impl<B> Default for Links<B> {
     fn default() -> Links<B> {
-        Links { peers: BTreeMap::new(), is_timer_set: false }
+        Links { peers: ChunkMap::new(), is_timer_set: false }
     }
 }
 
@@ -123,12 +124,12 @@ struct Peer<B> {
     /// Highest sequence number received without a gap.
     received: u64,
     /// Messages that arrived out of order, by sequence number.
-    out_of_order: BTreeMap<u64, B>,
+    out_of_order: ChunkMap<u64, B>,
 }
 
 impl<B> Default for Peer<B> {
     fn default() -> Peer<B> {
-        Peer { acknowledged: 0, unacknowledged: VecDeque::new(), ticks: 0, sent: 0, received: 0, out_of_order: BTreeMap::new() }
+        Peer { acknowledged: 0, unacknowledged: VecDeque::new(), ticks: 0, sent: 0, received: 0, out_of_order: ChunkMap::new() }
     }
 }
 

@@ -4,6 +4,7 @@ use crate::judge::ServesObject;
 use crate::machine::Request;
 use crate::registry::{MetricInfo, Report};
 use crate::run::RunView;
+use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::{FaultRecord, OperationOutcome, OperationStatus};
 use quorate_engine::{Actor, Time};
@@ -46,7 +47,7 @@ pub fn settling_time(faults: &[FaultRecord]) -> Option<Time> {
     let benign_faults = faults.iter().filter(|record| !is_byzantine_toggle(record));
     let mut faults_by_time: Vec<_> = benign_faults.filter_map(|record| Some((last_applied_at(record)?, record))).collect();
     // The sort is stable, so a repair ends a simultaneous fault only if the repair is listed after that fault.
-    faults_by_time.sort_by_key(|(time, _)| *time);
+    faults_by_time.compact_sort_by_key(|(time, _)| *time);
     let has_ended = |index: usize| {
         let (_, record) = faults_by_time[index];
         let later_faults = || faults_by_time[index + 1..].iter().map(|(_, record)| record);

@@ -7,10 +7,10 @@ mod types;
 use crate::registry::{Exemption, Job, Variant};
 #[doc(hidden)]
 pub use join::{count_fields, join_fields};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::time::{MICROSECOND, Nanos, SECOND, format_duration};
 use quorate_engine::{Actor, Context};
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 pub use tables::{Tables, fields_of_table, metric_of_table, table_keys};
 pub use types::{OptionType, OptionValue};
@@ -115,9 +115,9 @@ impl fmt::Display for Value {
 /// Validated options of one protocol, defaults included.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Values {
-    by_name: BTreeMap<&'static str, Value>,
+    by_name: ChunkMap<&'static str, Value>,
     /// The floats and distributions, which [`Value`] cannot hold.
-    others: BTreeMap<&'static str, Candidates>,
+    others: ChunkMap<&'static str, Candidates>,
     tables: Vec<&'static str>,
     omitted: Vec<&'static str>,
 }
@@ -192,7 +192,7 @@ impl Values {
 
     /// The options of all types, ordered by name.
     pub fn iter_all(&self) -> impl Iterator<Item = (&'static str, OptionValue)> {
-        let names: BTreeSet<&'static str> = self.by_name.keys().chain(self.others.keys()).copied().collect();
+        let names: ChunkSet<&'static str> = self.by_name.keys().chain(self.others.keys()).copied().collect();
         names.into_iter().filter_map(|name| Some((name, self.get(name)?)))
     }
 

@@ -18,6 +18,8 @@ pub use quorate_check::Verdict;
 pub use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 pub use quorate_derive::{Choice, Fact, Message, Metric, Options, Timer, Variant, Wire};
 pub use quorate_engine::actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim, PromiseResult, require_durable};
+#[doc(hidden)]
+pub use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 pub use quorate_engine::convergence::UpdateGuarantee;
 pub use quorate_engine::disk::Damage;
 pub use quorate_engine::latency::{Distribution, RandomDuration};

@@ -1,5 +1,6 @@
 //! Quorum rounds: a node sends a request to some or all nodes, and waits until enough of them have answered.
 
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Actor, Context, NodeId};
 use std::collections::BTreeMap;
 
@@ -26,7 +27,7 @@ pub enum Quorum {
 /// round, `M` is the protocol's message type, and `V` is the payload of an answer.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Rounds<K, T, M, V> {
-    open: BTreeMap<K, Round<T, M, V>>,
+    open: ChunkMap<K, Round<T, M, V>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -41,7 +42,7 @@ struct Round<T, M, V> {
 
 impl<K, T, M, V> Default for Rounds<K, T, M, V> {
     fn default() -> Rounds<K, T, M, V> {
-        Rounds { open: BTreeMap::new() }
+        Rounds { open: ChunkMap::new() }
     }
 }
 

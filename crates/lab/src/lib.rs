@@ -1,29 +1,21 @@
 //! Parses scenarios into validated [`plan::Plan`]s, runs them and checks the results against the scenario's expectations. This
 //! crate opens no files and uses no threads or clocks: callers pass in bytes, and storage for large results.
 
-pub mod arithmetic;
-#[doc(hidden)]
-pub mod bundle;
-pub mod compare;
-pub mod describe;
-pub mod expect;
-pub mod explore;
-pub mod figures;
-pub mod guide;
-pub mod metrics;
-mod monitoring;
-pub mod plan;
-mod released;
-pub mod report;
-mod resolved;
-pub mod run;
-pub mod schedule;
-pub mod search;
-pub mod shrink;
-pub mod statistics;
-mod suggest;
-pub mod sweep;
-pub mod table;
-pub mod text;
-pub mod units;
-pub mod why;
+// The code is in a crate without features, so that cargo builds it once, and beside the protocols instead of after them.
+#[doc(inline)]
+pub use quorate_lab_core::*;
+
+/// Parses scenarios into [`Plan`](crate::plan::Plan)s, the validated form from which runs start.
+pub mod text {
+    #[doc(inline)]
+    pub use quorate_lab_core::text::*;
+
+    /// Parses a scenario of a built-in protocol. See [`parse_with`].
+    ///
+    /// # Errors
+    /// Returns all problems of the first step that fails. The steps are syntax, overrides, keys, parameters and values.
+    #[cfg(feature = "protocols")]
+    pub fn parse(source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<crate::plan::Plan, Errors> {
+        parse_with(&quorate_protocols::registry::builtin(), source, overrides, files)
+    }
+}

@@ -8,6 +8,7 @@ use crate::node::Life;
 use crate::options::{Options, invalid};
 use crate::services::Services;
 use crate::workloads::Clients;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::fault::{Fault, TriggerEvent};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::setup::Setup;
@@ -15,7 +16,6 @@ use quorate_engine::{MessageKind, NodeId, Time};
 use quorate_harness::hosted::{self, MACHINE};
 use quorate_harness::options::OptionError;
 use std::cell::{Cell, OnceCell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -54,7 +54,7 @@ pub(crate) struct State {
     /// For each node, its process while it is up.
     pub(crate) lives: Vec<Option<Life>>,
     /// What each node's last crash lost, until its restart tells so.
-    pub(crate) losses: BTreeMap<NodeId, String>,
+    pub(crate) losses: ChunkMap<NodeId, String>,
     pub(crate) clients: Clients,
     pub(crate) services: Services,
     pub(crate) kinds: Kinds,
@@ -86,7 +86,7 @@ impl Shared {
             kind_slots: kinds.slots(),
             state: RefCell::new(State {
                 lives: (0..setup.nodes).map(|_| None).collect(),
-                losses: BTreeMap::new(),
+                losses: ChunkMap::new(),
                 clients,
                 services: Services::default(),
                 kinds,
@@ -169,7 +169,7 @@ impl Kinds {
         });
         let served = setup.settings().services_by_kind.iter().map(|service| service.kind);
         let served = served.chain(setup.settings().delays_by_kind.keys().copied());
-        let names: BTreeSet<&str> =
+        let names: ChunkSet<&str> =
             triggering.chain(served).filter(|name| *name != quorate_engine::setup::KindService::CLIENT_REQUEST).collect();
         Kinds(names.into_iter().map(MessageKind::protocol).collect())
     }

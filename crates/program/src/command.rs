@@ -1,6 +1,6 @@
 //! Turns the option `command` into absolute paths and an environment that does not depend on the user's terminal.
 
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf, absolute};
 use std::sync::{Mutex, PoisonError};
@@ -95,7 +95,7 @@ fn is_executable(path: &Path) -> bool {
 fn environment(files: Vec<PathBuf>, variables: &[String]) -> Vec<(OsString, OsString)> {
     let mentioned = mentioned_variables(files);
     let is_passed = |name: &str| is_among(name, PASSED_VARIABLES) || mentioned.contains(name);
-    let mut environment: BTreeMap<OsString, OsString> =
+    let mut environment: ChunkMap<OsString, OsString> =
         std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_passed)).collect();
     environment.extend(FIXED_VARIABLES.map(|(name, value)| (name.into(), value.into())));
     environment.extend(variables.iter().filter_map(|entry| match entry.split_once('=') {
@@ -111,8 +111,8 @@ fn is_among(name: &str, names: &[&str]) -> bool {
 
 /// The variables of this process whose names occur in the files. Many programs take their settings that way, and would otherwise
 /// fall back to their defaults unnoticed.
-fn mentioned_variables(files: Vec<PathBuf>) -> BTreeSet<String> {
-    static BY_FILES: Mutex<BTreeMap<Vec<PathBuf>, BTreeSet<String>>> = Mutex::new(BTreeMap::new());
+fn mentioned_variables(files: Vec<PathBuf>) -> ChunkSet<String> {
+    static BY_FILES: Mutex<ChunkMap<Vec<PathBuf>, ChunkSet<String>>> = Mutex::new(ChunkMap::new());
     let search = |files: &Vec<PathBuf>| {
         let is_small = |path: &&PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.len() <= SEARCHED_BYTES_MAX);
         let contents: Vec<Vec<u8>> = files.iter().filter(is_small).filter_map(|path| std::fs::read(path).ok()).collect();

@@ -13,13 +13,14 @@ use crate::output::{Output, Stream};
 use crate::services::Service;
 use crate::workloads::{Request, Response};
 use quorate_engine::actor::TimerRole;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND, format_duration};
 use quorate_engine::{Actor, ClientStep, Context, MessageKind, NodeId, OpId, PropertyViolation};
 use quorate_harness::hosted::COMMAND;
 use quorate_harness::options::OptionError;
 use quorate_harness::registry::CheckInfo;
 use quorate_host::{Clocks, Lacking, Next, Process, Slice};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// Nodes start at different times within this range, as on real machines. Many programs seed their generators from the clock.
@@ -52,7 +53,7 @@ pub(crate) struct Life {
     /// 0 after a restart, which has no deadline.
     init_deadline: u64,
     /// When the last message arrives that goes to a service or the node itself, or that is a response.
-    last_arrivals: BTreeMap<(Option<Service>, bool), u64>,
+    last_arrivals: ChunkMap<(Option<Service>, bool), u64>,
     /// The forced writes of a machine that the disk has not been asked for, and those that each open request stands for.
     wanted_syncs: Vec<u64>,
     open_syncs: VecDeque<Vec<u64>>,

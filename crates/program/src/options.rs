@@ -3,12 +3,12 @@
 use crate::roles::{Duties, ENVIRONMENT, FILES, SERVER};
 use quorate_check::checks::{ALIASES, Check, find_check};
 use quorate_check::history::Model;
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, Roles};
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME, WORKLOAD};
 use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError};
 use quorate_harness::registry::Job;
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 const fn choice(name: &'static str, doc: &'static str) -> Choice {
@@ -161,7 +161,7 @@ fn node_names(mut names: Vec<String>, count: u32) -> Result<Vec<String>, OptionE
         return Err(invalid("node-names", format!("{} names are too few for {count} nodes", names.len())));
     }
     names.truncate(count as usize);
-    let mut seen = BTreeSet::new();
+    let mut seen = ChunkSet::new();
     let is_taken = |name: &&String| crate::envelope::reserved_address(name).is_some() || !seen.insert(name.to_string());
     match names.iter().find(is_taken) {
         Some(name) => Err(invalid("node-names", format!("{name:?} is already the name of a node, a client or a service"))),

@@ -2,8 +2,8 @@
 
 use crate::envelope::{Fields, excerpt, field_value};
 use quorate_engine::NodeId;
+use quorate_engine::collections::ChunkMap;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -35,7 +35,7 @@ type Json = Rc<str>;
 
 #[derive(Default)]
 pub(crate) struct Services {
-    linearizable: BTreeMap<String, Json>,
+    linearizable: ChunkMap<String, Json>,
     sequential: Sequential,
     eventual: Eventual,
     next_timestamp: u64,
@@ -142,10 +142,10 @@ fn if_outdated(seen: Option<&Json>, newest: Option<&Json>) -> Option<Json> {
 #[derive(Default)]
 struct Sequential {
     /// For each key, its recent values with the states from which they hold.
-    versions: BTreeMap<String, Vec<(u64, Json)>>,
+    versions: ChunkMap<String, Vec<(u64, Json)>>,
     newest_state: u64,
     /// The last state that each sender saw.
-    positions: BTreeMap<NodeId, u64>,
+    positions: ChunkMap<NodeId, u64>,
 }
 
 impl Sequential {
@@ -174,7 +174,7 @@ impl Sequential {
 #[derive(Default)]
 struct Eventual {
     /// For each key, its writes as (timestamp, replica, value), in ascending order.
-    writes: BTreeMap<String, Vec<(u64, usize, Json)>>,
+    writes: ChunkMap<String, Vec<(u64, usize, Json)>>,
     /// For each replica, the timestamp up to which it knows the writes of each other replica.
     known: [[u64; LWW_REPLICAS]; LWW_REPLICAS],
 }

@@ -5,6 +5,7 @@ use crate::cluster::Shared;
 use crate::services::Service;
 use crate::workloads::{Request, Response, history_adapter};
 use quorate_check::visible::is_hidden;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::ledger::CLIENT_KINDS;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::random::{Purpose, RandomStreams};
@@ -14,7 +15,6 @@ use quorate_engine::trace::{
 };
 use quorate_engine::{MessageKind, NodeId, NodeSet};
 use quorate_harness::history;
-use std::collections::BTreeMap;
 
 /// A recording has room for this many times the selected number of events, so that lines of standard error displace no others.
 const RECORDING_FACTOR: usize = 5;
@@ -164,7 +164,7 @@ fn route<'t>(trace: &'t Trace, event: &TraceEvent) -> Option<(&'t str, Service)>
 /// Moves one end of each message between a node and a service from the node to the service.
 fn move_to_services(trace: &mut Trace, id_of: impl Fn(Service) -> NodeId) {
     // For each node and client, the cause of its last effect or the message that it received since.
-    let mut current_causes = BTreeMap::new();
+    let mut current_causes = ChunkMap::new();
     for index in 0..trace.events.len() {
         let mut event = trace.events[index];
         let cause = event.cause.map(|cause| trace.events[cause as usize]);

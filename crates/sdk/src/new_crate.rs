@@ -89,6 +89,7 @@ debug = false
 lto = \"off\"
 package.\"*\".opt-level = 0
 package.quorate-check.opt-level = 1
+package.quorate-collections.opt-level = 1
 package.quorate-engine.opt-level = 1
 "
     )

@@ -7,12 +7,12 @@ use crate::output::{CliError, print_to_stderr};
 use crate::run::classify_failure;
 use crate::{programs, test_program};
 use flate2::read::MultiGzDecoder;
+use quorate_engine::collections::ChunkSet;
 use quorate_harness::hosted;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, check_with_protocol};
 use quorate_lab::text::{self, Files, INCLUDED_BYTES_MAX, Override, PathBase, Problem, RequiredFile, SOURCE_BYTES_MAX, Source};
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -168,7 +168,7 @@ fn parse_and_warn(registry: &Registry, texts: &SourceTexts, overrides: &[Overrid
 
 /// Prints the warnings about data files that are new. Sweeps and tables read the same file for each of their points.
 pub(crate) fn warn_once(warnings: &[String]) {
-    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    static PRINTED: Mutex<ChunkSet<String>> = Mutex::new(ChunkSet::new());
     let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);
     for warning in warnings.iter().filter(|warning| printed.insert(warning.to_string())) {
         print_to_stderr(&format!("{warning}\n"));

@@ -8,9 +8,9 @@ use crate::layout::{append_rows, append_wrapped};
 use crate::library;
 use crate::output::{CliError, Status, print_as};
 use crate::scenario_file::{SourceTexts, did_you_mean};
+use quorate_engine::collections::ChunkMap;
 use quorate_lab::table::{Comparison, Table, parse};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 pub(crate) struct TableFile {
@@ -27,7 +27,7 @@ fn find_folder() -> Option<PathBuf> {
 }
 
 /// All tables by name. Tables in the folder take precedence over built-in ones.
-pub(crate) fn files_by_name() -> Result<BTreeMap<String, PathBuf>, CliError> {
+pub(crate) fn files_by_name() -> Result<ChunkMap<String, PathBuf>, CliError> {
     let mut files: Vec<PathBuf> = library::tables().collect();
     if let Some(folder) = find_folder() {
         let entries = std::fs::read_dir(&folder).map_err(|error| CliError::io("read", &folder, &error))?;

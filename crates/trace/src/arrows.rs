@@ -3,10 +3,10 @@
 use crate::excerpt::handler_of;
 use crate::program::has_programs;
 use crate::program::novelty::mark_new_messages;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, Time};
-use std::collections::BTreeMap;
 
 /// A message, or a network duplicate of a message, as a diagram draws it.
 #[derive(Clone, PartialEq, Debug)]
@@ -32,10 +32,10 @@ pub(crate) struct Arrow {
 /// Builds an arrow for each message, in send order. Messages from a node to itself are skipped.
 pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
     let mut arrows: Vec<Arrow> = Vec::new();
-    let mut arrow_index_by_message: BTreeMap<u32, usize> = BTreeMap::new();
+    let mut arrow_index_by_message: ChunkMap<u32, usize> = ChunkMap::new();
     let publishes_states = trace.events.iter().any(|event| matches!(event.kind, TraceEventKind::Publish(_)));
     let mut roles: Vec<&str> = trace.initial_states.iter().map(|initial_state| initial_state.summary.role).collect();
-    let mut digests: BTreeMap<NodeId, u64> = BTreeMap::new();
+    let mut digests: ChunkMap<NodeId, u64> = ChunkMap::new();
     for (index, event) in trace.events.iter().enumerate() {
         match &event.kind {
             TraceEventKind::Send { message, to, kind, fate, .. } if *to != event.node => {

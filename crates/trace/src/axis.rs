@@ -2,6 +2,7 @@
 
 use crate::describe::{format_rounded_duration, separate_unit};
 use quorate_engine::Time;
+use quorate_engine::collections::CompactSort;
 use quorate_engine::time::{Nanos, format_duration};
 
 /// Maps times to horizontal positions.
@@ -32,7 +33,7 @@ const SINGLE_TIME_SPAN_NS: Nanos = 100_000_000;
 impl Axis {
     /// Creates an axis from `left` to `right` that keeps `times` visually apart.
     pub(crate) fn new(mut times: Vec<Time>, left: f64, right: f64) -> Axis {
-        times.sort_unstable();
+        times.compact_sort();
         times.dedup();
         if times.len() < 2 {
             let at = times.first().copied().unwrap_or(Time::ZERO);
@@ -67,7 +68,7 @@ impl Axis {
     /// Creates an axis for real programs, whose handlers, messages and timers differ by orders of magnitude. The width of a gap
     /// between `times` grows with the square root of its duration, up to that of `gap_max`. `page.js` does the same.
     pub(crate) fn not_to_scale(mut times: Vec<Time>, gap_max: Nanos, left: f64, right: f64) -> Axis {
-        times.sort_unstable();
+        times.compact_sort();
         times.dedup();
         if times.len() < 2 {
             return Axis::new(times, left, right);
@@ -151,7 +152,7 @@ fn longest_scaled_gap(gaps: &[f64]) -> f64 {
     /// remain.
     const GAP_FRACTION_MAX: f64 = 0.16;
     let mut scaled_gaps = gaps.to_vec();
-    scaled_gaps.sort_by(f64::total_cmp);
+    scaled_gaps.compact_sort_by(f64::total_cmp);
     let mut total: f64 = scaled_gaps.iter().sum();
     while scaled_gaps.len() > 1
         && scaled_gaps[scaled_gaps.len() - 1] > GAP_FRACTION_MAX.max(1.5 / scaled_gaps.len() as f64) * total

@@ -5,9 +5,9 @@ use crate::RunInfo;
 use crate::colours::{DOWN_COLOUR, FAULT_COLOUR, MUTED_COLOUR, TEXT_COLOUR};
 use crate::svg::{Anchor, Svg, text_width};
 use quorate_engine::Time;
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_figure::{Unit, format_value};
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 const HEIGHTS_MAX: usize = 40;
@@ -47,7 +47,7 @@ struct Block<'a> {
 }
 
 /// The upper left corner of each shown block, by its index.
-type Layout = BTreeMap<usize, (f64, f64)>;
+type Layout = ChunkMap<usize, (f64, f64)>;
 
 /// Draws the blocks that were produced in `period`.
 ///
@@ -93,8 +93,8 @@ fn parse<'a>(entry: &'a Value, earlier: &[Block<'_>]) -> Option<Block<'a>> {
 
 /// The ledger takes the upper lanes. Any other branch stays in its lane while that is free.
 fn lay_out(blocks: &[Block<'_>], mut shown: Vec<usize>, lowest: usize) -> Layout {
-    shown.sort_by_key(|index| !blocks[*index].status.is_kept);
-    let (mut lanes, mut taken) = (BTreeMap::new(), BTreeSet::new());
+    shown.compact_sort_by_key(|index| !blocks[*index].status.is_kept);
+    let (mut lanes, mut taken) = (ChunkMap::new(), ChunkSet::new());
     for index in shown {
         let block = &blocks[index];
         let parent_lane = block.parents.iter().filter_map(|parent| lanes.get(parent).copied()).min();
@@ -112,7 +112,7 @@ fn draw(blocks: &[Block<'_>], layout: &Layout, title: &str, caption: &str) -> St
     let mut svg = Svg::default();
     svg.text((MARGIN, 28.0), title, TEXT_COLOUR, 16, Anchor::Start, " font-weight=\"600\"");
     svg.text((MARGIN, 48.0), caption, MUTED_COLOUR, 12, Anchor::Start, "");
-    let mut heights = BTreeSet::new();
+    let mut heights = ChunkSet::new();
     for (index, corner) in layout {
         let Block { height, parents, .. } = &blocks[*index];
         if heights.insert(height) {

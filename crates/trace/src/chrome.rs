@@ -5,10 +5,10 @@ use crate::describe::{describe_event, describe_state, shorten};
 use crate::lanes::LANES_MAX;
 use crate::program::{escape_hidden_in_json, has_programs};
 use crate::{RunInfo, node_name};
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use quorate_engine::{NodeId, Time};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 /// Process and thread ids. They must all be distinct, because Perfetto identifies a thread by its id alone and treats a thread
 /// whose id equals a process id as that process's main thread.
@@ -30,7 +30,7 @@ pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
     events.push(metadata("process_name", NODES_PROCESS, NODES_PROCESS, &run_info.name));
     events.push(metadata("process_name", RUN_PROCESS, RUN_PROCESS, "run"));
     // Among many nodes, only those with events get a track.
-    let nodes: std::collections::BTreeSet<NodeId> =
+    let nodes: quorate_engine::collections::ChunkSet<NodeId> =
         (0..trace.nodes.min(LANES_MAX as u32)).map(NodeId).chain(trace.events.iter().map(|event| event.node)).collect();
     for node in nodes {
         events.push(metadata("thread_name", NODES_PROCESS, thread_of(node), &node_name(trace, node)));
@@ -80,7 +80,7 @@ impl EventList {
 
 /// Adds one slice per node and instant, and the flow arrows between slices.
 fn add_slices(trace: &Trace, events: &mut EventList) {
-    let mut events_by_step: BTreeMap<(NodeId, Time), Vec<usize>> = BTreeMap::new();
+    let mut events_by_step: ChunkMap<(NodeId, Time), Vec<usize>> = ChunkMap::new();
     for (index, event) in trace.events.iter().enumerate() {
         events_by_step.entry((event.node, event.at)).or_default().push(index);
     }

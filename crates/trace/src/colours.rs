@@ -2,9 +2,9 @@
 
 use crate::arrows::Arrow;
 use quorate_engine::MessagePurpose;
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::trace::Trace;
-use std::collections::BTreeSet;
 
 pub(crate) const TEXT_COLOUR: &str = "#1f2933";
 /// The colour of secondary text.
@@ -51,7 +51,7 @@ pub(crate) enum ArrowHead {
 
 /// Returns a style for each message kind. Client messages and kinds that do not occur in `used` get a plain grey style.
 pub(crate) fn arrow_styles<'a>(trace: &Trace, used: impl Iterator<Item = &'a Arrow>) -> Vec<ArrowStyle> {
-    let used_kinds: BTreeSet<usize> = used.map(|arrow| arrow.kind).collect();
+    let used_kinds: ChunkSet<usize> = used.map(|arrow| arrow.kind).collect();
     let mut next_style = 0;
     let kinds = trace.kinds.iter().enumerate().map(|(kind_index, kind)| {
         if kind.role == MessagePurpose::Client || !used_kinds.contains(&kind_index) {

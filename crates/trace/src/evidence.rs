@@ -7,11 +7,11 @@ use crate::describe::parse_fact;
 use crate::excerpt::{CausalHistory, end_of_handler, role_changes};
 use crate::program::{self, has_programs};
 use crate::{RunInfo, states};
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::trace::{InitialState, Trace, TraceEvent, TraceEventKind};
 use quorate_engine::{NodeId, NodeSet, OpId, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The events that explain a violation.
 pub(crate) struct Evidence {
@@ -50,10 +50,10 @@ pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow], run_info: &RunInf
     if violating_facts.len() < 2 || message_count <= FULL_TRACE_MESSAGES_MAX {
         return None;
     }
-    let mut selected_events = BTreeSet::from([violation]);
-    let operations: BTreeSet<OpId> = violating_facts.iter().filter_map(|fact| trace.events[*fact].operation).collect();
-    let mut nodes = BTreeSet::new();
-    let mut sent_messages: BTreeSet<u32> = BTreeSet::new();
+    let mut selected_events = ChunkSet::from([violation]);
+    let operations: ChunkSet<OpId> = violating_facts.iter().filter_map(|fact| trace.events[*fact].operation).collect();
+    let mut nodes = ChunkSet::new();
+    let mut sent_messages: ChunkSet<u32> = ChunkSet::new();
     let history = CausalHistory::new(trace, arrows);
     let subject = subject_of(trace, violation - 1);
     // One handler may serve several operations. Skip messages that belong to an unrelated operation, or that mention only other
@@ -175,8 +175,8 @@ fn subject_of(trace: &Trace, fact: usize) -> Option<(&str, &str)> {
 }
 
 /// For each two consecutive facts of the same node, returns the node's last crash and last restart between them.
-fn restarts_between(trace: &Trace, facts: &[usize]) -> BTreeSet<usize> {
-    let mut restarts = BTreeSet::new();
+fn restarts_between(trace: &Trace, facts: &[usize]) -> ChunkSet<usize> {
+    let mut restarts = ChunkSet::new();
     for (index, fact) in facts.iter().enumerate() {
         let node = trace.events[*fact].node;
         let Some(next_fact) = facts[index + 1..].iter().find(|next| trace.events[**next].node == node) else { continue };
@@ -189,11 +189,11 @@ fn restarts_between(trace: &Trace, facts: &[usize]) -> BTreeSet<usize> {
 }
 
 /// Returns the faults that start and heal each partition that dropped a selected message.
-fn relevant_partitions(trace: &Trace, arrows: &[Arrow], selected_events: &BTreeSet<usize>) -> Vec<(Time, Fault)> {
+fn relevant_partitions(trace: &Trace, arrows: &[Arrow], selected_events: &ChunkSet<usize>) -> Vec<(Time, Fault)> {
     let is_blocked = |arrow: &&Arrow| arrow.loss == Some(DropCause::Partition) && selected_events.contains(&arrow.event);
     let blocked_arrows: Vec<&Arrow> = arrows.iter().filter(is_blocked).collect();
-    let mut relevant_changes = BTreeSet::new();
-    let mut open_partitions = BTreeMap::new();
+    let mut relevant_changes = ChunkSet::new();
+    let mut open_partitions = ChunkMap::new();
     // A sentinel `Heal` closes all partitions that are still open at the end.
     for (at, fault) in trace.faults.iter().chain([&(Time::NEVER, Fault::Heal(u32::MAX))]) {
         match fault {
@@ -234,7 +234,7 @@ fn related_facts(trace: &Trace, last: usize) -> Vec<usize> {
     let is_structured = subject.contains(['{', '(']);
     let (mut same_kind, mut other_kinds) = (vec![last], Vec::new());
     // Maps (node, fact text) to the fact's position in `same_kind` or `other_kinds`.
-    let mut positions: BTreeMap<(NodeId, &str), usize> = BTreeMap::new();
+    let mut positions: ChunkMap<(NodeId, &str), usize> = ChunkMap::new();
     for index in (0..last).rev() {
         let event = &trace.events[index];
         let TraceEventKind::Fact(_) = event.kind else { continue };
@@ -256,6 +256,6 @@ fn related_facts(trace: &Trace, last: usize) -> Vec<usize> {
     }
     same_kind.truncate(FACTS_MAX);
     same_kind.extend(other_kinds.into_iter().take(FACTS_MAX - same_kind.len()));
-    same_kind.sort_unstable();
+    same_kind.compact_sort();
     same_kind
 }

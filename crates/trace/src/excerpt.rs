@@ -7,13 +7,13 @@ use crate::program::{has_programs, is_logged_line, replica_count};
 use crate::states::{count_states, is_status_change};
 use quorate_engine::Violation;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::{EVENTS_MAX, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection};
 use quorate_engine::{NodeId, NodeSet, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The usual maximum number of messages in a diagram. Diagrams of many replicas may have more.
 const ARROWS_MAX: usize = 140;
@@ -108,7 +108,7 @@ fn find_milestones(trace: &Trace, role_changes: &[usize]) -> Vec<Time> {
     if trace.operations.len() <= 40 {
         times.extend(trace.operations.iter().flat_map(|operation| [Some(operation.invoked), operation.completed]).flatten());
     }
-    times.sort_unstable();
+    times.compact_sort();
     times.dedup();
     times
 }
@@ -261,7 +261,8 @@ fn select_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: Time, role_
         let focus = trace.first_violation().map_or(from, |index| trace.events[index].at);
         // Add the messages nearest in time to the violation or to the start of the interval.
         let mut nearest = in_interval;
-        nearest.sort_by_key(|index| (arrows[*index].sent_at.since(focus).max(focus.since(arrows[*index].sent_at)), *index));
+        nearest
+            .compact_sort_by_key(|index| (arrows[*index].sent_at.since(focus).max(focus.since(arrows[*index].sent_at)), *index));
         selected.extend(nearest.into_iter().take(3 * ARROWS_MIN));
     }
     (selected.into_iter().collect(), if has_enough_causes { ArrowChoice::Causes } else { ArrowChoice::Nearest })
@@ -272,8 +273,8 @@ const ARROWS_MIN: usize = 12;
 
 /// For each partition, selects the first dropped message per pair of nodes, and the first messages that get through after it
 /// heals.
-fn select_partition_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: Time) -> BTreeSet<usize> {
-    let mut selected = BTreeSet::new();
+fn select_partition_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: Time) -> ChunkSet<usize> {
+    let mut selected = ChunkSet::new();
     for bar in partition_bars(trace, from, until) {
         let crosses_partition = |arrow: &Arrow| {
             // Clients and services belong to neither side of a partition.
@@ -281,7 +282,7 @@ fn select_partition_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: T
                 |node| if NodeId::index(node) < replica_count(trace) as usize { bar.partition.containing_sets(node) } else { 0 };
             bar.partition.blocks(side(arrow.from), side(arrow.to))
         };
-        let (mut lost_pairs, mut delivered_pairs) = (BTreeSet::new(), BTreeSet::new());
+        let (mut lost_pairs, mut delivered_pairs) = (ChunkSet::new(), ChunkSet::new());
         for (index, arrow) in arrows.iter().enumerate().filter(|(_, arrow)| crosses_partition(arrow)) {
             let pair = (arrow.from, arrow.to);
             let is_first_of_pair = match arrow.loss {
@@ -308,14 +309,14 @@ pub(crate) struct CausalHistory<'a> {
     trace: &'a Trace,
     arrows: &'a [Arrow],
     /// Maps the index of a handled event to the arrows that its handler sent.
-    sent_by_handler: BTreeMap<usize, Vec<usize>>,
+    sent_by_handler: ChunkMap<usize, Vec<usize>>,
     /// Maps a message id to the index of its receive event.
-    receive_events: BTreeMap<u32, usize>,
+    receive_events: ChunkMap<u32, usize>,
 }
 
 impl<'a> CausalHistory<'a> {
     pub(crate) fn new(trace: &'a Trace, arrows: &'a [Arrow]) -> CausalHistory<'a> {
-        let mut history = CausalHistory { trace, arrows, sent_by_handler: BTreeMap::new(), receive_events: BTreeMap::new() };
+        let mut history = CausalHistory { trace, arrows, sent_by_handler: ChunkMap::new(), receive_events: ChunkMap::new() };
         for (index, event) in trace.events.iter().enumerate() {
             if let TraceEventKind::Receive { message, .. } = event.kind {
                 history.receive_events.insert(message, index);
@@ -330,9 +331,9 @@ impl<'a> CausalHistory<'a> {
     }
 
     /// Returns the indices of the arrows that led to an event, following the causal chain back at most five handlers.
-    pub(crate) fn messages_leading_to(&self, event: usize) -> BTreeSet<usize> {
+    pub(crate) fn messages_leading_to(&self, event: usize) -> ChunkSet<usize> {
         const HANDLERS_MAX: usize = 5;
-        let mut messages = BTreeSet::new();
+        let mut messages = ChunkSet::new();
         let mut next_handler = handler_of(self.trace, event);
         for _ in 0..HANDLERS_MAX {
             let Some(handler) = next_handler else { break };

@@ -14,10 +14,10 @@ use crate::states::{highlighted_roles, role_label, state_intervals, state_labels
 use crate::svg::escape;
 use crate::{RunInfo, diagram, node_name};
 use quorate_check::visible::{escape_hidden, is_hidden};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, PropertyViolation, Time};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
 
 const PAGE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
@@ -189,7 +189,7 @@ impl InitialView {
 /// Interns strings, so that events can refer to them by index.
 #[derive(Default)]
 struct TextTable {
-    indices: BTreeMap<String, usize>,
+    indices: ChunkMap<String, usize>,
     texts: Vec<String>,
 }
 
@@ -207,17 +207,17 @@ impl TextTable {
 /// Builds the JSON object that `page.js` reads.
 fn page_data(trace: &Trace, mut arrows: Vec<Arrow>, replicas: &ShownReplicas, run_info: &RunInfo, title: &str) -> Value {
     let has_local_clients = has_local_clients(trace, &arrows);
-    let mut clients: BTreeSet<NodeId> = trace.operations.iter().map(|operation| NodeId(trace.nodes + operation.client)).collect();
+    let mut clients: ChunkSet<NodeId> = trace.operations.iter().map(|operation| NodeId(trace.nodes + operation.client)).collect();
     if has_local_clients {
         clients.clear();
     }
     let has_shared_line = clients.len() > CLIENT_LANES_MAX;
-    let lane_clients = if has_shared_line { BTreeSet::new() } else { clients.clone() };
+    let lane_clients = if has_shared_line { ChunkSet::new() } else { clients.clone() };
     let partitions = partition_bars(trace, Time::ZERO, Time::NEVER);
     let lane_nodes = order_lanes(trace, &lane_clients, &replicas.nodes, partitions.first(), Time::ZERO);
     let mut names: Vec<String> = lane_nodes.iter().map(|node| node_name(trace, *node)).collect();
     // Maps each node id to its lane.
-    let mut lanes: BTreeMap<u32, usize> =
+    let mut lanes: ChunkMap<u32, usize> =
         lane_nodes.iter().enumerate().map(|(lane, node)| (node.0, lane + usize::from(has_shared_line))).collect();
     if has_shared_line {
         names.insert(0, "clients".to_string());

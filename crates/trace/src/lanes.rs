@@ -2,17 +2,17 @@
 
 use crate::arrows::Arrow;
 use crate::twins::original_of;
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, NodeSet, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of replicas that have a lane. More lines could not be told apart.
 pub(crate) const LANES_MAX: usize = 300;
 
 /// The replicas that have a lane.
 pub(crate) struct ShownReplicas {
-    pub(crate) nodes: BTreeSet<NodeId>,
+    pub(crate) nodes: ChunkSet<NodeId>,
     /// Says so if [`LANES_MAX`] left replicas out.
     pub(crate) note: Option<String>,
 }
@@ -35,7 +35,7 @@ pub(crate) fn choose_replicas(trace: &Trace, arrows: &[Arrow]) -> ShownReplicas 
         .chain(arrows.iter().filter(|arrow| arrow.had_effect).flat_map(ends))
         .chain(arrows.iter().flat_map(ends))
         .chain(selected.iter());
-    let mut nodes = BTreeSet::new();
+    let mut nodes = ChunkSet::new();
     for node in candidates.filter(is_selected) {
         if nodes.insert(node) && nodes.len() == LANES_MAX {
             break;
@@ -78,12 +78,12 @@ pub(crate) fn partition_bars(trace: &Trace, from: Time, until: Time) -> Vec<Part
 /// separate the sides. With many nodes, each group is sorted by the time of the first state change.
 pub(crate) fn order_lanes(
     trace: &Trace,
-    clients: &BTreeSet<NodeId>,
-    replicas: &BTreeSet<NodeId>,
+    clients: &ChunkSet<NodeId>,
+    replicas: &ChunkSet<NodeId>,
     first_partition: Option<&PartitionBar>,
     from: Time,
 ) -> Vec<NodeId> {
-    let mut first_changes: BTreeMap<NodeId, usize> = BTreeMap::new();
+    let mut first_changes: ChunkMap<NodeId, usize> = ChunkMap::new();
     if trace.nodes > 30 {
         for (index, event) in trace.events.iter().enumerate().filter(|(_, event)| event.at >= from) {
             if matches!(event.kind, TraceEventKind::Publish(_)) && event.cause.is_some() {
@@ -97,7 +97,7 @@ pub(crate) fn order_lanes(
         None => 0,
     };
     let mut replicas: Vec<NodeId> = replicas.iter().copied().collect();
-    replicas.sort_by_key(|node| (side(*node), first_changes.get(node).copied().unwrap_or(usize::MAX), *node));
+    replicas.compact_sort_by_key(|node| (side(*node), first_changes.get(node).copied().unwrap_or(usize::MAX), *node));
     clients.iter().copied().chain(replicas).collect()
 }
 

@@ -5,8 +5,8 @@
 use crate::describe::describe_event;
 use crate::{RunInfo, node_name};
 use quorate_engine::NodeId;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::trace::{Trace, TraceEventKind};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The regular expression to enter in ShiViz for this log.
 pub const EXPRESSION: &str = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)";
@@ -16,15 +16,15 @@ pub const HOSTS_MAX: usize = 128;
 
 /// Whether more than [`HOSTS_MAX`] nodes and clients have events. If so, the log has only the selected nodes.
 pub fn has_too_many_hosts(trace: &Trace) -> bool {
-    let mut hosts = BTreeSet::new();
+    let mut hosts = ChunkSet::new();
     trace.events.iter().any(|event| hosts.insert(event.node) && hosts.len() > HOSTS_MAX)
 }
 
 /// Formats the trace as a log, computing vector clocks from the send and receive events.
 pub fn export(trace: &Trace, _: &RunInfo) -> String {
-    let mut clocks: BTreeMap<NodeId, BTreeMap<NodeId, u32>> = BTreeMap::new();
+    let mut clocks: ChunkMap<NodeId, ChunkMap<NodeId, u32>> = ChunkMap::new();
     // The vector clock of each message in flight when it was sent.
-    let mut sent_clocks: BTreeMap<u32, BTreeMap<NodeId, u32>> = BTreeMap::new();
+    let mut sent_clocks: ChunkMap<u32, ChunkMap<NodeId, u32>> = ChunkMap::new();
     let mut log = format!("{EXPRESSION}\n\n");
     let has_all_hosts = !has_too_many_hosts(trace);
     let is_selected =

@@ -1,9 +1,9 @@
 //! Computes the intervals in which a node keeps its role, its replicated state, or its status (running, paused or down).
 
 use crate::describe::shorten;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::trace::{InitialState, StateSummary, Trace, TraceEventKind};
 use quorate_engine::{NodeId, Time};
-use std::collections::BTreeMap;
 
 /// Returns the intervals in which a node had a highlighted role, such as leader, as (node, state, from, until).
 pub(crate) fn highlighted_roles(trace: &Trace, start: Time, end: Time) -> Vec<(NodeId, StateSummary, Time, Time)> {
@@ -51,11 +51,11 @@ pub(crate) fn has_epoch(state: &StateSummary) -> bool {
 /// Maps the digest of each replicated state to a label and a colour. The label is the state's description, or a letter if the
 /// protocol describes no state. The map is empty if there are too many states to
 /// distinguish, or if the diagram highlights roles instead.
-pub(crate) fn state_labels(trace: &Trace, until: Time) -> BTreeMap<u64, (String, &'static str)> {
+pub(crate) fn state_labels(trace: &Trace, until: Time) -> ChunkMap<u64, (String, &'static str)> {
     const LABEL_LENGTH_MAX: usize = 36;
     const COLOURS: [&str; 6] = ["#56b4e9", "#e69f00", "#cc79a7", "#0072b2", "#d55e00", "#b8a900"];
     if highlights_roles(trace) {
-        return BTreeMap::new();
+        return ChunkMap::new();
     }
     let mut final_states: Vec<Option<u64>> = trace.initial_states.iter().map(|initial_state| initial_state.published).collect();
     let mut digests: Vec<u64> = Vec::new();
@@ -72,7 +72,7 @@ pub(crate) fn state_labels(trace: &Trace, until: Time) -> BTreeMap<u64, (String,
         }
     }
     if digests.len() < 2 || digests.len() > if trace.nodes > 12 { 8 } else { 20 } {
-        return BTreeMap::new();
+        return ChunkMap::new();
     }
     let shared_states = count_states(&final_states).into_iter().filter(|(_, count)| *count > 1);
     let most_common = shared_states.max_by_key(|(_, count)| *count).map(|(digest, _)| digest);
@@ -91,8 +91,8 @@ pub(crate) fn state_labels(trace: &Trace, until: Time) -> BTreeMap<u64, (String,
 }
 
 /// Counts the replicas in each state.
-pub(crate) fn count_states(states: &[Option<u64>]) -> BTreeMap<u64, usize> {
-    let mut counts = BTreeMap::new();
+pub(crate) fn count_states(states: &[Option<u64>]) -> ChunkMap<u64, usize> {
+    let mut counts = ChunkMap::new();
     states.iter().flatten().for_each(|digest| *counts.entry(*digest).or_default() += 1);
     counts
 }
@@ -123,13 +123,13 @@ pub(crate) struct StateInterval {
 }
 
 /// Splits the time from `start` to `end` at each change of a node's status or replicated state.
-pub(crate) fn state_intervals(trace: &Trace, nodes: &[NodeId], start: Time, end: Time) -> BTreeMap<NodeId, Vec<StateInterval>> {
+pub(crate) fn state_intervals(trace: &Trace, nodes: &[NodeId], start: Time, end: Time) -> ChunkMap<NodeId, Vec<StateInterval>> {
     let first_interval = |node: NodeId| {
         let initial_state = trace.initial_states.get(node.index()).copied().unwrap_or_default();
         let InitialState { is_down, is_paused, published: state, .. } = initial_state;
         StateInterval { from: start, until: end, is_down, is_paused, state }
     };
-    let mut intervals_by_node: BTreeMap<NodeId, _> = nodes.iter().map(|node| (*node, vec![first_interval(*node)])).collect();
+    let mut intervals_by_node: ChunkMap<NodeId, _> = nodes.iter().map(|node| (*node, vec![first_interval(*node)])).collect();
     let is_change = |kind: &TraceEventKind| is_status_change(kind) || matches!(kind, TraceEventKind::Publish(_));
     for event in trace.events.iter().filter(|event| is_change(&event.kind) && event.at <= end) {
         let Some(intervals) = intervals_by_node.get_mut(&event.node) else { continue };

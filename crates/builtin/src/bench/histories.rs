@@ -4,7 +4,7 @@
 use quorate_check::history::{
     Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
 };
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 /// The generator splitmix64 (Steele, Lea and Flood, 2014).
 struct Random(u64);
@@ -169,7 +169,7 @@ fn serial_transactions(model: Model, writes_max: usize, transactions: usize) -> 
     let mut names = ValueTable::default();
     let mut keys_in_use: Vec<i64> = (0..KEYS.cast_signed()).collect();
     let mut next_key = KEYS.cast_signed();
-    let mut lists: BTreeMap<i64, Vec<Value>> = BTreeMap::new();
+    let mut lists: ChunkMap<i64, Vec<Value>> = ChunkMap::new();
     let mut timed_operations = Vec::with_capacity(transactions);
     for timing in generate_timings(&mut random, transactions) {
         let (mut accesses, mut read_results) = (Vec::new(), Vec::new());

@@ -56,10 +56,10 @@ struct Update {
     is_addition: bool,
     replica: usize,
     /// The updates that the replica had received.
-    seen: BTreeSet<usize>,
+    seen: ChunkSet<usize>,
 }
 
-fn is_present(rule: Rule, updates: &[Update], replica: usize, received: &BTreeSet<usize>, element: Value) -> bool {
+fn is_present(rule: Rule, updates: &[Update], replica: usize, received: &ChunkSet<usize>, element: Value) -> bool {
     let of_kind = |is_addition: bool| {
         received.iter().filter(move |index| (updates[**index].element, updates[**index].is_addition) == (element, is_addition))
     };
@@ -77,7 +77,7 @@ fn replicated_history(seed: u64, rule: Rule) -> History {
     let mut random = Random::new(seed);
     let mut builder = HistoryBuilder::new(Model::Set);
     let elements = [builder.int(1), builder.int(2)];
-    let (mut updates, mut received, mut processes) = (Vec::<Update>::new(), [const { BTreeSet::new() }; 3], [0, 1, 2]);
+    let (mut updates, mut received, mut processes) = (Vec::<Update>::new(), [const { ChunkSet::new() }; 3], [0, 1, 2]);
     let (mut acknowledged, has_flags, count) = (Vec::new(), random.one_in(2), random.within(4, 16));
     for step in 0..count + 3 {
         let is_final = step >= count;

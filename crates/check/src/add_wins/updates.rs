@@ -1,8 +1,8 @@
 //! Indexes the additions and removals of each element of a set by time.
 
 use crate::history::{Answer, Call, History, Operation, Value};
+use quorate_collections::ChunkMap;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 /// The updates of one element that may have taken effect.
 #[derive(Default)]
@@ -10,7 +10,7 @@ pub(super) struct Updates<'a> {
     /// Sorted by invocation. An initial element begins with `None`.
     additions: Vec<Option<&'a Operation>>,
     /// The number of each addition, by its id.
-    numbers: BTreeMap<i64, usize>,
+    numbers: ChunkMap<i64, usize>,
     /// Sorted by invocation.
     removals: Vec<Removal>,
     pub(super) has_uncertain_addition: bool,
@@ -30,9 +30,9 @@ fn may_remove(removal: &Operation) -> bool {
 }
 
 impl<'a> Updates<'a> {
-    pub(super) fn of_each_element(history: &'a History) -> BTreeMap<Value, Updates<'a>> {
+    pub(super) fn of_each_element(history: &'a History) -> ChunkMap<Value, Updates<'a>> {
         let initial = |element: &Value| (*element, Updates { additions: vec![None], ..Updates::default() });
-        let mut elements: BTreeMap<Value, Updates<'a>> = history.initial_elements().iter().map(initial).collect();
+        let mut elements: ChunkMap<Value, Updates<'a>> = history.initial_elements().iter().map(initial).collect();
         for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
             match operation.call {
                 Call::Add(element) => {

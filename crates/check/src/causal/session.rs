@@ -10,7 +10,7 @@ use super::{BadPattern, CausalOrder};
 use crate::budget::{Budget, Exhausted};
 use crate::traces::Source;
 use crate::traces::graph::{Components, Graph, shortest_path};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 use std::ops::Range;
 
 /// Finds WriteHBInitRead or CyclicHB in any session.
@@ -19,7 +19,7 @@ pub(super) fn find_bad_pattern(causal_order: &CausalOrder<'_>, budget: &mut Budg
     let mut happens_before = HappensBefore {
         causal_order,
         predecessors: events.map(|event| causal_order.predecessors.successors(event).to_vec()).collect(),
-        derived_orders: BTreeMap::new(),
+        derived_orders: ChunkMap::new(),
         first_followers: Vec::new(),
     };
     for session in causal_order.trace.sessions() {
@@ -36,7 +36,7 @@ struct HappensBefore<'a> {
     /// The direct predecessors of each event: those of the causal order, followed by the derived write-write edges.
     predecessors: Vec<Vec<u32>>,
     /// Maps each derived edge, as (earlier write, later write), to the read that orders the writes.
-    derived_orders: BTreeMap<(usize, usize), usize>,
+    derived_orders: ChunkMap<(usize, usize), usize>,
     /// For each event, the first event of the session that follows or equals it; `usize::MAX` if there is none.
     first_followers: Vec<usize>,
 }

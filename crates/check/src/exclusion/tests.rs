@@ -5,8 +5,8 @@ use crate::history::{Answer, Operation, Outcome, Value};
 use crate::testing::{
     HistoryBuilder, Random, assert_verdict, effect_order, parse_timed, random_slots, test_many_seeds, unlimited_budget,
 };
+use quorate_collections::ChunkSet;
 use serde_json::json;
-use std::collections::BTreeSet;
 
 const FREE: Init = Init::Held(false);
 const HELD: Init = Init::Held(true);
@@ -105,11 +105,11 @@ fn overlapping_sections_and_old_tokens_are_violations() {
 fn is_linearizable(history: &History) -> bool {
     let possible = (0..history.operations.len()).filter(|index| history.operations[*index].is_possible());
     let remaining = possible.map(|index| 1 << index).sum();
-    has_order(history, remaining, history.init == HELD, &mut BTreeSet::new())
+    has_order(history, remaining, history.init == HELD, &mut ChunkSet::new())
 }
 
 /// Whether the operations in the bitmask `remaining` can be linearized. `visited` memoizes the states already explored.
-fn has_order(history: &History, remaining: u32, is_held: bool, visited: &mut BTreeSet<(u32, bool)>) -> bool {
+fn has_order(history: &History, remaining: u32, is_held: bool, visited: &mut ChunkSet<(u32, bool)>) -> bool {
     let operations = &history.operations;
     let remaining_indices = || (0..operations.len()).filter(|index| remaining >> index & 1 == 1);
     if remaining_indices().all(|index| !operations[index].is_ok()) {
@@ -175,7 +175,7 @@ fn random_history(seed: u64) -> (History, bool) {
     // held.
     let mut is_rejected = vec![false; slots.len()];
     let mut calls = Vec::new();
-    let mut holds_lock: BTreeMap<i64, bool> = BTreeMap::new();
+    let mut holds_lock: ChunkMap<i64, bool> = ChunkMap::new();
     for slot in &slots {
         let is_mistake = random.one_in(8);
         let holds_lock = holds_lock.entry(slot.process).or_insert(false);

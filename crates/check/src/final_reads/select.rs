@@ -7,7 +7,7 @@
 use crate::Verdict;
 use crate::checks::Judgement;
 use crate::history::{Call, FinalMarks, History, Operation, Outcome, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet, CompactSort};
 
 pub(crate) fn is_update(operation: &Operation) -> bool {
     !matches!(operation.call, Call::Read | Call::Contains(_))
@@ -35,15 +35,15 @@ fn last_of(history: &History, marks: &FinalMarks, subject: impl Fn(&Call) -> Opt
         operations.iter().enumerate().filter_map(|(index, read)| Some(((read.process, read.key, subject(&read.call)?), index)));
     let mut last: Vec<usize> = if marks.is_empty() {
         let replaced = operations.iter().filter(|operation| operation.outcome == Outcome::Unknown);
-        let replaced: BTreeSet<i64> = replaced.map(|operation| operation.process).collect();
-        let mut latest = BTreeMap::new();
+        let replaced: ChunkSet<i64> = replaced.map(|operation| operation.process).collect();
+        let mut latest = ChunkMap::new();
         latest.extend(reads.filter(|((process, ..), _)| !replaced.contains(process)));
         latest.into_values().collect()
     } else {
         reads.map(|(_, index)| index).filter(|index| marks.contains(&operations[*index].id)).collect()
     };
     last.retain(|index| operations[*index].is_ok());
-    last.sort_by_key(|index| operations[*index].process);
+    last.compact_sort_by_key(|index| operations[*index].process);
     last
 }
 
@@ -71,7 +71,7 @@ impl<'a> FinalReads<'a> {
         let element = |call: &Call| if let Call::Contains(element) = call { Some(*element) } else { None };
         let lookups = final_reads.keep_late(history, last_of(history, marks, element), update_end);
         let elements = updated_elements(history);
-        let readers: BTreeSet<i64> = final_reads.reads.iter().map(|read| read.process).collect();
+        let readers: ChunkSet<i64> = final_reads.reads.iter().map(|read| read.process).collect();
         for lookups in lookups.chunk_by(|lookup, next| lookup.process == next.process) {
             let looked_up = lookups.iter().filter_map(|lookup| element(&lookup.call));
             let is_complete = looked_up.filter(|element| elements.contains(element)).count() == elements.len();
@@ -79,7 +79,7 @@ impl<'a> FinalReads<'a> {
                 final_reads.reads.extend(lookups);
             }
         }
-        final_reads.reads.sort_by_key(|read| read.process);
+        final_reads.reads.compact_sort_by_key(|read| read.process);
         final_reads
     }
 
@@ -111,7 +111,7 @@ impl<'a> FinalReads<'a> {
 }
 
 /// The elements that were, or may have been, added to a set or removed from it.
-pub(crate) fn updated_elements(history: &History) -> BTreeSet<Value> {
+pub(crate) fn updated_elements(history: &History) -> ChunkSet<Value> {
     let element = |operation: &Operation| match operation.call {
         Call::Add(element) | Call::Remove(element) if operation.is_possible() => Some(element),
         _ => None,

@@ -13,11 +13,11 @@ pub(super) use errors::{LineError, Result, error_at, list_alternatives, shorten}
 pub use errors::{Malformed, ReadError};
 use errors::{error_in_field, json_error};
 use ids::IdSet;
+use quorate_collections::ChunkMap;
 pub(super) use scalars::check_value_size;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, IgnoredAny};
 use serde_json::value::RawValue;
-use std::collections::BTreeMap;
 pub(super) use value_kind::ValueKind;
 pub(super) use values::{ValueReader, ValueSource};
 pub(super) use whole_number::parse_whole_number_json;
@@ -43,7 +43,7 @@ pub struct Reader {
     bytes_max: u64,
     ids: IdSet,
     /// The latest operation of each process.
-    last_operations: BTreeMap<i64, LastOperation>,
+    last_operations: ChunkMap<i64, LastOperation>,
     last_invoke_time: i64,
     value_kind: ValueKind,
     final_marks: FinalMarks,
@@ -162,7 +162,7 @@ impl Reader {
             operation_bytes: 0,
             bytes_max,
             ids: IdSet::default(),
-            last_operations: BTreeMap::new(),
+            last_operations: ChunkMap::new(),
             last_invoke_time: i64::MIN,
             value_kind: ValueKind::default(),
             final_marks: FinalMarks::new(),

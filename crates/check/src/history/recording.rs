@@ -3,10 +3,10 @@
 use super::events::events_with_marks;
 use super::{Act, Answer, Call, EventFormat, Events, Guess, History, Model, Operation, Outcome, ReadResult, Value, write};
 use crate::pluralize;
-use std::collections::BTreeSet;
+use quorate_collections::ChunkSet;
 
 /// The ids of the reads that a file marks as final. Empty if the file marks none.
-pub(crate) type FinalMarks = BTreeSet<i64>;
+pub(crate) type FinalMarks = ChunkSet<i64>;
 
 /// A history that was read from a file. [`crate::recorded::judge`] checks it.
 #[derive(Clone, Debug)]

@@ -13,6 +13,7 @@ use super::{KeyOrder, Level};
 use crate::budget::Budget;
 use cycles::CycleEdge;
 use describe::Describer;
+use quorate_collections::CompactSort;
 use serde_json::{Value as Json, json};
 
 mod cycles;
@@ -118,7 +119,7 @@ pub(super) fn describe_anomalies(
         let description = "cycle: the dependencies of the transactions form a cycle that is too long to show".to_string();
         anomalies.push(Anomaly { name: "cycle".into(), transactions: Vec::new(), edges: Vec::new(), description });
     }
-    anomalies.sort_by_key(|anomaly| BY_SEVERITY.iter().position(|name| anomaly.name.starts_with(name)));
+    anomalies.compact_sort_by_key(|anomaly| BY_SEVERITY.iter().position(|name| anomaly.name.starts_with(name)));
     anomalies
 }
 
@@ -164,7 +165,7 @@ fn name_cycle(class: CycleClass, cycle: &[CycleEdge]) -> String {
 /// Describes one invalid read of each kind.
 fn describe_invalid_reads(trace: &TracedHistory<'_>, describer: &Describer<'_>) -> Vec<Anomaly> {
     let mut invalid_reads: Vec<&InvalidRead> = trace.invalid_reads.iter().collect();
-    invalid_reads.sort_by_key(|invalid_read| invalid_read.kind);
+    invalid_reads.compact_sort_by_key(|invalid_read| invalid_read.kind);
     invalid_reads.dedup_by_key(|invalid_read| invalid_read.kind);
     invalid_reads.into_iter().map(|invalid_read| describer.describe_invalid_read(invalid_read)).collect()
 }

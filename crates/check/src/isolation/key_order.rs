@@ -4,6 +4,7 @@
 
 use super::read::{NONE, Read, TracedHistory};
 use super::versions::Versions;
+use quorate_collections::CompactSort;
 
 /// What the checker assumes about the order of each register's versions. Each variant implies the variants before it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
@@ -132,7 +133,7 @@ fn orders_in_real_time(trace: &TracedHistory<'_>, versions: &Versions, accesses:
     for key in 0..trace.keys.len() as u32 {
         let range = versions.versions_of(key);
         let by_response = &mut access_times[range.start as usize..range.end as usize];
-        by_response.sort_by_key(|times| times.first_response);
+        by_response.compact_sort_by_key(|times| times.first_response);
         // For each prefix of `by_response`, the indices of the two versions with the latest `last_invoke`.
         let mut latest_two: Vec<[usize; 2]> = Vec::with_capacity(by_response.len());
         for index in 0..by_response.len() {

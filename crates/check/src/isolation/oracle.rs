@@ -7,7 +7,7 @@
 use super::Level;
 use crate::history::{Access, Act, History, Init, Model, Operation, Outcome, ReadResult, Value, read_results};
 use crate::isolation::read::accesses;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 
 /// The oracle enumerates all orders, so it accepts only this many transactions.
 pub(super) const TRANSACTIONS_MAX: usize = 8;
@@ -25,15 +25,15 @@ pub(super) fn holds(history: &History, level: Level) -> bool {
         level if level.is_snapshot() => oracle.snapshot_run_exists(&SnapshotRun {
             store: oracle.initial_store(),
             has_started: vec![false; history.operations.len()],
-            committed: BTreeSet::new(),
-            commits_since_start: vec![BTreeSet::new(); history.operations.len()],
+            committed: ChunkSet::new(),
+            commits_since_start: vec![ChunkSet::new(); history.operations.len()],
         }),
-        _ => oracle.serial_order_exists(&BTreeSet::new(), &oracle.initial_store()),
+        _ => oracle.serial_order_exists(&ChunkSet::new(), &oracle.initial_store()),
     }
 }
 
 /// The value of each key: a list, or a single register value.
-pub(super) type Store = BTreeMap<Value, Vec<Value>>;
+pub(super) type Store = ChunkMap<Value, Vec<Value>>;
 
 /// Writes a register or appends to a list.
 pub(super) fn write_key(model: Model, store: &mut Store, key: Value, value: Value) {
@@ -63,9 +63,9 @@ struct SnapshotRun {
     store: Store,
     has_started: Vec<bool>,
     /// The transactions that have committed.
-    committed: BTreeSet<usize>,
+    committed: ChunkSet<usize>,
     /// For each transaction, the transactions that committed after it started.
-    commits_since_start: Vec<BTreeSet<usize>>,
+    commits_since_start: Vec<ChunkSet<usize>>,
 }
 
 impl Oracle<'_> {
@@ -111,18 +111,18 @@ impl Oracle<'_> {
     }
 
     /// Whether every successful transaction that must precede `index` is in `executed`.
-    fn can_begin(&self, index: usize, executed: &BTreeSet<usize>) -> bool {
+    fn can_begin(&self, index: usize, executed: &ChunkSet<usize>) -> bool {
         self.indices()
             .all(|other| !self.operation(other).is_ok() || executed.contains(&other) || !self.must_precede(other, index))
     }
 
     /// Whether every successful transaction is in `executed`.
-    fn is_complete(&self, executed: &BTreeSet<usize>) -> bool {
+    fn is_complete(&self, executed: &ChunkSet<usize>) -> bool {
         self.indices().all(|index| !self.operation(index).is_ok() || executed.contains(&index))
     }
 
     /// Whether the transactions that are not in `executed` have a serial order that starts from `store`.
-    fn serial_order_exists(&self, executed: &BTreeSet<usize>, store: &Store) -> bool {
+    fn serial_order_exists(&self, executed: &ChunkSet<usize>, store: &Store) -> bool {
         let can_be_next = |index: &usize| {
             !executed.contains(index) && self.operation(*index).outcome != Outcome::Fail && self.can_begin(*index, executed)
         };
@@ -148,7 +148,7 @@ impl Oracle<'_> {
             })
     }
 
-    fn keys_written(&self, index: usize) -> BTreeSet<Value> {
+    fn keys_written(&self, index: usize) -> ChunkSet<Value> {
         accesses(self.operation(index)).iter().filter(|access| access.act != Act::Read).map(|access| access.key).collect()
     }
 
@@ -285,7 +285,7 @@ impl Oracle<'_> {
             reads.iter().zip(chosen.iter()).map(|((reader, key, _), writer)| (*reader, *key, *writer)).collect();
         // The visibility relation, as (reader, visible transaction). A transaction sees the writers that it read from. Parallel
         // snapshot isolation adds earlier conflicting writers and takes the transitive closure.
-        let mut sees: BTreeSet<(usize, usize)> =
+        let mut sees: ChunkSet<(usize, usize)> =
             read_sources.iter().filter_map(|(reader, _, writer)| Some((*reader, (*writer)?))).collect();
         if self.level == Level::ParallelSnapshotIsolation {
             for (index, later) in order.iter().enumerate() {

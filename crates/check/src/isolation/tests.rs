@@ -9,7 +9,7 @@ use crate::Verdict;
 use crate::budget::Budget;
 use crate::history::{Access, Act, Answer, Call, History, Init, Model, Outcome, ReadResult, Value, write};
 use crate::testing::HistoryBuilder;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 
 const STEPS_MAX: u64 = 50_000_000;
 
@@ -48,7 +48,7 @@ fn compare_with_oracle(model: Model, seeds: std::ops::Range<u64>) {
 /// Whether a committed transaction and a possibly aborted transaction appended the same element to a list. Read uncommitted then
 /// does not define which elements count as versions.
 fn is_ambiguous_at_read_uncommitted(history: &History) -> bool {
-    let (mut committed_elements, mut uncertain_elements) = (BTreeSet::new(), BTreeSet::new());
+    let (mut committed_elements, mut uncertain_elements) = (ChunkSet::new(), ChunkSet::new());
     for operation in &history.operations {
         let elements =
             if matches!(operation.outcome, Outcome::Ok(_)) { &mut committed_elements } else { &mut uncertain_elements };
@@ -188,7 +188,7 @@ fn a_missing_read_result_is_a_violation_at_every_level() {
 /// Whether some serial order that starts with `executed` explains the reads and respects `key_order`. Tries all orders.
 fn has_serial_order(history: &History, key_order: KeyOrder, executed: &[usize]) -> bool {
     let operations = &history.operations;
-    let mut state: BTreeMap<Value, (Value, usize)> = BTreeMap::new();
+    let mut state: ChunkMap<Value, (Value, usize)> = ChunkMap::new();
     // For each access: the transaction, the key and the number of the version.
     let mut accesses: Vec<(usize, Value, usize)> = Vec::new();
     for index in executed {
@@ -256,7 +256,7 @@ fn compare_key_orders(history_count: u32) {
         let writes_once = history.operations.iter().all(|operation| {
             let keys: Vec<Value> =
                 read::accesses(operation).iter().filter(|access| access.act != Act::Read).map(|access| access.key).collect();
-            keys.iter().collect::<BTreeSet<_>>().len() == keys.len()
+            keys.iter().collect::<ChunkSet<_>>().len() == keys.len()
         });
         if !is_simple || !writes_once || !history.operations.iter().all(|operation| operation.is_ok()) {
             continue;

@@ -4,7 +4,7 @@
 //! avoid and write each value reveals dead ends early. Pruning never changes a verdict.
 
 use super::object::{Footprint, Object};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// Per-value counts of the unplaced operations, updated as the search places operations and backtracks.
 pub(super) struct ValueDemand {
@@ -76,7 +76,7 @@ impl ValueDemand {
             footprint_offsets.push(footprints.len() as u32);
             is_answered.push(has_response);
         }
-        let mut numbers: BTreeMap<u64, u32> = BTreeMap::new();
+        let mut numbers: ChunkMap<u64, u32> = ChunkMap::new();
         let mut number_of = |cell: u32, value: u32| {
             let next_number = numbers.len() as u32;
             *numbers.entry(u64::from(cell) << 32 | u64::from(value)).or_insert(next_number)

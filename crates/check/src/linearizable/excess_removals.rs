@@ -3,7 +3,7 @@
 use super::refute::Contradiction;
 use crate::describe;
 use crate::history::{Answer, Call, History, Model, Value};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// Finds the first removal, in order of response, for which no insertion is left.
 pub(super) fn find_excess_removal(history: &History) -> Option<Contradiction> {
@@ -11,7 +11,7 @@ pub(super) fn find_excess_removal(history: &History) -> Option<Contradiction> {
         return None;
     }
     // Maps (key, element) to the number of insertions not yet matched by a removal.
-    let mut remaining: BTreeMap<(Value, Value), usize> = BTreeMap::new();
+    let mut remaining: ChunkMap<(Value, Value), usize> = ChunkMap::new();
     for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
         if let Call::Insert(value) = operation.call {
             *remaining.entry((operation.key, value)).or_default() += 1;

@@ -110,12 +110,12 @@ fn mod_prime(number: u128) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::BTreeSet;
+    use quorate_collections::ChunkSet;
 
     #[test]
     fn hashes_of_different_indices_differ() {
         let domains = [HashDomain::Operation, HashDomain::State, HashDomain::Member, HashDomain::Flag];
-        let hashes: BTreeSet<u128> = (0..10_000).flat_map(|index| domains.map(|domain| zobrist(domain, index))).collect();
+        let hashes: ChunkSet<u128> = (0..10_000).flat_map(|index| domains.map(|domain| zobrist(domain, index))).collect();
         assert_eq!(hashes.len(), 40_000);
     }
 

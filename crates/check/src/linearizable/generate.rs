@@ -5,6 +5,7 @@ use crate::history::{
     Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
 };
 pub(super) use crate::test_random::TestRandom;
+use quorate_collections::CompactSort;
 
 /// How the answers of a history are generated.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -87,7 +88,7 @@ impl Generator {
                 if response.is_some() { (process, end_time) } else { (process + shape.processes as i64, end_time) };
             operations.push(Operation { id: 0, process, key, call, outcome, invoke, response });
         }
-        operations.sort_by_key(|operation| operation.invoke);
+        operations.compact_sort_by_key(|operation| operation.invoke);
         operations.iter_mut().zip(0..).for_each(|(operation, id)| operation.id = id);
         self.history.operations = operations;
     }
@@ -125,7 +126,7 @@ impl Generator {
 
     /// Picks an instant at which each operation takes effect, and returns the operation indices sorted by instant.
     fn effect_order(&mut self, kind: AnswerKind) -> Vec<usize> {
-        let mut latest_instants = std::collections::BTreeMap::new();
+        let mut latest_instants = quorate_collections::ChunkMap::new();
         let mut instants: Vec<(i64, usize)> = Vec::new();
         for (index, operation) in self.history.operations.iter().enumerate() {
             let duration = operation.response.unwrap_or(operation.invoke + 12) - operation.invoke;

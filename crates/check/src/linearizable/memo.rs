@@ -61,11 +61,11 @@ fn insert_into(slots: &mut [u128], hash: u128) -> bool {
 mod tests {
     use super::super::fingerprint::mix;
     use super::*;
-    use std::collections::BTreeSet;
+    use quorate_collections::ChunkSet;
 
     #[test]
     fn a_memo_behaves_like_a_set() {
-        let (mut memo, mut oracle) = (Memo::default(), BTreeSet::new());
+        let (mut memo, mut oracle) = (Memo::default(), ChunkSet::new());
         for step in 0..100_000u64 {
             // Every hash occurs several times, and many share their low bits.
             let hash = u128::from(mix(step % 20_011)) << 64 | u128::from((step % 20_011) << 9);

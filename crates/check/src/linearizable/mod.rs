@@ -35,9 +35,9 @@ pub(crate) mod steps;
 mod tests;
 mod timeline;
 
+use quorate_collections::ChunkMap;
 pub use refute::judge_written_values;
 pub(crate) use refute::{for_each_observed, for_each_written};
-use std::collections::BTreeMap;
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
@@ -108,7 +108,7 @@ fn judge_order(history: &History, constraint: OrderConstraint, budget: &mut Budg
 /// searched independently. A linearization proves sequential consistency, unless a process invoked an operation at the instant
 /// when its previous operation returned.
 fn is_quickly_linearizable(history: &History, budget: &mut Budget<'_>) -> bool {
-    let mut last_responses: BTreeMap<i64, i64> = BTreeMap::new();
+    let mut last_responses: ChunkMap<i64, i64> = ChunkMap::new();
     for operation in &history.operations {
         if last_responses.insert(operation.process, operation.response.unwrap_or(i64::MAX)) == Some(operation.invoke) {
             return false;

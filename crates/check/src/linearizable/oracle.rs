@@ -3,7 +3,7 @@
 
 use super::part::OrderConstraint;
 use crate::history::{Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, ScalarRef, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 
 pub(super) const OPERATIONS_MAX: usize = 8;
 /// Stands for a fencing token that the history omits.
@@ -17,12 +17,12 @@ enum ObjectState {
     /// The permit holders in order of acquisition, and the fencing tokens issued so far.
     Holders(Vec<i64>, Vec<i64>),
     Sequence(Vec<Value>),
-    Set(BTreeSet<Value>),
+    Set(ChunkSet<Value>),
     Counter(i128),
 }
 
 /// The state of the object under each key.
-type ObjectStates = BTreeMap<Value, ObjectState>;
+type ObjectStates = ChunkMap<Value, ObjectState>;
 
 /// Whether some order of the operations explains all answers.
 pub(super) fn has_order(history: &History, constraint: OrderConstraint) -> bool {

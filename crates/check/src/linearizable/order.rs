@@ -4,6 +4,8 @@
 //! linked lists of the unplaced operations. The search backtracks in reverse order of placement, so a removed link still points
 //! to its neighbours and can be restored in constant time ("dancing links").
 
+use quorate_collections::CompactSort;
+
 /// The process and times of an operation.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Times {
@@ -101,7 +103,7 @@ fn events_by_time(operations: &[Times]) -> Vec<(bool, u32)> {
     let sorted_times = |time_of: fn(&Times) -> Option<i64>| {
         let mut times: Vec<(i64, u32)> = Vec::with_capacity(operations.len());
         times.extend(operations.iter().zip(0..).filter_map(|(operation, index)| Some((time_of(operation)?, index))));
-        times.sort_by_key(|(time, _)| *time);
+        times.compact_sort_by_key(|(time, _)| *time);
         times.into_iter()
     };
     let mut responses = sorted_times(|operation| operation.response).peekable();

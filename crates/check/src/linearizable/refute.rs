@@ -4,7 +4,7 @@
 use super::part::{OrderConstraint, Part};
 use crate::history::{Act, Answer, Call, History, Model, Operation, Outcome, ReadResult, Value, read_results};
 use crate::{Verdict, describe};
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 
 /// An operation whose answer is impossible, and the reason.
 pub(super) struct Contradiction {
@@ -25,13 +25,13 @@ pub fn judge_written_values(history: &History) -> Verdict {
 /// Finds the first operation that observed a value that was never written, or was written only after the operation returned.
 pub(super) fn find_unwritten_value(history: &History, constraint: OrderConstraint) -> Option<Contradiction> {
     // Operations are sorted by invocation, so the first write of each value is the earliest.
-    let mut first_writes: BTreeMap<(Value, Value), &Operation> = BTreeMap::new();
+    let mut first_writes: ChunkMap<(Value, Value), &Operation> = ChunkMap::new();
     for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
         for_each_written(operation, |key, value| {
             first_writes.entry((key, value)).or_insert(operation);
         });
     }
-    let initial_elements: BTreeSet<Value> = history.initial_elements().iter().copied().collect();
+    let initial_elements: ChunkSet<Value> = history.initial_elements().iter().copied().collect();
     for (operation, index) in history.operations.iter().zip(0..) {
         let mut unwritten = None;
         for_each_observed(history.model, operation, |key, value| {

@@ -10,6 +10,7 @@
 
 use super::explain::{Prefix, StepBudget};
 use super::part::Part;
+use quorate_collections::CompactSort;
 
 mod requirements;
 
@@ -78,7 +79,7 @@ impl<'p> Shrinker<'p> {
         let operation = |position: usize| &self.part.history.operations[self.prefix.operations[position] as usize];
         let end_time = operation(position_to_keep).response.unwrap_or(i64::MAX);
         let mut by_response: Vec<usize> = (0..self.is_kept.len()).collect();
-        by_response.sort_by_key(|position| {
+        by_response.compact_sort_by_key(|position| {
             (std::cmp::Reverse(operation(*position).response.unwrap_or(end_time).min(end_time)), *position)
         });
         let mut window_size = 0;

@@ -4,6 +4,7 @@
 use super::part::{OrderConstraint, Part};
 use crate::describe;
 use crate::history::Operation;
+use quorate_collections::CompactSort;
 
 /// The maximum line width in characters: 80 columns minus the report's indent of 8.
 const WIDTH_MAX: usize = 72;
@@ -68,7 +69,7 @@ fn keep_latest_operations(part: &Part<'_>, operations: &[u32], unplaceable: Opti
     let mut kept = operations.to_vec();
     if kept.len() > LETTERS.len() {
         let response = |index: &u32| part.history.operations[*index as usize].response.unwrap_or(i64::MAX);
-        kept.sort_by_key(|index| std::cmp::Reverse((unplaceable == Some(*index), response(index))));
+        kept.compact_sort_by_key(|index| std::cmp::Reverse((unplaceable == Some(*index), response(index))));
         kept.truncate(LETTERS.len());
         kept.sort_unstable();
     }

@@ -7,7 +7,7 @@ use crate::testing::{Random, assert_verdict};
 /// element at index 1. `a<b`: it delivers edit b. `a=bc`: it shows the list b, c. The neighbours of a change come from the
 /// replica's last list.
 fn monitor(text: &str) -> ListMonitor {
-    let (mut monitor, mut lists) = (ListMonitor::default(), BTreeMap::<u32, Vec<u64>>::new());
+    let (mut monitor, mut lists) = (ListMonitor::default(), ChunkMap::<u32, Vec<u64>>::new());
     for (word, edit_number) in text.split_whitespace().zip(1000..) {
         let bytes = word.as_bytes();
         let replica = u32::from(bytes[0] - b'a');

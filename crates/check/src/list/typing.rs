@@ -1,7 +1,8 @@
 //! Counts interleaving anomalies: text that two users typed concurrently at the same position and that ended up mixed.
 
 use super::Change;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use quorate_collections::{ChunkMap, ChunkSet};
+use std::collections::VecDeque;
 
 /// Counts of the pairs of typing runs (consecutively typed elements) that two authors began concurrently at the same position.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -18,7 +19,7 @@ struct TypingRun {
     author: u32,
     first_edit: u64,
     /// The earlier runs in the same gap that the author had seen when this run began.
-    known_runs: BTreeSet<usize>,
+    known_runs: ChunkSet<usize>,
     /// The elements in list order. Invariant: not empty.
     elements: VecDeque<u64>,
 }
@@ -31,14 +32,14 @@ type Gap = (Option<u64>, Option<u64>);
 pub(super) struct TypingRuns {
     runs: Vec<TypingRun>,
     /// The runs that began between the same two elements.
-    by_gap: BTreeMap<Gap, Vec<usize>>,
+    by_gap: ChunkMap<Gap, Vec<usize>>,
     /// The run that each author is typing.
-    current: BTreeMap<u32, usize>,
+    current: ChunkMap<u32, usize>,
 }
 
 impl TypingRuns {
     /// Extends the author's current run, or starts a new run. `seen_edits` holds the edits that the author had already delivered.
-    pub(super) fn record(&mut self, author: u32, edit: u64, change: &Change, seen_edits: &BTreeSet<u64>) {
+    pub(super) fn record(&mut self, author: u32, edit: u64, change: &Change, seen_edits: &ChunkSet<u64>) {
         if change.inserted.is_empty() {
             return;
         }
@@ -65,7 +66,7 @@ impl TypingRuns {
     }
 
     pub(super) fn count_interleaving(&self, list: &[u64]) -> Interleaving {
-        let positions: BTreeMap<u64, usize> = list.iter().zip(0..).map(|(element, position)| (*element, position)).collect();
+        let positions: ChunkMap<u64, usize> = list.iter().zip(0..).map(|(element, position)| (*element, position)).collect();
         let mut count = Interleaving::default();
         for gap_runs in self.by_gap.values() {
             let with_span = |run: &usize| self.runs[*run].span(&positions).map(|span| (*run, span));
@@ -86,7 +87,7 @@ impl TypingRuns {
 
 impl TypingRun {
     /// Returns the positions of the run's first and last element in the list, or `None` if all were deleted.
-    fn span(&self, positions: &BTreeMap<u64, usize>) -> Option<(usize, usize)> {
+    fn span(&self, positions: &ChunkMap<u64, usize>) -> Option<(usize, usize)> {
         let positions_in_list = || self.elements.iter().filter_map(|element| positions.get(element).copied());
         Some((positions_in_list().min()?, positions_in_list().max()?))
     }

@@ -5,7 +5,7 @@ use super::{ElementAnomaly, Stop, describe_known, describe_operation};
 use crate::budget::{Budget, Exhausted};
 use crate::final_reads::select::last_reads;
 use crate::history::{Answer, Call, FinalMarks, History, Init, Model, Operation, Value};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// The history of one element.
 #[derive(Clone, Debug, Default)]
@@ -59,7 +59,7 @@ impl Element {
 
 /// The histories of all elements.
 pub(super) struct ElementHistory {
-    elements: BTreeMap<Value, Element>,
+    elements: ChunkMap<Value, Element>,
     /// The indices of the reads that return the whole set, sorted by invocation.
     full_reads: Vec<usize>,
 }
@@ -67,7 +67,7 @@ pub(super) struct ElementHistory {
 impl ElementHistory {
     /// Traces every element through the history. Fails at a phantom or a duplicate. Each element of a read costs one budget step.
     pub(super) fn new(history: &History, budget: &mut Budget<'_>) -> Result<ElementHistory, Stop> {
-        let mut element_history = ElementHistory { elements: BTreeMap::new(), full_reads: Vec::new() };
+        let mut element_history = ElementHistory { elements: ChunkMap::new(), full_reads: Vec::new() };
         element_history.collect_changes(history);
         for (index, operation) in history.operations.iter().enumerate() {
             match (&operation.call, operation.answer()) {
@@ -189,7 +189,7 @@ impl ElementHistory {
 
     /// Checks that each read returned the elements of the previous read of its process.
     pub(super) fn check_flicker(&self, history: &History, budget: &mut Budget<'_>) -> Result<(), Stop> {
-        let mut latest_reads: BTreeMap<i64, usize> = BTreeMap::new();
+        let mut latest_reads: ChunkMap<i64, usize> = ChunkMap::new();
         for &read in &self.full_reads {
             let operation = &history.operations[read];
             let Some(previous_read) = latest_reads.insert(operation.process, read) else { continue };

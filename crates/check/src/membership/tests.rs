@@ -3,8 +3,8 @@
 use super::*;
 use crate::history::{Answer, Call, Init, Operation, Outcome};
 use crate::testing::{HistoryBuilder, Random, assert_verdict, effect_order, parse_timed, random_slots, unlimited_budget};
+use quorate_collections::{ChunkMap, ChunkSet};
 use serde_json::{Value as Json, json};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Parses `lines` in the notation of [`parse_timed`], with the actions `add 1`, `rem 1` (remove), `has 1` and `not 1` (a lookup
 /// that returned true or false), and `read 1,2`.
@@ -97,7 +97,7 @@ fn removed_elements_cost_no_steps_at_later_reads() {
 }
 
 /// Finds the violations of a history by applying their definitions to each element.
-fn find_violations(history: &History) -> BTreeSet<&'static str> {
+fn find_violations(history: &History) -> ChunkSet<&'static str> {
     let operations = &history.operations;
     let returned_element = |read: &Operation, value: Value| match (&read.call, read.answer()) {
         (Call::Read, Some(Answer::Values(values))) => Some(values.contains(&value)),
@@ -108,7 +108,7 @@ fn find_violations(history: &History) -> BTreeSet<&'static str> {
     let is_removal_requested = |value: Value, time: i64| {
         operations.iter().any(|other| other.call == Call::Remove(value) && other.is_possible() && other.invoke <= time)
     };
-    let mut anomalies = BTreeSet::new();
+    let mut anomalies = ChunkSet::new();
     for value in (0..history.names.count() as u32).map(Value) {
         let is_addition_requested =
             |end: i64| operations.iter().any(|add| add.call == Call::Add(value) && add.is_possible() && add.invoke <= end);
@@ -175,7 +175,7 @@ fn random_history(seed: u64, model: Model) -> History {
             }
         })
         .collect();
-    let mut members = BTreeSet::new();
+    let mut members = ChunkSet::new();
     let mut answers = vec![Answer::Done; slots.len()];
     for index in effect_order(&slots) {
         match calls[index] {
@@ -218,8 +218,8 @@ fn random_history(seed: u64, model: Model) -> History {
 }
 
 /// Returns the number of histories without a violation, and how often each violation was reported.
-fn compare_with_definitions(seeds: std::ops::Range<u64>) -> (u64, BTreeMap<&'static str, u64>) {
-    let mut counts = BTreeMap::new();
+fn compare_with_definitions(seeds: std::ops::Range<u64>) -> (u64, ChunkMap<&'static str, u64>) {
+    let mut counts = ChunkMap::new();
     let mut clean_count = 0;
     for seed in seeds {
         let model = if seed % 2 == 0 { Model::Set } else { Model::Broadcast };

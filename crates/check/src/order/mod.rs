@@ -17,7 +17,7 @@ mod ordered;
 mod tests;
 
 use crate::Verdict;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 
 /// The observations of a run.
 #[derive(Clone, Copy, Debug)]
@@ -104,13 +104,13 @@ pub fn judge(run: &Run<'_>, properties: &[Property]) -> Verdict {
 /// Lookup tables for the deliveries and broadcasts of a run.
 struct DeliveryIndex<'a> {
     run: &'a Run<'a>,
-    correct: BTreeSet<u32>,
+    correct: ChunkSet<u32>,
     /// The deliveries of each process in order. Invariant: has an entry for every process.
-    delivered: BTreeMap<u32, Vec<Delivery>>,
+    delivered: ChunkMap<u32, Vec<Delivery>>,
     /// The index in `delivered` of the first delivery of each message, by process and message.
-    first_deliveries: BTreeMap<u32, BTreeMap<u64, usize>>,
+    first_deliveries: ChunkMap<u32, ChunkMap<u64, usize>>,
     /// Maps each message to (the process that first broadcast it, the index of that event).
-    broadcasts: BTreeMap<u64, (u32, usize)>,
+    broadcasts: ChunkMap<u64, (u32, usize)>,
 }
 
 #[derive(Clone, Copy)]
@@ -122,10 +122,10 @@ struct Delivery {
 impl<'a> DeliveryIndex<'a> {
     fn new(run: &'a Run<'a>) -> DeliveryIndex<'a> {
         let correct = run.processes.iter().filter(|process| process.correct).map(|process| process.process).collect();
-        let mut delivered: BTreeMap<u32, Vec<Delivery>> =
+        let mut delivered: ChunkMap<u32, Vec<Delivery>> =
             run.processes.iter().map(|process| (process.process, Vec::new())).collect();
-        let mut first_deliveries: BTreeMap<u32, BTreeMap<u64, usize>> = BTreeMap::new();
-        let mut broadcasts = BTreeMap::new();
+        let mut first_deliveries: ChunkMap<u32, ChunkMap<u64, usize>> = ChunkMap::new();
+        let mut broadcasts = ChunkMap::new();
         for (index, event) in run.events.iter().enumerate() {
             match event.action {
                 Action::Broadcast => drop(broadcasts.entry(event.message).or_insert((event.process, index))),
@@ -189,7 +189,7 @@ impl<'a> DeliveryIndex<'a> {
         if !self.run.settled {
             return None;
         }
-        let mut required_messages: BTreeMap<u64, u32> = BTreeMap::new();
+        let mut required_messages: ChunkMap<u64, u32> = ChunkMap::new();
         for (process, list) in self.deliveries_in_scope(scope) {
             for delivery in list {
                 required_messages.entry(delivery.message).or_insert(process);

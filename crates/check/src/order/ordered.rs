@@ -2,13 +2,13 @@
 //! sequence numbers. Each `find_*_violation` method describes the first violation, and refers to process 3 as `n3`.
 
 use super::{Action, Delivery, DeliveryIndex, Event, Scope};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 impl DeliveryIndex<'_> {
     pub(super) fn find_fifo_violation(&self, scope: Scope) -> Option<String> {
         // Map each message to its sender's previous broadcast. Checking only this direct predecessor suffices, by induction.
-        let mut previous_broadcasts: BTreeMap<u64, u64> = BTreeMap::new();
-        let mut latest_broadcasts: BTreeMap<u32, u64> = BTreeMap::new();
+        let mut previous_broadcasts: ChunkMap<u64, u64> = ChunkMap::new();
+        let mut latest_broadcasts: ChunkMap<u32, u64> = ChunkMap::new();
         for (index, event) in self.run.events.iter().enumerate() {
             if self.is_first_broadcast(index, event)
                 && let Some(previous) = latest_broadcasts.insert(event.process, event.message)
@@ -29,8 +29,8 @@ impl DeliveryIndex<'_> {
     pub(super) fn find_causal_violation(&self, scope: Scope) -> Option<String> {
         // Map each message to its direct causes: the sender's previous broadcast and its deliveries since then. Each cause
         // carries the verb that the evidence uses. By transitivity, checking only the direct causes suffices.
-        let mut causes: BTreeMap<u64, Vec<(u64, &str)>> = BTreeMap::new();
-        let mut next_causes: BTreeMap<u32, Vec<(u64, &str)>> = BTreeMap::new();
+        let mut causes: ChunkMap<u64, Vec<(u64, &str)>> = ChunkMap::new();
+        let mut next_causes: ChunkMap<u32, Vec<(u64, &str)>> = ChunkMap::new();
         for (index, event) in self.run.events.iter().enumerate() {
             let next_causes = next_causes.entry(event.process).or_default();
             if self.is_first_broadcast(index, event) {
@@ -90,8 +90,8 @@ impl DeliveryIndex<'_> {
             entries.collect::<Vec<(u32, u64, u64)>>()
         };
         let deliveries: Vec<(u32, u64, u64)> = self.deliveries_in_scope(scope).flat_map(numbered_deliveries).collect();
-        let (mut message_by_number, mut number_by_message) = (BTreeMap::new(), BTreeMap::new());
-        let mut expected_numbers: BTreeMap<u32, u64> = BTreeMap::new();
+        let (mut message_by_number, mut number_by_message) = (ChunkMap::new(), ChunkMap::new());
+        let mut expected_numbers: ChunkMap<u32, u64> = ChunkMap::new();
         let lowest = deliveries.iter().map(|(_, number, _)| *number).min()?;
         for (process, number, message) in deliveries {
             let (first_process, first_message) = *message_by_number.entry(number).or_insert((process, message));
@@ -129,7 +129,7 @@ impl DeliveryIndex<'_> {
 
     /// The distinct messages that each process delivered, in order.
     fn message_lists(&self, scope: Scope) -> Vec<(u32, Vec<u64>)> {
-        let mut lists: BTreeMap<u32, Vec<u64>> = BTreeMap::new();
+        let mut lists: ChunkMap<u32, Vec<u64>> = ChunkMap::new();
         for (process, _, message) in self.first_deliveries(scope) {
             lists.entry(process).or_default().push(message);
         }

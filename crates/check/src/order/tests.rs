@@ -251,7 +251,7 @@ fn random_run(seed: u64) -> (Vec<Event>, [Process; 3]) {
         }
     }
     // Keep only the first broadcast of each message.
-    let mut seen = BTreeSet::new();
+    let mut seen = ChunkSet::new();
     events.retain(|event| event.action != Action::Broadcast || seen.insert(event.message));
     let processes = [0, 1, 2].map(|process| Process { process, correct: !random.one_in(4) });
     (events, processes)

@@ -6,8 +6,8 @@ use crate::history::{Answer, Call, History, Init, Model, Operation, Recording, S
 use crate::linearizable::{for_each_observed, for_each_written};
 use crate::visible::escape_hidden;
 use crate::{Verdict, add_wins};
+use quorate_collections::{ChunkMap, ChunkSet};
 use serde_json::Value as Json;
-use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) fn find(recording: &Recording, check: &Check, judgement: &Judgement, budget: &mut Budget<'_>) -> Vec<String> {
     let mut hints = Vec::new();
@@ -47,7 +47,7 @@ fn initial_value_hint(history: &History) -> Option<String> {
 /// Returns the initial value that the first reads of registers suggest. A first read begins before any write to its key has
 /// completed, and returns a value that no write explains.
 fn initial_values(history: &History) -> Option<Json> {
-    let (mut first_ends, mut first_writes) = (BTreeMap::<Value, i64>::new(), BTreeMap::<(Value, Value), i64>::new());
+    let (mut first_ends, mut first_writes) = (ChunkMap::<Value, i64>::new(), ChunkMap::<(Value, Value), i64>::new());
     for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
         for_each_written(operation, |key, value| {
             first_writes.entry((key, value)).or_insert(operation.invoke);
@@ -55,7 +55,7 @@ fn initial_values(history: &History) -> Option<Json> {
             *end = operation.response.map_or(*end, |response| response.min(*end));
         });
     }
-    let mut values: BTreeMap<Value, Value> = BTreeMap::new();
+    let mut values: ChunkMap<Value, Value> = ChunkMap::new();
     for read in &history.operations {
         for_each_observed(history.model, read, |key, value| {
             let is_written = first_writes.get(&(key, value)).is_some_and(|start| Some(*start) <= read.response);
@@ -96,7 +96,7 @@ fn nil_read_hint(recording: &Recording, judgement: &Judgement) -> Option<String>
     let is_register = matches!(history.model, Model::Register | Model::CasRegister | Model::MultiRegister | Model::RwRegister);
     let facts = ["unplaceable", "minimal", "operations"].into_iter().find_map(|name| judgement.facts.get(name))?;
     let ids = facts.as_array().map_or(std::slice::from_ref(facts), Vec::as_slice);
-    let ids: BTreeSet<i64> = ids.iter().filter_map(Json::as_i64).collect();
+    let ids: ChunkSet<i64> = ids.iter().filter_map(Json::as_i64).collect();
     let mut reads_nil = false;
     for operation in history.operations.iter().filter(|operation| ids.contains(&operation.id)) {
         if !matches!(operation.call, Call::Cas { .. }) {

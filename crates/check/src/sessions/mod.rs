@@ -33,7 +33,7 @@ use crate::history::{History, Model, Operation};
 use crate::traces::graph::{CompactGraph, Graph, shortest_path};
 use crate::traces::visible_writes::{Link, VisibleWrites};
 use crate::traces::{AccessTrace, Source, has_only_unique_writes};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Guarantee {
@@ -63,7 +63,7 @@ pub fn judge_all_guarantees(history: &History, budget: &mut Budget<'_>) -> Judge
 /// process returned strictly before the next began, the linearization implies all four guarantees, and only ambiguous reads can
 /// make the verdict unknown.
 pub fn all_for_linearizable_history(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    let mut last_responses: BTreeMap<i64, i64> = BTreeMap::new();
+    let mut last_responses: ChunkMap<i64, i64> = ChunkMap::new();
     let overlaps_previous = |operation: &Operation| {
         let response = operation.response.unwrap_or(i64::MAX);
         last_responses.insert(operation.process, response).is_some_and(|previous_response| previous_response >= operation.invoke)

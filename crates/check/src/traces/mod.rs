@@ -16,7 +16,7 @@ use crate::Verdict;
 use crate::checks::Judgement;
 use crate::history::{Access, Act, Answer, Call, History, Init, Model, Operation, ReadResult, ScalarRef, Value, read_results};
 use crate::linearizable::for_each_written;
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 use std::ops::Range;
 
 /// The reads and writes of a history.
@@ -27,7 +27,7 @@ pub(crate) struct AccessTrace<'a> {
     /// Describes one read with an ambiguous source, if there is any.
     pub(crate) ambiguity: Option<String>,
     /// Maps the (key, value) of each failed write to the index of its operation.
-    failed_writes: BTreeMap<(Value, Value), usize>,
+    failed_writes: ChunkMap<(Value, Value), usize>,
 }
 
 /// A read or write.
@@ -103,7 +103,7 @@ impl WriterIndex {
 impl<'a> AccessTrace<'a> {
     /// Extracts the accesses of a history of registers, a kv store or transactions.
     pub(crate) fn new(history: &'a History) -> AccessTrace<'a> {
-        let mut trace = AccessTrace { history, events: Vec::new(), ambiguity: None, failed_writes: BTreeMap::new() };
+        let mut trace = AccessTrace { history, events: Vec::new(), ambiguity: None, failed_writes: ChunkMap::new() };
         let keys_with_appends = trace.keys_with_appends();
         let mut read_results: Vec<Option<ReadResult>> = Vec::new();
         for (session, operations) in operations_by_process(history).into_values().enumerate() {
@@ -261,8 +261,8 @@ impl<'a> AccessTrace<'a> {
     }
 
     /// The events that wrote to each key.
-    pub(crate) fn writes_by_key(&self) -> BTreeMap<Value, Vec<usize>> {
-        let mut writes: BTreeMap<Value, Vec<usize>> = BTreeMap::new();
+    pub(crate) fn writes_by_key(&self) -> ChunkMap<Value, Vec<usize>> {
+        let mut writes: ChunkMap<Value, Vec<usize>> = ChunkMap::new();
         for event in (0..self.events.len()).filter(|event| self.is_write(*event)) {
             writes.entry(self.events[event].key).or_default().push(event);
         }
@@ -394,8 +394,8 @@ pub(crate) fn initial_value(history: &History, key: Value) -> Value {
 }
 
 /// The operations of each process in order, by index.
-fn operations_by_process(history: &History) -> BTreeMap<i64, Vec<usize>> {
-    let mut processes: BTreeMap<i64, Vec<usize>> = BTreeMap::new();
+fn operations_by_process(history: &History) -> ChunkMap<i64, Vec<usize>> {
+    let mut processes: ChunkMap<i64, Vec<usize>> = ChunkMap::new();
     for (index, operation) in history.operations.iter().enumerate() {
         processes.entry(operation.process).or_default().push(index);
     }

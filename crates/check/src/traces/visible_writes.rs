@@ -6,7 +6,7 @@ use super::pasts::Pasts;
 use super::{AccessTrace, Source};
 use crate::budget::{Budget, Exhausted};
 use crate::history::Value;
-use std::collections::BTreeMap;
+use quorate_collections::{ChunkMap, CompactSort};
 use std::ops::Range;
 
 /// A node of a chain (see [`Pasts`]). Reaching it means seeing `event` if that is a write, and else the writes that it returned.
@@ -30,7 +30,7 @@ pub(crate) struct VisibleWrites<'a> {
     /// Sorted by key, chain and position.
     sightings: Vec<Sighting>,
     /// For each key, the range of `sightings` of each chain that has any.
-    runs: BTreeMap<Value, Vec<Range<usize>>>,
+    runs: ChunkMap<Value, Vec<Range<usize>>>,
 }
 
 impl<'a> VisibleWrites<'a> {
@@ -52,8 +52,8 @@ impl<'a> VisibleWrites<'a> {
             }
         }
         let key = |sighting: &Sighting| trace.events[sighting.write as usize].key;
-        sightings.sort_by_key(key);
-        let (mut runs, mut start) = (BTreeMap::<_, Vec<_>>::new(), 0);
+        sightings.compact_sort_by_key(key);
+        let (mut runs, mut start) = (ChunkMap::<_, Vec<_>>::new(), 0);
         for run in sightings.chunk_by(|one, next| (key(one), one.chain) == (key(next), next.chain)) {
             runs.entry(key(&run[0])).or_default().push(start..start + run.len());
             start += run.len();

@@ -2,6 +2,7 @@
 //! result does not depend on the order of the operations. The tests compare it with the definitions in `oracle`.
 
 use super::{Event, EventKind, Specification, TypeValue};
+use quorate_collections::ChunkMap;
 use std::collections::BTreeMap;
 
 /// (origin, number).
@@ -12,7 +13,7 @@ type Stamp = (i64, EventId);
 pub(super) struct Evaluator<'a> {
     specification: Specification,
     /// A type without keys has only key 0.
-    keys: BTreeMap<u32, KeySummary<'a>>,
+    keys: ChunkMap<u32, KeySummary<'a>>,
     tree: Tree,
 }
 
@@ -21,27 +22,27 @@ pub(super) struct Evaluator<'a> {
 struct KeySummary<'a> {
     has_addition: bool,
     /// The operations that no other has cancelled: additions, removals or writes, depending on the specification.
-    survivors: BTreeMap<EventId, &'a Event>,
+    survivors: ChunkMap<EventId, &'a Event>,
     /// The sum of the surviving additions.
     sum: i128,
     /// The operations that a cancelling operation had seen.
     cancelled: SeenOperations,
     /// The same for each value that a write names as replaced. Only a write of that value is cancelled.
-    cancelled_by_value: BTreeMap<u64, SeenOperations>,
+    cancelled_by_value: ChunkMap<u64, SeenOperations>,
     /// The winning write and its value.
     winner: Option<(Stamp, u64)>,
 }
 
 /// The union of the pasts of some operations, as a version vector.
 #[derive(Default)]
-struct SeenOperations(BTreeMap<u64, u32>);
+struct SeenOperations(ChunkMap<u64, u32>);
 
 #[derive(Default)]
 struct Tree {
     parents: BTreeMap<u32, u32>,
     /// The moves that `parents` reflects, in order, each with the former parent of its node.
     applied: Vec<(Stamp, Move, Option<u32>)>,
-    pending: BTreeMap<Stamp, Move>,
+    pending: ChunkMap<Stamp, Move>,
 }
 
 /// (node, new parent).
@@ -49,7 +50,7 @@ type Move = (u32, u32);
 
 impl<'a> Evaluator<'a> {
     pub(super) fn new(specification: Specification) -> Evaluator<'a> {
-        Evaluator { specification, keys: BTreeMap::new(), tree: Tree::default() }
+        Evaluator { specification, keys: ChunkMap::new(), tree: Tree::default() }
     }
 
     pub(super) fn add(&mut self, event: &'a Event) {

@@ -9,13 +9,13 @@ use crate::testing::{Random, assert_verdict};
 fn events(text: &str) -> Vec<Event> {
     let number_of = |text: &str| text.parse::<i64>().expect("a number");
     let key_of = |text: &str| text.parse::<u32>().expect("a key");
-    let mut counts: BTreeMap<u64, u32> = BTreeMap::new();
+    let mut counts: ChunkMap<u64, u32> = ChunkMap::new();
     let mut events = Vec::new();
     for word in text.split_whitespace() {
         let (word, seen_operations) = word.split_once('(').unwrap_or((word, ""));
         let (origin, action) = word.split_once(':').expect("an origin");
         let origin = u64::from(origin.as_bytes()[0]);
-        let mut past: BTreeMap<u64, u32> = counts.get(&origin).map(|count| (origin, *count)).into_iter().collect();
+        let mut past: ChunkMap<u64, u32> = counts.get(&origin).map(|count| (origin, *count)).into_iter().collect();
         for seen in seen_operations.trim_end_matches(')').split(',').filter(|seen| !seen.is_empty()) {
             past.insert(u64::from(seen.as_bytes()[0]), seen[1..].parse().expect("a number"));
         }

@@ -11,12 +11,12 @@ mod outcome;
 mod tests;
 mod updates;
 
+use crate::collections::ChunkSet;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::time::{Nanos, Time};
 use agreement::Agreement;
 pub use curves::CURVES_KEPT;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
-use std::collections::BTreeSet;
 use updates::UpdateTracker;
 
 #[doc(hidden)]
@@ -209,7 +209,7 @@ impl Convergence {
         if self.agreement.unanimous_count() > 0 {
             return 1;
         }
-        self.published_digests.iter().flatten().collect::<BTreeSet<_>>().len() as u32
+        self.published_digests.iter().flatten().collect::<ChunkSet<_>>().len() as u32
     }
 
     /// Updates `converged_since`. Missing updates prevent convergence only under [`UpdateGuarantee::All`].

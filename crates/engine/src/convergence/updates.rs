@@ -2,10 +2,10 @@
 
 use super::curves::CoverageCurves;
 use super::{UpdateCoverage, UpdateGuarantee};
+use crate::collections::ChunkSet;
 use crate::collections::HashMap;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::time::{Nanos, Time};
-use std::collections::BTreeSet;
 use std::collections::hash_map::Entry;
 use std::iter::successors;
 
@@ -269,7 +269,7 @@ impl UpdateTracker {
             };
             let holder_flags_and_digests =
                 || digests.iter().enumerate().filter_map(|(node, digest)| Some((is_holder(node), (*digest)?)));
-            let holder_digests: BTreeSet<u64> =
+            let holder_digests: ChunkSet<u64> =
                 holder_flags_and_digests().filter(|(holds, _)| *holds).map(|(_, digest)| digest).collect();
             let equal_replicas =
                 holder_flags_and_digests().filter(|(holds, digest)| !holds && holder_digests.contains(digest)).count() as u32;

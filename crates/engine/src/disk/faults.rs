@@ -1,15 +1,15 @@
 //! Disk faults (full disks, bit flips, wipes and replacements) and the recovery that detects the damage.
 
 use super::{Damage, Disk, frame, frame_bytes};
+use crate::collections::ChunkMap;
 use crate::wire::Wire;
-use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct DiskFaults {
     /// The number of records wiped since the node last started, which is also the number of the first remaining record.
     pub(super) wiped_records: u64,
     /// The slots (positions in the log) whose bytes on disk differ from the record that was appended, by index.
-    pub(super) corrupted: BTreeMap<u32, CorruptedSlot>,
+    pub(super) corrupted: ChunkMap<u32, CorruptedSlot>,
     /// Whether a fault has made the disk full.
     pub(super) full: bool,
     /// Whether an append exceeded the capacity, and no space has been freed since.

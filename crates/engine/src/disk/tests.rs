@@ -211,7 +211,7 @@ fn the_hash_covers_a_disks_content_but_not_its_history() {
     let mut full_disk = plain.clone();
     full_disk.fill_up();
     let hashes = [&plain, &corrupted, &unsynced_disk, &synced_disk, &full_disk].map(hash_of);
-    assert_eq!(std::collections::BTreeSet::from(hashes).len(), hashes.len());
+    assert_eq!(crate::collections::ChunkSet::from(hashes).len(), hashes.len());
 }
 
 /// A record in the reference model.

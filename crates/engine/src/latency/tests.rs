@@ -177,7 +177,7 @@ fn shifts_add_to_every_sample() {
 #[test]
 fn empirical_samples_are_equally_likely() {
     let empirical = Sampler::new(&Distribution::empirical(vec![40, 10, 30, 10, 20]));
-    let mut counts = std::collections::BTreeMap::new();
+    let mut counts = crate::collections::ChunkMap::new();
     for n in 0..5_000 {
         *counts.entry(empirical.sample(n * (u64::MAX / 5_000) + (1 << 50))).or_insert(0) += 1;
     }

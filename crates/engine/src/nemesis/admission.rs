@@ -7,12 +7,13 @@ use super::NemesisContext;
 use super::partitions::PlannedPartition;
 use super::planned_fault::{Aspect, DiskDamage, FaultEffect, NodeState, PlannedFault};
 use super::scenario_faults::{ScenarioFaults, state_of};
+use crate::collections::{ChunkMap, ChunkSet};
 use crate::fault::{Degradation, Fault, Partition};
 use crate::id::{NodeId, NodeSet};
 use crate::partitions::PARTITION_CLASSES_MAX;
 use crate::time::Time;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::BinaryHeap;
 
 #[derive(Debug)]
 pub(super) struct AdmittedFault {
@@ -96,9 +97,9 @@ struct Admission<'a> {
     /// A min-heap of active node states as (end time, fault kind, node, whether the state makes the node unavailable).
     expiries: BinaryHeap<Reverse<(Time, u32, NodeId, bool)>>,
     /// The (fault kind, node) pairs with an active fault. A kind affects each node at most once at a time.
-    claimed: BTreeSet<(u32, NodeId)>,
+    claimed: ChunkSet<(u32, NodeId)>,
     /// How many faults currently make each node unavailable.
-    unavailable: BTreeMap<NodeId, u32>,
+    unavailable: ChunkMap<NodeId, u32>,
     /// The active partitions with their end times.
     partitions: Vec<(Time, Partition)>,
     /// For each active fault with a dynamic target: its end time, and the maximum number of nodes that it can make unavailable.
@@ -113,8 +114,8 @@ impl Admission<'_> {
             max_unavailable: max_unavailable.map(u64::from),
             scenario,
             expiries: BinaryHeap::new(),
-            claimed: BTreeSet::new(),
-            unavailable: BTreeMap::new(),
+            claimed: ChunkSet::new(),
+            unavailable: ChunkMap::new(),
             partitions: Vec::new(),
             dynamic_reservations: Vec::new(),
         }
@@ -310,8 +311,8 @@ pub(super) fn count_isolated(partition: &Partition) -> u64 {
 
 /// Groups the nodes into classes: nodes of one class are on the same sides of every partition. The key holds one
 /// [`Partition::containing_sets`] mask per partition.
-fn group_by_sides(node_count: u32, partitions: &[&Partition]) -> BTreeMap<Vec<u64>, Vec<NodeId>> {
-    let mut classes: BTreeMap<Vec<u64>, Vec<NodeId>> = BTreeMap::new();
+fn group_by_sides(node_count: u32, partitions: &[&Partition]) -> ChunkMap<Vec<u64>, Vec<NodeId>> {
+    let mut classes: ChunkMap<Vec<u64>, Vec<NodeId>> = ChunkMap::new();
     for node in (0..node_count).map(NodeId) {
         classes.entry(partitions.iter().map(|partition| partition.containing_sets(node)).collect()).or_default().push(node);
     }

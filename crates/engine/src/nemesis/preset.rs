@@ -9,13 +9,13 @@ use super::{FaultClass, FaultKind, FaultModel, Nemesis, NemesisContext, Partitio
 use super::{Reaction, ReactiveNemesis, TriggeredKind, protocol_events};
 use crate::actor::{FactKind, MessageKind};
 use crate::clock::Spread;
+use crate::collections::ChunkMap;
 use crate::fault::{Behaviour, Degradation, Fault, ScheduledFault, TriggerEvent, UnsyncedTail};
 use crate::id::NodeSet;
 use crate::latency::{Distribution, RandomDuration};
 use crate::random::{Probability, Purpose, RandomStreams, StreamKey};
 use crate::setup::{DiskGroup, Reordering, Setup};
 use crate::time::{Nanos, Time};
-use std::collections::BTreeMap;
 
 /// The settings of the preset.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -129,7 +129,7 @@ impl Drawer<'_> {
 
     /// Lets late messages arrive before the nemesis ends. Otherwise they would disturb the quiet period, in which liveness is judged.
     fn limit_lateness(&self, faults: &mut [ScheduledFault]) {
-        let mut time_left = BTreeMap::new();
+        let mut time_left = ChunkMap::new();
         for ScheduledFault { at, fault, .. } in faults.iter_mut().rev() {
             match fault {
                 Fault::Mend(id) => _ = time_left.insert(*id, self.nemesis.until.since(*at)),

@@ -2,11 +2,11 @@
 
 use super::admission::count_isolated;
 use super::planned_fault::Aspect;
+use crate::collections::{ChunkMap, CompactSort};
 use crate::fault::{Fault, Partition, ScheduledFault};
 use crate::id::{NodeId, NodeSet};
 use crate::setup::Setup;
 use crate::time::Time;
-use std::collections::BTreeMap;
 
 /// The scenario's faults whose times and nodes are known in advance. Each tuple begins with the start and end time.
 #[derive(Clone, Debug, Default)]
@@ -24,7 +24,7 @@ impl ScenarioFaults {
     pub(super) fn new(faults: &[ScheduledFault]) -> ScenarioFaults {
         let mut builder = IntervalBuilder::default();
         let mut fixed: Vec<_> = faults.iter().filter(|fault| fault.trigger.is_none() && fault.target.is_none()).collect();
-        fixed.sort_by_key(|fault| fault.at);
+        fixed.compact_sort_by_key(|fault| fault.at);
         fixed.into_iter().for_each(|fault| builder.add(fault));
         let IntervalBuilder { closed: mut intervals, open_states, open_partitions } = builder;
         intervals.states.extend(open_states.into_iter().map(|(start, aspect, nodes)| (start, FOREVER, aspect, nodes)));
@@ -40,7 +40,7 @@ impl ScenarioFaults {
 
     /// Adds the faults that have a fixed time but a dynamic target. Each lasts until the last fault with the same target.
     fn with_targeted(mut self, faults: &[ScheduledFault], node_count: u32) -> ScenarioFaults {
-        let mut by_target: BTreeMap<u32, (Time, Time, u64)> = BTreeMap::new();
+        let mut by_target: ChunkMap<u32, (Time, Time, u64)> = ChunkMap::new();
         for ScheduledFault { at, target, fault, .. } in faults.iter().filter(|fault| fault.trigger.is_none()) {
             let Some(target) = target else { continue };
             let unavailable_count = || match fault.with_target(target, NodeId(0), node_count) {

@@ -5,12 +5,12 @@
 use super::admission::{AdmittedEffect, AdmittedFault};
 use super::planned_fault::{Aspect, DiskDamage, NodeState};
 use super::{Absence, FAULT_KINDS_MAX, NemesisContext};
+use crate::collections::ChunkMap;
 use crate::fault::{DynamicTarget, Fault, ScheduledFault, TargetSelector};
 use crate::id::{NodeId, NodeSet};
 use crate::random::{Purpose, RandomStreams, StreamKey};
 use crate::time::Time;
 use crate::world::configured_drift;
-use std::collections::BTreeMap;
 
 /// Returns the scheduled faults in order of time.
 pub(super) fn build(intervals: &[AdmittedFault], context: &NemesisContext<'_>, seed: u64) -> Vec<ScheduledFault> {
@@ -21,7 +21,7 @@ pub(super) fn build(intervals: &[AdmittedFault], context: &NemesisContext<'_>, s
     let mut boundaries: Vec<(Time, Boundary, usize)> = starts.chain(ends).collect();
     boundaries.sort_unstable();
     let clock_key = RandomStreams::from_seed(seed).stream(Purpose::Clock);
-    let mut builder = TimelineBuilder { intervals, context, clock_key, active: BTreeMap::new(), faults: Vec::new() };
+    let mut builder = TimelineBuilder { intervals, context, clock_key, active: ChunkMap::new(), faults: Vec::new() };
     for simultaneous in boundaries.chunk_by(|one, other| (one.0, one.1) == (other.0, other.1)) {
         let (at, boundary, _) = simultaneous[0];
         builder.add_boundaries(at, boundary, simultaneous.iter().map(|(.., index)| *index));
@@ -42,14 +42,14 @@ struct TimelineBuilder<'a> {
     /// The random stream that determines each node's initial drift.
     clock_key: StreamKey,
     /// The indices of the intervals that currently affect each aspect of each node, in order of start.
-    active: BTreeMap<(Aspect, NodeId), Vec<usize>>,
+    active: ChunkMap<(Aspect, NodeId), Vec<usize>>,
     faults: Vec<ScheduledFault>,
 }
 
 impl<'a> TimelineBuilder<'a> {
     /// Adds the faults for all intervals that start, or all that end, at one point in time.
     fn add_boundaries(&mut self, at: Time, boundary: Boundary, intervals: impl Iterator<Item = usize>) {
-        let mut previous_states: BTreeMap<(Aspect, NodeId), Option<&'a NodeState>> = BTreeMap::new();
+        let mut previous_states: ChunkMap<(Aspect, NodeId), Option<&'a NodeState>> = ChunkMap::new();
         for index in intervals {
             let interval = &self.intervals[index];
             let AdmittedEffect::SetState(state, nodes) = &interval.effect else {

@@ -1,17 +1,17 @@
 //! Temporary topology changes. For each pair of nodes, the most recent active change decides whether the pair is linked. If no
 //! change is active, the original topology decides.
 
+use crate::collections::ChunkMap;
 use crate::id::NodeId;
 use crate::setup::NetworkChange;
 use crate::topology::Graph;
-use std::collections::BTreeMap;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct TopologyOverlay {
     /// The pairs that each active change affects, keyed by the change's id.
-    pairs_by_change: BTreeMap<u32, Vec<Pair>>,
+    pairs_by_change: ChunkMap<u32, Vec<Pair>>,
     /// The pairs that at least one active change affects.
-    changes: BTreeMap<Pair, PairHistory>,
+    changes: ChunkMap<Pair, PairHistory>,
 }
 
 /// Whether the original topology links a pair, and the pair's active changes as (id, is linked), oldest first.

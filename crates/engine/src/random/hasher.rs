@@ -116,8 +116,8 @@ impl BuildHasher for StableHasherBuilder {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::collections::ChunkSet;
     use proptest::prelude::*;
-    use std::collections::BTreeSet;
 
     fn hash_words(words: &[u64]) -> u64 {
         let mut hasher = Hasher64::default();
@@ -189,7 +189,7 @@ mod tests {
             hash_words(&[1, 2]),
             hash_words(&[2, 1]),
         ];
-        assert_eq!(BTreeSet::from(hashes).len(), hashes.len(), "{hashes:#x?}");
+        assert_eq!(ChunkSet::from(hashes).len(), hashes.len(), "{hashes:#x?}");
     }
 
     #[test]

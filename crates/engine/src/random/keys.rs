@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn keys_and_generators_are_distinct() {
-        let mut words = std::collections::BTreeSet::new();
+        let mut words = crate::collections::ChunkSet::new();
         let mut expected = 0;
         for seed in (0..100).chain([u64::MAX - 1, u64::MAX]) {
             let streams = RandomStreams::from_seed(seed);

@@ -175,7 +175,7 @@ mod tests {
     #[test]
     fn all_orders_of_four_nodes_are_equally_likely() {
         const KEYS: u32 = 240_000;
-        let mut orders = std::collections::BTreeMap::new();
+        let mut orders = crate::collections::ChunkMap::new();
         for number in 0..KEYS {
             let permutation = Permutation::new(StreamKey::new(u64::from(number), 1));
             let mut order = [0_u32, 1, 2, 3];

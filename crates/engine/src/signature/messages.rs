@@ -2,20 +2,21 @@
 //! type, and on the shared engine the protocol does not know the engine's, so both pass through [`Any`].
 
 use crate::actor::Message;
+use crate::collections::ChunkMap;
 use crate::erased::ErasedMessage;
 use std::any::Any;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// The limit applies to each kind, so that heartbeats do not displace the rare messages of a view change.
 const MESSAGES_PER_KIND_MAX: usize = 32;
 
 /// The latest distinct messages of each kind, most recent first.
 #[derive(Clone)]
-pub(crate) struct SeenMessages<M>(BTreeMap<usize, VecDeque<M>>);
+pub(crate) struct SeenMessages<M>(ChunkMap<usize, VecDeque<M>>);
 
 impl<M: Message> SeenMessages<M> {
     pub(crate) fn new() -> SeenMessages<M> {
-        SeenMessages(BTreeMap::new())
+        SeenMessages(ChunkMap::new())
     }
 
     pub(crate) fn add(&mut self, message: &M) {

@@ -2,12 +2,13 @@
 //! adversary holds.
 
 use super::{SignatureCosts, SignatureTotals, Signed};
+use crate::collections::{ChunkMap, ChunkSet};
 use crate::id::{NodeId, OpId};
 use crate::meter::{Meter, QueueId};
 use crate::time::{Nanos, Time};
 use crate::wire::Wire;
 use std::any::Any;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// How many signed values the adversary remembers. Forgeries need only recent messages, and the limit bounds look-up time.
@@ -20,10 +21,10 @@ pub(crate) struct Signatures {
     /// The client request that is being handled. Set only while [`crate::Actor::request`] runs.
     pub(super) request: Option<ReceivedRequest>,
     /// The time at which each node finishes its queued signing and verification.
-    busy_until: BTreeMap<NodeId, (Time, QueueId)>,
+    busy_until: ChunkMap<NodeId, (Time, QueueId)>,
     pub(crate) meter: Meter,
     /// The nodes that are or were byzantine. The adversary never loses a key.
-    pub(super) compromised_nodes: BTreeSet<NodeId>,
+    pub(super) compromised_nodes: ChunkSet<NodeId>,
     /// The genuine signatures that compromised nodes have verified, grouped by signed value, most recent first.
     pub(super) observed_values: VecDeque<ObservedValue>,
 }
@@ -46,7 +47,7 @@ impl ReceivedRequest {
 pub(super) struct ObservedValue {
     digest: u64,
     pub(super) content: Rc<dyn Any>,
-    pub(super) signers: BTreeSet<NodeId>,
+    pub(super) signers: ChunkSet<NodeId>,
 }
 
 impl ObservedValue {
@@ -62,9 +63,9 @@ impl Signatures {
             costs,
             totals: SignatureTotals::default(),
             request: None,
-            busy_until: BTreeMap::new(),
+            busy_until: ChunkMap::new(),
             meter,
-            compromised_nodes: BTreeSet::new(),
+            compromised_nodes: ChunkSet::new(),
             observed_values: VecDeque::new(),
         }
     }
@@ -139,6 +140,6 @@ impl Signatures {
         }
         self.observed_values.truncate(OBSERVED_VALUES_MAX - 1);
         let content: Rc<dyn Any> = Rc::new(T::clone(signed));
-        self.observed_values.push_front(ObservedValue { digest, content, signers: BTreeSet::from([signed.signer()]) });
+        self.observed_values.push_front(ObservedValue { digest, content, signers: ChunkSet::from([signed.signer()]) });
     }
 }

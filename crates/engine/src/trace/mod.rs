@@ -9,6 +9,7 @@ mod text;
 mod twins;
 
 use crate::actor::MessageKind;
+use crate::collections::{ChunkMap, ChunkSet};
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet, OpId};
 use crate::ledger::DropCause;
@@ -18,7 +19,7 @@ use crate::time::Time;
 pub(crate) use causes::MessageKey;
 pub use recorder::OperationTexts;
 pub(crate) use recorder::{MessageContent, MessageHeader, Recorder};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use text::LazyTexts;
 pub use text::{list_briefly, list_entries_briefly};
@@ -184,7 +185,7 @@ struct EventDetails {
     timers: LazyTexts,
     states: Vec<StateSummary>,
     /// The descriptions of replicated states, by digest.
-    state_texts: BTreeMap<u64, Option<String>>,
+    state_texts: ChunkMap<u64, Option<String>>,
     violations: Vec<PropertyViolation>,
     twins: twins::TwinEvents,
     added_causes: Vec<(u32, OpId)>,
@@ -330,8 +331,8 @@ impl Trace {
     pub fn causal_past(&self, event: usize) -> BTreeSet<usize> {
         let mut past = BTreeSet::new();
         // If an event is in the causal past, so are all earlier events at its node. One backward pass therefore suffices.
-        let mut nodes_in_past = BTreeSet::from([self.events[event].node]);
-        let mut causes = BTreeSet::new();
+        let mut nodes_in_past = ChunkSet::from([self.events[event].node]);
+        let mut causes = ChunkSet::new();
         for index in (0..=event).rev() {
             let TraceEvent { node, cause, .. } = &self.events[index];
             if index == event || nodes_in_past.contains(node) || causes.contains(&(index as u32)) {

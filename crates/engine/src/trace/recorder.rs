@@ -9,6 +9,7 @@ use super::{
     EVENTS_MAX, EventDetails, InitialState, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, TracedOperation,
 };
 use crate::actor::{Actor, Fact, Message};
+use crate::collections::ChunkMap;
 use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
 use crate::ledger::DropCause;
@@ -18,7 +19,6 @@ use crate::outcome::Outcome;
 use crate::time::Time;
 use crate::wire::Wire;
 use crate::world::ReplyBody;
-use std::collections::BTreeMap;
 use std::fmt::{Debug, Formatter};
 use std::ops::Range;
 use std::rc::Rc;
@@ -81,7 +81,7 @@ pub(crate) struct Recording<A: Actor> {
     client_messages: Vec<MessageContent<A>>,
     facts: Vec<A::Fact>,
     states: Vec<StateSummary>,
-    state_texts: BTreeMap<u64, Option<String>>,
+    state_texts: ChunkMap<u64, Option<String>>,
     has_described_all_nodes: bool,
     violations: Vec<PropertyViolation>,
     content_bytes: u64,
@@ -107,7 +107,7 @@ impl<A: Actor> Recorder<A> {
                 client_messages: Vec::new(),
                 facts: Vec::new(),
                 states: Vec::new(),
-                state_texts: BTreeMap::new(),
+                state_texts: ChunkMap::new(),
                 has_described_all_nodes: false,
                 violations: Vec::new(),
                 content_bytes: 0,

@@ -2,14 +2,14 @@
 //! their own numbers, which stay valid when events are removed from the trace.
 
 use super::{Trace, TraceEvent, TraceEventKind};
-use std::collections::{BTreeMap, BTreeSet};
+use crate::collections::{ChunkMap, ChunkSet};
 
 #[derive(Clone, PartialEq, Default, Debug)]
 pub(super) struct TwinEvents {
-    pub(super) sent: BTreeSet<u32>,
+    pub(super) sent: ChunkSet<u32>,
     /// For each message that a twin received, whether the original received it too.
-    pub(super) received: BTreeMap<u32, bool>,
-    pub(super) facts: BTreeSet<u32>,
+    pub(super) received: ChunkMap<u32, bool>,
+    pub(super) facts: ChunkSet<u32>,
 }
 
 impl Trace {

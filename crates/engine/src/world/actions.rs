@@ -3,12 +3,12 @@
 use super::World;
 use crate::actions::{Checker, Checkers, Reply};
 use crate::actor::Actor;
+use crate::collections::ChunkSet;
 use crate::context::Effect;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::monitor::{Monitor, PropertyViolation};
 use crate::schedule::Schedule;
-use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 /// Evidence shows at most this many characters of a message, which may hold a whole log.
@@ -20,13 +20,13 @@ pub(crate) struct Actions<A: Actor> {
     is_watched: bool,
     checkers: Checkers<A>,
     /// The checks that each node has violated. A node that breaks a rule usually breaks it with every message.
-    violated: BTreeSet<(NodeId, &'static str)>,
+    violated: ChunkSet<(NodeId, &'static str)>,
 }
 
 impl<A: Actor> Actions<A> {
     pub(super) fn new(options: &A::Options) -> Actions<A> {
         let checkers = A::new_checkers(options);
-        Actions { is_watched: !checkers.0.is_empty() || A::monitor_sees_messages(options), checkers, violated: BTreeSet::new() }
+        Actions { is_watched: !checkers.0.is_empty() || A::monitor_sees_messages(options), checkers, violated: ChunkSet::new() }
     }
 
     #[inline]

@@ -6,6 +6,7 @@ use super::operations::{ClientReply, ReplyBody};
 use super::twins::{TwinEvent, Twins};
 use super::{NodeStatus, World};
 use crate::actor::{Actor, Message};
+use crate::collections::ChunkMap;
 use crate::fault::Behaviour;
 use crate::id::NodeId;
 use crate::latency::Sampler;
@@ -19,19 +20,19 @@ use crate::signature::{Addition, Forger, SeenMessages};
 use crate::time::Nanos;
 use crate::wire::Wire;
 use std::cell::RefCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// The byzantine nodes, and all delayed sends. A send is delayed by a byzantine sender, or while any sender signs or verifies.
 #[derive(Clone)]
 pub(crate) struct ByzantineNodes<A: Actor> {
     /// The key of the random streams.
     key: StreamKey,
-    active: BTreeMap<NodeId, ActiveBehaviour<A::Message>>,
+    active: ChunkMap<NodeId, ActiveBehaviour<A::Message>>,
     /// Delayed sends by number, each with its sender's incarnation (crash count), so that a crash can cancel the send.
-    delayed: BTreeMap<u64, (u16, DelayedSend<A>)>,
+    delayed: ChunkMap<u64, (u16, DelayedSend<A>)>,
     next_send_number: u64,
     /// The number of random values that each node has drawn.
-    draw_counts: BTreeMap<NodeId, u32>,
+    draw_counts: ChunkMap<NodeId, u32>,
     ever_byzantine: Vec<NodeId>,
     seen_messages: SeenMessages<A::Message>,
     pub(super) twins: Twins<A>,
@@ -72,10 +73,10 @@ impl<A: Actor> ByzantineNodes<A> {
     pub(super) fn new(key: StreamKey) -> ByzantineNodes<A> {
         ByzantineNodes {
             key,
-            active: BTreeMap::new(),
-            delayed: BTreeMap::new(),
+            active: ChunkMap::new(),
+            delayed: ChunkMap::new(),
             next_send_number: 0,
-            draw_counts: BTreeMap::new(),
+            draw_counts: ChunkMap::new(),
             ever_byzantine: Vec::new(),
             seen_messages: SeenMessages::new(),
             twins: Twins::new(key.draw(SHARED_STREAM, 0)),

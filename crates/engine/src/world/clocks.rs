@@ -4,6 +4,7 @@
 use super::World;
 use crate::actor::Actor;
 use crate::clock::{Clock, Spread};
+use crate::collections::CompactSort;
 use crate::fault::{Fault, ScheduledFault};
 use crate::id::NodeId;
 use crate::latency::RandomDuration;
@@ -133,7 +134,7 @@ impl JumpGenerator {
             let generator = JumpGenerator { interval: jumps.every.clone(), by_ns: jumps.by_ns, jump_count: 0 };
             generators.extend(group.nodes.iter().map(|node| (node, generator.clone())));
         }
-        generators.sort_by_key(|(node, _)| *node);
+        generators.compact_sort_by_key(|(node, _)| *node);
         generators
     }
 }

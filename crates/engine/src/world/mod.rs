@@ -32,6 +32,7 @@ use crate::actor::{Actor, Message, Timer};
 use crate::branch::Priorities;
 use crate::choices::{ChoiceScript, ChoiceSource};
 use crate::clock::Clock;
+use crate::collections::ChunkMap;
 use crate::collections::HashMap;
 use crate::context::{Context, Effect};
 use crate::convergence::Convergence;
@@ -70,7 +71,7 @@ pub(crate) use operations::{ClientPhase, Operations, ReplyBody};
 pub(crate) use populations::PopulationState;
 use relay::RelayedMessage;
 use sampling::Sampler;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 pub(crate) use step_log::StepEntry;
 pub(crate) use timeline::{Timeline, TimelineEvent};
@@ -93,9 +94,9 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     /// Operations of populations that are scheduled but have not started.
     pub(crate) scheduled_operation_count: u32,
     /// The last value that each compare-and-set client saw in each register, keyed by (client, register).
-    pub(crate) last_values: BTreeMap<(u32, u32), u64>,
+    pub(crate) last_values: ChunkMap<(u32, u32), u64>,
     /// Maps a client to (requested lock, fencing token). The token is 0 until the client learns that it holds the lock.
-    pub(crate) requested_locks: BTreeMap<u32, (u32, u64)>,
+    pub(crate) requested_locks: ChunkMap<u32, (u32, u64)>,
     /// The pending messages, timers and other events at nodes.
     pub(crate) schedule: S,
     /// The pending faults, network changes and planned operations.
@@ -126,7 +127,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     /// The number of crashes caused by a full inbox.
     pub(crate) overflows: u32,
     /// The targets that faults chose at run time, by target number. A recurring fault has one entry per activation, oldest first.
-    dynamic_targets: BTreeMap<u32, VecDeque<Option<NodeId>>>,
+    dynamic_targets: ChunkMap<u32, VecDeque<Option<NodeId>>>,
     pub(crate) fault_records: Vec<FaultRecord>,
     pub(crate) mismatches: Vec<DigestMismatch>,
     /// The number of messages delivered and timers fired.
@@ -162,9 +163,9 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     jump_generators: Vec<(NodeId, JumpGenerator)>,
     pub(crate) disks: DiskStates<A::Record>,
     /// The events that wait for each paused node, in order of arrival.
-    deferred: BTreeMap<NodeId, Vec<Deferred<A::Message>>>,
+    deferred: ChunkMap<NodeId, Vec<Deferred<A::Message>>>,
     /// The causal depth of the handler that armed each node's [continuation](crate::actor::TimerRole::Continuation).
-    continuation_depths: BTreeMap<NodeId, u16>,
+    continuation_depths: ChunkMap<NodeId, u16>,
     /// The effects that the running handler has pushed and that have not been applied yet.
     effects: Vec<Effect<A>>,
     /// The node whose effects are being applied.
@@ -282,8 +283,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             operations: Operations::new(workload.planned),
             open_operation_count: 0,
             scheduled_operation_count: 0,
-            last_values: BTreeMap::new(),
-            requested_locks: BTreeMap::new(),
+            last_values: ChunkMap::new(),
+            requested_locks: ChunkMap::new(),
             schedule: S::new(),
             timeline: Timeline::new(planned_events, setup.duration),
             observer: O::new(kinds, &setup.network.classes),
@@ -305,7 +306,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             observations,
             sampler: None,
             overflows: 0,
-            dynamic_targets: BTreeMap::new(),
+            dynamic_targets: ChunkMap::new(),
             fault_records: setup.faults.iter().map(FaultRecord::new).collect(),
             mismatches: Vec::new(),
             events: 0,
@@ -327,8 +328,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             jump_generators: JumpGenerator::build_all(setup),
             clocks: clocks::build_clocks(setup, clock_key),
             disks: DiskStates::new(setup, streams.stream(Purpose::Disk)),
-            deferred: BTreeMap::new(),
-            continuation_depths: BTreeMap::new(),
+            deferred: ChunkMap::new(),
+            continuation_depths: ChunkMap::new(),
             effects: Vec::with_capacity(8),
             handling_node: NodeId(0),
             multicast_recipients: Vec::new(),

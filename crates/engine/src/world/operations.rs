@@ -6,7 +6,7 @@
 
 use super::World;
 use crate::actor::Actor;
-use crate::collections::HashMap;
+use crate::collections::{ChunkMap, HashMap};
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::outcome::{OperationOutcome, OperationStatus};
@@ -31,11 +31,11 @@ pub(crate) struct Operations<A: Actor> {
     pub(crate) late_responses: BTreeMap<OpId, Time>,
     /// The timeout of each planned operation.
     timeouts: Vec<Option<Nanos>>,
-    pub(crate) open: BTreeMap<OpId, OpenOperation<A>>,
+    pub(crate) open: ChunkMap<OpId, OpenOperation<A>>,
     /// The in-flight requests of rounds after the first. Maps a message number to (round, request).
     pub(crate) follow_up_requests: HashMap<u32, (u32, A::Request)>,
     /// For each operation and replica, the latest round whose request has arrived there. No entry means round 1.
-    pub(crate) latest_rounds: BTreeMap<(OpId, NodeId), u32>,
+    pub(crate) latest_rounds: ChunkMap<(OpId, NodeId), u32>,
     /// Keyed by message number.
     pub(crate) replies_in_flight: HashMap<u32, ClientReply<A>>,
     /// Empty lists from operations that have ended. New operations reuse their memory.
@@ -107,9 +107,9 @@ impl<A: Actor> Operations<A> {
             first_reply_digests: Vec::new(),
             late_responses: BTreeMap::new(),
             timeouts: planned_operations.iter().map(|planned| planned.timeout).collect(),
-            open: BTreeMap::new(),
+            open: ChunkMap::new(),
             follow_up_requests: HashMap::default(),
-            latest_rounds: BTreeMap::new(),
+            latest_rounds: ChunkMap::new(),
             replies_in_flight: HashMap::default(),
             spare_lists: Vec::new(),
             next_message_number: 0,

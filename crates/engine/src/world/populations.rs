@@ -5,6 +5,7 @@
 use super::World;
 use super::clients::Client;
 use crate::actor::Actor;
+use crate::collections::ChunkSet;
 use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::random::{Permutation, RandomStreams};
@@ -12,7 +13,6 @@ use crate::schedule::{Event, Schedule};
 use crate::setup::{PlannedOperation, Setup};
 use crate::time::Nanos;
 use crate::workload::{ClientOperation, ListedOperation, LoadModel, ReplicaChoice, RequestGenerator};
-use std::collections::BTreeSet;
 
 #[derive(Clone, Debug)]
 pub(crate) struct PopulationState {
@@ -86,7 +86,7 @@ pub(super) fn build_populations<R>(
         clients.get_mut(*client as usize).into_iter().for_each(|client| client.home = *to);
     }
     let mut states: Vec<PopulationState> = Vec::new();
-    let mut population_numbers = BTreeSet::new();
+    let mut population_numbers = ChunkSet::new();
     for (index, population) in (0..).zip(&setup.populations) {
         assert!(population_numbers.insert(population.number), "two populations have the number {}", population.number);
         let first_client = clients.len() as u32;

@@ -9,13 +9,13 @@ use super::hosts::Envelope;
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, World};
 use crate::actor::{Actor, Message};
+use crate::collections::ChunkMap;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::network::NextHop;
 use crate::queue::Key;
 use crate::schedule::{Event, Schedule};
 use crate::topology::BroadcastTree;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A relayed message in flight on one hop of its path.
@@ -216,8 +216,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 }
 
 /// Groups the recipients by the child of `relay` whose subtree contains them. Preserves their ascending order.
-fn split_by_child(tree: &BroadcastTree, relay: NodeId, to: Vec<NodeId>) -> BTreeMap<NodeId, Vec<NodeId>> {
-    let mut branches: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
+fn split_by_child(tree: &BroadcastTree, relay: NodeId, to: Vec<NodeId>) -> ChunkMap<NodeId, Vec<NodeId>> {
+    let mut branches: ChunkMap<NodeId, Vec<NodeId>> = ChunkMap::new();
     for recipient in to {
         // Walk up from the recipient to the child of `relay`. Recipients that are not below `relay` are skipped.
         let ancestors = std::iter::successors(Some(recipient), |node| tree.parent(*node));

@@ -1,10 +1,10 @@
 //! The timeline holds the external events of a run: faults, network changes and planned operations. Most are known at the start;
 //! triggers and inbox overflows add more during the run.
 
+use crate::collections::ChunkMap;
 use crate::id::{NodeId, OpId};
 use crate::setup::{PlannedOperation, Setup};
 use crate::time::Time;
-use std::collections::BTreeMap;
 
 /// An external event. The `usize` fields are indices into the setup's lists of branches, network changes and faults.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -40,7 +40,7 @@ pub(crate) struct Timeline {
     /// From this index on, all planned events are branches. They do not keep a run from ending early.
     trailing_branches: usize,
     /// The events added during the run, keyed by time and insertion order.
-    added_events: BTreeMap<(Time, u64), TimelineEvent>,
+    added_events: ChunkMap<(Time, u64), TimelineEvent>,
     added_count: u64,
     /// The end of the run, in ns.
     end: u64,
@@ -58,7 +58,7 @@ impl Timeline {
             trailing_branches: last_event.map_or(0, |index| index + 1),
             planned_events,
             next_index: 0,
-            added_events: BTreeMap::new(),
+            added_events: ChunkMap::new(),
             added_count: 0,
             end,
             next_sample: u64::MAX,

@@ -9,6 +9,7 @@ use super::byzantine::DelayedSend;
 use super::hosts::Envelope;
 use super::{NodeStatus, World};
 use crate::actor::{Actor, Timer};
+use crate::collections::ChunkMap;
 use crate::context::Context;
 use crate::disk::{Damage, Disk};
 use crate::id::{NodeId, OpId};
@@ -19,7 +20,6 @@ use crate::script::NodeDraw;
 use crate::time::{Nanos, Time};
 use crate::timers::Slots;
 use crate::wire::Wire;
-use std::collections::BTreeMap;
 
 /// Distinguishes the twin's events in the node's event digest.
 const TWIN_MARK: u64 = 48 << 56;
@@ -37,9 +37,9 @@ const SIDES: [[bool; 2]; 5] = [[true, false], [true, false], [false, true], [fal
 pub(super) struct Twins<A: Actor> {
     /// Determines the sides.
     pub(super) seed: u64,
-    nodes: BTreeMap<NodeId, TwinnedNode<A>>,
+    nodes: ChunkMap<NodeId, TwinnedNode<A>>,
     /// How often each copy has sent a message that is in flight to another twinned node, by (sender, receiver, digest).
-    in_flight: BTreeMap<(NodeId, NodeId, u64), [u32; 2]>,
+    in_flight: ChunkMap<(NodeId, NodeId, u64), [u32; 2]>,
     /// The last number given to a twin or to one of its timers.
     last_number: u64,
 }
@@ -64,7 +64,7 @@ pub(super) struct Twin<A: Actor> {
     /// The node's next sequence number when the twin started. The original's earlier messages to itself reach both copies.
     first_sequence: u32,
     /// The armed timers by index, each with the number of its latest event.
-    pub(super) timers: BTreeMap<usize, u64>,
+    pub(super) timers: ChunkMap<usize, u64>,
     pub(super) records: Vec<A::Record>,
     /// The number of records that the original's disk had lost to a wipe when it was copied. The actor still counts them.
     wiped_count: u64,
@@ -87,7 +87,7 @@ pub(super) enum TwinEvent<M> {
 
 impl<A: Actor> Twins<A> {
     pub(super) fn new(seed: u64) -> Twins<A> {
-        Twins { seed, nodes: BTreeMap::new(), in_flight: BTreeMap::new(), last_number: 0 }
+        Twins { seed, nodes: ChunkMap::new(), in_flight: ChunkMap::new(), last_number: 0 }
     }
 
     #[inline]
@@ -155,7 +155,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             actor: Some(actor),
             incarnation: node.incarnation,
             first_sequence: node.next_sequence,
-            timers: BTreeMap::new(),
+            timers: ChunkMap::new(),
             wiped_count: 0,
             durable_count: records.len(),
             records,

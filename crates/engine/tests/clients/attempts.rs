@@ -1,6 +1,6 @@
 //! Tests of client retries, timeouts, redirects and retry budgets. A client's home is the replica that it contacts first.
 
-use crate::store::*;
+use super::store::*;
 use crate::support::{constant_ms, crash, fault_at, probability, single_node};
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::ledger::DropCause;

@@ -1,7 +1,7 @@
 //! Tests of latencies, faults and queues on the links from clients to remote replicas. A site is a group of nodes with the same
 //! links, such as a region. Each client is at the site of its home replica.
 
-use crate::store::*;
+use super::store::*;
 use crate::support::{constant_ms, fault_at, probability, single_node};
 use quorate_engine::fault::{Degradation, Fault, Partition};
 use quorate_engine::latency::Distribution;

@@ -1,6 +1,6 @@
 //! Tests of clients under exhaustive exploration, of duplicate updates, and of the memory used per operation.
 
-use crate::store::*;
+use super::store::*;
 use crate::support::{constant_ms, crash, fault_at, single_node};
 use quorate_engine::explore::{SearchBounds, explore};
 use quorate_engine::monitor::UNIQUE_UPDATES;

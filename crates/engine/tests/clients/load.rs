@@ -1,7 +1,7 @@
 //! Tests of the load that a population (a group of clients with the same settings) generates: arrival rates, the mix of
 //! operations, and the choice of replica.
 
-use crate::store::*;
+use super::store::*;
 use crate::support::{constant_ms, probability, single_node};
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::{OperationStatus, StopReason};

@@ -1,7 +1,7 @@
 //! Tests of protocols whose clients combine several responses: either f + 1 matching responses, or two majority rounds with a
 //! write-back.
 
-use crate::store::{RETRY_POLICY, closed_loop, cluster_setup, constant_backoff, message_counts};
+use super::store::{RETRY_POLICY, closed_loop, cluster_setup, constant_backoff, message_counts};
 use crate::support::{constant_ms, probability, simulate_and_replay};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::{Population, Setup, Workload};
@@ -159,7 +159,7 @@ fn equal_responses_outvote_faulty_replicas() {
 fn quorum_latency_is_that_of_the_slowest_required_response() {
     let clients = Population { operations: Some(1), ..closed_loop(0, 1, 1, constant_ms(1)) };
     for (needed, ms) in [(1, 0), (2, 30), (3, 70)] {
-        let setup = crate::distance::three_sites_setup(vec![clients.clone()]);
+        let setup = super::distance::three_sites_setup(vec![clients.clone()]);
         let run = run_register(&setup, matching(needed, 0));
         let operation = &run.outcome.operations[0];
         assert_eq!(operation.completed().unwrap().since(operation.invoked().unwrap()), ms * MILLISECOND, "{needed} of three");

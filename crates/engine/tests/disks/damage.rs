@@ -1,6 +1,6 @@
 //! Tests of flipped bits and wiped disks. A node notices such damage only when it recovers from its log.
 
-use crate::log_node::*;
+use super::log_node::*;
 use crate::support::crash;
 use quorate_engine::disk::Damage;
 use quorate_engine::fault::Fault;

@@ -1,6 +1,6 @@
 //! Tests of exhaustive exploration with disks, which considers the order of writes but not their duration.
 
-use crate::log_node::*;
+use super::log_node::*;
 use quorate_engine::explore::{SearchBounds, SearchResult, explore, follow};
 use quorate_engine::setup::Setup;
 

@@ -1,6 +1,6 @@
 //! Tests that entries rejected by a full disk are never acknowledged.
 
-use crate::log_node::*;
+use super::log_node::*;
 use crate::support::{crash, single_node};
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::OperationStatus::{self, Ok, Refused};

@@ -1,7 +1,7 @@
 //! Tests that a disk fault affects only its own disk: not messages, timers, random choices or the disks of other nodes. The tests
 //! compare the facts of runs, which are the events that the nodes report.
 
-use crate::log_node::*;
+use super::log_node::*;
 use crate::support::crash;
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::Distribution;

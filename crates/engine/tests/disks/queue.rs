@@ -1,6 +1,6 @@
 //! Tests of the duration of forced writes (`fsync`). Each disk executes its writes one at a time, in order.
 
-use crate::log_node::*;
+use super::log_node::*;
 use crate::support::{constant_ms, crash, single_node};
 use quorate_engine::fault::Fault;
 use quorate_engine::latency::Distribution;

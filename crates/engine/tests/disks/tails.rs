@@ -1,6 +1,6 @@
 //! Tests that a crash loses exactly the records that were not synced, or leaves a torn record that recovery detects.
 
-use crate::log_node::*;
+use super::log_node::*;
 use crate::support::crash;
 use quorate_engine::disk::Damage;
 use quorate_engine::fault::{Fault, Trigger, TriggerEvent};

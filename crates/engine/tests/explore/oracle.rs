@@ -1,7 +1,7 @@
 //! A plain search over whole states, which shares no code with the engine.
 
-use crate::random_actor::{RandomActor, Rules, TIMER_EVENT};
-use crate::{bounds, seeds};
+use super::random_actor::{RandomActor, Rules, TIMER_EVENT};
+use super::{bounds, seeds};
 use quorate_engine::explore::{SearchBounds, explore, follow};
 use std::collections::BTreeSet;
 

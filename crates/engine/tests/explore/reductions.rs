@@ -1,8 +1,8 @@
 //! No reduction loses a violation or a final state, and a wrong hint is caught.
 
-use crate::random_actor::Rules;
-use crate::timetables::simulate_path;
-use crate::{search, seeds};
+use super::random_actor::Rules;
+use super::timetables::simulate_path;
+use super::{search, seeds};
 use quorate_engine::explore::{Exploration, Hints, SearchStop};
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! A simulation with the timetable of a path takes the steps of that path.
 
-use crate::random_actor::{RandomActor, Rules};
-use crate::{search, seeds};
+use super::random_actor::{RandomActor, Rules};
+use super::{search, seeds};
 use quorate_engine::erased;
 use quorate_engine::explore::Timetable;
 use quorate_engine::setup::{PlannedOperation, Setup};

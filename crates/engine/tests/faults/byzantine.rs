@@ -1,7 +1,7 @@
 //! Tests that each byzantine behaviour changes only the messages of its node, and only in the documented way. Each test run is
 //! compared with a fault-free run by their facts, the events that the nodes report.
 
-use crate::counter::{FORGED_MIN, Receipt, assert_same_except, is_received_from, received, run_with_faults};
+use super::counter::{FORGED_MIN, Receipt, assert_same_except, is_received_from, received, run_with_faults};
 use crate::support::{constant_ms, fault_at, probability, single_node};
 use quorate_engine::fault::{Behaviour, Fault};
 use quorate_engine::time::MILLISECOND;

@@ -1,6 +1,6 @@
 //! Tests of clock jumps and drift, and of how a run reports a clock that exceeds its error bound.
 
-use crate::counter::{
+use super::counter::{
     DEFAULT_OPTIONS, Event, assert_same_except, cluster_setup, events_of_node, is_received_from, run_checked, run_with_faults,
 };
 use crate::support::{fault_at, single_node};

@@ -1,7 +1,7 @@
 //! Tests of crashes, pauses, nodes that leave and join, and slow hosts. A host is the machine of a node: it queues messages in an
 //! inbox, and needs a service time for each.
 
-use crate::counter::{
+use super::counter::{
     Counter, DEFAULT_OPTIONS, Event, Facts, assert_same_except, cluster_setup, events_of_node, is_received_from, received,
     run_checked, run_with_faults,
 };

@@ -1,6 +1,6 @@
 //! Tests that removing a fault from a schedule only changes what the fault affected, because all random draws are independent.
 
-use crate::counter::{CounterOptions, Facts, cluster_setup, run_checked};
+use super::counter::{CounterOptions, Facts, cluster_setup, run_checked};
 use crate::support::{crash, fault_at, probability, single_node};
 use quorate_engine::fault::{Behaviour, Corruption, Degradation, Fault, Partition, ScheduledFault};
 use quorate_engine::latency::Distribution;

@@ -1,6 +1,6 @@
 //! Tests of triggers, which start a fault when an event occurs: a message, a forced write, or a fact that a node reports.
 
-use crate::counter::{
+use super::counter::{
     Counter, CounterOptions, DEFAULT_OPTIONS, Event, Payload, cluster_setup, events_of_node, received, run_checked,
     run_with_faults,
 };

@@ -1,6 +1,6 @@
 //! Tests of the behaviour `twins`. Both copies of node 1 count at their own pace, so their messages tell them apart.
 
-use crate::counter::{Counter, DEFAULT_OPTIONS, assert_same_except, cluster_setup, is_received_from, run_with_faults};
+use super::counter::{Counter, DEFAULT_OPTIONS, assert_same_except, cluster_setup, is_received_from, run_with_faults};
 use crate::support::{crash, fault_at, single_node};
 use quorate_engine::fault::{Behaviour, Fault, ScheduledFault};
 use quorate_engine::time::MILLISECOND;

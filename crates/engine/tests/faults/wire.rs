@@ -1,7 +1,7 @@
 //! Tests of degraded links, burst losses and partitions. Most compare a run with a fault-free run by their facts, the events that
 //! the nodes report.
 
-use crate::counter::{
+use super::counter::{
     CounterOptions, DEFAULT_OPTIONS, Event, FORGED_MIN, Payload, Receipt, assert_same_except, cluster_setup, received,
     run_checked, run_with_faults,
 };
@@ -30,7 +30,7 @@ fn crosses_halves(from: u32, to: u32) -> bool {
 }
 
 /// The arrival times of each message, keyed by (sender, receiver, counter value).
-fn arrivals(facts: &crate::counter::Facts) -> BTreeMap<(u32, u32, u32), Vec<Time>> {
+fn arrivals(facts: &super::counter::Facts) -> BTreeMap<(u32, u32, u32), Vec<Time>> {
     let mut times_by_message: BTreeMap<_, Vec<Time>> = BTreeMap::new();
     for Receipt { at, from, to, number } in received(facts) {
         times_by_message.entry((from, to, number)).or_default().push(at);
@@ -180,7 +180,7 @@ fn burst_losses_have_the_expected_rate_and_length() {
     let network = Network::mesh(Link { bursts: Some(bursts), ..Link::faultless(latency) });
     let setup = Setup { network, duration: 4_000_000 * MILLISECOND, ..cluster_setup(2, Vec::new()) };
     let options = CounterOptions { group_size: 2, sends_acks: false };
-    let run = simulate::simulate::<crate::counter::Counter>(&setup, &options, Vec::new()).unwrap();
+    let run = simulate::simulate::<super::counter::Counter>(&setup, &options, Vec::new()).unwrap();
     let total = run.outcome.ledger.between_replicas();
     let rate = total.dropped[DropCause::Loss as usize] as f64 / total.sent as f64;
     // The states at successive messages have the correlation r = 1 - 0.05 - 0.25 = 0.7, which inflates the variance by a factor

@@ -1,6 +1,6 @@
 //! Compares a random fault schedule with a golden file. Published results depend on schedules, so a change needs a reason.
 
-use crate::common::{all_kinds, nemesis_until, plain_context};
+use super::common::{all_kinds, nemesis_until, plain_context};
 use quorate_engine::id::NodeSet;
 use quorate_engine::nemesis::{Nemesis, NemesisContext};
 use quorate_engine::time::SECOND;

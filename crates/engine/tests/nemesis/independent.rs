@@ -1,6 +1,6 @@
 //! Tests that the faults that the nemesis draws for one fault kind do not depend on its other kinds, nodes or durations.
 
-use crate::common::{NODES, all_kinds, churn, fault_kind, faults_by_node, nemesis_until, periodic, plain_context};
+use super::common::{NODES, all_kinds, churn, fault_kind, faults_by_node, nemesis_until, periodic, plain_context};
 use quorate_engine::fault::{ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;
 use quorate_engine::nemesis::{Absence, FaultKind, Nemesis, NemesisContext, Pattern, TargetNodes};

@@ -1,7 +1,7 @@
 //! Tests that the durations of the nemesis's faults, and the intervals between them, follow the configured distributions. An
 //! episode is one occurrence of a fault kind, from its first fault to its last repair.
 
-use crate::common::{churn, fault_kind, nemesis_until, patterns_with_duration, periodic, plain_context, uniform};
+use super::common::{churn, fault_kind, nemesis_until, patterns_with_duration, periodic, plain_context, uniform};
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::RandomDuration;

@@ -1,11 +1,11 @@
 //! Applies the nemesis's random fault schedules to the reference model, and checks that they are valid, end in time, and respect
 //! the limit on unavailable nodes. A fault kind is a pattern with its targets and timing.
 
-use crate::common::{
+use super::common::{
     NODES, all_kinds, churn, exponential, fault_kind, nemesis_until, other_patterns, patterns_with_duration, plain_context,
     uniform,
 };
-use crate::model::{Model, Presence};
+use super::model::{Model, Presence};
 use quorate_engine::NodeId;
 use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};

@@ -1,7 +1,7 @@
 //! Tests that each shape of the nemesis's random partitions has its documented properties, for many seeds and cluster sizes.
 
-use crate::common::{fault_kind, nemesis_until, plain_context};
-use crate::model::can_send;
+use super::common::{fault_kind, nemesis_until, plain_context};
+use super::model::can_send;
 use quorate_engine::NodeId;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::NodeSet;

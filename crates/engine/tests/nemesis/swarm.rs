@@ -1,7 +1,7 @@
 //! Tests the swarm mode of the nemesis: it disables each fault kind in half of all runs, and otherwise scales the kind's
 //! intervals by one of five factors.
 
-use crate::common::{fault_kind, nemesis_until, plain_context};
+use super::common::{fault_kind, nemesis_until, plain_context};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::nemesis::{FaultKind, Nemesis, Pattern};
 use quorate_engine::time::SECOND;

@@ -1,6 +1,6 @@
 //! Tests of networks whose links differ by site. A site is a group of nodes with the same links, such as a region.
 
-use crate::messenger::*;
+use super::messenger::*;
 use crate::support::single_node;
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;

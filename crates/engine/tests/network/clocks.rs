@@ -1,7 +1,7 @@
 //! Tests of clock offset, drift, wander (a periodic change of the drift) and jumps, as nodes observe them. Each node has a wall
 //! clock, which may jump, and an elapsed clock, which is monotonic.
 
-use crate::messenger::*;
+use super::messenger::*;
 use crate::support::single_node;
 use quorate_engine::clock::Spread;
 use quorate_engine::latency::Distribution;

@@ -1,7 +1,7 @@
 //! Tests of hosts under overload, pauses and crashes. A host is the machine of a node: it queues messages in an inbox, and needs
 //! a service time for each.
 
-use crate::messenger::*;
+use super::messenger::*;
 use crate::support::{constant_ms, crash, fault_at, single_node};
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::Distribution;

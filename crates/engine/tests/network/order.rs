@@ -1,6 +1,6 @@
 //! Tests of links that keep the order of messages.
 
-use crate::messenger::*;
+use super::messenger::*;
 use crate::support::{constant_ms, probability};
 use quorate_engine::explore::{SearchBounds, explore};
 use quorate_engine::latency::Distribution;

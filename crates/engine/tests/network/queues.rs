@@ -1,7 +1,7 @@
 //! Compares the queues of links and hosts with the closed-form results for M/D/1 and M/M/1 queues. The metric is the mean sojourn
 //! time (waiting plus service) after a warm-up.
 
-use crate::messenger::*;
+use super::messenger::*;
 use crate::support::single_node;
 use quorate_engine::latency::{Distribution, Sampler};
 use quorate_engine::ledger::DropCause;

@@ -1,6 +1,6 @@
 //! Tests of routing over several hops, and of links that change during a run.
 
-use crate::messenger::*;
+use super::messenger::*;
 use crate::support::{count_dropped, crash, fault_at, single_node};
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
 use quorate_engine::ledger::DropCause;

@@ -1,6 +1,6 @@
 //! Tests of scripts, which replace random draws by given outcomes. The fate of a message is its delay, or the cause of its loss.
 
-use crate::messenger::*;
+use super::messenger::*;
 use crate::support::probability;
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::DropCause;

@@ -1,6 +1,6 @@
 //! Tests that a crash loses the messages that wait in the queues of their sender, and no others.
 
-use crate::messenger::*;
+use super::messenger::*;
 use crate::support::{count_dropped, crash, fault_at, single_node};
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;

@@ -1,6 +1,6 @@
 //! Tests of Erdős-Rényi graphs: the exact probability of each four-node graph, and the edge counts and degrees of large graphs.
 
-use crate::{Z_CRITICAL, assert_chi_square_fit, degree_histogram, edges_of, mean_degree, pool_tail, random_graph};
+use super::{Z_CRITICAL, assert_chi_square_fit, degree_histogram, edges_of, mean_degree, pool_tail, random_graph};
 use quorate_engine::random::Probability;
 use quorate_engine::topology::{EdgeDensity, RandomGraphModel};
 

@@ -1,6 +1,6 @@
 //! Tests the exact links of deterministic topologies.
 
-use crate::{degrees_of, edges_of, make_graph};
+use super::{degrees_of, edges_of, make_graph};
 use quorate_engine::NodeId;
 use quorate_engine::topology::{GroupLinks, Topology};
 

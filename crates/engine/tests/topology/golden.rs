@@ -1,7 +1,7 @@
 //! Golden graphs: digests of the edges for fixed seeds. If a test fails, all published results with such a topology change;
 //! update the digests only with a documented reason.
 
-use crate::{make_graph, mean_degree, random_graph};
+use super::{make_graph, mean_degree, random_graph};
 use quorate_engine::NodeId;
 use quorate_engine::random::{Hasher64, Probability};
 use quorate_engine::topology::{EdgeDensity, Graph, GroupLinks, RandomGraphModel, Topology};

@@ -1,6 +1,6 @@
 //! Tests of random regular graphs: exact degrees, the probabilities of all small graphs, and triangles of large ones.
 
-use crate::{assert_chi_square_fit, degrees_of, edges_of, pool_tail, random_graph};
+use super::{assert_chi_square_fit, degrees_of, edges_of, pool_tail, random_graph};
 use quorate_engine::NodeId;
 use quorate_engine::topology::{Graph, RandomGraphModel};
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Compares routes with the shortest paths of `petgraph`, and tests broadcast trees.
 
-use crate::{make_graph, mean_degree, random_graph};
+use super::{make_graph, mean_degree, random_graph};
 use petgraph::graph::{NodeIndex, UnGraph};
 use quorate_engine::NodeId;
 use quorate_engine::random::{Permutation, Purpose, RandomStreams};

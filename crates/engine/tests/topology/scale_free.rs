@@ -1,6 +1,6 @@
 //! Tests of scale-free graphs: exact numbers of edges, and the distribution of degrees.
 
-use crate::{assert_chi_square_fit, degree_histogram, degrees_of, pool_tail, random_graph};
+use super::{assert_chi_square_fit, degree_histogram, degrees_of, pool_tail, random_graph};
 use quorate_engine::NodeId;
 use quorate_engine::topology::RandomGraphModel;
 

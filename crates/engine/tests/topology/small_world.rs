@@ -1,6 +1,6 @@
 //! Tests of small-world graphs: a ring without rewiring, and otherwise the published clustering and path lengths.
 
-use crate::{make_graph, random_graph};
+use super::{make_graph, random_graph};
 use quorate_engine::NodeId;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::{Graph, RandomGraphModel, Routes, Topology};
@@ -38,7 +38,7 @@ fn the_expected_number_of_edges_is_rewired() {
         small_world(nodes, degree, rewire, 3).edges().filter(|&(a, b)| !ring.has_edge(NodeId(a), NodeId(b))).count();
     let edges = f64::from(nodes * degree / 2);
     let deviation = (edges * rewire * (1.0 - rewire)).sqrt();
-    assert!((rewired_count as f64 - edges * rewire).abs() < crate::Z_CRITICAL * deviation + 50.0, "{rewired_count} of {edges}");
+    assert!((rewired_count as f64 - edges * rewire).abs() < super::Z_CRITICAL * deviation + 50.0, "{rewired_count} of {edges}");
 }
 
 /// The clustering coefficient: the share of linked pairs among the neighbours of a node, averaged over all nodes.

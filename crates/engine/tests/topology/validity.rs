@@ -1,6 +1,6 @@
 //! Enumerates small parameters: every valid topology must give a graph, and every invalid one an error that explains the problem.
 
-use crate::{degrees_of, mean_degree};
+use super::{degrees_of, mean_degree};
 use quorate_engine::NodeId;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::{EDGES_MAX, EdgeDensity, GroupLinks, InvalidTopology, RandomGraphModel, TRIES_MAX, Topology};

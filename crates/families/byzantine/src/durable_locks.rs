@@ -15,7 +15,7 @@ pub(super) const DECISIONS_LOCKED: &str = "decisions-locked";
 /// What the disks of the honest replicas hold, and the first violation.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct DurableLocks {
-    slots: BTreeMap<u32, Slot>,
+    slots: ChunkMap<u32, Slot>,
     chain: Chain,
     pub(super) violation: Option<String>,
 }
@@ -24,8 +24,8 @@ pub(super) struct DurableLocks {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct Slot {
     /// The replicas that have prepared each (view, digest).
-    prepared: BTreeMap<(u32, Digest), BTreeSet<NodeId>>,
-    accepted: BTreeSet<(u32, Digest)>,
+    prepared: ChunkMap<(u32, Digest), ChunkSet<NodeId>>,
+    accepted: ChunkSet<(u32, Digest)>,
     /// The decided digest, with the first view in which a quorum had prepared it.
     decided: Option<(u32, Digest)>,
 }
@@ -34,10 +34,10 @@ struct Slot {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct Chain {
     /// The view and the parent of each block.
-    blocks: BTreeMap<Digest, (u32, Digest)>,
-    locked_views: BTreeMap<NodeId, u32>,
+    blocks: ChunkMap<Digest, (u32, Digest)>,
+    locked_views: ChunkMap<NodeId, u32>,
     /// The certified blocks, as (view, digest), from `binding_view` on.
-    certified: BTreeSet<(u32, Digest)>,
+    certified: ChunkSet<(u32, Digest)>,
     /// The decided block of the highest view.
     decided: Option<(u32, Digest)>,
     /// The view on which a quorum was locked at that decision. A block may be decided as the ancestor of a later one, and
@@ -48,7 +48,7 @@ struct Chain {
 /// Counts replicas towards a quorum. Liars may claim to hold any lock.
 pub(super) struct Quorum<'a> {
     pub(super) size: u32,
-    pub(super) liars: &'a BTreeSet<NodeId>,
+    pub(super) liars: &'a ChunkSet<NodeId>,
 }
 
 impl Quorum<'_> {
@@ -157,7 +157,7 @@ impl Chain {
     /// The highest view such that a quorum is locked on it or on a later one.
     fn view_locked_by(&self, quorum: &Quorum<'_>) -> Option<u32> {
         let locked_from = |view: u32| self.locked_views.iter().filter(move |(_, locked)| **locked >= view).map(|(node, _)| node);
-        let views: BTreeSet<u32> = self.locked_views.values().copied().collect();
+        let views: ChunkSet<u32> = self.locked_views.values().copied().collect();
         views.into_iter().rev().find(|view| quorum.is_reached_by(locked_from(*view)))
     }
 

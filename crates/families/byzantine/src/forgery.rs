@@ -53,7 +53,7 @@ impl Padding {
 /// Returns two of `votes` in which an honest replica contradicts itself. Byzantine replicas pass them on, because the
 /// `accountability` check sees only the votes that honest replicas have verified.
 pub(super) fn find_double_vote<'v>(votes: impl Iterator<Item = &'v Signed<Vote>>, forger: &Forger<'_>) -> Vec<Signed<Vote>> {
-    let mut first_votes = BTreeMap::new();
+    let mut first_votes = ChunkMap::new();
     for vote in votes.filter(|vote| !forger.has_key_of(vote.signer())) {
         let first = *first_votes.entry((vote.signer(), vote.phase, vote.view, vote.sequence)).or_insert(vote);
         if first.digest != vote.digest {

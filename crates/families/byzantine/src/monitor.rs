@@ -63,24 +63,24 @@ pub type EquivocationProof = [WitnessedVote; 2];
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct AgreementMonitor {
     /// Used to ignore the facts of byzantine replicas and to excuse their equivocations. Equivocations are detected without it.
-    byzantine_replicas: BTreeSet<NodeId>,
+    byzantine_replicas: ChunkSet<NodeId>,
     /// How many records each replica has made durable.
-    durable_record_counts: BTreeMap<NodeId, usize>,
+    durable_record_counts: ChunkMap<NodeId, usize>,
     /// Replicas that have lost durable records. They may have forgotten their votes, so they count as faulty and may equivocate.
-    replicas_with_lost_records: BTreeSet<NodeId>,
+    replicas_with_lost_records: ChunkSet<NodeId>,
     /// The first decision on each sequence number.
-    pub(super) decisions: BTreeMap<u32, Decision>,
+    pub(super) decisions: ChunkMap<u32, Decision>,
     /// The first vote seen for each (view, sequence number, phase, signer), pooled over all honest replicas.
-    first_votes: BTreeMap<(u32, u32, Phase, NodeId), WitnessedVote>,
+    first_votes: ChunkMap<(u32, u32, Phase, NodeId), WitnessedVote>,
     /// The first proof of equivocation found against each signer.
-    pub(super) equivocation_proofs: BTreeMap<NodeId, EquivocationProof>,
+    pub(super) equivocation_proofs: ChunkMap<NodeId, EquivocationProof>,
     pub(super) locks: DurableLocks,
 }
 
 impl AgreementMonitor {
     /// The replicas that have lied or lost durable records.
     pub(super) fn faulty_count(&self) -> usize {
-        self.byzantine_replicas.union(&self.replicas_with_lost_records).count()
+        self.byzantine_replicas.len() + self.replicas_with_lost_records.difference(&self.byzantine_replicas).count()
     }
 
     /// Fails if another honest replica has decided a different batch for `sequence`.

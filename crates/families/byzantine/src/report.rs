@@ -65,7 +65,7 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
         Fact::ViewChanged { view } if !run.byzantine_nodes.contains(node) => Some(*view),
         _ => None,
     };
-    let view_change_count = run.facts.iter().filter_map(view_entered_by_honest_replica).collect::<BTreeSet<u32>>().len();
+    let view_change_count = run.facts.iter().filter_map(view_entered_by_honest_replica).collect::<ChunkSet<u32>>().len();
     let signatures = report.outcome.signatures;
     let normal_case_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| A::NORMAL_CASE_KINDS.contains(&kind.name));
     let (message_count, bytes) =

@@ -37,7 +37,7 @@ pub struct RequestService<M> {
     pub(super) first_leader: NodeId,
     pub(super) value_size: ValueSize,
     /// Verified requests that are not executed yet.
-    pub(super) pending_requests: BTreeMap<OpId, SignedRequest>,
+    pub(super) pending_requests: ChunkMap<OpId, SignedRequest>,
     pub(super) outbox: Outbox<M, Response>,
     /// True while the replica replays its log. Replies to clients are suppressed during the replay.
     pub(super) is_recovering: bool,
@@ -48,7 +48,7 @@ pub struct RequestService<M> {
     /// Round-robin index into `ctx.others()`: the peer that gets the next unicast status message.
     next_status_peer: u32,
     /// For each peer that was sent a state transfer: its progress at that time, and its requests without further progress.
-    transfer_requests: BTreeMap<NodeId, (u64, RepeatedRequest)>,
+    transfer_requests: ChunkMap<NodeId, (u64, RepeatedRequest)>,
 }
 
 impl<M: Clone> RequestService<M> {
@@ -57,13 +57,13 @@ impl<M: Clone> RequestService<M> {
             machine: Machine::new(object),
             first_leader: NodeId(0),
             value_size: ValueSize::default(),
-            pending_requests: BTreeMap::new(),
+            pending_requests: ChunkMap::new(),
             outbox: Outbox::default(),
             is_recovering: false,
             oldest_at_last_status: None,
             has_executed_since_status: false,
             next_status_peer: 0,
-            transfer_requests: BTreeMap::new(),
+            transfer_requests: ChunkMap::new(),
         }
     }
 
@@ -126,7 +126,7 @@ impl<M: Clone> RequestService<M> {
 
     /// Returns up to `size_max` of the oldest pending requests that are not in any of the `proposed` batches.
     pub(super) fn next_batch<'b>(&self, size_max: u32, proposed: impl Iterator<Item = &'b Batch>) -> Batch {
-        let proposed_ids: BTreeSet<OpId> = proposed.flat_map(|batch| batch.iter().map(operation_id)).collect();
+        let proposed_ids: ChunkSet<OpId> = proposed.flat_map(|batch| batch.iter().map(operation_id)).collect();
         let unproposed = self.pending_requests.values().filter(|request| !proposed_ids.contains(&operation_id(request)));
         Batch::new(unproposed.take(size_max as usize).cloned().collect())
     }

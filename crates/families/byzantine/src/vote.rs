@@ -82,7 +82,7 @@ pub fn verify_vote<A: BftActor>(ctx: &mut Context<'_, A>, vote: &Signed<Vote>) -
 
 /// Whether all `votes` are valid votes for `expected`, from at least `quorum_size` distinct replicas.
 pub fn verify_votes<A: BftActor>(ctx: &mut Context<'_, A>, votes: &[Signed<Vote>], expected: Vote, quorum_size: u32) -> bool {
-    let signers: BTreeSet<NodeId> = votes.iter().map(Signed::signer).collect();
+    let signers: ChunkSet<NodeId> = votes.iter().map(Signed::signer).collect();
     let signer_count = if AddedMistake::RepeatedSigner.is_planted(ctx) { votes.len() } else { signers.len() };
     signer_count >= quorum_size as usize && votes.iter().all(|vote| **vote == expected && verify_vote(ctx, vote))
 }
@@ -94,7 +94,7 @@ pub fn verify_request<A: BftActor>(ctx: &mut Context<'_, A>, request: &SignedReq
 
 /// The latest vote of each replica in each phase. A byzantine replica can overwrite only its own entries.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct VoteTable(BTreeMap<(Phase, NodeId), Signed<Vote>>);
+pub struct VoteTable(ChunkMap<(Phase, NodeId), Signed<Vote>>);
 
 impl VoteTable {
     /// Whether an identical vote is stored. Callers use this to avoid verifying a vote twice.
@@ -124,6 +124,6 @@ impl VoteTable {
 /// Given one view per replica, returns the highest view that `quorum_size` replicas have reached; 0 if there are too few views.
 pub fn highest_view_reached_by(views: impl Iterator<Item = u32>, quorum_size: u32) -> u32 {
     let mut views: Vec<u32> = views.collect();
-    views.sort_unstable();
+    views.compact_sort();
     views.len().checked_sub(quorum_size as usize).map_or(0, |index| views[index])
 }

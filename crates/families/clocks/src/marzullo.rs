@@ -2,12 +2,13 @@
 
 use crate::estimate::Interval;
 use crate::ns::Ns;
+use quorate_engine::collections::CompactSort;
 
 /// The stretches between neighbouring ends of intervals, in ascending order: (start, end, number of intervals that cover it).
 fn coverage(intervals: &[Interval]) -> Vec<(Ns, Ns, usize)> {
     // A start sorts before an end at the same time, because intervals include their ends.
     let mut edges: Vec<(Ns, bool)> = intervals.iter().flat_map(|one| [(one.earliest(), false), (one.latest(), true)]).collect();
-    edges.sort_unstable();
+    edges.compact_sort();
     let mut count = 0;
     let stretches = edges.windows(2).map(|pair| {
         let (start, is_end) = pair[0];

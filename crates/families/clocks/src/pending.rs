@@ -6,9 +6,9 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Pending<T, K> {
     timer: K,
-    entries: BTreeMap<OpId, Entry<T>>,
+    entries: ChunkMap<OpId, Entry<T>>,
     /// The deadline of each entry, on the monotonic clock.
-    deadlines: BTreeSet<(u64, OpId)>,
+    deadlines: ChunkSet<(u64, OpId)>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -21,7 +21,7 @@ struct Entry<T> {
 impl<T: Clone, K: Copy> Pending<T, K> {
     /// The actor must call [`Pending::overdue`] when `timer` fires.
     pub(crate) fn new(timer: K) -> Self {
-        Pending { timer, entries: BTreeMap::new(), deadlines: BTreeSet::new() }
+        Pending { timer, entries: ChunkMap::new(), deadlines: ChunkSet::new() }
     }
 
     pub(crate) fn get(&self, operation: OpId) -> Option<&T> {

@@ -7,9 +7,9 @@ use quorate_engine::NodeSet;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ClientTable {
-    pending_operations: BTreeMap<OpId, PendingOperation>,
+    pending_operations: ChunkMap<OpId, PendingOperation>,
     /// Responses to committed operations, cached for repeated requests.
-    cached_responses: BTreeMap<OpId, Committed>,
+    cached_responses: ChunkMap<OpId, Committed>,
     attempt_ids: IdGenerator,
     retry_options: RetryOptions,
 }

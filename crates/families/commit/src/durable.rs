@@ -2,8 +2,8 @@
 
 use crate::TxId;
 use quorate_engine::actions::{PromiseResult, require_durable};
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, OpId};
-use std::collections::BTreeSet;
 
 /// A step of a transaction that a record stands for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,9 +21,9 @@ pub(super) enum Step {
 
 #[derive(Clone, Default)]
 pub(super) struct DurableSteps {
-    steps: BTreeSet<(TxId, Step)>,
+    steps: ChunkSet<(TxId, Step)>,
     /// The decisions that were sent to this node. It may pass them on without a record of its own.
-    told_decisions: BTreeSet<(TxId, bool)>,
+    told_decisions: ChunkSet<(TxId, bool)>,
 }
 
 impl DurableSteps {

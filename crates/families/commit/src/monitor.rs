@@ -66,25 +66,25 @@ pub const NON_TRIVIALITY: &str = "commit-when-calm";
 /// Tracks the votes and decisions of each transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct CommitMonitor {
-    open_transactions: BTreeMap<TxId, OpenTransaction>,
+    open_transactions: ChunkMap<TxId, OpenTransaction>,
     /// The outcome (`true` for commit) of each transaction that all participants have finished.
-    finished_transactions: BTreeMap<TxId, bool>,
+    finished_transactions: ChunkMap<TxId, bool>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct OpenTransaction {
     participants: NodeSet,
     /// Each participant's vote: `true` for yes.
-    votes: BTreeMap<NodeId, bool>,
+    votes: ChunkMap<NodeId, bool>,
     /// Each node's decision: `true` for commit.
-    decisions: BTreeMap<NodeId, bool>,
+    decisions: ChunkMap<NodeId, bool>,
     /// The first node to decide, and whether it decided to commit.
     first_decision: Option<(NodeId, bool)>,
     /// Whether any node suspected another node of failure during this transaction, even if the suspicion was false.
     was_node_suspected: bool,
-    applied_by: BTreeSet<NodeId>,
+    applied_by: ChunkSet<NodeId>,
     /// Participants that voted no and may have lost that vote in a restart.
-    may_have_lost_no_vote: BTreeSet<NodeId>,
+    may_have_lost_no_vote: ChunkSet<NodeId>,
 }
 
 impl OpenTransaction {

@@ -100,11 +100,11 @@ struct Timeline {
 /// The costs of all transactions, computed from the facts (events) that the nodes reported.
 #[derive(Default)]
 struct Costs {
-    transactions: BTreeMap<TxId, Timeline>,
+    transactions: ChunkMap<TxId, Timeline>,
     /// For each yes vote, the time until the participant applied the decision.
     in_doubt_durations: Vec<Nanos>,
     /// Participants that are still in doubt, with the time of their vote.
-    in_doubt_since: BTreeMap<(TxId, NodeId), Nanos>,
+    in_doubt_since: ChunkMap<(TxId, NodeId), Nanos>,
     /// How long participants held the locks of a transaction.
     lock_durations: Vec<Nanos>,
     wrong_guess_count: usize,
@@ -113,7 +113,7 @@ struct Costs {
 impl Costs {
     fn from_facts<A: CommitActor>(run: &RunView<'_, A>) -> Costs {
         let mut costs = Costs::default();
-        let mut locked_since: BTreeMap<(TxId, NodeId), Nanos> = BTreeMap::new();
+        let mut locked_since: ChunkMap<(TxId, NodeId), Nanos> = ChunkMap::new();
         for ((time, node, fact), depth) in run.facts.iter().zip(run.causal_depths) {
             let elapsed = |since: Nanos| time.0 - since;
             match *fact {
@@ -242,7 +242,7 @@ fn find_disturbance<A: CommitActor>(run: &RunView<'_, A>, outcome: &Outcome) -> 
 /// Checks that each client's response agrees with the decision, and that no operation committed twice.
 fn check_responses<A: CommitActor>(run: &RunView<'_, A>, report: &Report) -> Verdict {
     // Counts, for each operation, its committed transactions that were not read-only.
-    let mut commit_counts: BTreeMap<OpId, u32> = BTreeMap::new();
+    let mut commit_counts: ChunkMap<OpId, u32> = ChunkMap::new();
     for (tx, has_voters) in run.monitor.committed_transactions() {
         *commit_counts.entry(tx.operation).or_default() += u32::from(has_voters);
     }

@@ -10,7 +10,7 @@ pub struct ResourceManager {
     /// The outcome of each finished transaction: `true` for commit.
     pub outcomes: BTreeMap<TxId, bool>,
     /// Maps each operation to the transaction that is executing or has committed it, so that no operation takes effect twice.
-    claimed_operations: BTreeMap<OpId, TxId>,
+    claimed_operations: ChunkMap<OpId, TxId>,
 }
 
 impl ResourceManager {

@@ -41,16 +41,16 @@ impl From<WaitPolicy> for LockPolicy {
 pub struct Store {
     policy: LockPolicy,
     initial_value: Value,
-    values: BTreeMap<u32, Value>,
-    pub(super) locks: BTreeMap<u32, Lock>,
+    values: ChunkMap<u32, Value>,
+    pub(super) locks: ChunkMap<u32, Lock>,
     /// Transactions that wait for locks, with their accesses to this node's keys.
-    waiting: BTreeMap<TxId, Vec<Access>>,
+    waiting: ChunkMap<TxId, Vec<Access>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Lock {
     is_exclusive: bool,
-    holders: BTreeSet<TxId>,
+    holders: ChunkSet<TxId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,7 +72,7 @@ impl Default for Store {
 impl Store {
     pub fn new(object: ObjectType, balance: i64, policy: LockPolicy) -> Store {
         let initial_value = object.initial_value(balance);
-        Store { policy, initial_value, values: BTreeMap::new(), locks: BTreeMap::new(), waiting: BTreeMap::new() }
+        Store { policy, initial_value, values: ChunkMap::new(), locks: ChunkMap::new(), waiting: ChunkMap::new() }
     }
 
     /// Grants all locks or none. On a conflict, the policy determines whether `tx` waits or must abort. A lower id is older.
@@ -131,7 +131,7 @@ impl Store {
     /// Returns the transactions that `tx` must wait for: holders of a conflicting lock, and conflicting waiters with precedence.
     /// Normally older waiters have precedence. Under wait-die, younger waiters do: if `tx` overtook a younger waiter, that waiter
     /// would end up waiting for an older transaction, which wait-die forbids because it can deadlock.
-    fn blocking_transactions(&self, tx: TxId, accesses: &[Access]) -> BTreeSet<TxId> {
+    fn blocking_transactions(&self, tx: TxId, accesses: &[Access]) -> ChunkSet<TxId> {
         let blocking_lock = |access: &Access| self.locks.get(&access.key).filter(|lock| lock.is_exclusive || access.is_write());
         let holders = accesses.iter().filter_map(blocking_lock).flat_map(|lock| lock.holders.iter().copied());
         let has_precedence = |waiter: &TxId| if self.policy == LockPolicy::WaitDie { *waiter > tx } else { *waiter < tx };
@@ -152,7 +152,7 @@ impl Store {
         if accesses.iter().all(|access| matches!(access.action, Action::Write(_))) {
             return Some(Vec::new());
         }
-        let (mut new_values, mut reads) = (BTreeMap::new(), Vec::new());
+        let (mut new_values, mut reads) = (ChunkMap::new(), Vec::new());
         for access in accesses {
             let stored = self.values.get(&access.key).unwrap_or(&self.initial_value);
             if access.is_write() {

@@ -34,8 +34,8 @@ pub enum TimerId {
 /// The pending logical timers of one node. Deadlines are in ns on the node's elapsed (monotonic) clock.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct TimerQueue {
-    by_deadline: BTreeSet<(Nanos, TimerId)>,
-    deadlines: BTreeMap<TimerId, Nanos>,
+    by_deadline: ChunkSet<(Nanos, TimerId)>,
+    deadlines: ChunkMap<TimerId, Nanos>,
 }
 
 impl TimerQueue {

@@ -93,7 +93,7 @@ impl Transaction {
 
     /// Merges the participants' read results into the order of the transaction's reads. Returns `None` if a result is missing.
     pub fn merge_reads(&self, participant_count: u32, reads_by_node: &Reads) -> Option<Vec<Value>> {
-        let mut next_read_index: BTreeMap<NodeId, usize> = BTreeMap::new();
+        let mut next_read_index: ChunkMap<NodeId, usize> = ChunkMap::new();
         let reads = self.0.iter().filter(|access| access.action == Action::Read).map(|access| {
             let participant = participant_of(access.key, participant_count);
             let read_index = next_read_index.entry(participant).or_default();

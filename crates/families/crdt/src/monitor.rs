@@ -9,8 +9,8 @@ use super::replica::options::Options;
 use super::types::numbers::BoundedOperation;
 use super::types::{Dot, Value, VersionVector};
 use quorate_check::list::Change;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// The property that replicas with the same operations are in the same state.
@@ -22,15 +22,15 @@ type OperationSetId = (u64, u64);
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct CrdtMonitor {
     /// For each set of operations seen so far: `(digest of the resulting state, first replica that reported the set)`.
-    pub(super) digest_by_operation_set: BTreeMap<OperationSetId, (u64, NodeId)>,
+    pub(super) digest_by_operation_set: ChunkMap<OperationSetId, (u64, NodeId)>,
     /// Every operation that took effect, by operation id (dot), with the id of its client request, if any.
-    applied_operations: BTreeMap<Dot, (Rc<Envelope>, Option<OpId>)>,
+    applied_operations: ChunkMap<Dot, (Rc<Envelope>, Option<OpId>)>,
     pub(super) reads: Vec<Read>,
     pub(super) refused_count: u64,
     /// Text CRDT only: the edits that replicas made and the texts that they displayed, in chronological order.
     pub(super) text_events: Vec<TextEvent>,
     /// The insertions and deletions of each text edit that is not durable yet. `None` if the text is too long to be checked.
-    pending_edits: BTreeMap<Dot, Option<Rc<Vec<Change>>>>,
+    pending_edits: ChunkMap<Dot, Option<Rc<Vec<Change>>>>,
     /// Counters only: the global sum of all operations so far, excluding any initial value.
     sum: i128,
     pub(super) minimum_sum: i128,

@@ -14,11 +14,11 @@ use quorate::measurements::mean;
 use quorate::registry::{Check, CheckInfo, Report};
 use quorate::run::{CONVERGES, RunView, is_refuted, needed_others};
 use quorate_check::list::Interleaving;
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::seconds;
 use quorate_epidemic::gossip::report::{describe_spreading, rounds_metric};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum length of each list in the JSON evidence.
 const ITEMS_SHOWN_MAX: usize = 100;
@@ -127,7 +127,7 @@ fn element_tags_json(state: &AnyCrdt) -> Option<Value> {
         AnyCrdt::AddWinsSet(set) => set.dots().map(|(element, dot)| (element, Some(dot))).collect(),
         _ => return None,
     };
-    let mut tags_by_element: BTreeMap<u32, Vec<Value>> = BTreeMap::new();
+    let mut tags_by_element: ChunkMap<u32, Vec<Value>> = ChunkMap::new();
     for (element, live_dot) in tags {
         let tag = live_dot.map(|dot| json!({ "node": dot.origin.to_string(), "sequence": dot.number }));
         tags_by_element.entry(element).or_default().extend(tag);
@@ -165,7 +165,7 @@ fn requested_operations<'a>(run: &'a RunView<'_, Replica>, report: &Report) -> V
         Some(RequestedOperation { invoked_at, envelope, request_index })
     });
     let mut operations: Vec<RequestedOperation<'_>> = applied.collect();
-    operations.sort_by(|a, b| a.invoked_at.total_cmp(&b.invoked_at));
+    operations.compact_sort_by(|a, b| a.invoked_at.total_cmp(&b.invoked_at));
     operations
 }
 
@@ -209,7 +209,7 @@ fn test_commutativity(run: &RunView<'_, Replica>, report: &Report) -> Value {
         let names: Vec<String> = single_replica_result.order.iter().map(|index| format!("op{}", index + 1)).collect();
         json!({ "order": names.join("→"), "result": final_value(single_replica_result), "merged": final_value(merged_result) })
     };
-    let distinct_values: BTreeSet<String> =
+    let distinct_values: ChunkSet<String> =
         all_results.iter().flat_map(|result| &result.values).map(ToString::to_string).collect();
     json!({
         "operation_type": "shopping_cart_update",

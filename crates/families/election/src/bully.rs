@@ -118,7 +118,7 @@ pub struct BullyNode {
     round_numbers: IdGenerator,
     /// For a candidate, the nodes that have replied `Halted`. For a leader, the nodes that have sent `Confirm` since the quorum
     /// timer was last restarted.
-    supporters: BTreeSet<NodeId>,
+    supporters: ChunkSet<NodeId>,
 }
 
 impl BullyNode {

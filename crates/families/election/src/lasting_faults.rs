@@ -42,8 +42,8 @@ fn find_slow_node(outcome: &Outcome, node_count: u32) -> Option<(NodeId, &'stati
     for record in outcome.strikes.iter().filter(|record| matches!(record.planned.fault, Fault::Slow(..) | Fault::SlowDisk(..))) {
         speed_changes.extend(record.instants.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
     }
-    speed_changes.sort_by_key(|(at, _)| *at);
-    let mut final_factors = BTreeMap::new();
+    speed_changes.compact_sort_by_key(|(at, _)| *at);
+    let mut final_factors = ChunkMap::new();
     for (_, fault) in &speed_changes {
         if let Fault::Slow(nodes, factor) | Fault::SlowDisk(nodes, factor) = fault {
             final_factors.extend(nodes.iter().map(|node| ((node, fault.name()), *factor)));

@@ -119,7 +119,7 @@ pub struct LeaseNode {
     /// When this node last became a candidate. This node may have released any grant that it requested before then.
     candidate_since: u64,
     /// For each grantor, the time until which this node may rely on the grant.
-    grant_expiries: BTreeMap<NodeId, u64>,
+    grant_expiries: ChunkMap<NodeId, u64>,
     /// The end of this node's lease: the time until which a majority of the grants is valid.
     lease_expiry: u64,
 }

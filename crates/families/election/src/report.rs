@@ -110,7 +110,7 @@ fn check_agreement(outcome: &Outcome, timeline: &Timeline, guarantees: &Guarante
     if timeline.has_agreed_leader {
         return Verdict::Ok;
     }
-    let mut nodes_by_leader: BTreeMap<Option<NodeId>, Vec<NodeId>> = BTreeMap::new();
+    let mut nodes_by_leader: ChunkMap<Option<NodeId>, Vec<NodeId>> = ChunkMap::new();
     for (state, node) in timeline.nodes.iter().zip(0..).filter(|(state, _)| state.status == Status::Running) {
         nodes_by_leader.entry(state.leader).or_default().push(NodeId(node));
     }

@@ -43,7 +43,7 @@ pub(super) fn merge_events(
             events.extend(nodes.iter().map(|node| (at, node, event)));
         }
     }
-    events.sort_by_key(|(at, ..)| *at);
+    events.compact_sort_by_key(|(at, ..)| *at);
     events
 }
 
@@ -94,11 +94,11 @@ pub(super) struct Timeline {
     pub(super) agreement_changed_at: Time,
     now: Time,
     /// The running nodes that consider themselves leaders.
-    leaders: BTreeSet<NodeId>,
+    leaders: ChunkSet<NodeId>,
     /// For each leader (`None`: no leader), the number of running nodes that name that leader. Never contains a count of 0.
-    supporter_counts: BTreeMap<Option<NodeId>, u32>,
+    supporter_counts: ChunkMap<Option<NodeId>, u32>,
     /// When each current candidate first became a candidate.
-    candidate_since: BTreeMap<NodeId, Time>,
+    candidate_since: ChunkMap<NodeId, Time>,
 }
 
 impl Timeline {
@@ -115,7 +115,7 @@ impl Timeline {
     /// Adds an overlap of 1 ns, the shortest time there is, for each answer that no longer overlap covers. A leader that won in the
     /// instant of its answer does not count, because its predecessor may have stepped down in that instant too.
     pub(super) fn add_answers(&mut self, answers: &[ContestedAnswer]) {
-        let wins: BTreeSet<_> = self.won_elections.iter().map(|election| (election.won_at, election.winner)).collect();
+        let wins: ChunkSet<_> = self.won_elections.iter().map(|election| (election.won_at, election.winner)).collect();
         let mut brief_overlaps: Vec<Overlap> = Vec::new();
         for &ContestedAnswer { at, leader, rival, .. } in answers {
             let next = self.overlaps.get(self.overlaps.partition_point(|overlap| overlap.until < at));
@@ -126,7 +126,7 @@ impl Timeline {
             }
         }
         self.overlaps.extend(brief_overlaps);
-        self.overlaps.sort_by_key(|overlap| overlap.from);
+        self.overlaps.compact_sort_by_key(|overlap| overlap.from);
     }
 
     /// Advances time to `at`, and accounts for the elapsed interval, in which the state did not change.

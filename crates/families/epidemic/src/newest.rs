@@ -49,7 +49,7 @@ pub const NO_FORGETTING: &str = "no-forgetting";
 /// A monitor that tracks each node's newest entry for each key.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct NewestEntryMonitor {
-    newest: BTreeMap<(NodeId, u32), Entry>,
+    newest: ChunkMap<(NodeId, u32), Entry>,
 }
 
 impl NewestEntryMonitor {

@@ -61,7 +61,7 @@ impl Stakes {
     /// How many validators may lie, even if they are the richest.
     pub(crate) fn liars_max(&self) -> u32 {
         let mut sorted = self.by_node.clone();
-        sorted.sort_unstable();
+        sorted.compact_sort();
         let mut sum = 0;
         let is_tolerated = |stake: &&u64| {
             sum += **stake;

@@ -15,14 +15,14 @@ pub(super) const CHECKS: &[ActionCheck<RenewingNode>] =
 struct OnDisk {
     raft: raft::OnDisk,
     /// On the server of `lease-lock`: the highest token granted for each key.
-    highest_tokens: BTreeMap<u32, u64>,
+    highest_tokens: ChunkMap<u32, u64>,
     /// On the resource: the leases under which it was read.
-    readers: BTreeSet<LeaseId>,
+    readers: ChunkSet<LeaseId>,
     /// On the resource: the operations whose writes it has accepted, and each (key, value) written.
-    written_operations: BTreeSet<OpId>,
-    written_values: BTreeSet<(u32, i64)>,
+    written_operations: ChunkSet<OpId>,
+    written_values: ChunkSet<(u32, i64)>,
     /// The operation that each lease has asked to write. `Written` may confirm its write under an earlier lease.
-    requested_writes: BTreeMap<LeaseId, OpId>,
+    requested_writes: ChunkMap<LeaseId, OpId>,
 }
 
 impl DurableState<RenewingNode> for OnDisk {

@@ -31,7 +31,7 @@ impl Clock {
 /// The readings of all clocks in a run, as (true time, reading) in chronological order.
 #[derive(Default)]
 pub(super) struct ClockReadings {
-    by_clock: BTreeMap<(NodeId, Clock), Vec<(Time, i64)>>,
+    by_clock: ChunkMap<(NodeId, Clock), Vec<(Time, i64)>>,
 }
 
 impl ClockReadings {

@@ -17,7 +17,7 @@ impl NodeFaults {
         for record in outcome.strikes.iter().filter(|record| record.touched > 0 && is_relevant(&record.planned.fault)) {
             faults.extend(record.instants.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
         }
-        faults.sort_by_key(|(at, _)| *at);
+        faults.compact_sort_by_key(|(at, _)| *at);
         NodeFaults(faults)
     }
 

@@ -49,7 +49,7 @@ struct Attempt {
     /// When the request was sent, in nanoseconds on the monotonic clock. No server can have started the lease earlier.
     requested_at: u64,
     granted_by: Vec<NodeId>,
-    refused_by: BTreeSet<NodeId>,
+    refused_by: ChunkSet<NodeId>,
 }
 
 /// Progress through the critical section. `Working` and `Writing` carry the value to write.
@@ -98,7 +98,7 @@ impl Holder {
         let (id, requested_at) = (LeaseId { holder: ctx.node(), number: self.lease_numbers.next(ctx) }, ctx.monotonic_clock());
         // A hash stands in for Redlock's random value, because exhaustive exploration would branch on every random choice.
         let lease = Lease { key, id, token: (id, requested_at).wire_digest() };
-        self.phase = Phase::Acquiring(Attempt { lease, requested_at, granted_by: Vec::new(), refused_by: BTreeSet::new() });
+        self.phase = Phase::Acquiring(Attempt { lease, requested_at, granted_by: Vec::new(), refused_by: ChunkSet::new() });
         ctx.attribute_to(operation);
         ctx.fact(Fact::Requested { key, elapsed: requested_at });
         self.send_to_servers(ctx, Message::Acquire { key, id });

@@ -22,7 +22,7 @@ pub(super) struct LeaseUse {
 pub(super) struct LeaseUses {
     pub(super) uses: Vec<LeaseUse>,
     /// The lease of each holder's latest write.
-    last_writes: BTreeMap<NodeId, LeaseId>,
+    last_writes: ChunkMap<NodeId, LeaseId>,
 }
 
 impl Monitor<RenewingNode> for LeaseUses {

@@ -32,12 +32,12 @@ pub(super) struct KeyHistory {
     /// The accepted reads and writes, in the order of the resource's log.
     pub(super) accesses: Vec<(Time, Access)>,
     /// For the index of each write in `accesses`, the value that its holder had read: the written value minus the increment.
-    seen_values: BTreeMap<usize, i64>,
+    seen_values: ChunkMap<usize, i64>,
 }
 
 #[derive(Default)]
 pub(super) struct Observations {
-    pub(super) by_key: BTreeMap<u32, KeyHistory>,
+    pub(super) by_key: ChunkMap<u32, KeyHistory>,
     pub(super) clock_readings: ClockReadings,
     pub(super) rejected_access_count: usize,
 }
@@ -60,7 +60,7 @@ impl Observations {
             }
         }
         // Per holder: the time of the latest request, and the current tenure as (key, index into that key's `tenures`).
-        let (mut last_request_times, mut current_tenures) = (BTreeMap::new(), BTreeMap::<NodeId, (u32, usize)>::new());
+        let (mut last_request_times, mut current_tenures) = (ChunkMap::new(), ChunkMap::<NodeId, (u32, usize)>::new());
         // The number of accesses in the resource's log: now, and before its last restart.
         let (mut logged_count, mut known_count) = (0, 0);
         for &(time, node, fact) in facts {
@@ -116,7 +116,7 @@ impl Observations {
     /// Makes the tenures cover each use of a lease. A node that acts as a holder counts as one, whatever it has reported.
     fn add_lease_uses(&mut self, uses: &[LeaseUse]) {
         let tenures_with_indices = self.by_key.values().flat_map(|history| history.tenures.iter().enumerate());
-        let mut indices: BTreeMap<_, _> =
+        let mut indices: ChunkMap<_, _> =
             tenures_with_indices.map(|(index, tenure)| ((tenure.lease.key, tenure.lease.id), index)).collect();
         for &LeaseUse { at, lease, may_be_late } in uses {
             let tenures = &mut self.by_key.entry(lease.key).or_default().tenures;
@@ -129,7 +129,7 @@ impl Observations {
             tenure.acquired_at = tenure.acquired_at.min(at);
             tenure.ended_at = tenure.ended_at.max(if may_be_late { at.min(tenure.expires_at) } else { at });
         }
-        self.by_key.values_mut().for_each(|history| history.tenures.sort_by_key(|tenure| tenure.acquired_at));
+        self.by_key.values_mut().for_each(|history| history.tenures.compact_sort_by_key(|tenure| tenure.acquired_at));
     }
 
     pub(super) fn tenures(&self) -> impl Iterator<Item = &Tenure> {
@@ -191,9 +191,9 @@ impl KeyHistory {
     /// first read. The resource may have forgotten that read, so a section begins at the latest with the write that replaced the
     /// value that the holder saw.
     fn sections(&self) -> Vec<(usize, usize)> {
-        let mut first_read_indices: BTreeMap<LeaseId, usize> = BTreeMap::new();
+        let mut first_read_indices: ChunkMap<LeaseId, usize> = ChunkMap::new();
         // For each earlier value, the index of the last write that replaced it.
-        let (mut current_value, mut replacing_writes) = (0, BTreeMap::<i64, usize>::new());
+        let (mut current_value, mut replacing_writes) = (0, ChunkMap::<i64, usize>::new());
         let section = |(index, (_, access)): (usize, &(Time, Access))| {
             let read = *first_read_indices.entry(access.lease.id).or_insert(index);
             let (_, value) = access.write?;

@@ -62,7 +62,7 @@ pub(super) struct RenewingNode {
 struct Watchdog {
     lease: LeaseId,
     /// For each server, the [`Renewal::requested_at`] of the latest renewal that it has confirmed.
-    confirmed: BTreeMap<NodeId, u64>,
+    confirmed: ChunkMap<NodeId, u64>,
     is_awaiting_answer: bool,
 }
 
@@ -78,7 +78,7 @@ impl RenewingNode {
         }
         let held = self.node.holder.held_lease().map(|(lease, _)| lease.id);
         if held != self.watchdog.as_ref().map(|watchdog| watchdog.lease) && RENEW.added_value(ctx) > 0 {
-            self.watchdog = held.map(|lease| Watchdog { lease, confirmed: BTreeMap::new(), is_awaiting_answer: false });
+            self.watchdog = held.map(|lease| Watchdog { lease, confirmed: ChunkMap::new(), is_awaiting_answer: false });
             match held {
                 Some(_) => ctx.set_timer(Timer::Renew, RENEW.added_value(ctx)),
                 None => ctx.cancel_timer(Timer::Renew),

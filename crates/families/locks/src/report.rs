@@ -61,7 +61,7 @@ pub(super) fn report(run: &RunView<'_, RenewingNode>, report: &mut Report) {
     add_checks(run, &observations, &faults, report);
     add_metrics(run, &observations, report);
     report.evidence = run.details_if_requested(|| {
-        let mut acquisitions_by_holder: BTreeMap<NodeId, u64> = BTreeMap::new();
+        let mut acquisitions_by_holder: ChunkMap<NodeId, u64> = ChunkMap::new();
         observations.tenures().for_each(|tenure| *acquisitions_by_holder.entry(tenure.lease.id.holder).or_default() += 1);
         let acquisitions_by_holder: Map<String, Value> =
             acquisitions_by_holder.into_iter().map(|(node, count)| (node.to_string(), json!(count))).collect();

@@ -12,11 +12,11 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Resource {
-    counters: BTreeMap<u32, Counter>,
+    counters: ChunkMap<u32, Counter>,
     /// For each holder, the lease of its latest read and the value returned. A duplicate read gets the same value again.
-    last_reads: BTreeMap<NodeId, (LeaseId, i64)>,
+    last_reads: ChunkMap<NodeId, (LeaseId, i64)>,
     /// The client operations whose writes were applied, for deduplication.
-    applied_operations: BTreeSet<OpId>,
+    applied_operations: ChunkSet<OpId>,
     journal: Journal,
     deferred_actions: SyncQueue<AfterSync>,
 }
@@ -41,9 +41,9 @@ enum AfterSync {
 impl Resource {
     pub(super) fn new() -> Resource {
         Resource {
-            counters: BTreeMap::new(),
-            last_reads: BTreeMap::new(),
-            applied_operations: BTreeSet::new(),
+            counters: ChunkMap::new(),
+            last_reads: ChunkMap::new(),
+            applied_operations: ChunkSet::new(),
             journal: Journal::recovered(0),
             deferred_actions: SyncQueue::default(),
         }

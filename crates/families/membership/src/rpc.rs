@@ -42,7 +42,7 @@ impl std::fmt::Debug for CallId {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Calls<M, P> {
     ids: IdGenerator,
-    open: BTreeMap<CallId, OpenCall<M, P>>,
+    open: ChunkMap<CallId, OpenCall<M, P>>,
     /// Ascending, on the monotonic clock. May include calls that have been answered.
     deadlines: VecDeque<(u64, CallId)>,
 }
@@ -57,7 +57,7 @@ struct OpenCall<M, P> {
 
 impl<M, P> Default for Calls<M, P> {
     fn default() -> Self {
-        Calls { ids: IdGenerator::default(), open: BTreeMap::new(), deadlines: VecDeque::new() }
+        Calls { ids: IdGenerator::default(), open: ChunkMap::new(), deadlines: VecDeque::new() }
     }
 }
 

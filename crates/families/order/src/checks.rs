@@ -106,20 +106,20 @@ pub(crate) const CHECKS: [CheckInfo; 4] = [NO_CREATION_CHECK, NO_DUPLICATION_CHE
 pub struct DeliveryMonitor {
     /// Maps each message to (channel, direct predecessors). Predecessors must be delivered first. In FIFO order, the predecessor
     /// is the sender's previous broadcast. Causal order adds the messages that the sender delivered between the two broadcasts.
-    pub(super) broadcasts: BTreeMap<MessageId, (u32, Vec<MessageId>)>,
+    pub(super) broadcasts: ChunkMap<MessageId, (u32, Vec<MessageId>)>,
     /// The direct predecessors of each process's next broadcast.
-    next_predecessors: BTreeMap<NodeId, Vec<MessageId>>,
-    delivered_ids_by_node: BTreeMap<NodeId, BTreeSet<MessageId>>,
+    next_predecessors: ChunkMap<NodeId, Vec<MessageId>>,
+    delivered_ids_by_node: ChunkMap<NodeId, ChunkSet<MessageId>>,
     /// The total order of each channel. The first process to deliver at a position fixes the message at that position.
-    order_by_channel: BTreeMap<u32, Vec<MessageId>>,
+    order_by_channel: ChunkMap<u32, Vec<MessageId>>,
     /// Number of deliveries per (channel, process).
-    delivery_counts: BTreeMap<(u32, NodeId), usize>,
+    delivery_counts: ChunkMap<(u32, NodeId), usize>,
 }
 
 impl DeliveryMonitor {
     /// Total number of deliveries across all processes.
     pub(crate) fn delivery_count(&self) -> usize {
-        self.delivered_ids_by_node.values().map(BTreeSet::len).sum()
+        self.delivered_ids_by_node.values().map(ChunkSet::len).sum()
     }
 
     fn has_delivered(&self, node: NodeId, id: MessageId) -> bool {
@@ -242,15 +242,15 @@ pub(crate) fn add_to_report<A: BroadcastActor>(run: &RunView<'_, A>, report: &mu
 pub(crate) fn check_history<A: BroadcastActor>(
     run: &RunView<'_, A>,
     properties: &[Property],
-    is_relevant: impl Fn(MessageId, &BTreeSet<u32>) -> bool,
+    is_relevant: impl Fn(MessageId, &ChunkSet<u32>) -> bool,
 ) -> Verdict {
     let node_count = run.replicas.len() as u32;
-    let correct_nodes: BTreeSet<u32> = run.live().filter(|(_, process)| !process.has_withdrawn()).map(|(node, _)| node).collect();
+    let correct_nodes: ChunkSet<u32> = run.live().filter(|(_, process)| !process.has_withdrawn()).map(|(node, _)| node).collect();
     if correct_nodes.is_empty() {
         return Verdict::NotJudged("no process with an intact disk is up at the end".to_string());
     }
-    let mut events_by_channel: BTreeMap<u32, Vec<Event>> = BTreeMap::new();
-    let mut seen_deliveries: BTreeSet<(NodeId, MessageId)> = BTreeSet::new();
+    let mut events_by_channel: ChunkMap<u32, Vec<Event>> = ChunkMap::new();
+    let mut seen_deliveries: ChunkSet<(NodeId, MessageId)> = ChunkSet::new();
     for (_, node, fact) in run.facts {
         let Some(BroadcastEvent { kind, id, channel, sequence_number }) = A::to_broadcast_event(fact) else { continue };
         let action = match kind {

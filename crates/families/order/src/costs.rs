@@ -33,7 +33,7 @@ const MESSAGES_SHOWN_MAX: usize = 20;
 
 /// When each message was broadcast and delivered, collected from the facts (events) that the processes reported.
 pub(crate) struct MessageTimelines {
-    by_message: BTreeMap<MessageId, MessageTimeline>,
+    by_message: ChunkMap<MessageId, MessageTimeline>,
 }
 
 /// When one message was broadcast and last delivered.
@@ -41,7 +41,7 @@ pub(crate) struct MessageTimelines {
 struct MessageTimeline {
     broadcast: Option<Moment>,
     last_delivery: Option<Moment>,
-    delivered_by: BTreeSet<NodeId>,
+    delivered_by: ChunkSet<NodeId>,
 }
 
 /// When an event happened, in simulated time and in message delays.
@@ -54,7 +54,7 @@ struct Moment {
 
 impl MessageTimelines {
     pub(crate) fn collect<A: BroadcastActor>(run: &RunView<'_, A>) -> MessageTimelines {
-        let mut by_message: BTreeMap<MessageId, MessageTimeline> = BTreeMap::new();
+        let mut by_message: ChunkMap<MessageId, MessageTimeline> = ChunkMap::new();
         for (&(time, node, ref fact), &depth) in run.facts.iter().zip(run.causal_depths) {
             let Some(event) = A::to_broadcast_event(fact) else { continue };
             let (timeline, now) = (by_message.entry(event.id).or_default(), Moment { time, depth });

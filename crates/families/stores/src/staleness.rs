@@ -13,8 +13,8 @@ use crate::regions::bytes_between_regions;
 use quorate::measurements::{defined_metrics, mean, percentile, ratio};
 use quorate::registry::{Job, MetricInfo, Report};
 use quorate_check::history::{Act, Answer, Call, History, Operation, Outcome, ReadResult, Value};
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Nanos, Time};
-use std::collections::BTreeMap;
 
 const STALE_READS: MetricInfo = MetricInfo::ratio(
     "store.stale_reads",
@@ -77,7 +77,7 @@ pub(crate) fn add_metrics_of_ages(job: &Job<'_>, ages: &[Option<Nanos>], report:
 /// Lists each answered read with its age, or with `None` if it is fresh. The reads of a transaction count separately, and a read
 /// of siblings is as fresh as the freshest of them. Values other than null must be unique for their key.
 pub(crate) fn read_ages(history: &History) -> Vec<(&Operation, Option<Nanos>)> {
-    let mut keys: BTreeMap<Value, Accesses<'_>> = BTreeMap::new();
+    let mut keys: ChunkMap<Value, Accesses<'_>> = ChunkMap::new();
     for operation in history.operations.iter().filter(|operation| operation.outcome != Outcome::Fail) {
         add_accesses(&mut keys, operation);
     }
@@ -91,7 +91,7 @@ struct Accesses<'a> {
     reads: Vec<(&'a Operation, &'a [Value])>,
 }
 
-fn add_accesses<'a>(keys: &mut BTreeMap<Value, Accesses<'a>>, operation: &'a Operation) {
+fn add_accesses<'a>(keys: &mut ChunkMap<Value, Accesses<'a>>, operation: &'a Operation) {
     match (&operation.call, &operation.outcome) {
         (Call::Cas { .. }, Outcome::Ok(Answer::Flag(false))) => {}
         (Call::Write(value) | Call::Cas { new: value, .. }, _) => {
@@ -127,9 +127,9 @@ fn response_time(operation: &Operation) -> i64 {
 
 impl<'a> Accesses<'a> {
     /// The time from which each value other than null was known.
-    fn known_times(&self) -> BTreeMap<Value, i64> {
+    fn known_times(&self) -> ChunkMap<Value, i64> {
         let returned = self.reads.iter().flat_map(|(read, values)| values.iter().map(|value| (*read, *value)));
-        let mut known = BTreeMap::new();
+        let mut known = ChunkMap::new();
         for (operation, value) in self.writes.iter().copied().chain(returned).filter(|(_, value)| *value != Value::NULL) {
             let time = known.entry(value).or_insert(NEVER);
             *time = response_time(operation).min(*time);

@@ -35,7 +35,7 @@ pub(crate) struct Totals {
 }
 
 /// The running totals of each key and stage, in order of time.
-pub(crate) struct Sums(BTreeMap<(u32, Stage), Vec<(Time, Totals)>>);
+pub(crate) struct Sums(ChunkMap<(u32, Stage), Vec<(Time, Totals)>>);
 
 impl Sums {
     pub(crate) fn of(calls: &[ClientCall<'_>]) -> Sums {
@@ -46,8 +46,8 @@ impl Sums {
             events.push((call.completed, key, Stage::Acknowledged, amount));
             events.extend(call.replica.map(|replica| (call.completed, key, Stage::AcknowledgedBy(replica), amount)));
         }
-        events.sort_by_key(|(time, ..)| *time);
-        let mut sums = Sums(BTreeMap::new());
+        events.compact_sort_by_key(|(time, ..)| *time);
+        let mut sums = Sums(ChunkMap::new());
         for (time, key, stage, amount) in events {
             let series = sums.0.entry((key, stage)).or_default();
             let last = series.last().map_or(Totals::default(), |(_, totals)| *totals);

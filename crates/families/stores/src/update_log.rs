@@ -18,14 +18,14 @@ pub(crate) struct Update<C: Wire> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct UpdateLog<C: Wire> {
     /// Only durable updates, so that a crash takes back nothing that a client or a peer has seen.
-    updates: BTreeMap<UpdateId, Update<C>>,
+    updates: ChunkMap<UpdateId, Update<C>>,
     /// For each origin, the number of updates before the first gap.
     version: VersionVector,
     /// The number of this replica's own updates, durable or not.
     own_count: u32,
     /// The versions of peers that were ahead, as received in this interval and in the one before.
-    recent_versions: BTreeMap<NodeId, VersionVector>,
-    earlier_versions: BTreeMap<NodeId, VersionVector>,
+    recent_versions: ChunkMap<NodeId, VersionVector>,
+    earlier_versions: ChunkMap<NodeId, VersionVector>,
 }
 
 impl<C: Wire> Default for UpdateLog<C> {

@@ -11,10 +11,10 @@ const NORMAL_SPEED_PERMILLE: u32 = 1_000;
 
 #[derive(Default)]
 pub(crate) struct LastingFaults {
-    partitions: BTreeMap<u32, Partition>,
-    degradations: BTreeSet<u32>,
+    partitions: ChunkMap<u32, Partition>,
+    degradations: ChunkSet<u32>,
     /// Nodes that are up but may not answer, each with its condition.
-    impaired: BTreeSet<(NodeId, &'static str)>,
+    impaired: ChunkSet<(NodeId, &'static str)>,
     has_lossy_link: bool,
 }
 
@@ -24,7 +24,7 @@ impl LastingFaults {
         for record in &outcome.strikes {
             faults.extend(record.instants.iter().map(|&(at, target)| (at, record.fault_at(target, setup.nodes))));
         }
-        faults.sort_by_key(|(at, _)| *at);
+        faults.compact_sort_by_key(|(at, _)| *at);
         let mut links = setup.network.links.iter();
         let has_lossy_link =
             links.any(|link| link.loss.to_f64() > tolerated_loss || link.bursts.is_some() || link.corruption.is_some());

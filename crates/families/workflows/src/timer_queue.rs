@@ -9,13 +9,13 @@ const DOUBLINGS_MAX: u32 = 3;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct TimerQueue<K, T> {
     timer: T,
-    deadlines: BTreeMap<K, u64>,
-    by_deadline: BTreeSet<(u64, K)>,
+    deadlines: ChunkMap<K, u64>,
+    by_deadline: ChunkSet<(u64, K)>,
 }
 
 impl<K: Ord + Copy, T: Copy> TimerQueue<K, T> {
     pub(crate) fn new(timer: T) -> Self {
-        TimerQueue { timer, deadlines: BTreeMap::new(), by_deadline: BTreeSet::new() }
+        TimerQueue { timer, deadlines: ChunkMap::new(), by_deadline: ChunkSet::new() }
     }
 
     pub(crate) fn contains(&self, name: K) -> bool {

@@ -9,8 +9,8 @@ use crate::run::RunView;
 use quorate_check::Verdict;
 use quorate_check::exclusion::{Access, Section, judge_fencing, judge_sections};
 use quorate_engine::Time;
+use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::outcome::OperationStatus;
-use std::collections::BTreeMap;
 
 /// The interval in which a client holds a lock, as observed by clients.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +27,7 @@ pub struct LockInterval {
 /// Returns the intervals that began before `end`. If a client gets the same grant repeatedly, the first one counts.
 pub fn lock_intervals_before<A: ServesObject>(run: &RunView<'_, A>, report: &Report, end: Time) -> Vec<LockInterval> {
     // Keyed by (lock key, token, holder).
-    let mut holds: BTreeMap<(u32, u64, u32), LockInterval> = BTreeMap::new();
+    let mut holds: ChunkMap<(u32, u64, u32), LockInterval> = ChunkMap::new();
     for (_, request, response, outcome) in operations(run, report) {
         if let (Request::Acquire { key, owner }, Some(Response::Granted(token))) = (request, response)
             && let Some(at) = outcome.completed().filter(|at| outcome.status == OperationStatus::Ok && *at < end)
@@ -71,14 +71,14 @@ pub(super) fn check_fencing(holds: &[LockInterval]) -> Verdict {
                 accesses.push((event, access));
             }
         }
-        accesses.sort_by_key(|(event, _)| *event);
+        accesses.compact_sort_by_key(|(event, _)| *event);
         judge_fencing(&accesses.into_iter().map(|(_, access)| access).collect::<Vec<Access>>())
     })
 }
 
 /// Applies `judge` to the holds of each lock separately, and returns the first violation.
 fn check_each_key(holds: &[LockInterval], judge: impl Fn(&[LockInterval]) -> Verdict) -> Verdict {
-    let mut by_key: BTreeMap<u32, Vec<LockInterval>> = BTreeMap::new();
+    let mut by_key: ChunkMap<u32, Vec<LockInterval>> = ChunkMap::new();
     holds.iter().for_each(|hold| by_key.entry(hold.key).or_default().push(*hold));
     for (key, holds) in by_key {
         if let Verdict::Violation(text) = judge(&holds) {

@@ -3,12 +3,12 @@
 use super::paged_map::PagedMap;
 use super::{Changes, Request, Response};
 use quorate_derive::Wire;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{UpdateId, Wire};
-use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Counters {
-    pub(super) by_key: BTreeMap<u32, i64>,
+    pub(super) by_key: ChunkMap<u32, i64>,
     /// The ids of all additions. Not encoded, because [`super::ResponseCache`] lists the same operations.
     #[wire(skip)]
     pub(super) updates: PagedMap<UpdateId>,

@@ -3,12 +3,12 @@
 use super::paged_map::PagedMap;
 use super::{Access, Changes, Request, Response};
 use quorate_derive::Wire;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{UpdateId, Wire};
-use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Lists {
-    by_key: BTreeMap<u32, List>,
+    by_key: ChunkMap<u32, List>,
     /// The ids of all updates that appended a value. Not encoded, because [`super::ResponseCache`] lists the same operations.
     #[wire(skip)]
     pub(super) updates: PagedMap<UpdateId>,

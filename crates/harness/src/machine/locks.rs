@@ -7,12 +7,12 @@
 
 use super::{Changes, Request, Response};
 use quorate_derive::Wire;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{UpdateId, Wire};
-use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Locks {
-    by_key: BTreeMap<u32, Lock>,
+    by_key: ChunkMap<u32, Lock>,
     /// The wrapping sum of the digests of all locks, maintained incrementally.
     #[wire(skip)]
     pub(super) digest: u64,

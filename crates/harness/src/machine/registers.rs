@@ -103,7 +103,7 @@ impl Registers {
     }
 }
 
-/// Like a `BTreeMap`. The encoding of a [`PagedMap`] has another digest, which would change the digests of runs.
+/// Like a `ChunkMap`. The encoding of a [`PagedMap`] has another digest, which would change the digests of runs.
 impl Wire for Registers {
     fn encode(&self, sink: &mut impl Sink) {
         sink.u32(self.by_key.len());

@@ -2,9 +2,9 @@
 
 use super::Response;
 use super::paged_map::PagedMap;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::wire::Sink;
 use quorate_engine::{NodeId, OpId, Wire};
-use std::collections::BTreeMap;
 
 /// The number of latest commands whose responses a [`ClientTable`] keeps. The last response of each client is not enough, because
 /// a client in an open loop waits for several at once.
@@ -23,9 +23,9 @@ struct ClientTable {
     /// The client and the operation of the latest commands, in the order of execution.
     recent: PagedMap<(NodeId, OpId)>,
     /// Each client's last operation among those that have left `recent`.
-    last_operations: BTreeMap<NodeId, OpId>,
+    last_operations: ChunkMap<NodeId, OpId>,
     /// The operations whose responses were discarded, as ranges `first => last`. No two ranges are adjacent.
-    discarded: BTreeMap<u32, u32>,
+    discarded: ChunkMap<u32, u32>,
 }
 
 impl ResponseCache {
@@ -109,6 +109,6 @@ mod tests {
             assert_eq!(cache.get(OpId(number)), is_kept.then_some(&Response::Granted(number.into())), "{number}");
             assert_eq!(cache.contains(OpId(number)), number != 5 && number < 5_000, "{number}");
         }
-        assert_eq!(cache.clients.discarded, BTreeMap::from([(0, 1), (3, 4), (6, first_kept - 1)]));
+        assert_eq!(cache.clients.discarded, ChunkMap::from([(0, 1), (3, 4), (6, first_kept - 1)]));
     }
 }

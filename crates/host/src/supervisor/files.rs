@@ -1,6 +1,6 @@
 //! The metadata of files as a program sees it. Contents are real, but inodes and the times of the node's own files are not.
 
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
@@ -24,7 +24,7 @@ pub(super) struct Files {
     /// A file that has changed since this real time, in ns since 1970, may be a node's. Older files keep their times, because
     /// runtimes check their caches against them.
     fresh_since: i64,
-    known: BTreeMap<FileId, Known>,
+    known: ChunkMap<FileId, Known>,
     last_inode: u64,
     /// Whether the node has made a named pipe. Until then, `open` is not checked for one.
     pub(super) has_fifos: bool,
@@ -36,7 +36,7 @@ impl Files {
         let since = FIRST_START.get_or_init(SystemTime::now).duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
         Files {
             fresh_since: since.as_nanos() as i64 - FILE_CLOCK_LAG_NS,
-            known: BTreeMap::new(),
+            known: ChunkMap::new(),
             last_inode: 1000,
             has_fifos: false,
         }

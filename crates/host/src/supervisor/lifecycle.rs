@@ -1,5 +1,6 @@
 //! Keeps track of threads and processes as they are created, execute programs and end.
 
+use quorate_collections::CompactSort;
 use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
@@ -104,7 +105,7 @@ impl Node {
     pub(super) fn bury_process(&mut self, process: Id, reaped: Option<(Tracee, c_int)>) -> io::Result<()> {
         let mut status = reaped.map_or(SIGKILL, |(_, status)| status);
         let mut dying: Vec<Thread> = self.threads.extract_if(.., |thread| thread.process == process).collect();
-        dying.sort_by_key(|thread| thread.id == process);
+        dying.compact_sort_by_key(|thread| thread.id == process);
         for thread in dying.iter().filter(|thread| reaped.is_none_or(|(tracee, _)| tracee != thread.tracee)) {
             // The wait fails for a thread that was reaped while we waited for the main thread.
             if let Ok((_, Stop::Gone(last))) = tracee::wait(thread.tracee.0, __WNOTHREAD) {

@@ -1,6 +1,6 @@
 //! The state of a supervised program, and the loop that runs it for a slice.
 
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::rc::Rc;
@@ -31,7 +31,7 @@ const FOREVER_NS: i64 = i64::MAX / 4;
 pub(super) struct Node {
     /// In the order of their creation. Functions name a thread by its index, which is valid until a thread ends.
     pub(super) threads: Vec<Thread>,
-    pub(super) tasks: BTreeMap<Id, Task>,
+    pub(super) tasks: ChunkMap<Id, Task>,
     /// The real id of the first process, and of the process group that holds all others.
     pub(super) group: pid_t,
     pub(super) first_id: Id,
@@ -46,7 +46,7 @@ pub(super) struct Node {
     pub(super) devices: Option<Rc<Devices>>,
     pub(super) sockets: Sockets,
     /// The calls that the supervisor lacks and the program has made, and those of them that are new in this slice.
-    pub(super) refused_calls: BTreeSet<c_long>,
+    pub(super) refused_calls: ChunkSet<c_long>,
     pub(super) lacking: Vec<Lacking>,
     pub(super) vdso: Vdso,
     pub(super) watch: Watch,
@@ -86,7 +86,7 @@ impl Node {
             spawn::spawn(launch, ends.each_ref().map(AsRawFd::as_raw_fd), devices.is_some())?;
         let mut node = Node {
             threads: Vec::new(),
-            tasks: BTreeMap::from([(id, Task::new(pid, id - 1, id))]),
+            tasks: ChunkMap::from([(id, Task::new(pid, id - 1, id))]),
             group: pid,
             first_id: id,
             last_id: id,
@@ -97,7 +97,7 @@ impl Node {
             files,
             devices,
             sockets: Sockets::default(),
-            refused_calls: BTreeSet::new(),
+            refused_calls: ChunkSet::new(),
             lacking: Vec::new(),
             vdso,
             watch,

@@ -3,7 +3,7 @@
 //! libstdc++ uses them only if CPUID names Intel or AMD, and otherwise asks the kernel. So the supervisor changes the names with
 //! which the loaded library compares. The file stays as it is.
 
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 use std::sync::{Mutex, PoisonError};
 
 use super::mappings::{Mapping, mappings};
@@ -15,7 +15,7 @@ pub(super) fn is_library(path: &str) -> bool {
 
 pub(super) fn hide(tracee: Tracee) {
     /// The places of the names in the code of each library, by inode and offset.
-    static PLACES: Mutex<BTreeMap<(u64, u64), Vec<u64>>> = Mutex::new(BTreeMap::new());
+    static PLACES: Mutex<ChunkMap<(u64, u64), Vec<u64>>> = Mutex::new(ChunkMap::new());
     for code in mappings(tracee).iter().filter(|mapping| mapping.executable && is_library(&mapping.name)) {
         let mut places = PLACES.lock().unwrap_or_else(PoisonError::into_inner);
         let places = match places.get(&(code.inode, code.offset)) {

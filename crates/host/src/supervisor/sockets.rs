@@ -4,7 +4,7 @@
 //! duplicates, inherits and closes the descriptors. An epoll set holds the placeholder without events, and with the key of an
 //! [`Interest`] as its data.
 
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 
 use super::machine::network::SocketId;
 use super::node::Node;
@@ -25,10 +25,10 @@ pub(super) struct Interest {
 #[derive(Default)]
 pub(super) struct Sockets {
     /// By the real inode of the placeholder.
-    pub(super) by_inode: BTreeMap<u64, SocketId>,
-    pub(super) interests: BTreeMap<u64, Interest>,
+    pub(super) by_inode: ChunkMap<u64, SocketId>,
+    pub(super) interests: ChunkMap<u64, Interest>,
     /// A cache of the interests in each epoll set, by process and descriptor.
-    pub(super) sets: BTreeMap<(super::task::Id, i32), Vec<u64>>,
+    pub(super) sets: ChunkMap<(super::task::Id, i32), Vec<u64>>,
     /// Whether the last descriptor of a socket may have gone since the last look.
     pub(super) may_have_closed: bool,
 }
@@ -60,7 +60,7 @@ impl Node {
         let folders = self.tasks.values().filter(|task| !task.zombie).map(|task| format!("/proc/{}/fd", task.pid));
         let links = folders.flat_map(std::fs::read_dir).flatten().flatten().flat_map(|entry| std::fs::read_link(entry.path()));
         let inode = |link: std::path::PathBuf| link.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok();
-        let held: BTreeSet<u64> = links.filter_map(inode).collect();
+        let held: ChunkSet<u64> = links.filter_map(inode).collect();
         self.close_sockets(|inode| !held.contains(&inode));
     }
 

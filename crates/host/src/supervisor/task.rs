@@ -1,6 +1,6 @@
 //! The threads and processes of a node.
 
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 use libc::{c_long, pid_t};
 
@@ -129,7 +129,7 @@ pub(super) struct Task {
     /// Whether it has ended and waits for its parent.
     pub(super) zombie: bool,
     /// A cache.
-    pub(super) descriptors: BTreeMap<i32, Descriptor>,
+    pub(super) descriptors: ChunkMap<i32, Descriptor>,
     pub(super) timers: Vec<Timer>,
     /// What the program shall learn about the pending signals that the supervisor has sent.
     pub(super) signal_infos: Vec<SignalInfo>,
@@ -137,6 +137,6 @@ pub(super) struct Task {
 
 impl Task {
     pub(super) fn new(pid: pid_t, parent: Id, group: Id) -> Task {
-        Task { pid, parent, group, zombie: false, descriptors: BTreeMap::new(), timers: Vec::new(), signal_infos: Vec::new() }
+        Task { pid, parent, group, zombie: false, descriptors: ChunkMap::new(), timers: Vec::new(), signal_infos: Vec::new() }
     }
 }

@@ -3,9 +3,9 @@
 use super::{FINAL_READS, NOTHING_LOST, Run, UNIQUE};
 use crate::envelope::excerpt;
 use quorate_engine::Time;
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::time::format_duration;
 use serde_json::{Map, Value};
-use std::collections::BTreeSet;
 
 /// A longer list of operations would hide the evidence.
 const LISTED_MAX: usize = 4;
@@ -25,7 +25,7 @@ impl Run<'_> {
             let named = evidence
                 .split(|character: char| !character.is_alphanumeric())
                 .filter_map(|word| word.strip_prefix('T')?.parse().ok());
-            ids = named.filter(|id| *id < self.calls.len()).collect::<BTreeSet<usize>>().into_iter().collect();
+            ids = named.filter(|id| *id < self.calls.len()).collect::<ChunkSet<usize>>().into_iter().collect();
         }
         let node = |id: usize| &self.options.node_names[self.outcome.operations[id].to.index()];
         let when =

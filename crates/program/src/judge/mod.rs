@@ -14,11 +14,11 @@ use quorate_check::budget::Budget;
 use quorate_check::checks::{Check as HistoryCheck, find_check};
 use quorate_check::history::{Call, History, Operation};
 use quorate_engine::NodeId;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::registry::{Check, CheckInfo, MetricInfo};
-use std::collections::BTreeMap;
 
 const SUCCEEDS: CheckInfo = CheckInfo::new("succeeds", "each kind of request succeeds at least once");
 const ECHO: CheckInfo = CheckInfo::new("echo", "for echo: each reply repeats its request");
@@ -88,7 +88,7 @@ pub(crate) fn unjudged_checks(workload: &str) -> [Check; 2] {
 /// Gives each session of a consumer of `kafka` a process of its own, because only its polls continue each other.
 pub(crate) fn separate_sessions(history: &mut History, calls: &[(Request, Option<Response>)]) {
     let first_free = history.operations.iter().map(|operation| operation.process + 1).max().unwrap_or(0);
-    let mut processes = BTreeMap::new();
+    let mut processes = ChunkMap::new();
     for operation in history.operations.iter_mut().filter(|operation| operation.call == Call::Poll) {
         let session = calls[operation.id as usize].0.poll.as_ref().and_then(|poll| poll.session).ok_or(operation.id);
         let next = first_free + processes.len() as i64;

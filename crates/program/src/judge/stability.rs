@@ -2,8 +2,8 @@
 //! Its latency runs from then to the invocation of the last read that lacks it, if a later read has it.
 
 use quorate_check::history::{Answer, Call, History, Model, Value};
+use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_harness::registry::MetricInfo;
-use std::collections::BTreeMap;
 
 pub(super) const METRICS: [MetricInfo; 4] = [
     MetricInfo::seconds("stable.latency_p50", "For broadcast and g-set: median time until a value is in all later reads"),
@@ -23,7 +23,7 @@ struct Element {
 
 pub(super) fn metrics(history: &History) -> Vec<(&'static str, f64)> {
     let mut latencies = if history.model == Model::Broadcast { latencies(history) } else { Vec::new() };
-    latencies.sort_unstable();
+    latencies.compact_sort();
     let quantile = |percent: usize| latencies.get(latencies.len() * percent / 100).or(latencies.last());
     METRICS
         .iter()
@@ -33,7 +33,7 @@ pub(super) fn metrics(history: &History) -> Vec<(&'static str, f64)> {
 }
 
 fn latencies(history: &History) -> Vec<i64> {
-    let mut elements: BTreeMap<Value, Element> = BTreeMap::new();
+    let mut elements: ChunkMap<Value, Element> = ChunkMap::new();
     for operation in &history.operations {
         if let Call::Add(value) = operation.call {
             elements.entry(value).or_default().known = operation.response.filter(|_| operation.is_ok());

@@ -4,8 +4,8 @@ use super::Handler;
 use crate::events::{NodeFact, Packet, Route};
 use crate::logging::print_note;
 use crate::roles::node_at;
+use quorate_engine::collections::ChunkSet;
 use quorate_host::{Lacking, Slice};
-use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 
@@ -61,7 +61,7 @@ pub(super) fn describe_lacking(Lacking { program, call, advice, .. }: &Lacking) 
 }
 
 fn tell_once(lacking: &Lacking) {
-    static TOLD: Mutex<BTreeSet<Lacking>> = Mutex::new(BTreeSet::new());
+    static TOLD: Mutex<ChunkSet<Lacking>> = Mutex::new(ChunkSet::new());
     if !lacking.is_optional && TOLD.lock().unwrap_or_else(PoisonError::into_inner).insert(lacking.clone()) {
         print_note(&format!("note: {}\n", describe_lacking(lacking)));
     }

@@ -4,9 +4,9 @@ use super::{Request, Response};
 use crate::envelope::Fields;
 use crate::node::Node;
 use quorate_check::history::{Access, Act, Answer, Call, Message, Model, ReadResult, Value, ValueTable};
+use quorate_engine::collections::ChunkSet;
 use quorate_harness::history::HistoryAdapter;
 use serde_json::Value as Json;
-use std::collections::BTreeSet;
 
 pub(crate) fn history_adapter(workload: &str) -> HistoryAdapter<Node> {
     type ToAnswer = fn(&Response, &mut ValueTable) -> Option<Answer>;
@@ -84,7 +84,7 @@ fn elements(response: &Response, names: &mut ValueTable) -> Option<Answer> {
         return Some(Answer::Done);
     }
     let lists = [response.field("messages"), response.field("value")];
-    let elements: BTreeSet<Value> = lists.iter().flat_map(items).map(|item| intern(item, names)).collect();
+    let elements: ChunkSet<Value> = lists.iter().flat_map(items).map(|item| intern(item, names)).collect();
     Some(Answer::Values(elements.into_iter().collect()))
 }
 

@@ -4,8 +4,9 @@
 use super::{Request, Response};
 use crate::node::Node;
 use quorate_engine::ClientStep;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
 type Offsets = BTreeMap<String, i64>;
@@ -47,11 +48,11 @@ struct Consumer {
 
 #[derive(Default)]
 pub(crate) struct Consumers {
-    by_client: BTreeMap<u32, Consumer>,
+    by_client: ChunkMap<u32, Consumer>,
     session_count: u32,
     /// The (key, offset) of the messages that were acknowledged or polled.
-    acknowledged: BTreeSet<(String, i64)>,
-    polled: BTreeSet<(String, i64)>,
+    acknowledged: ChunkSet<(String, i64)>,
+    polled: ChunkSet<(String, i64)>,
     /// The highest offset of each key that a client has asked to commit.
     committed: Offsets,
     /// The evidence that a node listed an offset at which consumers would skip a message that none has processed.
@@ -66,7 +67,7 @@ impl Poll {
 
 impl Consumers {
     /// Starts a read of one key, as Maelstrom's clients mostly do. The client forgets the keys that are no longer `in_use`.
-    pub(super) fn start_poll(&mut self, client: u32, key: String, in_use: &BTreeSet<String>) -> (Value, Poll) {
+    pub(super) fn start_poll(&mut self, client: u32, key: String, in_use: &ChunkSet<String>) -> (Value, Poll) {
         let consumer = self.by_client.entry(client).or_default();
         if consumer.session == 0 || consumer.is_polling {
             self.session_count += 1;
@@ -80,7 +81,7 @@ impl Consumers {
     }
 
     /// Starts a read of the keys `in_use` from their beginning, and of the others from the first message that no poll has returned.
-    pub(super) fn start_search(&self, in_use: BTreeSet<String>) -> (Value, Poll) {
+    pub(super) fn start_search(&self, in_use: ChunkSet<String>) -> (Value, Poll) {
         let mut offsets: BTreeMap<String, Option<i64>> = in_use.into_iter().map(|key| (key, Some(0))).collect();
         for (key, offset) in self.acknowledged.difference(&self.polled) {
             offsets.entry(key.clone()).or_insert(Some(*offset));

@@ -10,12 +10,12 @@ use crate::node::Node;
 use crate::options::Options;
 pub(crate) use history::history_adapter;
 pub(crate) use kafka::{Consumers, Polled};
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel};
 use quorate_engine::{ClientStep, NodeId, OpId, Sink, Wire};
 use quorate_harness::registry::Job;
 pub(crate) use replies::check_reply;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 pub(crate) use tallies::{Tallies, Tally};
@@ -155,9 +155,9 @@ pub(crate) struct Clients {
     /// Operations with lower numbers are planned, and the others generated.
     planned_count: u64,
     /// The last `msg_id` of each client.
-    message_ids: BTreeMap<u32, u64>,
+    message_ids: ChunkMap<u32, u64>,
     /// The requests without a reply, by client and `msg_id`.
-    open: BTreeMap<(u32, u64), (OpId, Request)>,
+    open: ChunkMap<(u32, u64), (OpId, Request)>,
     /// The number of requests and replies so far, including those of the set-up.
     pub(crate) message_count: u64,
     pub(crate) tallies: Tallies,
@@ -169,7 +169,7 @@ pub(crate) struct Clients {
 /// Maps the keys of a scenario to those of the requests. A key is replaced after some writes, so that values stay small.
 struct Keys {
     /// The number of writes to each key of the scenario.
-    write_counts: BTreeMap<u32, u64>,
+    write_counts: ChunkMap<u32, u64>,
     writes_per_key_max: u64,
     /// Above all keys of the scenario.
     stride: u64,
@@ -217,12 +217,12 @@ impl Clients {
             workload: options.workload,
             client_count: job.setup.clients + job.setup.populations.iter().map(|population| population.clients).sum::<u32>(),
             planned_count: job.workload.len() as u64,
-            message_ids: BTreeMap::new(),
-            open: BTreeMap::new(),
+            message_ids: ChunkMap::new(),
+            open: ChunkMap::new(),
             message_count: 0,
             tallies: Tallies::default(),
             update_count: 0,
-            keys: Keys { write_counts: BTreeMap::new(), writes_per_key_max: options.writes_per_key_max, stride: stride(job) },
+            keys: Keys { write_counts: ChunkMap::new(), writes_per_key_max: options.writes_per_key_max, stride: stride(job) },
             consumers: Consumers::default(),
         }
     }

@@ -2,7 +2,7 @@
 
 use super::{Reply, Request, Response};
 use quorate_engine::NodeId;
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 #[derive(Default)]
 pub(crate) struct Tally {
@@ -16,9 +16,9 @@ pub(crate) struct Tally {
 
 #[derive(Default)]
 pub(crate) struct Tallies {
-    pub(crate) by_kind: BTreeMap<String, Tally>,
+    pub(crate) by_kind: ChunkMap<String, Tally>,
     /// The value of each register after its last acknowledged write.
-    registers: BTreeMap<Option<u64>, Option<u64>>,
+    registers: ChunkMap<Option<u64>, Option<u64>>,
 }
 
 impl Tallies {

@@ -12,6 +12,7 @@ use crate::scenario_file::SourceTexts;
 use crate::table::{plan_table, run_plan};
 use crate::version::with_commit;
 use questions::{Network, Requirements};
+use quorate_engine::collections::CompactSort;
 use quorate_harness::registry::Registry;
 use quorate_lab::table::{self, Cell, ComparisonReport, TableReport};
 use serde_json::{Value, json};
@@ -183,7 +184,7 @@ fn cheapest<'a>(assessments: &'a [Assessment<'a>]) -> Vec<&'a Assessment<'a>> {
     let fastest = sufficient.filter(|assessment| assessment.time <= shortest_time * TIME_TIE_FACTOR);
     let fewest_messages = fastest.clone().map(|assessment| assessment.messages).fold(f64::INFINITY, f64::min);
     let mut best: Vec<_> = fastest.filter(|assessment| assessment.messages <= fewest_messages).collect();
-    best.sort_by_key(|assessment| assessment.has_view_server);
+    best.compact_sort_by_key(|assessment| assessment.has_view_server);
     best
 }
 

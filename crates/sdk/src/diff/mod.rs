@@ -5,12 +5,12 @@ mod stored_result;
 
 use crate::flags::DiffFlags;
 use crate::output::{CliError, Status, print_as};
+use quorate_engine::collections::ChunkMap;
 use quorate_harness::registry::Registry;
 use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
 use quorate_lab::metrics;
 use quorate_lab::run::Unanswered;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use stored_result::{Row, StoredResult};
 
 /// The name of a synthetic metric that is 1 for a failed run and 0 otherwise.
@@ -71,7 +71,7 @@ fn compare_point(
     rules: &ComparisonRules,
 ) -> Result<PointComparison, CliError> {
     let (old_rows, new_rows) = (before.rows(settings)?, after.rows(settings)?);
-    let new_index_by_seed: BTreeMap<u64, usize> = new_rows.iter().enumerate().map(|(index, row)| (row.seed, index)).collect();
+    let new_index_by_seed: ChunkMap<u64, usize> = new_rows.iter().enumerate().map(|(index, row)| (row.seed, index)).collect();
     let pairs: Vec<(usize, usize)> =
         old_rows.iter().enumerate().filter_map(|(index, row)| Some((index, *new_index_by_seed.get(&row.seed)?))).collect();
     if pairs.is_empty() {

@@ -5,9 +5,9 @@ use crate::sweep::{
     read::{Reader, Results},
     varied_set_args,
 };
+use quorate_engine::collections::ChunkSet;
 use quorate_lab::run::Unanswered;
 use serde_json::Value;
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -138,7 +138,7 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
         documents.push((1, serde_json::from_reader(BufReader::new(file))));
     }
     let (mut rows, mut columns, mut values): (_, Vec<String>, Vec<Vec<Option<f64>>>) = (Vec::new(), Vec::new(), Vec::new());
-    let mut seeds = BTreeSet::new();
+    let mut seeds = ChunkSet::new();
     for (line_number, document) in documents {
         let input_error = |problem: String| CliError::Input(format!("{}:{line_number}: {problem}", path.display()));
         let document = document.map_err(|error| input_error(format!("invalid JSON: {error}")))?;

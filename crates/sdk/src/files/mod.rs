@@ -12,6 +12,7 @@ pub(crate) use write::{Overwrite, write_atomically};
 pub(crate) use write::{copy_permissions, write_file, write_new_file};
 
 use crate::output::CliError;
+use quorate_engine::collections::CompactSort;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -63,6 +64,6 @@ pub(crate) fn files_below(path: &Path, is_wanted: impl Fn(&Path) -> bool) -> io:
             }
         }
     }
-    files.sort();
+    files.compact_sort();
     Ok(files)
 }

@@ -7,7 +7,7 @@ use flate2::bufread::MultiGzDecoder;
 use quorate_check::budget::Exhausted;
 use quorate_check::history::read::{Malformed, ReadError};
 use quorate_check::history::{HistoryReader, Recording};
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
@@ -85,7 +85,7 @@ pub(crate) fn history_files(path: &Path) -> Result<Vec<PathBuf>, CliError> {
         )));
     }
     files.iter().try_for_each(|file| protect_input(file))?;
-    let mut history_by_test_folder = BTreeMap::new();
+    let mut history_by_test_folder = ChunkMap::new();
     for file in files.iter().filter(|file| path.is_dir() && JEPSEN_HISTORY_FILES.contains(&&*normalised_name(file))) {
         history_by_test_folder.entry(file.parent()).or_insert(file);
     }

@@ -5,6 +5,7 @@ use super::part::{self, Part, PartError};
 use super::scenario_copy;
 use crate::files::{Overwrite, beginning, create_folder, foreign_file, refuse_foreign, write_atomically};
 use crate::output::CliError;
+use quorate_engine::collections::CompactSort;
 use quorate_lab::sweep::{Manifest, ManifestError};
 use std::fs;
 use std::io::ErrorKind;
@@ -183,7 +184,7 @@ impl Folder {
         let entries = fs::read_dir(&self.path).map_err(io_error)?;
         let names = entries.map(|entry| entry.map(|entry| entry.file_name().to_string_lossy().into_owned()));
         let mut names = names.collect::<std::io::Result<Vec<String>>>().map_err(io_error)?;
-        names.sort_unstable();
+        names.compact_sort();
         Ok(names)
     }
 

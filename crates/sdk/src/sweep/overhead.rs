@@ -3,6 +3,7 @@
 
 use crate::parallel::thread_pool;
 use crate::sweep::{self, merge};
+use quorate_engine::collections::CompactSort;
 use quorate_harness::registry::Registry;
 use quorate_lab::sweep::{Axis, Shard, Sweep};
 use quorate_lab::text::{Files, Source, parse_with};
@@ -84,7 +85,7 @@ fn round_to_thousandths(value: f64) -> f64 {
 
 /// Sorts the values and returns the median.
 fn median(values: &mut [f64]) -> f64 {
-    values.sort_by(f64::total_cmp);
+    values.compact_sort_by(f64::total_cmp);
     values[values.len() / 2]
 }
 

@@ -15,9 +15,9 @@ use parquet::file::reader::FileReader;
 use parquet::file::serialized_reader::SerializedFileReader;
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::types::{ColumnPath, Type, TypePtr};
+use quorate_engine::collections::{ChunkSet, CompactSort};
 use quorate_engine::random::Hasher64;
 use quorate_lab::sweep::{Cell, Cells, Evidence, FORMAT, Manifest, QuantityColumn, RowDigest, Rows};
-use std::collections::BTreeSet;
 use std::hash::Hasher;
 use std::iter::repeat_n;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -194,7 +194,7 @@ fn has_repeated_values(cells: &Cells) -> bool {
     };
     let mut sampled: Vec<u64> = cells.iter().filter_map(|cell| cell.value()).take(256).map(f64::to_bits).collect();
     let sample_size = sampled.len();
-    sampled.sort_unstable();
+    sampled.compact_sort();
     sampled.dedup();
     sampled.len() * 2 <= sample_size
 }
@@ -274,7 +274,7 @@ pub(crate) fn open(manifest: &Manifest, part: u64, bytes: Vec<u8>) -> Result<Par
 
 /// Allocates each distinct name once and keeps it. A registry would not do, because any program can merge any sweep.
 fn intern(name: &str) -> &'static str {
-    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    static NAMES: Mutex<ChunkSet<&'static str>> = Mutex::new(ChunkSet::new());
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
     names.get(name).copied().unwrap_or_else(|| {
         let kept: &'static str = name.to_string().leak();

@@ -7,11 +7,11 @@ use super::part::Part;
 use super::scenario_copy;
 use crate::command_line::{program, shell_quoted};
 use crate::output::{CliError, print_to_stderr};
+use quorate_engine::collections::ChunkSet;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Manifest, Rows, Sweep};
 use rayon::prelude::*;
-use std::collections::BTreeSet;
 
 /// The most stored runs that are repeated. They are spread evenly over the stored rows.
 const REPEATED_RUNS_MAX: u64 = 16;
@@ -67,7 +67,7 @@ impl<'f> Earlier<'f> {
         let has_column = |name: &str| first_part.as_ref().is_none_or(|part| part.has_column(name));
         let mut sweep = sweep.continuing(&self.manifest, has_column).map_err(|reason| self.refusal(&reason))?;
         let changes: Vec<_> = pool.install(|| samples.par_iter().map(|row| self.changed_columns(&sweep, *row)).collect());
-        let changed: BTreeSet<usize> = changes.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect();
+        let changed: ChunkSet<usize> = changes.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect();
         // The runs are the same, so the definition of these metrics has changed. A column must not mix two definitions.
         for column in changed {
             let change =

@@ -6,9 +6,9 @@ use super::folder::Folder;
 use super::part;
 use crate::output::CliError;
 use indicatif::ProgressBar;
+use quorate_engine::collections::ChunkMap;
 use quorate_lab::run::RunFailure;
 use quorate_lab::sweep::{Evidence, Rows, Sweep};
-use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -81,7 +81,7 @@ struct State {
     /// The next block to claim, as (index into `parts`, block index within the part).
     next: (usize, u64),
     /// The blocks of each unfinished part, keyed by index into `parts`. A block is `None` until it has run.
-    unfinished: BTreeMap<usize, Vec<Option<BlockResult>>>,
+    unfinished: ChunkMap<usize, Vec<Option<BlockResult>>>,
     /// The lowest row that failed to run so far, with the failure.
     first_failure: Option<(u64, RunFailure)>,
     /// An I/O or encoding error, or a panic in a worker.

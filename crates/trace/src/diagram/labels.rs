@@ -5,7 +5,7 @@ use crate::colours::MUTED_COLOUR;
 use crate::describe::describe_content;
 use crate::program::has_programs;
 use crate::svg::{Anchor, text_width};
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 /// A text to be placed near an element.
 pub(super) struct Label {
@@ -48,7 +48,7 @@ impl Diagram<'_> {
             return;
         }
         // Each label with its lines, keyed by (whether it has only the kind, kind, text).
-        let mut lines_by_label: BTreeMap<(bool, usize, String), Vec<Line>> = BTreeMap::new();
+        let mut lines_by_label: ChunkMap<(bool, usize, String), Vec<Line>> = ChunkMap::new();
         for (index, line) in &self.arrow_lines {
             let arrow = &self.arrows[*index];
             let name = self.trace.kinds[arrow.kind].name;

@@ -7,6 +7,7 @@ use crate::describe::describe_content;
 use crate::lanes::{PartitionBar, bar_lanes};
 use crate::node_name;
 use crate::twins::split_among_twins;
+use quorate_engine::collections::CompactSort;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::time::Nanos;
 
@@ -17,7 +18,7 @@ impl Diagram<'_> {
         let drawn_arrows = self.excerpt.arrow_indices.iter().map(|index| &self.arrows[*index]);
         let delivered_arrows = drawn_arrows.filter(|arrow| arrow.loss.is_none());
         let mut delays: Vec<Nanos> = delivered_arrows.map(|arrow| arrow.ended_at.since(arrow.sent_at)).collect();
-        delays.sort_unstable();
+        delays.compact_sort();
         let median_delay = delays.get(delays.len() / 2).copied().unwrap_or(1_000_000);
         let is_dense = self.spacing < 20.0;
         let (stroke_width, head_size) = if is_dense { (0.7, 4.5) } else { (1.5, 9.0) };

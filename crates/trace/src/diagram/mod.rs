@@ -27,10 +27,10 @@ pub(crate) use faults::is_drawn_elsewhere;
 use labels::Label;
 use nodes::StateTag;
 use quorate_check::visible::one_line;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, PropertyViolation, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The width of the diagram in pixels.
 const WIDTH: f64 = 1200.0;
@@ -52,7 +52,7 @@ struct Diagram<'a> {
     /// The nodes that have a lane, from top to bottom.
     lanes: Vec<NodeId>,
     /// The index of each node in `lanes`.
-    lane_indices: BTreeMap<NodeId, usize>,
+    lane_indices: ChunkMap<NodeId, usize>,
     /// Whether clients run on the same machines as their replicas, so that their messages take no time.
     has_local_clients: bool,
     axis: Axis,
@@ -95,7 +95,7 @@ pub fn svg(trace: &Trace, run_info: &RunInfo) -> String {
 fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Option<&Evidence>) -> String {
     let is_client = |node: NodeId| node.0 >= trace.nodes;
     let has_local_clients = has_local_clients(trace, &arrows);
-    let mut clients: BTreeSet<NodeId> = trace.operations.iter().map(|operation| NodeId(trace.nodes + operation.client)).collect();
+    let mut clients: ChunkSet<NodeId> = trace.operations.iter().map(|operation| NodeId(trace.nodes + operation.client)).collect();
     if has_local_clients || clients.len() > CLIENT_LANES_MAX {
         clients.clear();
         arrows.retain(|arrow| !is_client(arrow.from) && !is_client(arrow.to));
@@ -255,7 +255,7 @@ impl Diagram<'_> {
     fn describe(&self, run_info: &RunInfo, evidence: Option<&Evidence>) -> (String, String) {
         let (title, run_description) = describe_run(self.trace, run_info);
         let mut sentences = vec![run_description.trim_end_matches('.').to_string()];
-        let mut longest_roles: BTreeMap<&str, (BTreeSet<NodeId>, Nanos)> = BTreeMap::new();
+        let mut longest_roles: ChunkMap<&str, (ChunkSet<NodeId>, Nanos)> = ChunkMap::new();
         for (node, state, from, until) in highlighted_roles(self.trace, self.excerpt.from, self.excerpt.until) {
             if !has_epoch(&state) {
                 let (nodes, longest) = longest_roles.entry(state.role).or_default();

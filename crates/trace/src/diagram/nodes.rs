@@ -12,9 +12,9 @@ use crate::program::has_programs;
 use crate::states::{StateInterval, has_epoch, highlighted_roles, is_status_change, role_label, state_intervals, state_labels};
 use crate::svg::{Anchor, text_width};
 use crate::twins::{acting_node, original_of, twin_periods};
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::trace::TraceEventKind;
 use quorate_engine::{NodeId, Time};
-use std::collections::BTreeSet;
 
 /// The description of a replicated state, written on the line of a node.
 pub(super) struct StateTag {
@@ -30,7 +30,7 @@ impl Diagram<'_> {
     pub(super) fn draw_roles(&mut self) {
         let height = (self.spacing * 0.3).min(18.0);
         let mut role_names: Vec<&str> = Vec::new();
-        let mut drawn_labels = BTreeSet::new();
+        let mut drawn_labels = ChunkSet::new();
         let has_operations = self.has_local_clients && !self.trace.operations.is_empty();
         for (node, state, from, until) in highlighted_roles(self.trace, self.excerpt.from, self.excerpt.until) {
             let Some(y) = self.y(node) else { continue };

@@ -6,11 +6,11 @@ use crate::colours::{TEXT_COLOUR, outcome_style};
 use crate::describe::{describe_answer, describe_request, format_rounded_duration, shorten};
 use crate::program::has_programs;
 use crate::svg::{Anchor, text_width};
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::trace::{Trace, TracedOperation};
 use quorate_engine::{NodeId, OpId, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 impl Diagram<'_> {
     /// Draws the operations of many clients on a shared line.
@@ -21,7 +21,7 @@ impl Diagram<'_> {
         self.svg.text((MARGIN, top + 22.0), "clients", TEXT_COLOUR, 13, Anchor::Start, " font-weight=\"600\"");
         let trace = self.trace;
         // Skip operations that would cover exactly the same pixels.
-        let mut drawn_bars = BTreeSet::new();
+        let mut drawn_bars = ChunkSet::new();
         for operation in &trace.operations {
             let until = operation.completed.unwrap_or(self.excerpt.until).min(self.excerpt.until);
             if until < self.excerpt.from || operation.invoked > self.excerpt.until {
@@ -42,12 +42,12 @@ impl Diagram<'_> {
     pub(super) fn draw_operations(&mut self) {
         let trace = self.trace;
         // Identical operations on the same lane share one label.
-        let mut drawn_labels = BTreeSet::new();
+        let mut drawn_labels = ChunkSet::new();
         // Thousands of operations would cover each other, so of those that begin and end near each other only the first is drawn.
         let is_crowded = trace.operations.len() > 1_000;
-        let mut drawn_places = BTreeSet::new();
+        let mut drawn_places = ChunkSet::new();
         // An operation that overlaps an earlier one in the same program is drawn above it.
-        let raised = if has_programs(trace) && self.spacing >= 46.0 { overlapping_operations(trace) } else { BTreeSet::new() };
+        let raised = if has_programs(trace) && self.spacing >= 46.0 { overlapping_operations(trace) } else { ChunkSet::new() };
         for operation in &trace.operations {
             let until = operation.completed.unwrap_or(self.trace.ended);
             let client = NodeId(self.trace.nodes + operation.client);
@@ -117,10 +117,10 @@ impl Diagram<'_> {
 }
 
 /// The operations that begin while their node has another one, which is not itself among them.
-fn overlapping_operations(trace: &Trace) -> BTreeSet<OpId> {
+fn overlapping_operations(trace: &Trace) -> ChunkSet<OpId> {
     let mut operations: Vec<&TracedOperation> = trace.operations.iter().collect();
-    operations.sort_by_key(|operation| operation.invoked);
-    let (mut busy_until, mut overlapping) = (BTreeMap::new(), BTreeSet::new());
+    operations.compact_sort_by_key(|operation| operation.invoked);
+    let (mut busy_until, mut overlapping) = (ChunkMap::new(), ChunkSet::new());
     for operation in operations {
         if busy_until.get(&operation.to).is_some_and(|until| *until > operation.invoked) {
             overlapping.insert(operation.id);

@@ -1,18 +1,18 @@
 //! Finds the messages and forced writes that belong to each operation, and arranges them in a tree.
 
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, OpId};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// A *step* is a message or a forced write. The index of the event that starts it identifies it.
 pub(super) struct Steps<'t> {
     trace: &'t Trace,
     /// The steps that each operation caused.
-    by_operation: BTreeMap<OpId, BTreeSet<usize>>,
+    by_operation: ChunkMap<OpId, ChunkSet<usize>>,
     /// The arrival, loss, completion or crash that ended each step.
-    pub(super) ends: BTreeMap<usize, usize>,
+    pub(super) ends: ChunkMap<usize, usize>,
     /// The facts and violations of the handler that each step ran.
-    pub(super) notes: BTreeMap<usize, Vec<usize>>,
+    pub(super) notes: ChunkMap<usize, Vec<usize>>,
 }
 
 fn is_step(event: &TraceEvent) -> bool {
@@ -27,7 +27,7 @@ fn previous_step(trace: &Trace, event: usize) -> Option<usize> {
 
 impl<'t> Steps<'t> {
     pub(super) fn of(trace: &'t Trace) -> Steps<'t> {
-        let mut notes: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        let mut notes: ChunkMap<usize, Vec<usize>> = ChunkMap::new();
         for (index, event) in trace.events.iter().enumerate() {
             if matches!(event.kind, TraceEventKind::Fact(_) | TraceEventKind::Violation(_))
                 && let Some(step) = previous_step(trace, index)
@@ -41,7 +41,7 @@ impl<'t> Steps<'t> {
     /// The operation's steps in order, each with its parent. A step without a parent follows from the operation itself.
     pub(super) fn tree(&self, operation: &TracedOperation) -> Vec<(usize, Option<usize>)> {
         let (steps, events) = (self.with_causes_of_responses(operation), &self.trace.events);
-        let mut arrivals: BTreeMap<(NodeId, usize), usize> = BTreeMap::new();
+        let mut arrivals: ChunkMap<(NodeId, usize), usize> = ChunkMap::new();
         let mut tree = Vec::new();
         for &step in &steps {
             let node = events[step].node;
@@ -56,7 +56,7 @@ impl<'t> Steps<'t> {
     }
 
     /// Adds the steps that led to a response although a timer or another operation caused them, as in a batch.
-    fn with_causes_of_responses(&self, operation: &TracedOperation) -> BTreeSet<usize> {
+    fn with_causes_of_responses(&self, operation: &TracedOperation) -> ChunkSet<usize> {
         let (trace, mut steps) = (self.trace, self.by_operation.get(&operation.id).cloned().unwrap_or_default());
         let is_response =
             |step: &usize| matches!(trace.events[*step].kind, TraceEventKind::Send { to, .. } if to.0 >= trace.nodes);
@@ -70,8 +70,8 @@ impl<'t> Steps<'t> {
     }
 }
 
-fn steps_by_operation(trace: &Trace) -> BTreeMap<OpId, BTreeSet<usize>> {
-    let mut steps: BTreeMap<OpId, BTreeSet<usize>> = BTreeMap::new();
+fn steps_by_operation(trace: &Trace) -> ChunkMap<OpId, ChunkSet<usize>> {
+    let mut steps: ChunkMap<OpId, ChunkSet<usize>> = ChunkMap::new();
     // The operation that the effects of each event inherit.
     let mut owners: Vec<Option<OpId>> = Vec::with_capacity(trace.events.len());
     for (index, event) in trace.events.iter().enumerate() {
@@ -89,10 +89,10 @@ fn steps_by_operation(trace: &Trace) -> BTreeMap<OpId, BTreeSet<usize>> {
     steps
 }
 
-fn find_ends(trace: &Trace) -> BTreeMap<usize, usize> {
-    let mut ends = BTreeMap::new();
+fn find_ends(trace: &Trace) -> ChunkMap<usize, usize> {
+    let mut ends = ChunkMap::new();
     // For each node, the number of records and the step of its unfinished forced writes. One completion may end several.
-    let mut writes: BTreeMap<NodeId, Vec<(u32, usize)>> = BTreeMap::new();
+    let mut writes: ChunkMap<NodeId, Vec<(u32, usize)>> = ChunkMap::new();
     for (index, event) in trace.events.iter().enumerate() {
         match event.kind {
             TraceEventKind::Receive { .. } | TraceEventKind::Lose { .. } => {

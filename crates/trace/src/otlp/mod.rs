@@ -7,13 +7,13 @@ use crate::describe::{describe_answer, describe_content, describe_event, describ
 use crate::program::escape_hidden_in_json;
 use crate::{RunInfo, node_name};
 use causes::Steps;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::{Digest, OperationStatus};
 use quorate_engine::random::mix;
 use quorate_engine::time::SECOND;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, Roles, Time};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 /// 2020-01-01 00:00 UTC in Unix time. OTLP cannot tell a time of 0 from a missing one.
 pub const DEFAULT_EPOCH: u32 = 1_577_836_800;
@@ -44,14 +44,14 @@ struct Exporter<'t> {
     key: u64,
     epoch: u32,
     /// The spans as text, which takes far less memory than their values.
-    by_node: BTreeMap<NodeId, Vec<String>>,
+    by_node: ChunkMap<NodeId, Vec<String>>,
 }
 
 /// Returns an `ExportTraceServiceRequest` on one line, or `None` if the trace has no event of an operation. The run starts at the
 /// Unix time `epoch`, in seconds. That time and the run's `digest` determine the ids.
 pub fn export(trace: &Trace, run_info: &RunInfo, roles: &Roles, digest: Digest, epoch: u32) -> Option<String> {
     let key = mix(digest.0 as u64, epoch.into());
-    let mut exporter = Exporter { trace, steps: Steps::of(trace), key, epoch, by_node: BTreeMap::new() };
+    let mut exporter = Exporter { trace, steps: Steps::of(trace), key, epoch, by_node: ChunkMap::new() };
     trace.operations.iter().for_each(|operation| exporter.add_operation(operation));
     let resource_spans = |(node, spans): (NodeId, Vec<String>)| {
         let (resource, spans) = (resource_json(trace, run_info, roles, node), spans.join(","));

@@ -8,10 +8,10 @@ use crate::arrows::Arrow;
 use crate::evidence::{Evidence, states_before};
 use crate::states::is_status_change;
 use crate::words::json::Body;
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::Fault;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, NodeSet, OpId, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// A run with no more operations than this, such as a shrunk one, is shown with all of them.
 const OPERATIONS_MAX: usize = 12;
@@ -29,11 +29,11 @@ pub(crate) fn named_operations<'t>(trace: &'t Trace, run_info: &RunInfo) -> Vec<
     if !has_programs(trace) || trace.first_violation().is_some() {
         return Vec::new();
     }
-    let ids: BTreeSet<u32> = run_info.failures.iter().flat_map(|(_, evidence)| operation_ids(evidence)).collect();
-    let times: BTreeSet<u64> = run_info.failures.iter().flat_map(|(_, evidence)| invocation_times(evidence)).collect();
+    let ids: ChunkSet<u32> = run_info.failures.iter().flat_map(|(_, evidence)| operation_ids(evidence)).collect();
+    let times: ChunkSet<u64> = run_info.failures.iter().flat_map(|(_, evidence)| invocation_times(evidence)).collect();
     let is_named = |operation: &TracedOperation| ids.contains(&operation.id.0) || times.contains(&(operation.invoked.0 / 1_000));
     let mut operations: Vec<&TracedOperation> = trace.operations.iter().filter(|operation| is_named(operation)).collect();
-    operations.sort_by_key(|operation| operation.invoked);
+    operations.compact_sort_by_key(|operation| operation.invoked);
     operations
 }
 
@@ -111,10 +111,10 @@ pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow], run_info: &RunInf
         .extend(period.clone().filter(is_of_client).filter(|index| is_of_shown_operation(&trace.events[arrows[*index].event])));
     let ends = selected.iter().flat_map(|index| [arrows[*index].from, arrows[*index].to]);
     let all_replicas = (0..replica_count(trace)).map(NodeId).filter(|_| is_small);
-    let mut nodes: BTreeSet<NodeId> = ends.chain(all_replicas).chain(operations.iter().map(|operation| operation.to)).collect();
+    let mut nodes: ChunkSet<NodeId> = ends.chain(all_replicas).chain(operations.iter().map(|operation| operation.to)).collect();
     nodes.retain(|node| node.0 < trace.nodes && trace.selection.nodes.as_ref().is_none_or(|chosen| chosen.contains(*node)));
 
-    let mut events: BTreeSet<usize> =
+    let mut events: ChunkSet<usize> =
         selected.iter().flat_map(|index| [arrows[*index].event, original_send(trace, &arrows[*index])]).collect();
     let start = trace.events.partition_point(|event| event.at < from);
     for (index, event) in trace.events.iter().enumerate().skip(start) {
@@ -155,10 +155,10 @@ fn select_messages(
     messages: &[Message],
     named: &[&TracedOperation],
     is_small: bool,
-) -> BTreeSet<usize> {
+) -> ChunkSet<usize> {
     let is_named = |id: Option<OpId>| named.iter().any(|operation| Some(operation.id) == id);
     let body = |arrow: &Arrow| Body::parse(content(trace, &trace.events[original_send(trace, arrow)]));
-    let (mut written_values, mut carriers, mut repetition_counts) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
+    let (mut written_values, mut carriers, mut repetition_counts) = (Vec::new(), ChunkSet::new(), ChunkMap::new());
     let mut ranked = Vec::new();
     for (index, (arrow, message)) in arrows.iter().zip(messages).enumerate() {
         let is_own = is_named(trace.events[arrow.event].operation);
@@ -199,7 +199,7 @@ fn select_messages(
     if ranked.len() > MESSAGES_MAX {
         ranked.retain(|(rank, ..)| *rank <= 2);
     }
-    ranked.sort_unstable();
+    ranked.compact_sort();
     let chosen = ranked.into_iter().take(MESSAGES_MAX).map(|(.., index)| index);
     chosen.flat_map(|index| [Some(index), messages[index].answer]).flatten().collect()
 }

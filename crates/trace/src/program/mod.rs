@@ -9,6 +9,7 @@ use crate::describe::format_rounded_duration;
 use crate::node_name;
 use quorate_check::visible::{is_hidden, one_line};
 use quorate_engine::NodeId;
+use quorate_engine::collections::CompactSort;
 use quorate_engine::time::{MICROSECOND, Nanos};
 use quorate_engine::trace::{InitialState, Trace, TraceEvent, TraceEventKind};
 
@@ -33,7 +34,7 @@ pub(crate) fn is_service(trace: &Trace, node: NodeId) -> bool {
 pub(crate) fn typical_delay(trace: &Trace, arrows: &[Arrow]) -> Nanos {
     let delivered = arrows.iter().filter(|arrow| arrow.loss.is_none() && arrow.from.0.max(arrow.to.0) < trace.nodes);
     let mut delays: Vec<Nanos> = delivered.map(|arrow| arrow.ended_at.since(arrow.sent_at)).collect();
-    delays.sort_unstable();
+    delays.compact_sort();
     delays.get(delays.len() / 2).copied().unwrap_or(0).max(100 * MICROSECOND)
 }
 

@@ -4,9 +4,9 @@ use super::{content, has_machines, is_service};
 use crate::arrows::Arrow;
 use crate::excerpt::handler_of;
 use crate::words::json::Body;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, OpId};
-use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Novelty {
@@ -58,9 +58,9 @@ pub(crate) fn classify(trace: &Trace, arrows: &[Arrow]) -> Vec<Message> {
         }
     }
     let restarts = (0..).zip(&trace.events).filter(|(_, event)| event.kind == TraceEventKind::Restart);
-    let restarts: BTreeSet<(NodeId, usize)> = restarts.map(|(index, event)| (event.node, index)).collect();
+    let restarts: ChunkSet<(NodeId, usize)> = restarts.map(|(index, event)| (event.node, index)).collect();
     // The first arrow of each link, content and fate, with its operation.
-    let mut firsts: BTreeMap<_, (usize, Option<OpId>)> = BTreeMap::new();
+    let mut firsts: ChunkMap<_, (usize, Option<OpId>)> = ChunkMap::new();
     for (index, (arrow, message)) in arrows.iter().zip(&mut messages).enumerate() {
         if arrow.from.0.max(arrow.to.0) >= trace.nodes {
             message.novelty = Novelty::OfClient;
@@ -106,8 +106,8 @@ pub(crate) fn original_send(trace: &Trace, arrow: &Arrow) -> usize {
 
 /// The fields, by kind of message, that take more values on one link than operations and faults could explain. They count
 /// rounds or tell the time.
-fn counters<'b>(trace: &Trace, arrows: &[Arrow], bodies: &'b [Body]) -> BTreeSet<(usize, &'b str)> {
-    let mut values: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
+fn counters<'b>(trace: &Trace, arrows: &[Arrow], bodies: &'b [Body]) -> ChunkSet<(usize, &'b str)> {
+    let mut values: ChunkMap<_, ChunkSet<&str>> = ChunkMap::new();
     for (arrow, body) in arrows.iter().zip(bodies).filter(|(arrow, _)| trace.events[arrow.event].operation.is_none()) {
         for (name, value) in body.fields() {
             values.entry((arrow.kind, name, arrow.from, arrow.to)).or_default().insert(value);

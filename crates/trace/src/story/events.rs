@@ -8,11 +8,11 @@ use crate::excerpt::{end_of_handler, handler_of};
 use crate::facts::fact_statement;
 use crate::node_name;
 use crate::twins::acting_name;
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::ledger::DropCause;
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use quorate_engine::{NodeId, OpId, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// A message is late if its delay exceeds the median delay by this factor.
 const LATE_FACTOR: Nanos = 3;
@@ -31,9 +31,9 @@ pub(super) fn event_clauses(trace: &Trace, violation: Option<usize>) -> Vec<Clau
         trace,
         end: violation.map_or(trace.ended, |violation| trace.events[violation].at),
         late_threshold: median_delay(trace).saturating_mul(LATE_FACTOR),
-        states: BTreeMap::new(),
-        requested_operations: BTreeSet::new(),
-        told_handlers: BTreeSet::new(),
+        states: ChunkMap::new(),
+        requested_operations: ChunkSet::new(),
+        told_handlers: ChunkSet::new(),
     };
     let mut clauses = Vec::new();
     for index in 0..violation.unwrap_or(trace.events.len()) {
@@ -52,7 +52,7 @@ pub(super) fn event_clauses(trace: &Trace, violation: Option<usize>) -> Vec<Clau
     // A check that runs after the end judges the answers, so those take the place of the evidence.
     let is_answer = |index: &usize| matches!(trace.events[*index].kind, TraceEventKind::Send { to, .. } if to.0 >= trace.nodes);
     let outcomes = if violation.is_some() { evidence } else { (0..trace.events.len()).filter(is_answer).collect() };
-    let receives: BTreeSet<usize> = outcomes.into_iter().flat_map(|outcome| receives_before(trace, outcome)).collect();
+    let receives: ChunkSet<usize> = outcomes.into_iter().flat_map(|outcome| receives_before(trace, outcome)).collect();
     let untold_receives = receives.difference(&narrator.told_handlers);
     let message_clauses = untold_receives.filter_map(|receive| narrator.receive_clause(*receive));
     clauses.extend(message_clauses.map(|clause| Clause { is_routine: violation.is_none(), ..clause }));
@@ -71,10 +71,10 @@ struct Narrator<'a> {
     trace: &'a Trace,
     end: Time,
     late_threshold: Nanos,
-    states: BTreeMap<NodeId, StateHistory<'a>>,
-    requested_operations: BTreeSet<OpId>,
+    states: ChunkMap<NodeId, StateHistory<'a>>,
+    requested_operations: ChunkSet<OpId>,
     /// The events whose handlers the story has mentioned.
-    told_handlers: BTreeSet<usize>,
+    told_handlers: ChunkSet<usize>,
 }
 
 impl Narrator<'_> {
@@ -203,7 +203,7 @@ fn median_delay(trace: &Trace) -> Nanos {
         _ => None,
     };
     let mut delays: Vec<Nanos> = trace.events.iter().filter_map(delay).collect();
-    delays.sort_unstable();
+    delays.compact_sort();
     delays.get(delays.len() / 2).copied().unwrap_or(0)
 }
 

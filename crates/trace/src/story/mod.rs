@@ -15,6 +15,7 @@ use events::event_clauses;
 use faults::fault_sentence;
 use programs::program_clauses;
 use quorate_check::visible::one_line;
+use quorate_engine::collections::CompactSort;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::format_duration;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
@@ -41,7 +42,7 @@ pub fn narrate(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
         clauses.extend(trace.operations.iter().filter_map(|operation| result_clause(trace, operation)));
     }
     clauses.retain(|clause| clause.at <= end);
-    clauses.sort_by_key(|clause| (clause.at, clause.order));
+    clauses.compact_sort_by_key(|clause| (clause.at, clause.order));
     let mut sentences: Vec<Sentence> = without_middle(merge_clauses(clauses)).iter().map(Clause::to_sentence).collect();
     let mut conclusions: Vec<String> = states::describe_disagreement(trace, violation).into_iter().collect();
     conclusions.extend(describe_unanswered(trace).filter(|_| violation.is_none()));

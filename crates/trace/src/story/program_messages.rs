@@ -8,11 +8,11 @@ use crate::node_name;
 use crate::program::novelty::{Message, Novelty, classify, original_send};
 use crate::program::{content, is_service, note, typical_delay};
 use crate::words::json::Body;
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::ledger::DropCause;
 use quorate_engine::time::{MILLISECOND, Nanos, format_duration};
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 const CONTENT_LENGTH_MAX: usize = 96;
 
@@ -29,9 +29,9 @@ pub(super) fn message_clauses(trace: &Trace, arrows: &[Arrow], named: &[&TracedO
     let narrator = Narrator::new(trace, arrows);
     let operation_times = trace.operations.iter().flat_map(|operation| [Some(operation.invoked), operation.completed]).flatten();
     let mut milestones: Vec<Time> = operation_times.chain(trace.faults.iter().map(|(at, _)| *at)).collect();
-    milestones.sort_unstable();
-    let (mut groups, mut repetitions) = (BTreeMap::<_, Vec<usize>>::new(), BTreeMap::<_, Vec<usize>>::new());
-    let mut lost_again: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+    milestones.compact_sort();
+    let (mut groups, mut repetitions) = (ChunkMap::<_, Vec<usize>>::new(), ChunkMap::<_, Vec<usize>>::new());
+    let mut lost_again: ChunkMap<usize, Vec<usize>> = ChunkMap::new();
     for (index, (arrow, message)) in arrows.iter().zip(&narrator.messages).enumerate() {
         match message.novelty {
             _ if arrow.loss.is_none() && !narrator.receives.contains_key(&arrow.event) => {}
@@ -48,10 +48,10 @@ pub(super) fn message_clauses(trace: &Trace, arrows: &[Arrow], named: &[&TracedO
         }
     }
     let mut groups: Vec<Vec<usize>> = groups.into_values().flat_map(|group| split_by_sender(arrows, group)).collect();
-    groups.sort_unstable();
+    groups.compact_sort();
     let (mut clauses, mut kept_counts) = (Vec::new(), [0, 0]);
     for mut group in groups {
-        group.sort_by_key(|index| arrows[*index].ended_at);
+        group.compact_sort_by_key(|index| arrows[*index].ended_at);
         let arrow = &arrows[group[0]];
         let again: Vec<usize> = group.iter().filter_map(|index| lost_again.get(index)).flatten().copied().collect();
         let sentence = arrow.loss.map_or_else(|| narrator.delivery(&group), |cause| narrator.loss(&group, &again, cause));
@@ -71,7 +71,7 @@ pub(super) fn message_clauses(trace: &Trace, arrows: &[Arrow], named: &[&TracedO
 
 /// Gives each of two senders its own sentence. More senders share one, which does not say who sent to whom.
 fn split_by_sender(arrows: &[Arrow], group: Vec<usize>) -> Vec<Vec<usize>> {
-    let mut by_sender: BTreeMap<NodeId, Vec<usize>> = BTreeMap::new();
+    let mut by_sender: ChunkMap<NodeId, Vec<usize>> = ChunkMap::new();
     group.iter().for_each(|index| by_sender.entry(arrows[*index].from).or_default().push(*index));
     if by_sender.len() == 2 { by_sender.into_values().collect() } else { vec![group] }
 }
@@ -81,9 +81,9 @@ struct Narrator<'a> {
     arrows: &'a [Arrow],
     messages: Vec<Message>,
     /// Maps the event that sent a message to the event that received it.
-    receives: BTreeMap<usize, usize>,
+    receives: ChunkMap<usize, usize>,
     /// The arrows of each sender, receiver and kind.
-    series: BTreeMap<(NodeId, NodeId, usize), Vec<usize>>,
+    series: ChunkMap<(NodeId, NodeId, usize), Vec<usize>>,
     late_threshold: Nanos,
 }
 
@@ -91,7 +91,7 @@ impl<'a> Narrator<'a> {
     fn new(trace: &'a Trace, arrows: &'a [Arrow]) -> Narrator<'a> {
         let receives = trace.events.iter().enumerate().filter(|(_, event)| matches!(event.kind, TraceEventKind::Receive { .. }));
         let receives = receives.filter_map(|(index, event)| Some((event.cause? as usize, index))).collect();
-        let mut series: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        let mut series: ChunkMap<_, Vec<usize>> = ChunkMap::new();
         for (index, arrow) in arrows.iter().enumerate() {
             series.entry((arrow.from, arrow.to, arrow.kind)).or_default().push(index);
         }
@@ -106,7 +106,7 @@ impl<'a> Narrator<'a> {
     }
 
     fn names(&self, group: &[usize], ends: fn(&Arrow) -> Vec<NodeId>) -> (String, usize) {
-        let nodes: BTreeSet<NodeId> = group.iter().flat_map(|index| ends(&self.arrows[*index])).collect();
+        let nodes: ChunkSet<NodeId> = group.iter().flat_map(|index| ends(&self.arrows[*index])).collect();
         (join_names(nodes.iter().map(|node| node_name(self.trace, *node))), nodes.len())
     }
 

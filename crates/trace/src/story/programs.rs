@@ -9,11 +9,11 @@ use crate::program::focus::{failure_point, named_operations};
 use crate::program::{describe_clocks, has_machines, is_service, logged_line, note};
 use crate::{RunInfo, node_name};
 use quorate_check::visible::one_line;
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, OpId, Time};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// How many lines of standard error a story quotes.
 const LINES_MAX: usize = 12;
@@ -58,7 +58,7 @@ fn node_clauses(trace: &Trace) -> impl Iterator<Item = Clause> {
 fn log_clauses(trace: &Trace, named: &[&TracedOperation]) -> Vec<Clause> {
     let end = failure_point(trace, named).map_or(trace.ended, |(at, _)| at);
     // For each node and line, its last event and its count.
-    let mut lines: BTreeMap<(NodeId, String), (usize, usize)> = BTreeMap::new();
+    let mut lines: ChunkMap<(NodeId, String), (usize, usize)> = ChunkMap::new();
     for (index, event) in trace.events.iter().enumerate().take_while(|(_, event)| event.at <= end) {
         let is_message = |line: &str| ["src", "dest", "body"].iter().all(|key| line.contains(key));
         if let Some(line) = logged_line(trace, event).filter(|line| !line.trim().is_empty() && !is_message(line)) {
@@ -67,9 +67,9 @@ fn log_clauses(trace: &Trace, named: &[&TracedOperation]) -> Vec<Clause> {
         }
     }
     let mut lines: Vec<_> = lines.into_iter().collect();
-    lines.sort_by_key(|(_, (index, _))| Reverse(*index));
+    lines.compact_sort_by_key(|(_, (index, _))| Reverse(*index));
     if lines.len() > LINES_MAX {
-        let mut counts: BTreeMap<NodeId, usize> = named.iter().map(|operation| (operation.to, 0)).collect();
+        let mut counts: ChunkMap<NodeId, usize> = named.iter().map(|operation| (operation.to, 0)).collect();
         lines.retain(|((node, _), _)| {
             counts.get_mut(node).is_some_and(|count| std::mem::replace(count, *count + 1) < LAST_LINES_MAX)
         });
@@ -84,10 +84,10 @@ fn log_clauses(trace: &Trace, named: &[&TracedOperation]) -> Vec<Clause> {
 
 /// Tells requests and results, in one sentence if the story has nothing between them.
 fn add_operation_clauses(trace: &Trace, arrows: &[Arrow], clauses: &mut Vec<Clause>) {
-    let operations: BTreeMap<OpId, &TracedOperation> =
+    let operations: ChunkMap<OpId, &TracedOperation> =
         trace.operations.iter().map(|operation| (operation.id, operation)).collect();
     // For each operation, the index of its first clause and its last request.
-    let mut requests: BTreeMap<OpId, (usize, &str)> = BTreeMap::new();
+    let mut requests: ChunkMap<OpId, (usize, &str)> = ChunkMap::new();
     let overlaps = overlaps(trace);
     for arrow in arrows.iter().filter(|arrow| arrow.from.0.max(arrow.to.0) >= trace.nodes && !arrow.is_duplicate) {
         let event = &trace.events[arrow.event];
@@ -120,7 +120,7 @@ fn add_operation_clauses(trace: &Trace, arrows: &[Arrow], clauses: &mut Vec<Clau
     let ends = trace.operations.iter().filter_map(|operation| operation.completed);
     let mut times: Vec<_> =
         clauses.iter().map(|clause| clause.at).chain(trace.faults.iter().map(|(at, _)| *at)).chain(ends).collect();
-    times.sort_unstable();
+    times.compact_sort();
     for operation in &trace.operations {
         let Some(completed) = operation.completed else { continue };
         let (client, id) = (node_name(trace, NodeId(trace.nodes + operation.client)), operation.id.0);
@@ -145,9 +145,9 @@ fn add_operation_clauses(trace: &Trace, arrows: &[Arrow], clauses: &mut Vec<Clau
 }
 
 /// Maps the event of a request to the operations that its node has received but not yet answered when it arrives.
-fn overlaps(trace: &Trace) -> BTreeMap<usize, Vec<OpId>> {
-    let (mut open, mut overlaps) = (BTreeMap::<NodeId, BTreeSet<OpId>>::new(), BTreeMap::new());
-    let completions: BTreeMap<OpId, _> =
+fn overlaps(trace: &Trace) -> ChunkMap<usize, Vec<OpId>> {
+    let (mut open, mut overlaps) = (ChunkMap::<NodeId, ChunkSet<OpId>>::new(), ChunkMap::new());
+    let completions: ChunkMap<OpId, _> =
         trace.operations.iter().filter_map(|operation| Some((operation.id, operation.completed?))).collect();
     for event in &trace.events {
         let open = open.entry(event.node).or_default();

@@ -4,8 +4,8 @@ use super::join_names;
 use crate::excerpt::end_of_handler;
 use crate::states::highlights_roles;
 use quorate_engine::NodeId;
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::trace::{Trace, TraceEventKind};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The states that a node has had so far.
 #[derive(Default)]
@@ -14,7 +14,7 @@ pub(super) struct StateHistory<'a> {
     /// Whether the node has crashed since it had `current`.
     has_crashed: bool,
     /// The elements of the earlier states, if those are sets.
-    earlier_elements: BTreeSet<&'a str>,
+    earlier_elements: ChunkSet<&'a str>,
 }
 
 impl<'a> StateHistory<'a> {
@@ -57,7 +57,7 @@ pub(super) fn describe_disagreement(trace: &Trace, event: Option<usize>) -> Opti
     let elements_of = |digest: Option<u64>| digest.and_then(|digest| trace.state_text(digest)).map_or(Vec::new(), elements);
     let mut digests: Vec<Option<u64>> = trace.initial_states.iter().map(|state| state.published).collect();
     // The node that last dropped each element from its set.
-    let mut removers: BTreeMap<&str, NodeId> = BTreeMap::new();
+    let mut removers: ChunkMap<&str, NodeId> = ChunkMap::new();
     for event in &trace.events[..event.map_or(trace.events.len(), |event| end_of_handler(trace, event))] {
         match event.kind {
             TraceEventKind::Publish(digest) => {
@@ -70,13 +70,13 @@ pub(super) fn describe_disagreement(trace: &Trace, event: Option<usize>) -> Opti
             _ => {}
         }
     }
-    let mut nodes_by_digest: BTreeMap<u64, Vec<NodeId>> = BTreeMap::new();
+    let mut nodes_by_digest: ChunkMap<u64, Vec<NodeId>> = ChunkMap::new();
     for (node, digest) in (0..).zip(&digests).filter_map(|(node, digest)| Some((NodeId(node), (*digest)?))) {
         nodes_by_digest.entry(digest).or_default().push(node);
     }
     let mut groups: Vec<(Vec<NodeId>, &str)> =
         nodes_by_digest.into_iter().map(|(digest, nodes)| Some((nodes, trace.state_text(digest)?))).collect::<Option<_>>()?;
-    groups.sort();
+    groups.compact_sort();
     if !(2..=STATES_MAX).contains(&groups.len()) {
         return None;
     }

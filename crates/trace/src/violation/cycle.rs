@@ -4,8 +4,8 @@ use super::{find_operation, truncate_to_width};
 use crate::svg::{Anchor, Svg, escape};
 use quorate_check::describe::access_labels;
 use quorate_check::history::History;
+use quorate_engine::collections::ChunkSet;
 use serde_json::Value;
-use std::collections::BTreeSet;
 use std::fmt::Write;
 
 /// Cycles with more transactions than this are listed edge by edge, but not drawn.
@@ -32,7 +32,7 @@ pub(super) fn draw(history: &History, anomaly: &Value) -> String {
     let mut html = format!("<h3>{}</h3>\n", escape(anomaly["name"].as_str().unwrap_or_default()));
     let mut transactions: Vec<i64> = anomaly["transactions"].as_array().into_iter().flatten().filter_map(Value::as_i64).collect();
     // Deduplicate, because a transaction may belong to several cycles.
-    let mut seen = BTreeSet::new();
+    let mut seen = ChunkSet::new();
     transactions.retain(|id| seen.insert(*id));
     let index_of = |id: &Value| transactions.iter().position(|other| Some(*other) == id.as_i64());
     let edges: Vec<Edge<'_>> = anomaly["edges"]

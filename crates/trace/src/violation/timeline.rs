@@ -4,9 +4,9 @@ use super::{find_operation, operation_ids, truncate_to_width};
 use crate::svg::{Anchor, Svg, escape, text_width};
 use quorate_check::describe::{describe_operation, operation_label};
 use quorate_check::history::{History, Operation, Value};
+use quorate_engine::collections::{ChunkSet, CompactSort};
 use serde_json::Map;
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 /// Maximum number of operations drawn for the violation itself.
 const OPERATIONS_MAX: usize = 40;
@@ -34,8 +34,8 @@ pub(super) fn draw(history: &History, facts: &Map<String, serde_json::Value>) ->
     if shown.is_empty() {
         return String::new();
     }
-    shown.sort_by_key(|(operation, _)| (operation.invoke, operation.id));
-    let shows_keys = shown.iter().map(|(operation, _)| operation.key).collect::<BTreeSet<Value>>().len() > 1;
+    shown.compact_sort_by_key(|(operation, _)| (operation.invoke, operation.id));
+    let shows_keys = shown.iter().map(|(operation, _)| operation.key).collect::<ChunkSet<Value>>().len() > 1;
     let svg = draw_bars(history, &shown, shows_keys);
     let item = |(operation, role): &(&Operation, Role)| {
         let class = if *role == Role::Offending { " class=\"wrong\"" } else { "" };
@@ -57,17 +57,17 @@ fn choose_operations<'a>(history: &'a History, facts: &Map<String, serde_json::V
     let response_time = |operation: &Operation| operation.response.unwrap_or(i64::MAX);
     let mut shown: Vec<(&Operation, Role)> = involved
         .into_iter()
-        .collect::<BTreeSet<i64>>()
+        .collect::<ChunkSet<i64>>()
         .into_iter()
         .filter_map(|id| {
             Some((find_operation(history, id)?, if Some(id) == offending_id { Role::Offending } else { Role::Involved }))
         })
         .collect();
     // Keep the offending operation and the latest ones, which say the most about the violation.
-    shown.sort_by_key(|(operation, role)| Reverse((*role, response_time(operation))));
+    shown.compact_sort_by_key(|(operation, role)| Reverse((*role, response_time(operation))));
     shown.truncate(OPERATIONS_MAX);
     let Some(focus) = shown.first().map(|(operation, _)| *operation) else { return shown };
-    let shown_ids: BTreeSet<i64> = shown.iter().map(|(operation, _)| operation.id).collect();
+    let shown_ids: ChunkSet<i64> = shown.iter().map(|(operation, _)| operation.id).collect();
     let is_concurrent =
         |operation: &&Operation| operation.invoke <= response_time(focus) && focus.invoke <= response_time(operation);
     let others = history.operations.iter().filter(is_concurrent).filter(|operation| !shown_ids.contains(&operation.id));
@@ -83,7 +83,7 @@ impl Axis {
         /// A period is drawn with length `PERIOD_MIN` plus its duration in units of the average period, capped at `PERIOD_MAX`.
         const PERIOD_MAX: f64 = 2.0;
         const PERIOD_MIN: f64 = 0.5;
-        times.sort_unstable();
+        times.compact_sort();
         times.dedup();
         let gaps: Vec<f64> = times.windows(2).map(|pair| pair[1].abs_diff(pair[0]) as f64).collect();
         let average = gaps.iter().sum::<f64>() / gaps.len().max(1) as f64;
@@ -106,7 +106,7 @@ impl Axis {
 
 fn draw_bars(history: &History, shown: &[(&Operation, Role)], shows_keys: bool) -> String {
     let processes: Vec<i64> =
-        shown.iter().map(|(operation, _)| operation.process).collect::<BTreeSet<i64>>().into_iter().collect();
+        shown.iter().map(|(operation, _)| operation.process).collect::<ChunkSet<i64>>().into_iter().collect();
     let names: Vec<String> = processes.iter().map(|process| format!("process {process}")).collect();
     let left = names.iter().map(|name| text_width(name, FONT_SIZE)).fold(0.0, f64::max) + 16.0;
     let times = shown.iter().flat_map(|(operation, _)| [Some(operation.invoke), operation.response]).flatten().collect();

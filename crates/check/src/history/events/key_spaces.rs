@@ -2,11 +2,11 @@
 //! own registers or lists. Renaming these to `key/name` gives checkers a single store in which key spaces never conflict.
 
 use crate::history::{Access, Init, Scalar, Value, ValueTable};
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// Maps (independent key, original name) to the new name of a register or list.
 #[derive(Default)]
-pub(super) struct KeySpaces(BTreeMap<(Value, Value), Value>);
+pub(super) struct KeySpaces(ChunkMap<(Value, Value), Value>);
 
 impl KeySpaces {
     /// Moves the accesses of a transaction into the space of its independent key.
@@ -26,7 +26,7 @@ impl KeySpaces {
         if self.0.is_empty() {
             return;
         }
-        let given: BTreeMap<Value, Value> = pairs.iter().copied().collect();
+        let given: ChunkMap<Value, Value> = pairs.iter().copied().collect();
         *pairs = self.0.iter().filter_map(|((_, old), new)| Some((*new, *given.get(new).or(given.get(old))?))).collect();
         pairs.sort_unstable();
     }

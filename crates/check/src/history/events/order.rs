@@ -2,7 +2,7 @@
 //! operation precedes another in the history if and only if its completion is listed before the other's invocation.
 
 use crate::history::History;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet, CompactSort};
 
 /// The invocation or completion of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,7 +25,7 @@ pub(super) fn order_events(history: &History) -> Result<Vec<TimedEvent>, String>
             None => unknown.push(TimedEvent { time: i64::MAX, operation: index, is_completion: true }),
         }
     }
-    events.sort_by_key(|event| event.time);
+    events.compact_sort_by_key(|event| event.time);
     for group in events.chunk_by_mut(|a, b| a.time == b.time).filter(|group| group.len() > 1) {
         order_simultaneous(history, group)?;
     }
@@ -38,7 +38,7 @@ pub(super) fn order_events(history: &History) -> Result<Vec<TimedEvent>, String>
 fn order_simultaneous(history: &History, events: &mut [TimedEvent]) -> Result<(), String> {
     let process = |event: &TimedEvent| history.operations[event.operation].process;
     // Find the processes that complete one operation and invoke the next at this instant.
-    let (mut first_operations, mut back_to_back_processes) = (BTreeMap::new(), BTreeSet::new());
+    let (mut first_operations, mut back_to_back_processes) = (ChunkMap::new(), ChunkSet::new());
     for event in events.iter() {
         if *first_operations.entry(process(event)).or_insert(event.operation) != event.operation {
             back_to_back_processes.insert(process(event));
@@ -52,7 +52,7 @@ fn order_simultaneous(history: &History, events: &mut [TimedEvent]) -> Result<()
         ));
     }
     // The sort is stable, so the operations of a process keep their order.
-    events.sort_by_key(|event| match back_to_back_processes.contains(&process(event)) {
+    events.compact_sort_by_key(|event| match back_to_back_processes.contains(&process(event)) {
         false if event.is_completion => (2, 0),
         false => (0, 0),
         true => (1, event.operation),

@@ -6,13 +6,13 @@ use super::texts::{TextArena, TextId};
 use super::workloads::{self, ACCESSES, FINAL_READ, TRANSACTION};
 use crate::history::read::{parse_whole_number_json, process_reuse_message, shorten};
 use crate::history::{FinalMarks, Scalar, ScalarRef, Value, ValueTable};
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_collections::{ChunkMap, ChunkSet};
 
 /// The operations paired so far. Their arguments and answers are still JSON.
 pub(super) struct Pairing {
     pub(super) operations: Vec<PairedOperation>,
     /// The index in `operations` of each process's latest operation.
-    latest: BTreeMap<i64, usize>,
+    latest: ChunkMap<i64, usize>,
     /// The position of the latest event in the history. Positions serve as times.
     position: i64,
     /// The interned names of the operations.
@@ -29,7 +29,7 @@ pub(super) struct Pairing {
     /// The invocations, by position, of the operations that are marked as final.
     pub(super) final_marks: FinalMarks,
     /// The names of the client operations that a nemesis invoked.
-    pub(super) nemesis_operations: BTreeSet<String>,
+    pub(super) nemesis_operations: ChunkSet<String>,
 }
 
 /// Whether the operations have keys, and where the events give them.
@@ -65,7 +65,7 @@ impl Default for Pairing {
     fn default() -> Pairing {
         Pairing {
             operations: Vec::new(),
-            latest: BTreeMap::new(),
+            latest: ChunkMap::new(),
             position: -1,
             names: ValueTable::default(),
             texts: TextArena::default(),
@@ -74,7 +74,7 @@ impl Default for Pairing {
             read_answer: None,
             written_value: None,
             final_marks: FinalMarks::new(),
-            nemesis_operations: BTreeSet::new(),
+            nemesis_operations: ChunkSet::new(),
         }
     }
 }
@@ -107,7 +107,7 @@ impl Pairing {
         let mut additions = self.operations.iter().filter(|operation| self.name(operation.name) == "add");
         let is_number =
             |addition: &PairedOperation| self.without_key(addition.argument).and_then(parse_whole_number_json).is_some();
-        let mut arguments = BTreeSet::new();
+        let mut arguments = ChunkSet::new();
         additions.clone().all(is_number) && additions.any(|addition| !arguments.insert(self.texts.get(addition.argument)))
     }
 

@@ -1,12 +1,12 @@
 //! A compact set of operation ids, for detecting duplicates.
 
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// The ids seen so far, as ranges of consecutive numbers. Most histories have a single range.
 #[derive(Default)]
 pub(super) struct IdSet {
     /// Maps the first id of each range to its last id.
-    ranges: BTreeMap<i64, i64>,
+    ranges: ChunkMap<i64, i64>,
 }
 
 impl IdSet {
@@ -44,6 +44,6 @@ mod tests {
             assert!(ids.insert(id), "{id}");
             assert!(!ids.insert(id), "{id}");
         }
-        assert_eq!(ids.ranges, BTreeMap::from([(i64::MIN, i64::MIN), (3, 9), (i64::MAX, i64::MAX)]));
+        assert_eq!(ids.ranges, ChunkMap::from([(i64::MIN, i64::MIN), (3, 9), (i64::MAX, i64::MAX)]));
     }
 }

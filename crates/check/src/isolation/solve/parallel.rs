@@ -13,6 +13,7 @@ use crate::isolation::graph::Graph;
 use crate::isolation::read::{NONE, TracedHistory};
 use crate::isolation::versions::Chain;
 use crate::isolation::{Level, witness};
+use quorate_collections::CompactSort;
 
 /// Decides whether some order of all chains satisfies the level. The known dependencies must have no cycle.
 pub(super) fn solve(
@@ -37,7 +38,7 @@ pub(super) fn solve(
     let mut pairs: Vec<(Chain, Chain)> = Vec::new();
     for unordered_chains in encoder.versions.chains_to_order() {
         let mut unordered_chains = unordered_chains.to_vec();
-        unordered_chains.sort_by_key(|chain| encoder.position(&positions, chain));
+        unordered_chains.compact_sort_by_key(|chain| encoder.position(&positions, chain));
         search.edges.extend(unordered_chains.windows(2).flat_map(|pair| encoder.edges(pair[0], pair[1])));
         let count = unordered_chains.len();
         budget.spend((count * count) as u64)?;
@@ -107,7 +108,7 @@ impl PairOrderSearch<'_> {
         // topological order need checking.
         let is_backward = |edge: &&Edge| edge.kind == EdgeKind::Rw && position[edge.to as usize] < position[edge.from as usize];
         let mut backward: Vec<&Edge> = self.edges.iter().filter(is_backward).collect();
-        backward.sort_by_key(|edge| edge.to);
+        backward.compact_sort_by_key(|edge| edge.to);
         // For each node, the number of the last traversal that reached it. This avoids clearing the marks between traversals.
         let mut last_traversal = vec![NONE; position.len()];
         for (edges_with_same_target, traversal) in backward.chunk_by(|edge, next| edge.to == next.to).zip(0..) {

@@ -3,7 +3,7 @@
 use crate::history::{Answer, Call, History, Init, Model, Operation, ValueTable};
 use crate::linearizable::fingerprint::{HashDomain, salt_fingerprint, zobrist};
 use crate::linearizable::object::Object;
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// A number of permits and the processes that hold them. A lock has one permit; a reentrant lock lets its holder acquire it
 /// again.
@@ -14,7 +14,7 @@ pub(in crate::linearizable) struct Lock {
     holds_max: i64,
     is_semaphore: bool,
     /// Maps each holding process to its number of permits. Invariant: no count is 0.
-    holds: BTreeMap<i64, i64>,
+    holds: ChunkMap<i64, i64>,
     fencing: Fencing,
 }
 
@@ -57,7 +57,7 @@ impl Lock {
             Model::ReentrantMutex => (1, limit.unwrap_or(i64::MAX)),
             _ => (1, limit.unwrap_or(1)),
         };
-        Lock { permits, holds_max, is_semaphore, holds: BTreeMap::new(), fencing: Fencing::default() }
+        Lock { permits, holds_max, is_semaphore, holds: ChunkMap::new(), fencing: Fencing::default() }
     }
 
     /// Whether a process can get a permit now.

@@ -3,6 +3,7 @@
 //! must insert `a` before `b`, and a stack cannot have `a` below `b`.
 
 use crate::history::Value;
+use quorate_collections::CompactSort;
 
 /// The removal times of all elements.
 pub(in crate::linearizable) struct RemovalTimes {
@@ -31,7 +32,7 @@ impl RemovalTimes {
     pub(in crate::linearizable) fn new(elements: Vec<RemovalTime>, is_stack: bool) -> RemovalTimes {
         let head = elements.len();
         let mut order: Vec<usize> = (0..elements.len()).collect();
-        order.sort_by_key(|index| elements[*index].latest);
+        order.compact_sort_by_key(|index| elements[*index].latest);
         let mut links = vec![(head as u32, head as u32); head + 1];
         for index in order {
             let previous = std::mem::replace(&mut links[head].0, index as u32);

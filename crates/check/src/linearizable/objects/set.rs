@@ -3,11 +3,11 @@
 use crate::history::{Answer, Call, Value, ValueTable};
 use crate::linearizable::fingerprint::{HashDomain, zobrist};
 use crate::linearizable::object::Object;
-use std::collections::BTreeSet;
+use quorate_collections::ChunkSet;
 
 /// A set and its fingerprint, the XOR of its elements' hashes.
 pub(in crate::linearizable) struct Set {
-    elements: BTreeSet<Value>,
+    elements: ChunkSet<Value>,
     fingerprint: u128,
 }
 
@@ -26,7 +26,7 @@ pub(in crate::linearizable) enum Op {
 
 impl Set {
     pub(in crate::linearizable) fn new(values: &[Value]) -> Set {
-        let elements: BTreeSet<Value> = values.iter().copied().collect();
+        let elements: ChunkSet<Value> = values.iter().copied().collect();
         let fingerprint = elements.iter().fold(0, |combined, value| combined ^ element_hash(*value));
         Set { elements, fingerprint }
     }

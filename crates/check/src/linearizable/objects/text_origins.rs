@@ -2,14 +2,14 @@
 //! appends. The linearizability search can then treat the string as a register that holds an origin, and need not try the puts
 //! in every order.
 
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 use std::ops::Bound;
 
 /// The strings that were put and appended under one key.
 pub(in crate::linearizable) struct TextOrigins<'a> {
     /// The number assigned to each string that was put. The initial string has the number [`INITIAL`].
-    puts: BTreeMap<&'a [u8], u32>,
-    appended: BTreeMap<&'a [u8], ()>,
+    puts: ChunkMap<&'a [u8], u32>,
+    appended: ChunkMap<&'a [u8], ()>,
 }
 
 /// Identifies the put that wrote the beginning of a string.
@@ -26,7 +26,7 @@ pub(in crate::linearizable) const INITIAL: u32 = 0;
 
 impl<'a> TextOrigins<'a> {
     pub(in crate::linearizable) fn new(initial: &'a str) -> TextOrigins<'a> {
-        TextOrigins { puts: BTreeMap::from([(initial.as_bytes(), INITIAL)]), appended: BTreeMap::new() }
+        TextOrigins { puts: ChunkMap::from([(initial.as_bytes(), INITIAL)]), appended: ChunkMap::new() }
     }
 
     pub(in crate::linearizable) fn add_put(&mut self, text: &'a str) {
@@ -60,7 +60,7 @@ impl<'a> TextOrigins<'a> {
 }
 
 /// The keys of a map that are prefixes of `text`, the longest first.
-fn prefixes<'t, V>(keys: &'t BTreeMap<&[u8], V>, text: &'t [u8]) -> impl Iterator<Item = &'t [u8]> {
+fn prefixes<'t, V>(keys: &'t ChunkMap<&[u8], V>, text: &'t [u8]) -> impl Iterator<Item = &'t [u8]> {
     let mut bound = Bound::Included(text);
     std::iter::from_fn(move || {
         loop {

@@ -6,11 +6,11 @@ use crate::history::{Act, Answer, Call, Operation, ReadResult, Value, read_resul
 use crate::linearizable::objects::removal_times::RemovalTime;
 use crate::linearizable::objects::text::text;
 use crate::linearizable::objects::text_origins::TextOrigins;
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 
 /// The longest list that was read under each key.
-pub(super) fn longest_reads<'a>(part: &Part<'a>, operations: &[u32], cutoff: Option<i64>) -> BTreeMap<Value, &'a [Value]> {
-    let mut longest: BTreeMap<Value, &'a [Value]> = BTreeMap::new();
+pub(super) fn longest_reads<'a>(part: &Part<'a>, operations: &[u32], cutoff: Option<i64>) -> ChunkMap<Value, &'a [Value]> {
+    let mut longest: ChunkMap<Value, &'a [Value]> = ChunkMap::new();
     for index in operations {
         let operation = &part.history.operations[*index as usize];
         let Call::Transaction(accesses) = &operation.call else { continue };
@@ -28,11 +28,11 @@ pub(super) fn longest_reads<'a>(part: &Part<'a>, operations: &[u32], cutoff: Opt
 
 /// Collects the texts put and appended under each key. Returns an empty map if there are so few puts that the search is easy
 /// anyway.
-pub(super) fn text_origins<'a>(part: &Part<'a>, operations: &[u32], initial: &'a str) -> BTreeMap<Value, TextOrigins<'a>> {
+pub(super) fn text_origins<'a>(part: &Part<'a>, operations: &[u32], initial: &'a str) -> ChunkMap<Value, TextOrigins<'a>> {
     const EASY_PUTS_MAX: usize = 8;
     let names = &part.history.names;
     let operations = || operations.iter().map(|index| &part.history.operations[*index as usize]);
-    let mut origins: BTreeMap<Value, TextOrigins<'a>> = BTreeMap::new();
+    let mut origins: ChunkMap<Value, TextOrigins<'a>> = ChunkMap::new();
     if operations().filter(|operation| matches!(operation.call, Call::Write(_))).count() <= EASY_PUTS_MAX {
         return origins;
     }

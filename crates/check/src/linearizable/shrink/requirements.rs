@@ -6,7 +6,7 @@ use super::super::objects::text::text;
 use super::super::part::{OrderConstraint, Part};
 use super::super::refute::{for_each_observed, for_each_written};
 use crate::history::{Act, Answer, Call, Model, Operation, ReadResult, Value, read_results};
-use std::collections::BTreeMap;
+use quorate_collections::{ChunkMap, CompactSort};
 
 /// The operations that each operation requires, by position in the prefix. Computed on demand.
 pub(super) struct Requirements<'a> {
@@ -23,7 +23,7 @@ pub(super) struct Requirements<'a> {
 const LINKS_MAX: usize = 1 << 20;
 
 /// Maps (key, value) to the positions of operations.
-type OperationsByValue = BTreeMap<(Value, Value), Vec<u32>>;
+type OperationsByValue = ChunkMap<(Value, Value), Vec<u32>>;
 
 impl<'a> Requirements<'a> {
     pub(super) fn new(part: &'a Part<'a>, prefix: &Prefix) -> Requirements<'a> {
@@ -109,9 +109,9 @@ struct RequirementRules<'a> {
     /// same client. Either may be [`NONE`].
     lock_partners: Vec<[u32; 2]>,
     /// Operations that may have changed each key, sorted by response.
-    updates_by_key: BTreeMap<Value, Vec<u32>>,
+    updates_by_key: ChunkMap<Value, Vec<u32>>,
     /// The successful writes of each key, sorted by response, as (response, running maximum of the invocation times).
-    overwrites: BTreeMap<Value, Vec<(i64, i64)>>,
+    overwrites: ChunkMap<Value, Vec<(i64, i64)>>,
 }
 
 /// Marks the absence of an operation.
@@ -128,8 +128,8 @@ impl<'a> RequirementRules<'a> {
             writers: OperationsByValue::new(),
             element_operations: OperationsByValue::new(),
             lock_partners: Vec::new(),
-            updates_by_key: BTreeMap::new(),
-            overwrites: BTreeMap::new(),
+            updates_by_key: ChunkMap::new(),
+            overwrites: ChunkMap::new(),
         };
         for position in 0..rules.operations.len() {
             rules.add(position);
@@ -139,7 +139,7 @@ impl<'a> RequirementRules<'a> {
         }
         let ends: Vec<i64> = rules.operations.iter().map(|operation| rules.effective_by(operation)).collect();
         for writers in rules.writers.values_mut().chain(rules.updates_by_key.values_mut()) {
-            writers.sort_by_key(|writer| ends[*writer as usize]);
+            writers.compact_sort_by_key(|writer| ends[*writer as usize]);
         }
         for overwrites in rules.overwrites.values_mut() {
             overwrites.sort_unstable();
@@ -334,7 +334,7 @@ impl<'a> RequirementRules<'a> {
 /// Computes [`RequirementRules::lock_partners`]. A release matches its client's most recent unreleased acquire.
 fn match_lock_operations(operations: &[&Operation]) -> Vec<[u32; 2]> {
     let mut partners = vec![[NONE; 2]; operations.len()];
-    let mut unreleased: BTreeMap<(Value, i64), Vec<usize>> = BTreeMap::new();
+    let mut unreleased: ChunkMap<(Value, i64), Vec<usize>> = ChunkMap::new();
     for (position, operation) in operations.iter().enumerate() {
         let open_acquires = unreleased.entry((operation.key, operation.process)).or_default();
         if operation.call == Call::Acquire {

@@ -7,6 +7,7 @@ use super::step::SearchWorld;
 use super::witness::{InputDigest, Witness};
 use crate::actor::Actor;
 use crate::collections::HashMap;
+use crate::collections::{ChunkMap, ChunkSet};
 use crate::convergence::Convergence;
 use crate::disk::Disk;
 use crate::erased::{ErasedActor, ErasedMessage, ErasedMonitor, ErasedValue};
@@ -17,7 +18,6 @@ use crate::random::{Hasher64, mix};
 use crate::schedule::{Event, SentMessage};
 use crate::time::Time;
 use crate::world::{Actions, Client, Node, Operations, PopulationState};
-use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 
 pub(super) type PartId = u32;
@@ -43,8 +43,8 @@ pub(super) struct ClientsPart {
     clients: Vec<Client>,
     populations: Vec<PopulationState>,
     operation_counts: (u32, u32),
-    last_values: BTreeMap<(u32, u32), u64>,
-    requested_locks: BTreeMap<u32, (u32, u64)>,
+    last_values: ChunkMap<(u32, u32), u64>,
+    requested_locks: ChunkMap<u32, (u32, u64)>,
     /// Each pending event, with its node and its [`SearchWorld::event_digest`].
     pub(super) events: Vec<(NodeId, Event, u64)>,
     pub(super) started_count: u32,
@@ -57,7 +57,7 @@ pub(super) struct ChecksPart {
     monitor: ErasedMonitor,
     actions: Actions<ErasedActor>,
     inputs: InputDigest,
-    pub(super) updates: BTreeSet<(OpId, UpdateId)>,
+    pub(super) updates: ChunkSet<(OpId, UpdateId)>,
 }
 
 #[derive(Clone)]
@@ -195,7 +195,7 @@ impl Parts {
         &mut self,
         world: &SearchWorld,
         witness: &Witness,
-        updates: &BTreeSet<(OpId, UpdateId)>,
+        updates: &ChunkSet<(OpId, UpdateId)>,
     ) -> PartId {
         let mut hasher = Hasher64::new();
         world.actions.hash_state(&mut hasher);

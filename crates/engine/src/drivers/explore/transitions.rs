@@ -6,13 +6,13 @@ use super::parts::{MessagePart, PartId, hash_of};
 use super::space::{CHECKS, CLIENTS, FIRST_NODE, Space, TIME, slot_of};
 use super::step::Action;
 use crate::choices::ChoiceScript;
+use crate::collections::ChunkSet;
 use crate::id::NodeId;
 use crate::leaders::LeaderTracker;
 use crate::random::mix;
 use crate::rivals::RivalLeaders;
 use crate::time::Time;
 use crate::world::{NodeStatus, StepEntry};
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// The combinations of random choices that are tried for one step.
@@ -117,7 +117,7 @@ impl Space {
     #[inline(never)]
     fn compute(&mut self, state: &[u32], input: Input, mut key: u64, mut is_local: bool) -> Transition {
         let first = self.outcomes.len();
-        let (mut used, mut is_idle) = (BTreeSet::new(), true);
+        let (mut used, mut is_idle) = (ChunkSet::new(), true);
         let mut next_script = Some(ChoiceScript::default());
         while let Some(script) = next_script.take_if(|_| self.outcomes.len() - first < COMBINATIONS_MAX) {
             self.load(state);
@@ -227,7 +227,7 @@ impl Space {
             TIME => parts.store_time(world.now),
             CLIENTS => parts.store_clients(world),
             CHECKS => {
-                let mut updates = checks.map_or_else(BTreeSet::new, |id| parts.checks(id).updates.clone());
+                let mut updates = checks.map_or_else(ChunkSet::new, |id| parts.checks(id).updates.clone());
                 for entry in &world.step_log {
                     if let StepEntry::Accepted(operation, update) = entry {
                         updates.insert((*operation, *update));

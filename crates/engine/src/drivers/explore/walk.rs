@@ -2,6 +2,7 @@
 
 use super::step::{Action, PathStep, SearchWorld};
 use crate::choices::ChoiceScript;
+use crate::collections::ChunkMap;
 use crate::erased::ErasedJob;
 use crate::id::NodeId;
 use crate::schedule::Event;
@@ -9,7 +10,6 @@ use crate::script::ActiveScript;
 use crate::setup::Setup;
 use crate::time::{Nanos, Time};
 use crate::world::StepEntry;
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 /// A message on a link. Here and below, a `usize` is the index of a step.
@@ -53,7 +53,7 @@ pub(super) struct Walk {
     pub(super) world: SearchWorld,
     /// Each step, whether it is urgent, and the search's time after it. The first starts the nodes.
     pub(super) steps: Vec<(PathStep, bool, Time)>,
-    pub(super) transfers: BTreeMap<TransferKey, Transfer>,
+    pub(super) transfers: ChunkMap<TransferKey, Transfer>,
     pub(super) waits: Vec<Wait>,
     pub(super) writes: Vec<Write>,
     pub(super) choices: Vec<(NodeId, u64)>,
@@ -65,7 +65,7 @@ impl Walk {
     pub(super) fn start(job: &ErasedJob<'_>, choices: &[u64]) -> Walk {
         let mut world = job.new_world();
         world.active_script = ActiveScript::new(&Setup { records: true, ..job.setup.clone() });
-        let (steps, waits, writes, transfers) = (Vec::new(), Vec::new(), Vec::new(), BTreeMap::new());
+        let (steps, waits, writes, transfers) = (Vec::new(), Vec::new(), Vec::new(), ChunkMap::new());
         let mut walk = Walk { world, steps, transfers, waits, writes, choices: Vec::new(), generated_starts: Vec::new() };
         walk.step(PathStep { action: Action::Start, choices: choices.to_vec() }, true);
         walk

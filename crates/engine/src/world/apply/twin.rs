@@ -2,6 +2,7 @@
 //! records stay apart from the original's, and monitors and checks get none of its reports.
 
 use crate::actor::{Actor, Timer};
+use crate::collections::ChunkSet;
 use crate::context::Effect;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
@@ -11,12 +12,11 @@ use crate::script::NodeDraw;
 use crate::time::Nanos;
 use crate::world::twins::Side;
 use crate::world::{ReplyBody, World};
-use std::collections::BTreeSet;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(in crate::world) fn apply_twin_effects(&mut self, id: NodeId, mut depth: u16, effects: Vec<Effect<A>>) {
         let incarnation = self.nodes[id.index()].incarnation;
-        let mut recipients = BTreeSet::new();
+        let mut recipients = ChunkSet::new();
         for effect in effects {
             // A send may have triggered a fault that crashed the node or ended its behaviour.
             let has_crashed = self.nodes[id.index()].incarnation != incarnation;

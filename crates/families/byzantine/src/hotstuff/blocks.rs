@@ -2,7 +2,7 @@
 
 use super::message::{Block, GENESIS};
 use crate::vote::Digest;
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 use std::iter::successors;
 
 /// All blocks that a replica knows. Invariant: the tree contains the ancestors of every block in it, so a replica that voted for
@@ -10,7 +10,7 @@ use std::iter::successors;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct BlockTree {
     /// Each block with its height; the children of genesis have height 1.
-    blocks: BTreeMap<Digest, (u32, Block)>,
+    blocks: ChunkMap<Digest, (u32, Block)>,
     /// The digests of the decided blocks, oldest first. The block of height h is at index h - 1.
     decided_digests: Vec<Digest>,
 }

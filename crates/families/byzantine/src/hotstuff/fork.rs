@@ -6,7 +6,7 @@ use super::message::{Block, BlockContent, Message, Proposal, Qc, vote_for_block}
 use super::replica::CHAINED_VIEWS_PER_LEADER;
 use crate::forgery::byzantine_replicas;
 use crate::vote::{Digest, Phase, Vote, empty_batch};
-use quorate::prelude::{BTreeMap, Forger};
+use quorate::prelude::{ChunkMap, Forger};
 
 /// Byzantine replicas fork in half of all turns of a chained leader, and tell no other lie about the blocks of those views.
 pub(super) fn is_forking_in(view: u32, forger: &Forger<'_>) -> bool {
@@ -21,7 +21,7 @@ pub(super) fn older_qc(newest: &Qc, choice: u64, forger: &Forger<'_>) -> Qc {
         Message::Status(status) => Some(&status.high_qc),
         _ => None,
     });
-    let by_view: BTreeMap<u32, &Qc> = seen_qcs.filter(|qc| qc.view() < newest.view()).map(|qc| (qc.view(), qc)).collect();
+    let by_view: ChunkMap<u32, &Qc> = seen_qcs.filter(|qc| qc.view() < newest.view()).map(|qc| (qc.view(), qc)).collect();
     let skipped_count = match choice % 8 {
         0..=3 => 0,
         4 | 5 => 1,

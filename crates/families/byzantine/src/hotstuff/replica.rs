@@ -8,7 +8,7 @@ use crate::service::{BftReplica, RequestService, Timer};
 use crate::shared_actor_methods;
 use crate::vote::{Phase, Vote, VoteTable};
 use quorate::machine::{Request, Response};
-use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed};
+use quorate::prelude::{Actor, ChunkMap, Context, NodeId, OpId, Signed};
 use quorate_engine::ActionCheck;
 use quorate_engine::StateSummary;
 
@@ -36,7 +36,7 @@ pub struct Replica {
     /// The view of the last QC that decided a non-empty block. A chained leader proposes one more block to announce that QC.
     pub(super) last_deciding_view: Option<u32>,
     /// Valid proposals that wait for their view to start or for their parent block to arrive. Keyed by view.
-    pub(super) buffered_proposals: BTreeMap<u32, Proposal>,
+    pub(super) buffered_proposals: ChunkMap<u32, Proposal>,
     pub(super) votes: VoteTable,
     /// This replica's last proposal and last vote, kept for retransmission.
     pub(super) last_proposal: Option<Proposal>,
@@ -125,7 +125,7 @@ impl Actor for Replica {
             block_tree: BlockTree::default(),
             decision_qc: Qc::GENESIS,
             last_deciding_view: None,
-            buffered_proposals: BTreeMap::new(),
+            buffered_proposals: ChunkMap::new(),
             votes: VoteTable::default(),
             last_proposal: None,
             last_vote: None,

@@ -6,7 +6,7 @@ use crate::options::Options;
 use crate::vote::{Digest, Phase, Vote};
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, require_durable};
-use std::collections::BTreeSet;
+use quorate_engine::collections::ChunkSet;
 
 pub(super) const CHECKS: &[ActionCheck<Replica>] = &[ActionCheck::durable_promises::<OnDisk>()];
 
@@ -19,8 +19,8 @@ fn slot_of(vote: &Vote) -> Slot {
 
 #[derive(Clone, Default)]
 struct OnDisk {
-    accepted: BTreeSet<Slot>,
-    prepared: BTreeSet<Slot>,
+    accepted: ChunkSet<Slot>,
+    prepared: ChunkSet<Slot>,
     /// The highest view that the replica has asked for or entered.
     view: u32,
     entered_view: u32,

@@ -7,7 +7,8 @@ use super::view_change::implied_batches;
 use crate::forgery::{Padding, byzantine_replicas, select_forgery};
 use crate::options::quorum;
 use crate::vote::{Digest, Phase, Vote, empty_batch};
-use quorate::prelude::{BTreeMap, Forger, NodeId, Signed};
+use quorate::prelude::{ChunkMap, Forger, NodeId, Signed};
+use quorate_engine::collections::CompactSort;
 
 /// Asks for a later view, claims a later checkpoint, or invents, alters, backdates or omits the prepared certificates.
 pub(super) fn forge_view_change(original: &ViewChange, forger: &Forger<'_>) -> ViewChange {
@@ -46,7 +47,7 @@ fn invent_null_certificate(real: &Prepared, view: u32, choice: u64, forger: &For
 
 /// For each slot above the checkpoint, the genuine certificate of the earliest view that the byzantine replicas can assemble.
 fn oldest_certificates(original: &ViewChange, forger: &Forger<'_>) -> Vec<Prepared> {
-    let mut oldest: BTreeMap<u32, Prepared> =
+    let mut oldest: ChunkMap<u32, Prepared> =
         original.prepared.iter().map(|prepared| (prepared.pre_prepare.vote.sequence, prepared.clone())).collect();
     let count = quorum(forger.nodes()) as usize - 1;
     for seen in seen_pre_prepares(forger) {
@@ -113,7 +114,7 @@ fn least_informed_view_changes(
         _ => &[],
     });
     let mut candidates: Vec<_> = seen.filter(|view_change| is_usable(view_change.view)).collect();
-    candidates.sort_by_key(|view_change| view_change.checkpoint.sequence as usize + view_change.prepared.len());
+    candidates.compact_sort_by_key(|view_change| view_change.checkpoint.sequence as usize + view_change.prepared.len());
     let mut chosen = empty_view_changes(original, Padding::None, forger);
     for candidate in candidates {
         if chosen.len() < quorum(forger.nodes()) as usize && chosen.iter().all(|other| other.signer() != candidate.signer()) {

@@ -8,7 +8,7 @@ use crate::service::{BftReplica, RequestService, Timer};
 use crate::shared_actor_methods;
 use crate::vote::{Digest, VoteTable};
 use quorate::machine::{Machine, Request, Response};
-use quorate::prelude::{Actor, BTreeMap, Context, NodeId, OpId, Signed};
+use quorate::prelude::{Actor, ChunkMap, Context, NodeId, OpId, Signed};
 use quorate_engine::ActionCheck;
 use quorate_engine::{SharedContent, StateSummary};
 
@@ -27,14 +27,14 @@ pub struct Replica {
     /// The highest sequence number that `new_view` covers. Later pre-prepares in this view must use higher numbers.
     pub(super) new_view_max_sequence: u32,
     /// The log above the stable checkpoint, by sequence number.
-    pub(super) slots: BTreeMap<u32, Slot>,
+    pub(super) slots: ChunkMap<u32, Slot>,
     pub(super) stable_checkpoint: SharedContent<StableCheckpoint>,
     /// The size of the records after the last checkpoint in the log.
     pub(super) bytes_since_logged_checkpoint: u64,
     /// The highest sequence number that this replica has executed.
     pub(super) last_executed: u32,
     /// The latest view-change message of each replica.
-    pub(super) view_changes: BTreeMap<NodeId, Signed<ViewChange>>,
+    pub(super) view_changes: ChunkMap<NodeId, Signed<ViewChange>>,
     /// The event that the view timer is waiting for; `None` if the timer is not running.
     pub(super) view_timer_purpose: Option<TimerPurpose>,
     /// The number of view changes since this replica last executed a request in time. Each one lengthens the view timeout.
@@ -171,11 +171,11 @@ impl Actor for Replica {
             is_view_active: true,
             new_view: None,
             new_view_max_sequence: 0,
-            slots: BTreeMap::new(),
+            slots: ChunkMap::new(),
             stable_checkpoint: SharedContent::new(StableCheckpoint { proof, snapshot }),
             bytes_since_logged_checkpoint: 0,
             last_executed: 0,
-            view_changes: BTreeMap::new(),
+            view_changes: ChunkMap::new(),
             view_timer_purpose: None,
             failed_view_count: 0,
         }

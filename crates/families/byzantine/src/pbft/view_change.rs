@@ -9,7 +9,7 @@ use crate::monitor::Fact;
 use crate::options::{AddedMistake, Mistake, Options};
 use crate::service::Timer;
 use crate::vote::{Batch, Phase, Vote, empty_batch, highest_view_reached_by, verify_votes};
-use quorate::prelude::{BTreeSet, NodeId, Signed};
+use quorate::prelude::{ChunkSet, NodeId, Signed};
 
 impl Replica {
     /// Keeps the view timer running for one pending request until that request is executed, and then times the oldest remaining
@@ -112,7 +112,7 @@ impl Replica {
     /// Enters the view if the message contains a quorum of valid view-change messages and exactly the implied pre-prepares.
     pub(super) fn handle_new_view(&mut self, ctx: &mut Ctx<'_>, new_view: Signed<NewView>) {
         let NewView { view, view_changes, pre_prepares } = &*new_view;
-        let senders: BTreeSet<NodeId> = view_changes.iter().map(Signed::signer).collect();
+        let senders: ChunkSet<NodeId> = view_changes.iter().map(Signed::signer).collect();
         let proposed = pre_prepares.iter().map(|pre_prepare| (pre_prepare.vote.sequence, pre_prepare.batch.clone()));
         let accepts_stale = AddedMistake::StaleViewChange.is_planted(ctx);
         let is_for_view = |view_change: &ViewChange| view_change.view == *view || accepts_stale;

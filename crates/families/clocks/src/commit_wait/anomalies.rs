@@ -39,7 +39,7 @@ struct Access {
 /// The invocations (`false`) and responses (`true`) of all answered operations, in their true order.
 fn client_events(run: &RunView<'_, Server>, outcome: &Outcome) -> Vec<(u32, bool, Access)> {
     // Each write has a value of its own.
-    let positions: BTreeMap<u64, usize> = run.monitor.0.iter().map(|version| version.value).zip(0..).collect();
+    let positions: ChunkMap<u64, usize> = run.monitor.0.iter().map(|version| version.value).zip(0..).collect();
     let mut events = Vec::new();
     for (operation, call) in outcome.operations.iter().zip(run.client_calls) {
         let (OperationStatus::Ok, Some(began), Some(ended)) = (operation.status, operation.invoked(), operation.completed())
@@ -62,7 +62,7 @@ fn client_events(run: &RunView<'_, Server>, outcome: &Outcome) -> Vec<(u32, bool
 pub(super) fn find(run: &RunView<'_, Server>, outcome: &Outcome) -> Anomalies {
     let mut anomalies = Anomalies::default();
     // Among the acknowledged writes: the newest of each key, and the one with the highest timestamp.
-    let (mut newest_by_key, mut highest) = (BTreeMap::<u32, Option<usize>>::new(), None::<Version>);
+    let (mut newest_by_key, mut highest) = (ChunkMap::<u32, Option<usize>>::new(), None::<Version>);
     for (_, is_response, Access { key, is_write, version, began, ended }) in client_events(run, outcome) {
         let (newest, record) = (newest_by_key.entry(key).or_default(), version.map(|position| run.monitor.0[position]));
         match (is_write, is_response) {

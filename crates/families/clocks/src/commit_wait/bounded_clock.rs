@@ -15,7 +15,7 @@ use quorate::prelude::*;
 pub(super) struct BoundedClock {
     pub status: Status,
     /// The true time according to each peer's wall clock.
-    peers: BTreeMap<NodeId, Estimate>,
+    peers: ChunkMap<NodeId, Estimate>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]

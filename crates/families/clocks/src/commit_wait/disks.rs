@@ -24,8 +24,8 @@ impl Monitor<Server> for DurableVersions {
 /// The writes on one node's disk.
 #[derive(Clone, Default)]
 pub(super) struct OnDisk {
-    operations: BTreeSet<OpId>,
-    values: BTreeSet<u64>,
+    operations: ChunkSet<OpId>,
+    values: ChunkSet<u64>,
 }
 
 impl DurableState<Server> for OnDisk {

@@ -56,7 +56,7 @@ struct BadClock {
 impl BadClock {
     /// In the order of time.
     fn all_of(run: &RunView<'_, Server>) -> Vec<BadClock> {
-        let mut seen = BTreeSet::new();
+        let mut seen = ChunkSet::new();
         let bad_clocks = run.facts.iter().filter_map(|&(at, node, ref fact)| {
             let (Fact::ReadClock { clock, .. } | Fact::Alarm { clock }) = *fact else { return None };
             let is_first = !clock.contains(Ns::of(at.0)) && seen.insert(node);
@@ -144,7 +144,7 @@ fn metrics(run: &RunView<'_, Server>, outcome: &Outcome, anomalies: &Anomalies) 
     let Anomalies { read_count, write_count, ref stale_reads, ref reversals } = *anomalies;
     let restart_count = run.facts.iter().filter(|(_, _, fact)| matches!(fact, Fact::Restarted { .. })).count();
     let alarms = run.facts.iter().filter(|(_, _, fact)| matches!(fact, Fact::Alarm { .. }));
-    let alarms: BTreeSet<(NodeId, Time)> = alarms.map(|(at, node, _)| (*node, *at)).collect();
+    let alarms: ChunkSet<(NodeId, Time)> = alarms.map(|(at, node, _)| (*node, *at)).collect();
     let detection_times = outcome.clock_bounds.iter().filter_map(|clock| {
         let broken = clock.broken?;
         alarms.range((clock.node, broken)..=(clock.node, Time::NEVER)).next().map(|(_, at)| *at - broken)

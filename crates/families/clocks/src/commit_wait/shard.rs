@@ -14,17 +14,17 @@ pub(super) struct Shard {
     journal: Journal,
     log: Vec<Version>,
     /// The indices in `log` of each key's versions. Their timestamps never decrease.
-    by_key: BTreeMap<u32, Vec<usize>>,
-    by_operation: BTreeMap<OpId, usize>,
+    by_key: ChunkMap<u32, Vec<usize>>,
+    by_operation: ChunkMap<OpId, usize>,
     highest_stamp: Option<Ns>,
     /// Every read sees the versions up to this timestamp, which a bad clock may have put in the future.
     read_floor: Option<Ns>,
     /// Answers with their recipients, by the index of the version that they reveal.
-    awaiting_disk: BTreeSet<(usize, NodeId, Message)>,
+    awaiting_disk: ChunkSet<(usize, NodeId, Message)>,
     /// The same, by its timestamp.
-    awaiting_clock: BTreeSet<(Ns, NodeId, Message)>,
+    awaiting_clock: ChunkSet<(Ns, NodeId, Message)>,
     /// The monotonic time at which each unacknowledged write was stamped.
-    stamped_at: BTreeMap<OpId, Ns>,
+    stamped_at: ChunkMap<OpId, Ns>,
 }
 
 /// The timestamp of an operation that begins `now`.

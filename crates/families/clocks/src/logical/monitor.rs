@@ -21,9 +21,9 @@ pub(super) const NEAR_PHYSICAL: CheckInfo = CheckInfo::new(
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct CausalOrder {
     /// The timestamps of each node's events, without those that a crash erased before they reached the disk.
-    events: BTreeMap<NodeId, Vec<Stamp>>,
+    events: ChunkMap<NodeId, Vec<Stamp>>,
     /// The highest reading of each wall clock, and of all.
-    highest_walls: BTreeMap<NodeId, Ns>,
+    highest_walls: ChunkMap<NodeId, Ns>,
     highest_wall: Option<Ns>,
 }
 

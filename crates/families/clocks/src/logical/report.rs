@@ -74,7 +74,7 @@ fn limit_promises(clock: Clock, report: &mut Report) {
 }
 
 fn client_events<'a>(run: &RunView<'a, Process>) -> Vec<Event<'a>> {
-    let (mut events, mut indices) = (Vec::new(), BTreeMap::new());
+    let (mut events, mut indices) = (Vec::new(), ChunkMap::new());
     for &(at, node, ref fact) in run.facts {
         match *fact {
             Fact::Stamped { ref stamp, wall, bound, operation } => {

@@ -17,7 +17,7 @@ pub(super) struct ErrorCurve {
 
 impl ErrorCurve {
     pub(super) fn all_of(run: &RunView<'_, Node>) -> Vec<ErrorCurve> {
-        let (mut curves, mut current) = (Vec::new(), BTreeMap::new());
+        let (mut curves, mut current) = (Vec::new(), ChunkMap::new());
         for &(at, node, ref fact) in run.facts {
             match fact {
                 Fact::Started => {

@@ -59,7 +59,7 @@ impl Node {
         }
     }
 
-    fn send_adjustments(&mut self, ctx: &mut Ctx<'_>, samples: &BTreeMap<NodeId, Sample>) {
+    fn send_adjustments(&mut self, ctx: &mut Ctx<'_>, samples: &ChunkMap<NodeId, Sample>) {
         let (own, round) = (self.clock.read(ctx), self.round_ids.next(ctx));
         let mean = tolerant_mean(ctx, own.time, samples);
         ctx.fact(Fact::Averaged { time: mean, round });

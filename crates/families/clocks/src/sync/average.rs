@@ -7,11 +7,11 @@ use crate::ns::Ns;
 use quorate::prelude::*;
 
 /// The mean of the largest group of clocks that are within the tolerance of each other. `own` is this node's time.
-pub(super) fn tolerant_mean(ctx: &mut Ctx<'_>, own: Ns, samples: &BTreeMap<NodeId, Sample>) -> Ns {
+pub(super) fn tolerant_mean(ctx: &mut Ctx<'_>, own: Ns, samples: &ChunkMap<NodeId, Sample>) -> Ns {
     let (now, tolerance) = (Ns::monotonic(ctx), Ns::of(ctx.options().tolerance));
     let mut times: Vec<(Ns, NodeId)> = samples.iter().map(|(node, sample)| (now + sample.estimate.offset(), *node)).collect();
     times.push((own, ctx.node()));
-    times.sort_unstable();
+    times.compact_sort();
     let groups = (0..times.len()).map(|first| first..times.partition_point(|(time, _)| *time <= times[first].0 + tolerance));
     // Among groups of one size, prefer the one nearest to the median, so that an outlier cannot win a tie.
     let rank = |group: &std::ops::Range<usize>| (times.len() - group.len(), (group.start + group.end).abs_diff(times.len()));

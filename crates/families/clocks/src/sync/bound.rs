@@ -30,7 +30,7 @@ pub(super) struct Claim {
 
 pub(super) fn claims<'a>(run: &RunView<'a, Node>) -> impl Iterator<Item = Claim> + 'a {
     // The offsets from the true time of each mean of Berkeley, and of the mean that each node follows.
-    let (mut means, mut followed) = (BTreeMap::new(), vec![Ns::ZERO; run.replicas.len()]);
+    let (mut means, mut followed) = (ChunkMap::new(), vec![Ns::ZERO; run.replicas.len()]);
     run.facts.iter().filter_map(move |&(at, node, ref fact)| {
         let (Interval { time, error: bound }, is_estimate) = match *fact {
             Fact::Averaged { time, round } => {
@@ -67,7 +67,7 @@ fn broken_assumption(run: &RunView<'_, Node>, outcome: &Outcome, until: Time) ->
     let (settings, setup) = (run.options, run.job.setup);
     let earlier = run.facts.iter().take_while(|(at, ..)| *at <= until);
     let false_answers = earlier.filter(|(at, _, fact)| matches!(fact, Fact::Served(clock) if !clock.contains(Ns::of(at.0))));
-    let falsetickers: BTreeSet<NodeId> = false_answers.map(|(_, node, _)| *node).collect();
+    let falsetickers: ChunkSet<NodeId> = false_answers.map(|(_, node, _)| *node).collect();
     if falsetickers.len() > settings.falsetickers_max() {
         return Some(format!("too many servers exceeded their own bound ({})", list_briefly(falsetickers)));
     }

@@ -16,9 +16,9 @@ pub(super) const NO_NEGATIVE_DURATION: CheckInfo = CheckInfo::new("no-negative-d
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct ClockMonitor {
     /// The last reading of each node since its start.
-    readings: BTreeMap<NodeId, Reading>,
+    readings: ChunkMap<NodeId, Reading>,
     /// The pairs of nodes between which a message was sent, with the lower node first.
-    pub links: BTreeSet<(NodeId, NodeId)>,
+    pub links: ChunkSet<(NodeId, NodeId)>,
 }
 
 fn check_slew(settings: &Settings, node: NodeId, before: Reading, after: Reading) -> Result<(), PropertyViolation> {

@@ -28,7 +28,7 @@ const CALM_POLLS: u32 = 8;
 pub(super) struct Ntp {
     poll_count: u64,
     /// The recent samples of each server, with the numbers of their polls.
-    filters: BTreeMap<NodeId, Vec<(u64, Estimate)>>,
+    filters: ChunkMap<NodeId, Vec<(u64, Estimate)>>,
     /// The recent combined estimates, oldest first.
     trend: VecDeque<Estimate>,
     /// The exponent of the poll interval, minus `minpoll`.
@@ -50,7 +50,7 @@ struct Candidate {
 
 impl Ntp {
     /// Ends a poll. The clock keeps its course if no server has answered, or if no majority agrees.
-    pub(super) fn update(&mut self, ctx: &mut Ctx<'_>, clock: &mut Discipline, samples: &BTreeMap<NodeId, Sample>) {
+    pub(super) fn update(&mut self, ctx: &mut Ctx<'_>, clock: &mut Discipline, samples: &ChunkMap<NodeId, Sample>) {
         let (settings, now) = (ctx.options(), Ns::monotonic(ctx));
         self.shift_filters(settings, samples);
         let candidates = self.filters.iter().filter_map(|(source, filter)| Candidate::of(settings, now, *source, filter));
@@ -65,7 +65,7 @@ impl Ntp {
         self.adapt_poll(settings, offset.abs() <= jitter.scale(POLL_GATE, 1));
     }
 
-    fn shift_filters(&mut self, settings: &Settings, samples: &BTreeMap<NodeId, Sample>) {
+    fn shift_filters(&mut self, settings: &Settings, samples: &ChunkMap<NodeId, Sample>) {
         self.poll_count += 1;
         for (source, Sample { estimate, .. }) in samples {
             let filter = self.filters.entry(*source).or_default();

@@ -12,8 +12,8 @@ use quorate::prelude::*;
 pub(super) struct Round {
     ids: IdGenerator,
     /// The unanswered request to each source.
-    probes: BTreeMap<NodeId, Probe>,
-    best: BTreeMap<NodeId, Sample>,
+    probes: ChunkMap<NodeId, Probe>,
+    best: ChunkMap<NodeId, Sample>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -61,7 +61,7 @@ impl Round {
     }
 
     /// Returns the best sample of each source that has answered, or `None` if no round is in progress.
-    pub(super) fn finish(&mut self) -> Option<BTreeMap<NodeId, Sample>> {
+    pub(super) fn finish(&mut self) -> Option<ChunkMap<NodeId, Sample>> {
         let (probes, best) = (std::mem::take(&mut self.probes), std::mem::take(&mut self.best));
         (!probes.is_empty() || !best.is_empty()).then_some(best)
     }

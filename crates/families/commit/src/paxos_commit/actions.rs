@@ -8,7 +8,7 @@ use crate::durable::{DurableSteps, Step};
 use quorate_consensus::paxos::durable::DurableBallots;
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult};
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 pub(super) const CHECKS: &[ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
 
@@ -18,7 +18,7 @@ const ALL_VOTES: u64 = 0;
 #[derive(Clone, Default)]
 struct OnDisk {
     steps: DurableSteps,
-    ballots: BTreeMap<TxId, DurableBallots>,
+    ballots: ChunkMap<TxId, DurableBallots>,
 }
 
 impl DurableState<Node> for OnDisk {

@@ -9,7 +9,7 @@ use super::options::Mistake;
 use crate::{AbortReason, CommitActor, Decision, Fact, Reads, TimerId, Transaction, TxId, Value, Work};
 use quorate::prelude::*;
 use quorate_consensus::paxos::ballot::{Ballot, Proposal};
-use std::collections::btree_map::Entry;
+use quorate_engine::collections::Entry;
 
 /// The leader's state for one undecided transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -31,11 +31,11 @@ impl LeaderState {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Stage {
     /// Ballot 0. Holds the acceptors that have accepted a yes vote from every participant.
-    Voting(BTreeSet<NodeId>),
+    Voting(ChunkSet<NodeId>),
     /// Phase 1 of a later ballot. Each acceptor's promise lists the proposals that it has accepted.
-    AwaitingPromises { ballot: Ballot, promises: BTreeMap<NodeId, Proposals> },
+    AwaitingPromises { ballot: Ballot, promises: ChunkMap<NodeId, Proposals> },
     /// Phase 2 of a later ballot, in which the leader has proposed `votes`.
-    AwaitingAcceptances { ballot: Ballot, votes: Vec<(NodeId, Vote)>, accepted_by: BTreeSet<NodeId> },
+    AwaitingAcceptances { ballot: Ballot, votes: Vec<(NodeId, Vote)>, accepted_by: ChunkSet<NodeId> },
 }
 
 fn commit_or_retryable_abort(commit: bool) -> Decision {
@@ -51,7 +51,7 @@ impl Node {
         // `Begin` may be a duplicate, or may arrive after a later ballot has determined the outcome. Then send no `Prepare`.
         let is_known = self.leader_states.contains_key(&tx) || self.known_outcomes.contains_key(&tx);
         if !is_known && !self.acceptor_states.contains_key(&tx) {
-            self.leader_states.insert(tx, LeaderState::new(participants.clone(), Stage::Voting(BTreeSet::new())));
+            self.leader_states.insert(tx, LeaderState::new(participants.clone(), Stage::Voting(ChunkSet::new())));
             self.timers.set(ctx, TimerId::BallotTimeout(tx), options.prepare_timeout);
             for (node, accesses) in accesses.into_iter().filter(|(node, _)| *node != from) {
                 self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(Work::new(accesses, participants.clone()))));
@@ -114,7 +114,7 @@ impl Node {
             return self.send_decision(ctx, from, tx, commit_or_retryable_abort(*commit), true);
         }
         if let Entry::Vacant(vacant) = self.leader_states.entry(tx) {
-            let stage = Stage::AwaitingPromises { ballot: Ballot::default(), promises: BTreeMap::new() };
+            let stage = Stage::AwaitingPromises { ballot: Ballot::default(), promises: ChunkMap::new() };
             vacant.insert(LeaderState::new(participants, stage));
             ctx.fact(Fact::TimedOut(tx));
             self.start_ballot(ctx, tx);
@@ -138,7 +138,7 @@ impl Node {
         let Some(state) = self.leader_states.get_mut(&tx) else { return };
         let ballot = Ballot::after_round(state.highest_round.max(promised.round), ctx.node(), None);
         state.highest_round = ballot.round;
-        state.stage = Stage::AwaitingPromises { ballot, promises: BTreeMap::new() };
+        state.stage = Stage::AwaitingPromises { ballot, promises: ChunkMap::new() };
         let delay = options.retry.backoff_delay(options.commit_timeout, state.ballots_started);
         state.ballots_started += 1;
         let participants = state.participants.clone();
@@ -168,7 +168,7 @@ impl Node {
             return;
         }
         let reported_proposals = promises.values().flatten().filter(|_| options.mistake != Some(Mistake::PhaseOneIgnored));
-        let mut highest_proposals: BTreeMap<NodeId, Option<Proposal<Vote>>> = BTreeMap::new();
+        let mut highest_proposals: ChunkMap<NodeId, Option<Proposal<Vote>>> = ChunkMap::new();
         for (participant, proposal) in reported_proposals {
             Proposal::keep_higher(highest_proposals.entry(*participant).or_default(), proposal.clone());
         }
@@ -177,7 +177,7 @@ impl Node {
             (*participant, highest.map_or(Vote::Aborted, |proposal| proposal.value))
         };
         let votes: Vec<(NodeId, Vote)> = state.participants.iter().map(choose_vote).collect();
-        state.stage = Stage::AwaitingAcceptances { ballot, votes: votes.clone(), accepted_by: BTreeSet::new() };
+        state.stage = Stage::AwaitingAcceptances { ballot, votes: votes.clone(), accepted_by: ChunkSet::new() };
         for acceptor in options.acceptors() {
             self.send_or_handle(ctx, acceptor, Message::Phase2a(tx, ballot, votes.clone()));
         }

@@ -36,13 +36,13 @@ pub struct Node {
     /// As a participant: the store and the outcomes of finished transactions.
     pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
-    pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
+    pub(super) participant_states: ChunkMap<TxId, ParticipantState>,
     /// As an acceptor: the promise and the accepted votes for each transaction.
-    pub(super) acceptor_states: BTreeMap<TxId, AcceptorState>,
+    pub(super) acceptor_states: ChunkMap<TxId, AcceptorState>,
     /// As a leader: transactions whose outcome is not known yet.
-    pub(super) leader_states: BTreeMap<TxId, LeaderState>,
+    pub(super) leader_states: ChunkMap<TxId, LeaderState>,
     /// As a leader: known outcomes (`true` for commit). Not logged, because a new ballot can recover them from the acceptors.
-    pub(super) known_outcomes: BTreeMap<TxId, bool>,
+    pub(super) known_outcomes: ChunkMap<TxId, bool>,
 }
 
 impl Actor for Node {
@@ -71,7 +71,7 @@ impl Actor for Node {
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
         // Most records are obsolete, so nothing is copied out of them before the end of the log.
-        let (mut prepared, mut acceptors) = (BTreeMap::new(), BTreeMap::new());
+        let (mut prepared, mut acceptors) = (ChunkMap::new(), ChunkMap::new());
         for record in records {
             match record {
                 Record::Prepared(tx, work) => {

@@ -12,7 +12,7 @@ pub(super) struct ParticipantState {
     values_read: Vec<Value>,
     pub(super) stage: Stage,
     /// Acceptors that have reported a yes vote from every participant (only in Faster Paxos Commit).
-    accepted_by: BTreeSet<NodeId>,
+    accepted_by: ChunkSet<NodeId>,
     /// How many `Inquire` messages this node has sent. The count selects the next acceptor to ask and the back-off.
     inquiry_count: u32,
 }

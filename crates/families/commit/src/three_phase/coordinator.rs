@@ -16,7 +16,7 @@ pub(super) struct CoordinatorState {
     /// The participant whose no vote caused the abort.
     no_voter: Option<NodeId>,
     /// Participants that have acknowledged a durable precommit.
-    precommitted: BTreeSet<NodeId>,
+    precommitted: ChunkSet<NodeId>,
     pub(super) stage: Stage,
     /// How often the current stage has timed out. The back-off doubles with each timeout.
     timeout_count: u32,

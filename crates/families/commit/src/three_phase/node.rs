@@ -40,16 +40,16 @@ pub struct Node {
     pub(super) timers: TimerQueue,
     pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
-    pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
+    pub(super) participant_states: ChunkMap<TxId, ParticipantState>,
     /// The highest epoch that this node has seen for each transaction. Not logged: after a restart the node may answer an older
     /// termination attempt, which is safe because the node reports only durable state.
-    pub(super) highest_epochs: BTreeMap<TxId, Epoch>,
+    pub(super) highest_epochs: ChunkMap<TxId, Epoch>,
     /// The termination attempts that this node leads.
-    pub(super) termination_attempts: BTreeMap<TxId, TerminationAttempt>,
+    pub(super) termination_attempts: ChunkMap<TxId, TerminationAttempt>,
     /// As a coordinator: transactions that are not finished.
-    pub(super) coordinator_states: BTreeMap<TxId, CoordinatorState>,
+    pub(super) coordinator_states: ChunkMap<TxId, CoordinatorState>,
     /// The decisions (`true` for commit) that this node has made, and those that it has learned as a former coordinator.
-    pub(super) decisions: BTreeMap<TxId, bool>,
+    pub(super) decisions: ChunkMap<TxId, bool>,
     pub(super) client_table: ClientTable,
 }
 

@@ -22,7 +22,7 @@ use quorate::prelude::*;
 pub(super) struct TerminationAttempt {
     epoch: Epoch,
     participants: Vec<NodeId>,
-    reports: BTreeMap<NodeId, StateReport>,
+    reports: ChunkMap<NodeId, StateReport>,
     phase: Phase,
 }
 
@@ -31,7 +31,7 @@ enum Phase {
     /// The leader waits for the nodes to report their states.
     CollectingStates,
     /// The leader waits for the `unconfirmed` participants to precommit (if `commit`) or to preabort.
-    AwaitingAcks { commit: bool, confirmed: BTreeSet<NodeId>, unconfirmed: BTreeSet<NodeId> },
+    AwaitingAcks { commit: bool, confirmed: ChunkSet<NodeId>, unconfirmed: ChunkSet<NodeId> },
     /// The decision is being written to disk.
     LoggingDecision,
 }
@@ -154,7 +154,7 @@ impl Node {
         let epoch = Epoch { leader_stayed_up, number, leader: ctx.node(), restart_count: ctx.restarts() };
         self.highest_epochs.insert(tx, epoch);
         let phase = Phase::CollectingStates;
-        let attempt = TerminationAttempt { epoch, participants: participants.clone(), reports: BTreeMap::new(), phase };
+        let attempt = TerminationAttempt { epoch, participants: participants.clone(), reports: ChunkMap::new(), phase };
         let members = attempt.members(tx);
         self.termination_attempts.insert(tx, attempt);
         ctx.fact(Fact::TimedOut(tx));
@@ -315,7 +315,7 @@ impl Node {
         let epoch = attempt.epoch;
         let target_state = if commit { State::Precommitted } else { State::Preaborted };
         let nodes_in = |state: State| reports.iter().filter(move |(_, report)| report.state == state).map(|(node, _)| *node);
-        let ready: BTreeSet<NodeId> = nodes_in(State::Ready).collect();
+        let ready: ChunkSet<NodeId> = nodes_in(State::Ready).collect();
         attempt.phase = Phase::AwaitingAcks { commit, confirmed: nodes_in(target_state).collect(), unconfirmed: ready.clone() };
         self.timers.set(ctx, TimerId::AttemptTimeout(tx), ctx.options().commit_timeout);
         self.decide_if_confirmed(ctx, tx, Trigger::Progress);

@@ -16,10 +16,10 @@ pub(super) struct CoordinatorState {
     accesses: BTreeMap<NodeId, Vec<Access>>,
     reads: Reads,
     /// Participants that have yet to respond in the current stage.
-    awaited_participants: BTreeSet<NodeId>,
-    voted_yes: BTreeSet<NodeId>,
+    awaited_participants: ChunkSet<NodeId>,
+    voted_yes: ChunkSet<NodeId>,
     /// Participants that need no decision, because they voted no or only read.
-    done_participants: BTreeSet<NodeId>,
+    done_participants: ChunkSet<NodeId>,
     stage: Stage,
 }
 
@@ -35,7 +35,7 @@ enum Stage {
     /// The decision is being written to disk.
     Deciding(Decision),
     /// The decision has been sent, and the coordinator waits for acknowledgements.
-    Announced { retransmission_count: u32, unacknowledged: BTreeSet<NodeId> },
+    Announced { retransmission_count: u32, unacknowledged: ChunkSet<NodeId> },
 }
 
 impl CoordinatorState {
@@ -352,7 +352,7 @@ impl Node {
     }
 
     /// Called after a restart. Retransmits logged decisions, and aborts transactions that have only a `Collecting` record.
-    pub(super) fn resume_as_coordinator(&mut self, ctx: Ctx<'_, '_>, receivers_by_transaction: BTreeMap<TxId, Vec<NodeId>>) {
+    pub(super) fn resume_as_coordinator(&mut self, ctx: Ctx<'_, '_>, receivers_by_transaction: ChunkMap<TxId, Vec<NodeId>>) {
         let options = ctx.options();
         for (tx, receivers) in receivers_by_transaction {
             let commit = self.decisions.get(&tx).copied().unwrap_or_else(|| {

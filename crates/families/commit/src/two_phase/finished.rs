@@ -11,7 +11,7 @@ const WINDOW_SIZE: u64 = 4_096;
 
 /// The recently finished transactions, by origin and [`TxId::attempt`].
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct FinishedTransactions(BTreeMap<NodeId, BTreeMap<u64, TxId>>);
+pub(super) struct FinishedTransactions(ChunkMap<NodeId, ChunkMap<u64, TxId>>);
 
 impl FinishedTransactions {
     /// Whether a transaction is finished, or too old to start.
@@ -34,7 +34,7 @@ impl FinishedTransactions {
 }
 
 /// Whether `attempt` is too old for the window, which ends at the newest transaction in `recent`.
-fn is_below_window(recent: &BTreeMap<u64, TxId>, attempt: u64) -> bool {
+fn is_below_window(recent: &ChunkMap<u64, TxId>, attempt: u64) -> bool {
     recent.last_key_value().is_some_and(|(newest, _)| newest.saturating_sub(attempt) >= WINDOW_SIZE)
 }
 

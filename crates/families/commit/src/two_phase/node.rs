@@ -39,23 +39,23 @@ pub struct Node {
     pub(super) timers: TimerQueue,
     pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
-    pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
+    pub(super) participant_states: ChunkMap<TxId, ParticipantState>,
     /// As a participant: transactions whose no vote is held back until it is durable.
-    pub(super) unsent_no_votes: BTreeSet<TxId>,
+    pub(super) unsent_no_votes: ChunkSet<TxId>,
     /// Aborts that may not be durable yet. The node syncs the log before it reveals one of these aborts to an inquirer.
-    pub(super) unsynced_aborts: BTreeSet<TxId>,
+    pub(super) unsynced_aborts: ChunkSet<TxId>,
     /// As a participant: outcomes (`true` for commit) that this node has guessed instead of waiting for the decision.
-    pub(super) heuristic_decisions: BTreeMap<TxId, bool>,
+    pub(super) heuristic_decisions: ChunkMap<TxId, bool>,
     /// In the decentralised form: the participants that have voted yes. Their votes may arrive before `Prepare` does.
-    pub(super) peers_voted_yes: BTreeMap<TxId, BTreeSet<NodeId>>,
+    pub(super) peers_voted_yes: ChunkMap<TxId, ChunkSet<NodeId>>,
     /// As a coordinator: transactions that are not finished.
-    pub(super) coordinator_states: BTreeMap<TxId, CoordinatorState>,
+    pub(super) coordinator_states: ChunkMap<TxId, CoordinatorState>,
     /// This node's decisions (`true` for commit) that other nodes may still ask for.
-    pub(super) decisions: BTreeMap<TxId, bool>,
+    pub(super) decisions: ChunkMap<TxId, bool>,
     /// As a coordinator: finished transactions that other nodes started. A duplicate `Begin` must not restart them.
     pub(super) finished: FinishedTransactions,
     /// As a coordinator: transactions whose `Wound` (an abort request) overtook their `Begin`. They abort when `Begin` arrives.
-    pub(super) wounded_transactions: BTreeSet<TxId>,
+    pub(super) wounded_transactions: ChunkSet<TxId>,
     pub(super) client_table: ClientTable,
 }
 
@@ -63,8 +63,8 @@ pub struct Node {
 #[derive(Default)]
 struct Unfinished<'r> {
     /// The nodes that must learn this coordinator's decision.
-    receivers: BTreeMap<TxId, &'r [NodeId]>,
-    prepared: BTreeMap<TxId, &'r Work>,
+    receivers: ChunkMap<TxId, &'r [NodeId]>,
+    prepared: ChunkMap<TxId, &'r Work>,
 }
 
 impl Actor for Node {

@@ -4,7 +4,7 @@
 
 use super::ballot::{Ballot, Proposal};
 use super::options::{Mistake, STATE_TTL_NS};
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 use std::ops::RangeBounds;
 
 /// The acceptance time of a proposal that is replayed from the log, which does not store times.
@@ -15,7 +15,7 @@ pub(super) const NO_TIMESTAMP: i64 = 0;
 pub struct Acceptor<I: Ord, V> {
     /// The highest ballot promised. Invariant: no accepted ballot is higher.
     promised_ballot: Ballot,
-    accepted_proposals: BTreeMap<I, Accepted<V>>,
+    accepted_proposals: ChunkMap<I, Accepted<V>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -27,7 +27,7 @@ struct Accepted<V> {
 
 impl<I: Ord, V> Default for Acceptor<I, V> {
     fn default() -> Acceptor<I, V> {
-        Acceptor { promised_ballot: Ballot::default(), accepted_proposals: BTreeMap::new() }
+        Acceptor { promised_ballot: Ballot::default(), accepted_proposals: ChunkMap::new() }
     }
 }
 

@@ -3,13 +3,13 @@
 
 use super::ballot::Ballot;
 use quorate_engine::actions::{PromiseResult, require_durable};
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 /// The highest ballots that one acceptor has durably promised and accepted. One promise covers all its instances.
 #[derive(Clone, Default, Debug)]
 pub struct DurableBallots {
     promised: Ballot,
-    accepted_by_instance: BTreeMap<u64, Ballot>,
+    accepted_by_instance: ChunkMap<u64, Ballot>,
 }
 
 impl DurableBallots {

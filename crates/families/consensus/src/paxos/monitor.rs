@@ -6,7 +6,7 @@ use super::is_majority;
 use crate::{CheckResult, ensure};
 use quorate_derive::Fact;
 use quorate_engine::NodeId;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 
 /// The hash of an encoded value; `None` for a no-op.
 pub type Digest = Option<u64>;
@@ -44,16 +44,16 @@ pub const ONE_VALUE_PER_BALLOT: &str = "one-value-per-ballot";
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ConsensusMonitor {
     /// Digests of the values that clients have requested.
-    requested_values: BTreeSet<u64>,
+    requested_values: ChunkSet<u64>,
     /// The latest promised ballot per (acceptor, scope).
-    promised_ballots: BTreeMap<(NodeId, u64), Ballot>,
-    instances: BTreeMap<u64, Instance>,
+    promised_ballots: ChunkMap<(NodeId, u64), Ballot>,
+    instances: ChunkMap<u64, Instance>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct Instance {
     /// The first value proposed in each ballot.
-    proposed: BTreeMap<Ballot, Digest>,
+    proposed: ChunkMap<Ballot, Digest>,
     /// Each proposal with each acceptor that has accepted it, sorted.
     accepted: Vec<((Ballot, Digest), NodeId)>,
     chosen: Option<Digest>,

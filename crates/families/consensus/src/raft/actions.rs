@@ -8,7 +8,7 @@ use super::server::Raft;
 use quorate::machine::Request;
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim, PromiseResult, Reply, require_durable};
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 pub(super) const CHECKS: &[ActionCheck<Raft>] =
     &[ActionCheck::durable_promises::<OnDisk>(), ActionCheck::leader_actions::<Claims>()];
@@ -21,7 +21,7 @@ pub struct OnDisk {
     /// The index of the last entry, in the log or in the snapshot.
     last_index: Index,
     /// The size in bytes of each snapshot that was sent to the server, by the sender's term and the snapshot's last index.
-    snapshot_sizes: BTreeMap<(Term, Index), u64>,
+    snapshot_sizes: ChunkMap<(Term, Index), u64>,
 }
 
 impl OnDisk {

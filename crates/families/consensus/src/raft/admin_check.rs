@@ -8,9 +8,9 @@ use quorate::machine::{Request, Response};
 use quorate::registry::{Check, CheckInfo, Report};
 use quorate::run::RunView;
 use quorate_check::Verdict;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, Time};
-use std::collections::BTreeMap;
 
 /// "Orders" in the check's name are admin commands.
 pub(super) const ADMIN_COMMANDS_EFFECTIVE: CheckInfo =
@@ -39,7 +39,7 @@ pub(super) fn check(run: &RunView<'_, Raft>, report: &Report) -> Check {
 
 impl<'a> Timeline<'a> {
     fn new(run: &RunView<'a, Raft>) -> Timeline<'a> {
-        let mut configurations = BTreeMap::from([(0, (Time::ZERO, &run.options.initial_members))]);
+        let mut configurations = ChunkMap::from([(0, (Time::ZERO, &run.options.initial_members))]);
         let (mut leaders, mut stale_elections, mut latest_term) = (Vec::new(), Vec::new(), 0);
         for (time, node, fact) in run.facts {
             match fact {

@@ -12,8 +12,8 @@ mod traces;
 
 use super::options::Mistake;
 use fields::{CaseResult, Fields};
+use quorate_engine::collections::ChunkMap;
 use serde_json::Value;
-use std::collections::BTreeMap;
 use std::io::Write;
 
 /// Cases from etcd's `raft_paper_test.go`, and scripts modelled on its `testdata`.
@@ -37,7 +37,7 @@ fn raft_cases() {
 /// Runs all cases and returns a summary of the passed cases by kind. Panics if a case fails.
 fn run_cases(path: &str, text: &str) -> String {
     let cases: Vec<Value> = serde_json::from_str(text).unwrap_or_else(|error| panic!("{path}: {error}"));
-    let (mut pass_counts, mut failures) = (BTreeMap::<&str, u32>::new(), Vec::new());
+    let (mut pass_counts, mut failures) = (ChunkMap::<&str, u32>::new(), Vec::new());
     for case in &cases {
         let (name, kind) = (case["name"].as_str().unwrap_or("(unnamed)"), case["kind"].as_str().unwrap_or("(no kind)"));
         match run_case_catching_panics(case) {

@@ -5,7 +5,7 @@ use super::config::Server;
 use super::log::{Index, Position, Term};
 use super::message::Record;
 use quorate_engine::NodeId;
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 /// The disks of all servers.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -13,7 +13,7 @@ pub(super) struct Disks {
     /// The current disk of each node, with its [`Server::generation`]: a number that increases whenever the disk is replaced.
     current: Vec<(u64, Disk)>,
     /// These disks remain as evidence for the elections and commits that relied on them.
-    replaced: BTreeMap<Server, Disk>,
+    replaced: ChunkMap<Server, Disk>,
 }
 
 /// The persistent state of one server (Raft paper, figure 2).

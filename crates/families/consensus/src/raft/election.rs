@@ -9,7 +9,7 @@ use super::monitor::Fact;
 use super::options::{Mistake, ReadMode};
 use super::server::{AfterSync, Ctx, Raft, Role};
 use quorate_engine::NodeId;
-use std::collections::BTreeSet;
+use quorate_engine::collections::ChunkSet;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ElectionCause {
@@ -40,7 +40,7 @@ impl Raft {
         if !ctx.options().pre_vote && self.is_member && !may_be_behind {
             return self.start_election(ctx, ElectionCause::Timeout);
         }
-        self.role = Role::PreCandidate(BTreeSet::from([self.me]));
+        self.role = Role::PreCandidate(ChunkSet::from([self.me]));
         self.send_to_voters(ctx, pre_vote_request);
         self.advance_if_quorum_voted(ctx);
     }
@@ -50,7 +50,7 @@ impl Raft {
     pub(super) fn start_election(&mut self, ctx: Ctx<'_, '_>, cause: ElectionCause) {
         self.set_term_and_vote(ctx, self.term + 1, Some(self.me.node));
         self.leader = None;
-        self.role = Role::Candidate(BTreeSet::new());
+        self.role = Role::Candidate(ChunkSet::new());
         ctx.fact(Fact::Candidate(self.term));
         self.restart_election_timer(ctx);
         self.when_durable(ctx, AfterSync::RequestVotes { term: self.term, is_transfer: cause == ElectionCause::Transfer });

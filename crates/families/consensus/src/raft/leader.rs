@@ -10,10 +10,11 @@ use crate::reads::PendingReads;
 use quorate::disk_watch::DiskWatch;
 use quorate::machine::Request;
 use quorate::retransmission::SMALL_TRANSFER_ENTRIES_MAX;
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, OpId, SharedContent};
 use serde_json::{Map, Value, json};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// A leader's volatile state (Raft paper, figure 2), reinitialised after election.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
@@ -26,14 +27,14 @@ pub(super) struct Leader {
     /// Detects that the leader's own disk has stopped completing writes.
     pub(super) stall_detector: DiskWatch,
     /// Servers heard from since the last quorum check, which runs once per election timeout.
-    pub(super) heard_from: BTreeSet<Server>,
+    pub(super) heard_from: ChunkSet<Server>,
     /// Whether a quorum check has run in this term.
     pub(super) has_checked_quorum: bool,
     pub(super) reads: PendingReads,
     /// Commands that wait for the end of a leadership transfer.
     pub(super) queued_commands: VecDeque<(OpId, Request)>,
     /// Operations that are queued or in the log, and not applied yet.
-    pub(super) unapplied_operations: BTreeSet<OpId>,
+    pub(super) unapplied_operations: ChunkSet<OpId>,
     /// True if no membership change is pending or in progress. Lets `advance_membership` return early.
     pub(super) has_settled_membership: bool,
     /// Membership changes that operators have requested, in order. Only the first is in progress.
@@ -104,7 +105,7 @@ impl Leader {
     }
 
     /// Returns the servers heard from since the last quorum check, and starts a new period.
-    pub(super) fn take_responders(&mut self) -> BTreeSet<Server> {
+    pub(super) fn take_responders(&mut self) -> ChunkSet<Server> {
         self.followers.iter_mut().for_each(|progress| progress.is_recently_active = false);
         std::mem::take(&mut self.heard_from)
     }

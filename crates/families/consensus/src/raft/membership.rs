@@ -10,9 +10,10 @@ use super::monitor::Fact;
 use super::options::{Membership, Mistake, Options};
 use super::server::{Ctx, Raft, Role};
 use quorate::machine::Response;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, OpId, SharedContent};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// A change is refused if one of its voters stays silent for this many quorum checks, which run once per election timeout.
 const UNANSWERED_QUORUM_CHECKS_MAX: u8 = 3;
@@ -148,7 +149,7 @@ impl Raft {
     /// nodes that were added.
     pub(super) fn update_followers(&mut self, ctx: Ctx<'_, '_>) -> Vec<NodeId> {
         let MemberNodes { voters, learners } = self.target_members();
-        let mut generations: BTreeMap<NodeId, Option<u64>> =
+        let mut generations: ChunkMap<NodeId, Option<u64>> =
             voters.into_iter().chain(learners).map(|node| (node, None)).collect();
         for server in self.configuration.members() {
             let generation = generations.entry(server.node).or_default();
@@ -183,7 +184,7 @@ impl Raft {
 
     /// Called at each quorum check with the servers that responded since the previous check. Refuses the first pending change if
     /// a voter of the requested configuration has been silent for too long.
-    pub(super) fn refuse_stalled_change(&mut self, ctx: Ctx<'_, '_>, responders: &BTreeSet<Server>) {
+    pub(super) fn refuse_stalled_change(&mut self, ctx: Ctx<'_, '_>, responders: &ChunkSet<Server>) {
         let is_silent = |node: &NodeId| *node != self.me.node && responders.iter().all(|server| server.node != *node);
         let has_silent_voter = self.target_members().voters.iter().any(is_silent);
         if self.configuration_index > self.commit_index || self.configuration.is_joint() {

@@ -10,8 +10,8 @@ use super::server::Raft;
 use crate::{CheckResult, ensure};
 use quorate::registry::CheckInfo;
 use quorate_derive::Fact;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Monitor, NodeId, PropertyViolation};
-use std::collections::BTreeMap;
 
 /// Events that a server reports for checks, triggers and traces.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
@@ -116,15 +116,15 @@ pub const MAJORITIES_OVERLAP: CheckInfo = CheckInfo::new(
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Invariants {
     /// The leader of each term.
-    leaders: BTreeMap<Term, NodeId>,
+    leaders: ChunkMap<Term, NodeId>,
     /// The state of each server, by node.
     servers: Vec<ServerState>,
     /// For each term and index: the digest of the entry, and the term of the entry before it.
-    entries: BTreeMap<Term, ByIndex<(u64, Term)>>,
+    entries: ChunkMap<Term, ByIndex<(u64, Term)>>,
     /// For each index, the first entry that any server applied there.
     applied_entries: ByIndex<AppliedEntry>,
     /// Every configuration that has reached some server's disk, keyed by the index and term of its entry.
-    configurations: BTreeMap<(Index, Term), Configuration>,
+    configurations: ChunkMap<(Index, Term), Configuration>,
     disks: Disks,
 }
 

@@ -12,11 +12,11 @@ use quorate::liveness;
 use quorate::machine::Request;
 use quorate::registry::Report;
 use quorate::run::RunView;
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::{NodeId, Time};
 use serde_json::{Map, Value, json};
-use std::collections::BTreeSet;
 
 /// Maximum number of terms that the JSON summary lists.
 const TERMS_LISTED_MAX: usize = 100;
@@ -104,7 +104,7 @@ fn count_absent_voters(run: &RunView<'_, Raft>) -> usize {
 /// recording facts (events) at some point ([`quorate_engine::outcome`]), but the facts of the first election are always kept.
 fn first_election_metrics(run: &RunView<'_, Raft>, elections: &[Election]) -> Vec<(&'static str, f64)> {
     let until_elected = run.facts.iter().map(|(_, _, fact)| fact).take_while(|fact| !matches!(fact, Fact::Elected(_)));
-    let started_terms: BTreeSet<u64> = until_elected.filter_map(campaign_term).collect();
+    let started_terms: ChunkSet<u64> = until_elected.filter_map(campaign_term).collect();
     let mut metrics = Vec::new();
     if let Some(Election { time, .. }) = elections.first() {
         metrics.extend([(ELECTION_TIME, time.seconds()), (FIRST_ELECTION_TERMS, started_terms.len() as f64)]);

@@ -12,8 +12,9 @@ use crate::first_election::FirstElection;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::{Command, Machine, Request, Response};
 use quorate_engine::ActionCheck;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Raft>;
 
@@ -64,7 +65,7 @@ pub struct Raft {
     /// Requests that wait until a leader is known.
     waiting_requests: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied. The value is this server's term when the request arrived.
-    pub(super) unanswered_operations: BTreeMap<OpId, Term>,
+    pub(super) unanswered_operations: ChunkMap<OpId, Term>,
     /// The (operation, target) of a leadership transfer whose outcome was still unknown when this server stepped down.
     pub(super) unconfirmed_transfer: Option<(OpId, NodeId)>,
 }
@@ -73,9 +74,9 @@ pub struct Raft {
 pub(super) enum Role {
     Follower,
     /// Asks whether it could win an election. Holds the pre-votes granted so far.
-    PreCandidate(BTreeSet<Server>),
+    PreCandidate(ChunkSet<Server>),
     /// Has started an election. Holds the votes granted so far.
-    Candidate(BTreeSet<Server>),
+    Candidate(ChunkSet<Server>),
     Leader(Box<Leader>),
 }
 
@@ -140,7 +141,7 @@ impl Actor for Raft {
             lease_term: 0,
             incoming_snapshot: None,
             waiting_requests: VecDeque::new(),
-            unanswered_operations: BTreeMap::new(),
+            unanswered_operations: ChunkMap::new(),
             unconfirmed_transfer: None,
         }
     }

@@ -11,9 +11,9 @@ use quorate::journal::{Journal, SyncQueue};
 use quorate::machine;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
 use quorate_engine::ActionCheck;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
-use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type Ctx<'a> = Context<'a, HybridReplica>;
 
@@ -25,7 +25,7 @@ pub struct HybridReplica {
     /// The sum of the replica's own durable increments.
     pub(super) tally: u64,
     /// The ids of the client requests in the log, for deduplicating retries.
-    logged_request_ids: BTreeSet<OpId>,
+    logged_request_ids: ChunkSet<OpId>,
     /// `(request id, amount)` of the increments that are waiting for the log to be synced. The amount is `None` for a duplicate.
     awaiting_sync: SyncQueue<(OpId, Option<u32>)>,
     /// Tracks which of the counter's own records are appended and durable.
@@ -38,7 +38,7 @@ pub struct HybridReplica {
     /// The counter from which the request ids of proposals are derived. It jumps ahead on a restart, so that no id is reused.
     proposal_count: u32,
     /// Linearizable reads in progress at this replica, by read number.
-    pending_reads: BTreeMap<u32, PendingRead>,
+    pending_reads: ChunkMap<u32, PendingRead>,
     last_read_number: u32,
     /// Linearizable reads, local or remote, that are waiting for this replica's tally to be committed.
     waiting_readers: Vec<WaitingReader>,
@@ -59,7 +59,7 @@ struct WaitingReader {
 struct PendingRead {
     operation: OpId,
     /// The replicas that have reported their tally.
-    responders: BTreeSet<NodeId>,
+    responders: ChunkSet<NodeId>,
     /// The reported tallies. The result of the read must include all of them.
     required_tallies: Tallies,
 }
@@ -207,7 +207,7 @@ impl HybridReplica {
             return;
         }
         self.last_read_number = self.last_read_number.wrapping_add(1);
-        let read = PendingRead { operation, responders: BTreeSet::new(), required_tallies: Tallies::default() };
+        let read = PendingRead { operation, responders: ChunkSet::new(), required_tallies: Tallies::default() };
         self.pending_reads.insert(self.last_read_number, read);
         ctx.broadcast(Message::TallyRequest(self.last_read_number));
         ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
@@ -279,14 +279,14 @@ impl Actor for HybridReplica {
         HybridReplica {
             origin: Origin::initial(node),
             tally: 0,
-            logged_request_ids: BTreeSet::new(),
+            logged_request_ids: ChunkSet::new(),
             awaiting_sync: SyncQueue::default(),
             journal: Journal::default(),
             raft: EmbeddedRaft::new(node, nodes, &options.raft.0),
             committed: Tallies::default(),
             proposed_tally: None,
             proposal_count: 0,
-            pending_reads: BTreeMap::new(),
+            pending_reads: ChunkMap::new(),
             last_read_number: 0,
             waiting_readers: Vec::new(),
         }

@@ -14,11 +14,11 @@ use quorate::measurements::{mean, percentile};
 use quorate::registry::{Check, Report};
 use quorate::run::{CONVERGES, RunView, is_refuted, needed_others};
 use quorate_check::{Verdict, counter};
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, seconds};
 use quorate_engine::{NodeId, Time};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 const COMMITS_SHOWN_MAX: usize = 20;
 
@@ -161,7 +161,7 @@ fn fast_path_outcomes<'a>(run: &'a RunView<'_, HybridReplica>, report: &'a Repor
 }
 
 fn collect_commits(run: &RunView<'_, HybridReplica>) -> Vec<Commit> {
-    let mut proposal_times: BTreeMap<NodeId, Time> = BTreeMap::new();
+    let mut proposal_times: ChunkMap<NodeId, Time> = ChunkMap::new();
     let mut commits = Vec::new();
     for &(learned_at, node, ref fact) in run.facts {
         if let Fact::Proposed(_) = fact {

@@ -9,7 +9,7 @@ use super::super::types::{CrdtConfig, Dot, Text, VersionVector};
 use quorate::run::RunView;
 use quorate_check::Verdict;
 use quorate_check::list::{Interleaving, ListMonitor};
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 
 /// Checks that a single total order of all characters explains every text that a replica displayed. For a recorded session, also
 /// checks that replicas end with the recorded text. Texts that are too long for the list checker are only compared with the
@@ -19,7 +19,7 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
         return build_checker(run).map_or_else(Verdict::Unknown, |checker| checker.judge());
     };
     let edit_count = recording.edits.len();
-    let applied_edits: BTreeSet<Dot> = run.monitor.applied_operations().map(|(envelope, _)| envelope.dot).collect();
+    let applied_edits: ChunkSet<Dot> = run.monitor.applied_operations().map(|(envelope, _)| envelope.dot).collect();
     let first_missing_index = recording.edits.iter().position(|edit| !applied_edits.contains(&edit.dot));
     let author_of = |edit_index: usize| recording.edits[edit_index].dot.origin.node;
     if run.monitor.refused_count > 0 {
@@ -85,7 +85,7 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
         Some(recording) => checker_for_recording(recording, &run.options.config).ok_or_else(too_long_reason)?,
         None => ListMonitor::default(),
     };
-    let mut delivered_by_replica: BTreeMap<u32, VersionVector> = BTreeMap::new();
+    let mut delivered_by_replica: ChunkMap<u32, VersionVector> = ChunkMap::new();
     // Records the operations that a replica has received since it last displayed a text.
     let mut record_deliveries = |checker: &mut ListMonitor, replica: u32, version_vector: &VersionVector| {
         let previous = delivered_by_replica.entry(replica).or_default();

@@ -4,8 +4,8 @@ use super::message::Charge;
 use super::node::PaymentNode;
 use super::options::Options;
 use quorate_derive::Fact;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
-use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
@@ -28,7 +28,7 @@ pub const CHARGED_ONCE: &str = "charged-once";
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ChargeMonitor {
     /// How often each payment has been charged, by payment id.
-    charge_counts: BTreeMap<OpId, u32>,
+    charge_counts: ChunkMap<OpId, u32>,
     /// The number of duplicate deliveries that the ledger recognised and did not charge.
     pub(super) duplicate_count: u64,
 }

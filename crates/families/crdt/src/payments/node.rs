@@ -4,11 +4,12 @@ use super::message::{Charge, Message, Resend};
 use super::monitor::{ChargeMonitor, Fact};
 use super::options::Options;
 use quorate::journal::{Journal, SyncQueue};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::list_briefly;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, UpdateId, Wire};
 use quorate_patterns::sums::{Request, Response};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 type Ctx<'a> = Context<'a, PaymentNode>;
 
@@ -24,11 +25,11 @@ pub struct PaymentNode {
     /// A hash chain over the durable charges, which the simulator uses to compare states.
     digest: u64,
     /// The sum of the charges to each account in `ledger`.
-    balances: BTreeMap<u32, u64>,
+    balances: ChunkMap<u32, u64>,
     recent_payments: DeduplicationTable,
     awaiting_sync: SyncQueue<LoggedPayment>,
     /// Gateways only: requests that the ledger has not answered.
-    pending_requests: BTreeMap<OpId, PendingRequest>,
+    pending_requests: ChunkMap<OpId, PendingRequest>,
 }
 
 /// A payment whose response is waiting for the log to be synced.
@@ -57,7 +58,7 @@ struct PendingRequest {
 /// The ids of recently charged payments, including charges that are not durable yet.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct DeduplicationTable {
-    ids: BTreeSet<OpId>,
+    ids: ChunkSet<OpId>,
     /// `(charge time in ns, payment id)`, oldest first.
     expiry_queue: VecDeque<(u64, OpId)>,
 }
@@ -166,10 +167,10 @@ impl Actor for PaymentNode {
             is_ledger_node: node == LEDGER_NODE,
             ledger: Vec::new(),
             digest: 0,
-            balances: BTreeMap::new(),
+            balances: ChunkMap::new(),
             recent_payments: DeduplicationTable::default(),
             awaiting_sync: SyncQueue::default(),
-            pending_requests: BTreeMap::new(),
+            pending_requests: ChunkMap::new(),
         }
     }
 

@@ -10,11 +10,11 @@ use quorate::registry::{Check, Report};
 use quorate::run::{RunView, is_refuted};
 use quorate_check::Verdict;
 use quorate_engine::OpId;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::seconds;
 use quorate_patterns::sums::Request;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 const COMPLAINTS_SHOWN_MAX: usize = 10;
 
@@ -33,7 +33,7 @@ pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
         report.checks.push(Check { name: LEDGER_MATCHES_PAYMENTS_CHECK, verdict });
         return;
     };
-    let mut charges_by_id: BTreeMap<OpId, Vec<Charge>> = BTreeMap::new();
+    let mut charges_by_id: ChunkMap<OpId, Vec<Charge>> = ChunkMap::new();
     ledger_node.ledger.iter().for_each(|charge| charges_by_id.entry(charge.payment_id).or_default().push(*charge));
     let to_payment = |(((request, _), outcome), index): ((&(Request, _), _), u32)| {
         let Request::Add { key: account, amount } = *request else { return None };
@@ -82,7 +82,7 @@ pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
 
 /// Checks that acknowledged payments are charged, that refused payments are not, and that every charge matches a requested
 /// payment. Double charges are caught by the monitor.
-fn check_payments(payments: &[Payment<'_>], charges_by_id: &BTreeMap<OpId, Vec<Charge>>) -> Verdict {
+fn check_payments(payments: &[Payment<'_>], charges_by_id: &ChunkMap<OpId, Vec<Charge>>) -> Verdict {
     for Payment { payment_id, account, amount, outcome, charges } in payments {
         let description = || format!("payment {} (amount {amount}, account {account})", payment_id.0);
         if outcome.status == OperationStatus::Ok && charges.is_empty() {

@@ -7,12 +7,12 @@ use super::super::types::Crdt;
 use super::message::{MerkleNode, MerkleProgress, Message, SharedState};
 use super::node::{Ctx, Replica};
 use super::options::Comparison;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{NodeId, Wire};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// For each level, root first: a map from node index to digest. An empty subtree has no entry, and its digest counts as 0.
-type MerkleTree = Vec<BTreeMap<u32, u64>>;
+type MerkleTree = Vec<ChunkMap<u32, u64>>;
 
 impl MerkleProgress {
     /// The progress to send in a reply at `level`: the sender's and the receiver's digests are swapped.
@@ -100,14 +100,14 @@ impl Replica {
     /// Builds the tree of the current state. A leaf's digest is the sum of its pieces' hashes. A parent's digest is the sum of
     /// its children's digests, each mixed with the child's index.
     fn build_tree(&self, depth: u32) -> MerkleTree {
-        let mut leaves: BTreeMap<u32, u64> = BTreeMap::new();
+        let mut leaves: ChunkMap<u32, u64> = ChunkMap::new();
         self.state.for_each_piece(&mut |piece_id, hash| {
             let sum = leaves.entry(leaf_index(piece_id, depth)).or_default();
             *sum = sum.wrapping_add(hash);
         });
         let mut levels = vec![leaves];
         for _ in 0..depth {
-            let mut parents: BTreeMap<u32, u64> = BTreeMap::new();
+            let mut parents: ChunkMap<u32, u64> = ChunkMap::new();
             for (child, digest) in levels.last().expect("the leaf level is always present") {
                 let sum = parents.entry(child / 16).or_default();
                 *sum = sum.wrapping_add((u64::from(child % 16) ^ digest.rotate_left(17)).wire_digest());

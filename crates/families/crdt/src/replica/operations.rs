@@ -11,15 +11,15 @@ use super::message::{Envelope, Message, Record};
 use super::node::{Ctx, Replica};
 use super::recording::RecordedEdit;
 use quorate_engine::NodeId;
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 use std::rc::Rc;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct OperationBuffer {
     /// All applied operations, local and remote, kept for retransmission to peers.
-    pub(super) delivered: BTreeMap<Dot, Rc<Envelope>>,
+    pub(super) delivered: ChunkMap<Dot, Rc<Envelope>>,
     /// Received operations that are waiting for their causal dependencies.
-    pub(super) pending: BTreeMap<Dot, Rc<Envelope>>,
+    pub(super) pending: ChunkMap<Dot, Rc<Envelope>>,
 }
 
 impl Replica {

@@ -15,6 +15,7 @@ use super::message::{Envelope, Request, Response};
 use super::node::{Ctx, Replica};
 use super::options::{Options, Replication};
 use quorate::registry::{ClientOperation, ScheduledOperation};
+use quorate_engine::collections::CompactSort;
 use quorate_engine::{NodeId, OpId};
 use std::rc::Rc;
 
@@ -108,7 +109,7 @@ impl Recording {
                 edits_to_deliver.extend(author_edits.get(*received_count as usize..*seen_count as usize).unwrap_or_default());
                 *received_count = (*received_count).max(*seen_count);
             }
-            edits_to_deliver.sort_unstable();
+            edits_to_deliver.compact_sort();
             for edit_index in edits_to_deliver {
                 if let Some(Ok(change)) = changes.get(edit_index) {
                     text.apply(config, self.edits[edit_index].dot, change);

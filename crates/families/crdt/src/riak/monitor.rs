@@ -5,8 +5,8 @@ use super::node::RiakNode;
 use super::options::Options;
 use crate::types::{Origin, Tally};
 use quorate_derive::Fact;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
-use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
@@ -38,9 +38,9 @@ pub const UNIQUE_ACTORS: &str = "unique-actors";
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct CounterMonitor {
     /// The latest tally that each actor has written, by `(key, actor)`.
-    latest_tallies: BTreeMap<(u32, Origin), Tally>,
+    latest_tallies: ChunkMap<(u32, Origin), Tally>,
     /// The tallies on each disk, by `(key, actor, node that owns the disk)`.
-    pub(super) tallies_on_disk: BTreeMap<(u32, Origin, NodeId), Tally>,
+    pub(super) tallies_on_disk: ChunkMap<(u32, Origin, NodeId), Tally>,
     /// Increments and disk losses, in chronological order.
     pub(super) events: Vec<Event>,
     pub(super) read_repair_count: u64,

@@ -6,8 +6,8 @@ use super::monitor::{CounterMonitor, Fact};
 use super::options::{Mistake, Options};
 use crate::types::{Crdt, CrdtConfig, Origin, PnCounter, Tally};
 use quorate::journal::{Journal, SyncQueue};
+use quorate_engine::collections::{ChunkMap, ChunkSet, Entry};
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
-use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
 type Ctx<'a> = Context<'a, RiakNode>;
 
@@ -17,21 +17,21 @@ pub struct RiakNode {
     /// Identifies this node's entry in every counter. The id includes a generation, which changes when the node loses its disk.
     actor_id: Origin,
     /// The counters by key. Only durable changes are applied to these counters.
-    pub(super) counters: BTreeMap<u32, PnCounter>,
+    pub(super) counters: ChunkMap<u32, PnCounter>,
     /// The ids of the client requests in the log, for deduplicating retries.
-    logged_request_ids: BTreeSet<OpId>,
+    logged_request_ids: ChunkSet<OpId>,
     journal: Journal,
     /// Changes that take effect when their records are durable.
     awaiting_sync: SyncQueue<LoggedChange>,
     /// Increments that have not reached the write quorum yet, by request id.
-    pending_puts: BTreeMap<OpId, PendingPut>,
+    pending_puts: ChunkMap<OpId, PendingPut>,
     /// Reads that are still waiting for some vnode, by read number.
-    pending_gets: BTreeMap<u32, PendingGet>,
+    pending_gets: ChunkMap<u32, PendingGet>,
     last_read_number: u32,
     /// Increments forwarded to another node and not yet acknowledged, as `(key, amount)`.
-    pending_forwards: BTreeMap<OpId, (u32, i64)>,
+    pending_forwards: ChunkMap<OpId, (u32, i64)>,
     /// The latest generation that each peer has reported. A missing entry means generation 0.
-    peer_generations: BTreeMap<NodeId, u8>,
+    peer_generations: ChunkMap<NodeId, u8>,
 }
 
 /// A logged change that is applied and acknowledged once its record is durable.
@@ -54,7 +54,7 @@ enum Requester {
 struct PendingPut {
     key: u32,
     /// The nodes that have the increment on disk.
-    stored_on: BTreeSet<NodeId>,
+    stored_on: ChunkSet<NodeId>,
     requester: Requester,
 }
 
@@ -64,7 +64,7 @@ struct PendingGet {
     request_id: OpId,
     key: u32,
     /// The counters received so far, by vnode, including the coordinator's own counter if it is in the preference list.
-    replies: BTreeMap<NodeId, PnCounter>,
+    replies: ChunkMap<NodeId, PnCounter>,
     has_responded: bool,
 }
 
@@ -157,7 +157,7 @@ impl RiakNode {
         let needs_acknowledgements = options.write_quorum > 1;
         let message = Message::Store(key, self.counter(key), needs_acknowledgements.then_some(request_id));
         ctx.multicast(options.preference_list(key).into_iter().filter(|node| *node != this_node), message);
-        self.pending_puts.insert(request_id, PendingPut { key, stored_on: BTreeSet::from([this_node]), requester });
+        self.pending_puts.insert(request_id, PendingPut { key, stored_on: ChunkSet::from([this_node]), requester });
         self.try_complete_put(ctx, request_id);
     }
 
@@ -214,8 +214,8 @@ impl RiakNode {
 
     /// Anti-entropy: compares a peer's digests with the local digests, and sends the peer each counter that differs.
     fn handle_digests(&mut self, ctx: &mut Ctx<'_>, from: NodeId, theirs: Vec<(u32, u64)>) {
-        let (ours, theirs) = (BTreeSet::from_iter(self.shared_digests(ctx, from)), BTreeSet::from_iter(theirs));
-        let differing: BTreeSet<u32> = ours.symmetric_difference(&theirs).map(|(key, _)| *key).collect();
+        let (ours, theirs) = (ChunkSet::from_iter(self.shared_digests(ctx, from)), ChunkSet::from_iter(theirs));
+        let differing: ChunkSet<u32> = ours.difference(&theirs).chain(theirs.difference(&ours)).map(|(key, _)| *key).collect();
         for key in differing {
             ctx.send(from, Message::Exchange(key, self.counter(key)));
         }
@@ -261,15 +261,15 @@ impl Actor for RiakNode {
     fn new(node: NodeId, _: u32, _: &Options) -> RiakNode {
         RiakNode {
             actor_id: Origin::initial(node),
-            counters: BTreeMap::new(),
-            logged_request_ids: BTreeSet::new(),
+            counters: ChunkMap::new(),
+            logged_request_ids: ChunkSet::new(),
             journal: Journal::recovered(0),
             awaiting_sync: SyncQueue::default(),
-            pending_puts: BTreeMap::new(),
-            pending_gets: BTreeMap::new(),
+            pending_puts: ChunkMap::new(),
+            pending_gets: ChunkMap::new(),
             last_read_number: 0,
-            pending_forwards: BTreeMap::new(),
-            peer_generations: BTreeMap::new(),
+            pending_forwards: ChunkMap::new(),
+            peer_generations: ChunkMap::new(),
         }
     }
 

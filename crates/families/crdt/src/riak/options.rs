@@ -97,7 +97,7 @@ mod tests {
         let mut keys_by_first_node = [0; 5];
         for key in 0..10_000 {
             let preference_list = options.preference_list(key);
-            let distinct_nodes = std::collections::BTreeSet::from_iter(&preference_list);
+            let distinct_nodes = quorate_engine::collections::ChunkSet::from_iter(&preference_list);
             assert_eq!((preference_list.len(), distinct_nodes.len()), (3, 3), "{key}: {preference_list:?}");
             keys_by_first_node[preference_list[0].index()] += 1;
         }

@@ -12,11 +12,11 @@ use quorate::measurements::{mean, percentile};
 use quorate::registry::{Check, Report};
 use quorate::run::{RunView, is_refuted};
 use quorate_check::{Verdict, counter};
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::{Nanos, seconds};
 use quorate_engine::{NodeId, OpId, Time};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
 
 const READS_SHOWN_MAX: usize = 20;
 /// If vnodes still differ this many anti-entropy intervals after the last operation or fault, they count as permanently diverged.
@@ -32,7 +32,7 @@ struct Increment {
     may_be_lost: bool,
 }
 
-type IncrementsByKey = BTreeMap<u32, Vec<Increment>>;
+type IncrementsByKey = ChunkMap<u32, Vec<Increment>>;
 
 pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
     let increments_by_key = collect_increments(run, report);
@@ -54,7 +54,7 @@ pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
 /// of the key's vnodes later lost their disks, including the vnode that applied the increment.
 fn collect_increments(run: &RunView<'_, RiakNode>, report: &Report) -> IncrementsByKey {
     // Both collections store `(event index, node)`. The index tells whether a disk was lost before or after an increment.
-    let mut applied_at: BTreeMap<OpId, (usize, NodeId)> = BTreeMap::new();
+    let mut applied_at: ChunkMap<OpId, (usize, NodeId)> = ChunkMap::new();
     let mut disk_losses: Vec<(usize, NodeId)> = Vec::new();
     for (event_index, event) in run.monitor.events.iter().enumerate() {
         match *event {
@@ -67,10 +67,10 @@ fn collect_increments(run: &RunView<'_, RiakNode>, report: &Report) -> Increment
         let preference_list = run.options.preference_list(key);
         let later_losses =
             disk_losses.iter().filter(|(loss_index, node)| *loss_index > event_index && preference_list.contains(node));
-        let nodes_without_disk: BTreeSet<NodeId> = later_losses.map(|(_, node)| *node).collect();
+        let nodes_without_disk: ChunkSet<NodeId> = later_losses.map(|(_, node)| *node).collect();
         nodes_without_disk.contains(&applying_node) && nodes_without_disk.len() >= run.options.write_quorum as usize
     };
-    let mut increments_by_key: IncrementsByKey = BTreeMap::new();
+    let mut increments_by_key: IncrementsByKey = ChunkMap::new();
     for (index, ((request, _), outcome)) in (0..).zip(run.client_calls.iter().zip(&report.outcome.operations)) {
         let (Request::Add { key, amount }, Some(invoked_at)) = (*request, outcome.invoked()) else { continue };
         if outcome.status == OperationStatus::Refused {
@@ -171,9 +171,9 @@ fn lost_amount(run: &RunView<'_, RiakNode>, increments_by_key: &IncrementsByKey)
 /// The delay from each increment until another vnode merged it. There is one delay per increment and merging vnode.
 fn replication_delays(run: &RunView<'_, RiakNode>) -> Vec<Nanos> {
     // By `(key, actor)`: the time of each increment, and the actor's gross total (increments plus decrements) afterwards.
-    let mut increments: BTreeMap<(u32, Origin), Vec<(Time, u64)>> = BTreeMap::new();
+    let mut increments: ChunkMap<(u32, Origin), Vec<(Time, u64)>> = ChunkMap::new();
     // By `(key, actor, merging node)`: the highest gross total that the node has merged.
-    let mut merged_totals: BTreeMap<(u32, Origin, NodeId), u64> = BTreeMap::new();
+    let mut merged_totals: ChunkMap<(u32, Origin, NodeId), u64> = ChunkMap::new();
     let mut delays = Vec::new();
     for (time, node, fact) in run.facts {
         match fact {
@@ -198,7 +198,7 @@ fn replication_delays(run: &RunView<'_, RiakNode>) -> Vec<Nanos> {
 
 /// The fraction of reads that returned less than the sum acknowledged before they began. `None` if any counter was decremented.
 fn stale_read_fraction(run: &RunView<'_, RiakNode>, report: &Report, increments_by_key: &IncrementsByKey) -> Option<f64> {
-    let mut running_sums_by_key: BTreeMap<u32, Vec<(Time, i64)>> = BTreeMap::new();
+    let mut running_sums_by_key: ChunkMap<u32, Vec<(Time, i64)>> = ChunkMap::new();
     for (key, increments) in increments_by_key {
         let mut sums: Vec<(Time, i64)> =
             increments.iter().filter_map(|increment| Some((increment.acknowledged_at?, increment.amount))).collect();
@@ -206,7 +206,7 @@ fn stale_read_fraction(run: &RunView<'_, RiakNode>, report: &Report, increments_
             return None;
         }
         // Turn the acknowledged amounts into their running sum over time.
-        sums.sort_unstable();
+        sums.compact_sort();
         (1..sums.len()).for_each(|index| sums[index].1 = sums[index].1.saturating_add(sums[index - 1].1));
         running_sums_by_key.insert(*key, sums);
     }

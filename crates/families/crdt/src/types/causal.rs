@@ -6,9 +6,9 @@ use super::digested_map::DigestedMap;
 use super::dot::{CausalContext, Dot};
 use super::lattice_map::piece_id;
 use super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::random::mix;
 use quorate_engine::{Sink, Wire};
-use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 
@@ -52,7 +52,7 @@ type ChangeOf<S> = Change<<S as CausalSemantics>::Payload>;
 pub struct CausalStore<S: CausalSemantics> {
     payloads: DigestedMap<(u32, Dot), S::Payload>,
     /// Reverse index of `payloads`: the key of each live dot.
-    key_of_dot: BTreeMap<Dot, u32>,
+    key_of_dot: ChunkMap<Dot, u32>,
     /// All dots ever seen, live or removed. Invariant: if an operation's dot is here, so are the dots that the operation removed.
     context: CausalContext,
 }
@@ -66,7 +66,7 @@ impl<S: CausalSemantics> Wire for CausalStore<S> {
 
 impl<S: CausalSemantics> Default for CausalStore<S> {
     fn default() -> CausalStore<S> {
-        CausalStore { payloads: DigestedMap::default(), key_of_dot: BTreeMap::new(), context: CausalContext::default() }
+        CausalStore { payloads: DigestedMap::default(), key_of_dot: ChunkMap::new(), context: CausalContext::default() }
     }
 }
 

@@ -4,9 +4,9 @@ use super::dot::Dot;
 use super::pairing::select_against;
 use quorate_derive::Wire;
 use quorate_engine::Wire;
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::collections::Entry;
 use quorate_engine::random::mix;
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::ops::RangeBounds;
@@ -14,7 +14,7 @@ use std::ops::RangeBounds;
 /// A map from `K` to `V`. The map's digest is the sum of the entries' digests, and so does not depend on the order of updates.
 #[derive(Clone, Wire)]
 pub struct DigestedMap<K, V> {
-    entries: BTreeMap<K, V>,
+    entries: ChunkMap<K, V>,
     /// The wrapping sum of `entry_digest` over all entries.
     #[wire(skip)]
     digest_sum: u64,
@@ -26,7 +26,7 @@ fn entry_digest(key: &impl Wire, value: &impl Wire) -> u64 {
 
 impl<K, V> Default for DigestedMap<K, V> {
     fn default() -> DigestedMap<K, V> {
-        DigestedMap { entries: BTreeMap::new(), digest_sum: 0 }
+        DigestedMap { entries: ChunkMap::new(), digest_sum: 0 }
     }
 }
 

@@ -2,9 +2,9 @@
 
 use quorate::version_vector;
 use quorate_derive::Wire;
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, Sink, UpdateId, Wire};
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
 use std::fmt;
 
 /// The actor id under which a replica numbers its operations: a node id and a generation. A node that loses its disk starts a new
@@ -149,7 +149,7 @@ pub struct CausalContext {
     /// The contiguous part: for each origin, the operations up to its first gap.
     pub(super) vector: VersionVector,
     /// The dots that follow a gap. Invariant: no dot in the cloud directly follows its origin's count in `vector`.
-    pub(super) cloud: BTreeSet<Dot>,
+    pub(super) cloud: ChunkSet<Dot>,
 }
 
 impl CausalContext {

@@ -1,14 +1,14 @@
 //! Compares two ordered maps entry by entry: in one pass, or by searching if the first is much the smaller.
 
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 /// A search in the tree costs about as much as this many steps of an iterator.
 const STEPS_PER_SEARCH: usize = 8;
 
 /// The entries of `ours` that `is_wanted` accepts, given their value and that of `theirs`, in ascending order.
 pub(super) fn select_against<'a, K: Ord + Copy, V>(
-    ours: &'a BTreeMap<K, V>,
-    theirs: &BTreeMap<K, V>,
+    ours: &'a ChunkMap<K, V>,
+    theirs: &ChunkMap<K, V>,
     is_wanted: impl Fn(&V, Option<&V>) -> bool,
 ) -> Vec<(K, &'a V)> {
     if ours.len() < theirs.len() / STEPS_PER_SEARCH {

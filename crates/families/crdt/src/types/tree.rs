@@ -8,8 +8,8 @@
 use super::digested_map::DigestedMap;
 use super::{Crdt, CrdtConfig, Dot, Mistake, PrepareContext, PrepareResult, Request, Value};
 use quorate_derive::Wire;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::random::mix;
-use std::collections::BTreeMap;
 
 /// The root. It always exists and never moves.
 pub const ROOT: u32 = 0;
@@ -26,7 +26,7 @@ pub struct Tree {
     moves: DigestedMap<MoveTimestamp, Move>,
     /// The undo log: for each move, the node's previous parent, or `None` if the node did not exist.
     #[wire(skip)]
-    previous_parents: BTreeMap<MoveTimestamp, Option<u32>>,
+    previous_parents: ChunkMap<MoveTimestamp, Option<u32>>,
     /// The current parent of each node. Invariant: equals the result of applying all moves in order, so there is no cycle.
     #[wire(skip)]
     parents: DigestedMap<u32, u32>,

@@ -92,9 +92,9 @@ enum Phase {
     #[default]
     Idle,
     /// Phase 1 of Paxos. `highest_accepted` has the highest ballot among the proposals that the promises have reported.
-    Preparing { promised_by: BTreeSet<NodeId>, highest_accepted: Option<Proposal<NodeId>> },
+    Preparing { promised_by: ChunkSet<NodeId>, highest_accepted: Option<Proposal<NodeId>> },
     /// Phase 2 of Paxos, which proposes `leader`.
-    Accepting { accepted_by: BTreeSet<NodeId>, leader: NodeId },
+    Accepting { accepted_by: ChunkSet<NodeId>, leader: NodeId },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -134,7 +134,7 @@ impl ConsensusNode {
         }
         self.role.become_candidate(ctx);
         self.ballot = Ballot::after_round(self.highest_rival_round.max(self.acceptor.promised_ballot().round), ctx.node(), None);
-        self.phase = Phase::Preparing { promised_by: BTreeSet::new(), highest_accepted: None };
+        self.phase = Phase::Preparing { promised_by: ChunkSet::new(), highest_accepted: None };
         self.acceptor.prepare(self.ballot);
         self.outbox.append(ctx, Record::Promised(self.ballot));
         for node in (0..ctx.nodes()).map(NodeId) {
@@ -168,7 +168,7 @@ impl ConsensusNode {
         }
         if promised_by.len() >= majority(ctx.nodes()) as usize {
             let leader = highest_accepted.take().map_or(ctx.node(), |proposal| proposal.value);
-            self.phase = Phase::Accepting { accepted_by: BTreeSet::new(), leader };
+            self.phase = Phase::Accepting { accepted_by: ChunkSet::new(), leader };
             let accept =
                 Message::Accept { epoch: self.decided_epoch() + 1, proposal: Proposal { ballot: self.ballot, value: leader } };
             ctx.broadcast(accept.clone());

@@ -9,7 +9,7 @@ pub(super) const ONE_LEADER_PER_EPOCH: CheckInfo =
 
 /// Maps each epoch to (leader, first node that reported this leader).
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct EpochLeaderMonitor(BTreeMap<u64, (NodeId, NodeId)>);
+pub struct EpochLeaderMonitor(ChunkMap<u64, (NodeId, NodeId)>);
 
 impl Monitor<ConsensusNode> for EpochLeaderMonitor {
     const PROPERTIES: &'static [&'static str] = &[ONE_LEADER_PER_EPOCH.name];

@@ -10,15 +10,15 @@ use quorate_engine::trace::list_briefly;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Node {
     /// The durable entries, by id.
-    delivered: BTreeMap<UpdateId, Entry>,
+    delivered: ChunkMap<UpdateId, Entry>,
     /// The sum of the delivered entries' hashes. Nodes that have delivered the same entries in any order have the same sum.
     digest: u64,
     /// The ids of all entries in the log, durable or not.
-    logged_ids: BTreeSet<UpdateId>,
+    logged_ids: ChunkSet<UpdateId>,
     /// Number of entries that clients have submitted to this node.
     own_entry_count: u32,
     /// The entries that each neighbour has yet to acknowledge.
-    unacknowledged: BTreeMap<(NodeId, UpdateId), Retransmission>,
+    unacknowledged: ChunkMap<(NodeId, UpdateId), Retransmission>,
     journal: Journal,
     /// Received entries that wait for the log to become durable.
     awaiting_sync: SyncQueue<(Entry, Sender)>,
@@ -126,7 +126,7 @@ impl Actor for Node {
             }
             Request::Read => {
                 // A client's retry creates a second entry with the same payload, so remove duplicate payloads.
-                let payloads: BTreeSet<u64> = self.delivered.values().map(|entry| entry.payload).collect();
+                let payloads: ChunkSet<u64> = self.delivered.values().map(|entry| entry.payload).collect();
                 ctx.reply(operation, Response::Delivered(payloads.into_iter().collect()));
             }
         }

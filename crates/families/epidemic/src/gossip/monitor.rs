@@ -23,9 +23,9 @@ pub const NO_LOST_UPDATE: &str = "no-lost-update";
 pub struct OverwriteMonitor {
     /// Maps each write to the write that it overwrote. There are no cycles: a write is reported after its predecessor, and
     /// `record_write` removes the entries of reused ids.
-    predecessors: BTreeMap<UpdateId, Link>,
+    predecessors: ChunkMap<UpdateId, Link>,
     /// The sequence number of each node's latest write. The number decreases when a node loses its disk and reuses ids.
-    last_write_numbers: BTreeMap<NodeId, u32>,
+    last_write_numbers: ChunkMap<NodeId, u32>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -90,7 +90,7 @@ fn theoretical_rounds(node_count: u64, growth: u64) -> u32 {
 /// Evaluates [`REGISTER_CHECK`]: every final value comes from a write that no acknowledged write has overwritten.
 fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
     let outcome = &report.outcome;
-    let operation_indices: BTreeMap<UpdateId, usize> =
+    let operation_indices: ChunkMap<UpdateId, usize> =
         outcome.convergence.updates.iter().map(|update| (update.update, update.operation.index())).collect();
     let written_value = |update: &UpdateId| match run.client_calls[*operation_indices.get(update)?] {
         (Request::Write(_, value), _) => Some(value),
@@ -101,7 +101,7 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
         _ => None,
     };
     // Maps each operation's index to the value that its write overwrote.
-    let overwritten_values: BTreeMap<usize, u64> = run.facts.iter().filter_map(|(_, _, fact)| overwritten_value(fact)).collect();
+    let overwritten_values: ChunkMap<usize, u64> = run.facts.iter().filter_map(|(_, _, fact)| overwritten_value(fact)).collect();
     let mut writes = Vec::new();
     for (index, ((request, _), operation)) in run.client_calls.iter().zip(&outcome.operations).enumerate() {
         if let (Request::Write(key, value), OperationStatus::Ok | OperationStatus::Unknown) = (*request, operation.status) {

@@ -8,9 +8,10 @@ use super::options::{Mistake, Mode, NecessityTest, Options, Removal, Start};
 use crate::newest::{self, Entry, NewestEntryMonitor};
 use quorate::objects::register::{Request, Response};
 use quorate::sorted_map::SortedMap;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::trace::list_entries_briefly;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, UpdateId, Wire};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 type Ctx<'a> = Context<'a, Node>;
 
@@ -19,7 +20,7 @@ pub struct Node {
     /// The newest durable rumor of each key.
     known: SortedMap<u32, Entry>,
     /// The hot rumors, that is, those that the node is still spreading, by key.
-    hot_rumors: BTreeMap<u32, HotRumor>,
+    hot_rumors: ChunkMap<u32, HotRumor>,
     /// Logged rumors that are not yet durable. Invariant: each is newer than every earlier rumor of its key, queued or durable.
     pending_writes: VecDeque<LoggedRumor>,
     durable_record_count: u64,

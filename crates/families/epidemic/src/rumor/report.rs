@@ -19,7 +19,7 @@ const RUMORS_SHOWN_MAX: usize = 10;
 struct RumorSpread {
     /// When the writing node accepted the rumor.
     written_at: Time,
-    heard_by: BTreeSet<NodeId>,
+    heard_by: ChunkSet<NodeId>,
     /// The cumulative number of nodes that had heard the rumor by the end of each cycle. Index 0 is the cycle of the write.
     heard_count_by_cycle: Vec<u64>,
 }
@@ -32,7 +32,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     }
     let spreads = collect_spreads(run);
     // A rumor that a newer rumor has replaced stops spreading early, so exclude it from the averages.
-    let replaced: BTreeSet<UpdateId> =
+    let replaced: ChunkSet<UpdateId> =
         report.outcome.convergence.updates.iter().filter(|update| update.superseded).map(|update| update.update).collect();
     let not_replaced: Vec<&RumorSpread> =
         spreads.iter().filter(|(update, _)| !replaced.contains(update)).map(|(_, spread)| spread).collect();
@@ -82,11 +82,11 @@ impl RumorSpread {
 }
 
 /// Reconstructs the spread of each rumor from the facts.
-fn collect_spreads(run: &RunView<'_, Node>) -> BTreeMap<UpdateId, RumorSpread> {
+fn collect_spreads(run: &RunView<'_, Node>) -> ChunkMap<UpdateId, RumorSpread> {
     let interval = run.options.interval;
-    let mut spreads: BTreeMap<UpdateId, RumorSpread> = BTreeMap::new();
+    let mut spreads: ChunkMap<UpdateId, RumorSpread> = ChunkMap::new();
     let mut record = |time: Time, node: NodeId, rumor: &Entry| {
-        let new_spread = || RumorSpread { written_at: time, heard_by: BTreeSet::new(), heard_count_by_cycle: Vec::new() };
+        let new_spread = || RumorSpread { written_at: time, heard_by: ChunkSet::new(), heard_count_by_cycle: Vec::new() };
         let spread = spreads.entry(rumor.write_id).or_insert_with(new_spread);
         spread.record_heard(node, time.0 / interval - spread.written_at.0 / interval);
     };
@@ -111,13 +111,13 @@ fn traffic(report: &Report, node_count: f64) -> Option<f64> {
 
 fn build_evidence(
     options: &Options,
-    spreads: &BTreeMap<UpdateId, RumorSpread>,
-    replaced: &BTreeSet<UpdateId>,
+    spreads: &ChunkMap<UpdateId, RumorSpread>,
+    replaced: &ChunkSet<UpdateId>,
     node_count: f64,
     traffic: Option<f64>,
 ) -> Value {
     let mut by_write_time: Vec<(&UpdateId, &RumorSpread)> = spreads.iter().collect();
-    by_write_time.sort_by_key(|(update, spread)| (spread.written_at, **update));
+    by_write_time.compact_sort_by_key(|(update, spread)| (spread.written_at, **update));
     let first_shown = by_write_time.len().saturating_sub(RUMORS_SHOWN_MAX);
     let describe_rumor = |(update, spread): &(&UpdateId, &RumorSpread)| {
         json!({

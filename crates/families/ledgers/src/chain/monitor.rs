@@ -16,9 +16,9 @@ pub(super) const GROWTH_DIVISOR: u32 = 4;
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(crate) struct ChainMonitor {
-    pub(crate) blocks: BTreeMap<BlockId, Observed>,
+    pub(crate) blocks: ChunkMap<BlockId, Observed>,
     pub(super) nodes: Vec<NodeView>,
-    byzantine: BTreeSet<NodeId>,
+    byzantine: ChunkSet<NodeId>,
     last_confirmed: Option<(NodeId, Block)>,
     pub(crate) conflict: Option<Conflict>,
     pub(super) reorganisation_max: usize,

@@ -12,14 +12,14 @@ pub(crate) struct Replica {
     /// Clients get their answers for this block and its ancestors.
     pub(crate) confirmed: Block,
     /// The stored blocks outside the chain.
-    stale: BTreeMap<BlockId, Block>,
+    stale: ChunkMap<BlockId, Block>,
     /// The known transactions whose coins the chain has not spent.
-    pub(super) pool: BTreeSet<Transaction>,
+    pub(super) pool: ChunkSet<Transaction>,
     /// The height at which the chain spends each coin.
-    spent: BTreeMap<Transaction, u32>,
-    pub(super) waiting: BTreeSet<OpId>,
+    spent: ChunkMap<Transaction, u32>,
+    pub(super) waiting: ChunkSet<OpId>,
     /// The blocks that the node has asked for since the last resync.
-    pub(super) requested: BTreeSet<BlockId>,
+    pub(super) requested: ChunkSet<BlockId>,
     pub(super) resync_count: u32,
     pub(crate) journal: Journal,
     answers: SyncQueue<OpId>,
@@ -31,11 +31,11 @@ impl Replica {
         Replica {
             tip: genesis.clone(),
             confirmed: genesis,
-            stale: BTreeMap::new(),
-            pool: BTreeSet::new(),
-            spent: BTreeMap::new(),
-            waiting: BTreeSet::new(),
-            requested: BTreeSet::new(),
+            stale: ChunkMap::new(),
+            pool: ChunkSet::new(),
+            spent: ChunkMap::new(),
+            waiting: ChunkSet::new(),
+            requested: ChunkSet::new(),
             resync_count: 0,
             journal: Journal::default(),
             answers: SyncQueue::default(),

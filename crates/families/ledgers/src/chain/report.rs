@@ -91,7 +91,7 @@ impl<'a> Chains<'a> {
     }
 
     pub(crate) fn check_quality(&self) -> Check {
-        let mut lengths = BTreeMap::new();
+        let mut lengths = ChunkMap::new();
         let flaw = self.accepted().filter(|(_, block)| !self.is_honest(block)).find_map(|(node, block)| {
             let length = lengths.get(&block.parent().id).unwrap_or(&0) + 1;
             lengths.insert(block.id, length);
@@ -103,7 +103,7 @@ impl<'a> Chains<'a> {
 
     /// `find_defect` says what is wrong with the seal of a block.
     pub(crate) fn check_validity(&self, find_defect: &dyn Fn(&Block) -> Option<String>) -> Check {
-        let mut spends = BTreeSet::new();
+        let mut spends = ChunkSet::new();
         let flaw = self.accepted().find_map(|(node, block)| {
             let second_spend = block.transactions.iter().find_map(|transaction| {
                 let coin = transaction.coin();

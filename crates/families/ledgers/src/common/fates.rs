@@ -58,7 +58,7 @@ pub(crate) fn race_metrics(blocks: &[BlockFate<'_>]) -> [(&'static str, Option<f
     let all = blocks.iter().flat_map(|block| block.transactions);
     let race_count = all.filter(|spend| matches!(spend, Transaction::DoubleSpend(_))).count() as u64;
     let confirmed = blocks.iter().filter(|block| block.confirmed.is_some()).flat_map(|block| block.transactions);
-    let paid: BTreeSet<_> = confirmed.filter(|transaction| matches!(transaction, Transaction::Payment(_))).collect();
+    let paid: ChunkSet<_> = confirmed.filter(|transaction| matches!(transaction, Transaction::Payment(_))).collect();
     let kept = blocks.iter().filter(|block| block.is_kept).flat_map(|block| block.transactions);
     let won = kept.filter(|spend| matches!(spend, Transaction::DoubleSpend(_)) && paid.contains(&spend.coin()));
     [(RACES.name, Some(race_count as f64)), (DOUBLE_SPENDS.name, ratio(won.count() as u64, race_count))]

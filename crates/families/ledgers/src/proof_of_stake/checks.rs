@@ -18,7 +18,7 @@ pub(super) const FINALITY_ADVANCES: CheckInfo = CheckInfo::new(
 );
 
 #[derive(Clone, Default)]
-pub(super) struct VotesOnDisk(BTreeSet<Link>);
+pub(super) struct VotesOnDisk(ChunkSet<Link>);
 
 impl DurableState<Validator> for VotesOnDisk {
     fn add_record(&mut self, record: &Record) {
@@ -37,7 +37,7 @@ impl DurableState<Validator> for VotesOnDisk {
 pub(crate) struct StakeMonitor {
     pub(super) chain: ChainMonitor,
     /// The votes that each validator has sent, or holds on its disk and may put into its own block.
-    votes: BTreeSet<(NodeId, Link)>,
+    votes: ChunkSet<(NodeId, Link)>,
 }
 
 impl Monitor<Validator> for StakeMonitor {
@@ -105,7 +105,7 @@ fn justifications<'a>(chains: &Chains<'a>) -> impl Iterator<Item = &'a Certifica
 /// The validators whose signatures in accepted blocks break a slashing condition. It takes no knowledge of who was byzantine.
 pub(super) fn convict(chains: &Chains<'_>) -> NodeSet {
     let mut by_target: Vec<_> = justifications(chains).collect();
-    by_target.sort_by_key(|votes| ***votes);
+    by_target.compact_sort_by_key(|votes| ***votes);
     let conflicts = by_target.windows(2).filter(|pair| pair[0].conflicts_with(pair[1]));
     conflicts.flat_map(|pair| Vec::from_iter(Slashing(pair[0].clone(), pair[1].clone()).accused())).collect()
 }
@@ -113,7 +113,7 @@ pub(super) fn convict(chains: &Chains<'_>) -> NodeSet {
 /// Looks for a block that a node finalised before any accepted block had the votes for that.
 pub(super) fn find_unproven_finality(chains: &Chains<'_>) -> Option<String> {
     let blocks = &chains.monitor.blocks;
-    let mut proven_at = BTreeMap::new();
+    let mut proven_at = ChunkMap::new();
     // Proofs lie above the blocks that they finalise, and pass from a block to its parent.
     for observed in blocks.values().rev() {
         let (block, proven) = (&observed.block, proven_at.remove(&observed.block.id).unwrap_or(Time::NEVER));

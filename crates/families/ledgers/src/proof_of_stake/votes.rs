@@ -9,10 +9,10 @@ const REMEMBERED_VOTES_MAX: usize = 32;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Votes {
     /// The single votes of the current epoch and of later ones.
-    current: BTreeMap<Link, BTreeMap<NodeId, Signed<Link>>>,
+    current: ChunkMap<Link, ChunkMap<NodeId, Signed<Link>>>,
     /// By voter and target epoch. No two votes of a voter in this map conflict.
-    history: BTreeMap<NodeId, BTreeMap<u64, Certificate<Link>>>,
-    evidence: BTreeMap<NodeId, Slashing>,
+    history: ChunkMap<NodeId, ChunkMap<u64, Certificate<Link>>>,
+    evidence: ChunkMap<NodeId, Slashing>,
 }
 
 impl Votes {
@@ -21,7 +21,7 @@ impl Votes {
     }
 
     pub(super) fn of(&self, link: &Link) -> impl Iterator<Item = &Signed<Link>> + use<'_> {
-        self.current.get(link).into_iter().flat_map(BTreeMap::values)
+        self.current.get(link).into_iter().flat_map(ChunkMap::values)
     }
 
     pub(super) fn forget_before(&mut self, epoch: u64) {

@@ -30,7 +30,7 @@ impl Node {
             }
             Message::Blocks(mut blocks) => {
                 blocks.retain(|block| self.lacks(block.id));
-                let parents: BTreeSet<BlockId> = blocks.iter().flat_map(|block| block.parents).collect();
+                let parents: ChunkSet<BlockId> = blocks.iter().flat_map(|block| block.parents).collect();
                 blocks.into_iter().for_each(|block| self.add(ctx, block));
                 self.fetch(ctx, from, Vec::from_iter(parents));
             }

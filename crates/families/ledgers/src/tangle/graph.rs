@@ -72,7 +72,7 @@ pub(super) struct Support {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Graph {
-    pub(super) entries: BTreeMap<BlockId, Entry>,
+    pub(super) entries: ChunkMap<BlockId, Entry>,
     branches: [Branch; 2],
 }
 
@@ -111,7 +111,7 @@ impl Graph {
     /// Walks from the tips down to the confirmed blocks. Each block passes the set of tips that approve it on to its parents.
     pub(super) fn supports(&self, spend: Spends) -> Vec<Support> {
         let sample = self.sample(spend);
-        let mut frontier: BTreeMap<BlockId, (u64, u32)> =
+        let mut frontier: ChunkMap<BlockId, (u64, u32)> =
             sample.iter().zip(0..).map(|(tip, bit)| (*tip, (1 << bit, 0))).collect();
         let mut supports = Vec::new();
         while let Some((id, (tips, depth))) = frontier.pop_last() {

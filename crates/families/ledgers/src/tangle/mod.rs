@@ -66,12 +66,12 @@ pub(crate) enum Measure {
 pub(crate) struct Node {
     graph: Graph,
     /// Received blocks, by the parent that they wait for.
-    orphans: BTreeMap<BlockId, Vec<Block>>,
-    orphan_ids: BTreeSet<BlockId>,
+    orphans: ChunkMap<BlockId, Vec<Block>>,
+    orphan_ids: ChunkSet<BlockId>,
     /// Own blocks, each with the time on the monotonic clock at which its work is done.
     in_work: VecDeque<(Nanos, Block)>,
     /// The unanswered operations, each with its latest block and the highest confidence so far, in percent.
-    waiting: BTreeMap<OpId, (BlockId, u32)>,
+    waiting: ChunkMap<OpId, (BlockId, u32)>,
     race: Race,
     nonces: IdGenerator,
     tick_count: u32,

@@ -26,8 +26,8 @@ pub(super) struct Observed {
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(crate) struct TangleMonitor {
-    pub(super) blocks: BTreeMap<BlockId, Observed>,
-    byzantine: BTreeSet<NodeId>,
+    pub(super) blocks: ChunkMap<BlockId, Observed>,
+    byzantine: ChunkSet<NodeId>,
 }
 
 /// Times stay out of the hash, so that exploration recognises states.
@@ -91,7 +91,7 @@ impl TangleMonitor {
 
     /// Computes the depths of all blocks from the height of `lowest` upwards.
     fn update_depths(&mut self, lowest: BlockId) {
-        let mut depths = BTreeMap::new();
+        let mut depths = ChunkMap::new();
         for (id, observed) in self.blocks.range_mut(BlockId { hash: 0, ..lowest }..).rev() {
             observed.depth = depths.remove(id).unwrap_or(0);
             for parent in observed.block.parents {

@@ -117,7 +117,7 @@ fn check_left_behind(run: &RunView<'_, Node>, conditions: &Conditions, loser: Sp
 }
 
 fn time_to_confidence(run: &RunView<'_, Node>, level: u32) -> Option<f64> {
-    let mut reached = BTreeSet::new();
+    let mut reached = ChunkSet::new();
     mean(run.facts.iter().filter_map(|(at, _, fact)| {
         let Fact::Confidence { block, percent } = fact else { return None };
         let created = run.monitor.blocks.get(block)?.created;

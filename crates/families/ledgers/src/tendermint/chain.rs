@@ -75,7 +75,7 @@ impl Validator {
 
     /// Whether `precommits` are genuine votes of one round for `block`, from distinct validators that form a quorum.
     pub(super) fn verify_commit(&mut self, ctx: &mut Ctx<'_>, block: &Block, precommits: &[Signed<Vote>]) -> bool {
-        let (mut signers, mut stake) = (BTreeSet::new(), 0);
+        let (mut signers, mut stake) = (ChunkSet::new(), 0);
         for vote in precommits {
             if ctx.options().has_mistake(Mistake::FalseWitness) && is_quorum(ctx.options(), stake) {
                 break;

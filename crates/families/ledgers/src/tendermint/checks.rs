@@ -85,7 +85,7 @@ fn find_invalid_content(run: &Run<'_>, Decision { node, block, .. }: &Decision) 
     }
     let parent = Digest::of(&run.monitor.decisions.get(&(height - 1))?.block);
     let precommits = block.last_commit.iter().filter(|vote| (vote.step, vote.block) == (Step::Precommit, Some(parent)));
-    let stake = run.options.stakes.sum(precommits.map(Signed::signer).collect::<BTreeSet<_>>());
+    let stake = run.options.stakes.sum(precommits.map(Signed::signer).collect::<ChunkSet<_>>());
     (!exceeds_two_thirds(run, stake)).then(|| format!("{node} decided block {height}, which lacks a commit of {parent:?}"))
 }
 
@@ -100,11 +100,11 @@ fn find_false_witness(run: &Run<'_>) -> Option<String> {
 
 /// Assumes that faulty validators have signed everything. This shows an unsafe step even if no fork follows from it.
 fn find_unjustified_step(run: &Run<'_>) -> Option<String> {
-    let mut support: BTreeMap<Vote, u64> = BTreeMap::new();
+    let mut support: ChunkMap<Vote, u64> = ChunkMap::new();
     honest_votes(run).for_each(|(node, vote)| *support.entry(vote).or_default() += run.options.stakes.of(node));
     let faulty_stake = run.options.stakes.sum(run.monitor.faulty.iter().copied());
     let has_quorum = |vote: Vote| exceeds_two_thirds(run, faulty_stake + support.get(&vote).unwrap_or(&0));
-    let mut locks = BTreeMap::new();
+    let mut locks = ChunkMap::new();
     for (node, vote) in honest_votes(run).filter(|(_, vote)| vote.block.is_some() && vote.step != Step::Propose) {
         if vote.step == Step::Precommit {
             if !has_quorum(Vote { step: Step::Prevote, ..vote }) {

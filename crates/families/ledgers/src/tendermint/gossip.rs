@@ -16,7 +16,7 @@ pub(super) struct Gossip {
     last_position: (u32, u32, Option<Step>),
     pull_count: u32,
     /// For each peer that was sent a large answer: its height and round, and its requests since it got there.
-    large_answers: BTreeMap<NodeId, ((u32, u32), RepeatedRequest)>,
+    large_answers: ChunkMap<NodeId, ((u32, u32), RepeatedRequest)>,
     oldest_request_at_last_decision: Option<OpId>,
 }
 

@@ -33,7 +33,7 @@ const LISTED_PROPOSERS_MAX: usize = 20;
 
 pub(super) fn add_metrics(run: &Run<'_>, report: &mut Report) {
     let blocks = || run.monitor.decisions.values().map(|decision| &decision.block);
-    let block_count = blocks().len() as u64;
+    let block_count = run.monitor.decisions.len() as u64;
     let convictions = blocks().flat_map(|block| &block.evidence);
     let convicted: BTreeMap<String, String> =
         convictions.map(|(first, second)| (first.signer().to_string(), format!("signed {} and {}", **first, **second))).collect();

@@ -41,11 +41,11 @@ pub(super) struct Decision {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ChainMonitor {
     /// The statements that each validator has sent or forced to its disk.
-    pub(super) signed: BTreeSet<(NodeId, Vote)>,
-    pub(super) decisions: BTreeMap<u32, Decision>,
+    pub(super) signed: ChunkSet<(NodeId, Vote)>,
+    pub(super) decisions: ChunkMap<u32, Decision>,
     /// The validators that have lied or lost durable records.
-    pub(super) faulty: BTreeSet<NodeId>,
-    durable_record_counts: BTreeMap<NodeId, usize>,
+    pub(super) faulty: ChunkSet<NodeId>,
+    durable_record_counts: ChunkMap<NodeId, usize>,
 }
 
 impl Monitor<Validator> for ChainMonitor {
@@ -92,7 +92,7 @@ impl Monitor<Validator> for ChainMonitor {
 
 /// The statements on a validator's disk.
 #[derive(Clone, Default)]
-pub(super) struct OnDisk(BTreeSet<Vote>);
+pub(super) struct OnDisk(ChunkSet<Vote>);
 
 impl DurableState<Validator> for OnDisk {
     fn add_record(&mut self, record: &Record) {

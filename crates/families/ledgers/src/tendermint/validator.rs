@@ -27,14 +27,14 @@ pub(super) enum Timeout {
 pub(super) struct Validator {
     pub(super) chain: Vec<Commit>,
     pub(super) machine: Machine,
-    pub(super) mempool: BTreeMap<OpId, SignedRequest>,
+    pub(super) mempool: ChunkMap<OpId, SignedRequest>,
     pub(super) rotation: Rotation,
     pub(super) current: HeightState,
     /// The votes of the last decided height. Late ones still join the next block's last commit, or reveal an equivocation.
     pub(super) previous_votes: VoteSet,
     /// Evidence against validators that the chain has not convicted yet.
-    pub(super) evidence: BTreeMap<NodeId, Evidence>,
-    pub(super) convicted: BTreeSet<NodeId>,
+    pub(super) evidence: ChunkMap<NodeId, Evidence>,
+    pub(super) convicted: ChunkSet<NodeId>,
     pub(super) gossip: Gossip,
     pub(super) journal: Journal,
     /// Proposals and votes of this validator that wait for the disk.
@@ -95,12 +95,12 @@ impl Actor for Validator {
         Validator {
             chain: Vec::new(),
             machine: Machine::new(settings.object),
-            mempool: BTreeMap::new(),
+            mempool: ChunkMap::new(),
             rotation: Rotation::new(node_count),
             current: HeightState::default(),
             previous_votes: VoteSet::default(),
-            evidence: BTreeMap::new(),
-            convicted: BTreeSet::new(),
+            evidence: ChunkMap::new(),
+            convicted: ChunkSet::new(),
             gossip: Gossip::default(),
             journal: Journal::default(),
             unsent: SyncQueue::default(),

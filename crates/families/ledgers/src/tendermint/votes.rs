@@ -12,12 +12,12 @@ pub(super) fn is_quorum(settings: &Settings, stake: u64) -> bool {
 /// Conflicting votes count for each of their blocks, because a peer may have locked on a quorum that includes either.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct VoteSet {
-    by_round_and_signer: BTreeMap<(u32, NodeId), Vec<Signed<Vote>>>,
-    stake_by_vote: BTreeMap<Vote, u64>,
-    stake_by_step: BTreeMap<(u32, Step), u64>,
-    stake_by_round: BTreeMap<u32, u64>,
+    by_round_and_signer: ChunkMap<(u32, NodeId), Vec<Signed<Vote>>>,
+    stake_by_vote: ChunkMap<Vote, u64>,
+    stake_by_step: ChunkMap<(u32, Step), u64>,
+    stake_by_round: ChunkMap<u32, u64>,
     /// The votes that a quorum has signed.
-    pub(super) quorums: BTreeSet<Vote>,
+    pub(super) quorums: ChunkSet<Vote>,
     /// The highest round with votes of more than a third of the stake. An honest validator has reached it.
     pub(super) proven_round: u32,
 }

@@ -25,7 +25,7 @@ pub(super) const CHECKS: &[CheckInfo] = &[
 
 /// The tasks on each machine.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct CapacityMonitor(BTreeMap<NodeId, Tasks>);
+pub(super) struct CapacityMonitor(ChunkMap<NodeId, Tasks>);
 
 impl Monitor<Node> for CapacityMonitor {
     const PROPERTIES: &'static [&'static str] = &[WITHIN_CAPACITY];
@@ -97,7 +97,7 @@ fn find_unwanted_task(settings: &Settings, round: &Round) -> Option<String> {
 
 fn find_passed_over_tenant(settings: &Settings, round: &Round) -> Option<String> {
     // The tasks of a group have one size, so its strongest unmet claim stands for all. An auction ends at its first.
-    let mut strongest: BTreeMap<usize, (Rank, NodeId)> = BTreeMap::new();
+    let mut strongest: ChunkMap<usize, (Rank, NodeId)> = ChunkMap::new();
     for (claim, held) in results(round).filter(|(claim, held)| claim.wants_more(settings, *held)) {
         let group = if settings.sharing == Sharing::Auction { 0 } else { settings.group_index(claim.tenant) };
         let unmet = (claim.rank(settings, held), claim.tenant);

@@ -26,7 +26,7 @@ impl fmt::Debug for Real {
 }
 
 /// The number of tasks of each tenant.
-pub(super) type Tasks = BTreeMap<NodeId, u32>;
+pub(super) type Tasks = ChunkMap<NodeId, u32>;
 
 pub(super) fn count_of(tasks: &Tasks, tenant: NodeId) -> u32 {
     tasks.get(&tenant).copied().unwrap_or(0)

@@ -99,7 +99,7 @@ fn oscillation(values: &[Vec<f64>]) -> Option<f64> {
 }
 
 fn jain_index(settings: &Settings, rounds: &[Round]) -> Option<f64> {
-    let mut shares: BTreeMap<NodeId, f64> = BTreeMap::new();
+    let mut shares: ChunkMap<NodeId, f64> = ChunkMap::new();
     for round in rounds {
         for claim in round.claims.iter().filter(|claim| claim.demand.need(claim.kept) > 0) {
             let held = settings.tenant(claim.tenant).task_size() * count_of(&round.held, claim.tenant);
@@ -125,7 +125,7 @@ fn envious_share(settings: &Settings, round: &Round) -> Option<f64> {
 }
 
 fn longest_starvation(rounds: &[Round]) -> Option<u32> {
-    let (mut streaks, mut longest) = (BTreeMap::new(), None);
+    let (mut streaks, mut longest) = (ChunkMap::new(), None);
     for round in rounds {
         for claim in &round.claims {
             let is_starved = claim.demand.need(claim.kept) > 0 && count_of(&round.held, claim.tenant) == 0;

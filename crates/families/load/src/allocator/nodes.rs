@@ -12,8 +12,8 @@ use quorate::prelude::*;
 pub(super) struct Allocator {
     pub(super) round: u32,
     is_open: bool,
-    demands: BTreeMap<NodeId, Demand>,
-    offers: BTreeMap<NodeId, Offer>,
+    demands: ChunkMap<NodeId, Demand>,
+    offers: ChunkMap<NodeId, Offer>,
     posted_prices: Option<Prices>,
     turns: Turns,
 }
@@ -79,7 +79,7 @@ impl Allocator {
 pub(super) struct Machine {
     round: u32,
     /// The running tasks, by the round whose call ends them.
-    pub(super) running: BTreeMap<u32, Tasks>,
+    pub(super) running: ChunkMap<u32, Tasks>,
     open_offer: Option<u64>,
     offer_ids: IdGenerator,
 }
@@ -119,11 +119,11 @@ impl Machine {
 pub(super) struct Tenant {
     round: u32,
     /// For each job of a client, the tasks that have not started.
-    jobs: BTreeMap<OpId, u32>,
+    jobs: ChunkMap<OpId, u32>,
     /// The sum over `jobs`.
     pub(super) backlog: u64,
     /// The latest round in which each machine started tasks, to recognise duplicates.
-    last_starts: BTreeMap<NodeId, u32>,
+    last_starts: ChunkMap<NodeId, u32>,
 }
 
 impl Tenant {

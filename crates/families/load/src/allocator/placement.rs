@@ -9,9 +9,9 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Turns {
     now: Real,
-    next: BTreeMap<NodeId, Real>,
+    next: ChunkMap<NodeId, Real>,
     placed_count: u64,
-    last_served: BTreeMap<NodeId, u64>,
+    last_served: ChunkMap<NodeId, u64>,
 }
 
 impl Turns {
@@ -41,7 +41,7 @@ pub(super) struct Cluster<'a> {
 }
 
 impl<'a> Cluster<'a> {
-    pub(super) fn new(settings: &'a Settings, offers: &'a BTreeMap<NodeId, Offer>, turns: &'a mut Turns) -> Cluster<'a> {
+    pub(super) fn new(settings: &'a Settings, offers: &'a ChunkMap<NodeId, Offer>, turns: &'a mut Turns) -> Cluster<'a> {
         let candidates = offers.iter().map(|(&machine, offer)| {
             let free = settings.capacity(machine) - usage(settings, &offer.kept);
             Candidate { machine, offer, free, placed: Tasks::new() }

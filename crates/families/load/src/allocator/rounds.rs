@@ -9,11 +9,11 @@ use quorate::prelude::*;
 #[derive(Default)]
 pub(super) struct Round {
     pub(super) number: u32,
-    demands: BTreeMap<NodeId, Demand>,
+    demands: ChunkMap<NodeId, Demand>,
     /// By machine: all its tasks in this round.
-    pub(super) running: BTreeMap<NodeId, Tasks>,
+    pub(super) running: ChunkMap<NodeId, Tasks>,
     /// By machine: the new ones among them.
-    pub(super) launched: BTreeMap<NodeId, Tasks>,
+    pub(super) launched: ChunkMap<NodeId, Tasks>,
     pub(super) prices: Option<Prices>,
     heard_all: bool,
     /// A node has restarted and answered again, so it is unknown which answer counted.
@@ -54,7 +54,7 @@ fn add_tasks(sum: &mut Tasks, tasks: &Tasks) {
 
 /// Leaves out a last round that the end of the run may have cut short.
 pub(super) fn reconstruct(run: &RunView<'_, Node>) -> Vec<Round> {
-    let mut by_number: BTreeMap<u32, Round> = BTreeMap::new();
+    let mut by_number: ChunkMap<u32, Round> = ChunkMap::new();
     for (_, node, event) in run.facts {
         let (Event::Asked { round, .. }
         | Event::Offered { round, .. }

@@ -20,7 +20,7 @@ pub(super) struct Claim {
 }
 
 impl Claim {
-    pub(super) fn list(demands: &BTreeMap<NodeId, Demand>, kept: &Tasks) -> Vec<Claim> {
+    pub(super) fn list(demands: &ChunkMap<NodeId, Demand>, kept: &Tasks) -> Vec<Claim> {
         demands.iter().map(|(&tenant, &demand)| Claim { tenant, demand, kept: count_of(kept, tenant) }).collect()
     }
 
@@ -74,7 +74,7 @@ pub(super) fn fill(settings: &Settings, claims: &[Claim], cluster: &mut Cluster<
         let turn = cluster.last_served(claim.tenant);
         claim.wants_more(settings, held).then(|| (claim.rank(settings, counted), turn, index, held))
     };
-    let mut waiting: BTreeSet<_> = (0..claims.len()).filter_map(|index| entry(index, claims[index].kept, cluster)).collect();
+    let mut waiting: ChunkSet<_> = (0..claims.len()).filter_map(|index| entry(index, claims[index].kept, cluster)).collect();
     let (mut lowest_winning_bid, mut highest_rejected_bid) = (None, None);
     while let Some((_, _, index, held)) = waiting.pop_first() {
         if cluster.place(claims[index].tenant) {

@@ -11,17 +11,17 @@ use std::collections::VecDeque;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Scheduler {
     /// For each job, the indexes of the tasks without a result.
-    open_tasks: BTreeMap<OpId, BTreeSet<u32>>,
+    open_tasks: ChunkMap<OpId, ChunkSet<u32>>,
     /// When the lease of each assigned task expires. A lease names no holder, so workers can pass tasks on.
-    pub(super) leases: BTreeMap<Task, Nanos>,
-    last_heard: BTreeMap<NodeId, Nanos>,
+    pub(super) leases: ChunkMap<Task, Nanos>,
+    last_heard: ChunkMap<NodeId, Nanos>,
     /// The workers that were heard within a lease, or all if none was.
     live_workers: Vec<NodeId>,
     pub(super) queue: VecDeque<Task>,
-    idle_workers: BTreeSet<NodeId>,
+    idle_workers: ChunkSet<NodeId>,
     /// The task that each worker took from the queue. An empty renewal that crosses it must not make the worker idle.
-    taken: BTreeMap<NodeId, Task>,
-    samples: BTreeMap<u64, Sample>,
+    taken: ChunkMap<NodeId, Task>,
+    samples: ChunkMap<u64, Sample>,
     sample_ids: IdGenerator,
     pub(super) outbox: Outbox<Message, Response>,
 }
@@ -70,7 +70,7 @@ impl Scheduler {
     }
 
     fn answer_if_done(&mut self, ctx: &mut Ctx<'_>, job: OpId) {
-        if self.open_tasks.get(&job).is_some_and(BTreeSet::is_empty) {
+        if self.open_tasks.get(&job).is_some_and(ChunkSet::is_empty) {
             match ctx.options().mistake {
                 Some(Mistake::AnswersEarly) => ctx.reply(job, Response::Done),
                 _ => self.outbox.reply(ctx, job, Response::Done),
@@ -155,7 +155,7 @@ impl Scheduler {
     fn assign(&mut self, ctx: &mut Ctx<'_>, mut placements: Vec<(NodeId, Task)>) {
         // A late result may have arrived while the task was being placed again.
         placements.retain(|(_, task)| self.is_open(*task));
-        placements.sort_unstable();
+        placements.compact_sort();
         if ctx.options().mistake != Some(Mistake::NoLease) {
             let expiry = ctx.monotonic_clock() + ctx.options().lease;
             self.leases.extend(placements.iter().map(|(_, task)| (*task, expiry)));

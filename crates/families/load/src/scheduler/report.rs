@@ -43,7 +43,7 @@ pub(super) const METRICS: &[MetricInfo] = &[
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct OnDisk {
     /// For each job, the number of results of each task.
-    result_counts: BTreeMap<OpId, Vec<u32>>,
+    result_counts: ChunkMap<OpId, Vec<u32>>,
 }
 
 impl OnDisk {
@@ -82,7 +82,7 @@ impl Monitor<Node> for OnDisk {
     }
 }
 
-fn slot_of<T: Clone + Default>(by_job: &mut BTreeMap<OpId, Vec<T>>, task: Task) -> &mut T {
+fn slot_of<T: Clone + Default>(by_job: &mut ChunkMap<OpId, Vec<T>>, task: Task) -> &mut T {
     let slots = by_job.entry(task.job).or_default();
     slots.resize(slots.len().max(task.index as usize + 1), T::default());
     &mut slots[task.index as usize]
@@ -97,8 +97,8 @@ struct TaskHistory {
 /// What the workers did.
 #[derive(Default)]
 struct Executions {
-    tasks: BTreeMap<OpId, Vec<TaskHistory>>,
-    queued_jobs: BTreeSet<u32>,
+    tasks: ChunkMap<OpId, Vec<TaskHistory>>,
+    queued_jobs: ChunkSet<u32>,
     waits: Vec<Nanos>,
     repeated_count: u32,
     first_repetition: Option<String>,
@@ -110,7 +110,7 @@ struct Executions {
 impl Executions {
     fn of(run: &RunView<'_, Node>) -> Executions {
         let mut all = Executions::default();
-        let (mut accepted_at, mut busy_since) = (BTreeMap::new(), vec![Time::ZERO; run.replicas.len()]);
+        let (mut accepted_at, mut busy_since) = (ChunkMap::new(), vec![Time::ZERO; run.replicas.len()]);
         for &(time, node, ref event) in run.facts {
             match *event {
                 Event::Accepted { job } => _ = accepted_at.entry(job).or_insert(time),

@@ -14,7 +14,7 @@ pub(super) struct Sample {
     tasks: Vec<Task>,
     /// Distinct workers, in random order.
     probed: Vec<NodeId>,
-    loads: BTreeMap<NodeId, u32>,
+    loads: ChunkMap<NodeId, u32>,
     pub(super) deadline: Nanos,
 }
 
@@ -26,7 +26,7 @@ impl Sample {
             ctx.send(workers[index], Message::Probe { sample: id });
         }
         let deadline = ctx.monotonic_clock() + ctx.options().probe_timeout;
-        Sample { tasks, probed: workers[..count].to_vec(), loads: BTreeMap::new(), deadline }
+        Sample { tasks, probed: workers[..count].to_vec(), loads: ChunkMap::new(), deadline }
     }
 
     /// Returns whether all probes are answered.
@@ -37,7 +37,7 @@ impl Sample {
 
     pub(super) fn place(self, settings: &Settings) -> Vec<(NodeId, Task)> {
         let mut loads: Vec<u32> = self.probed.iter().map(|worker| *self.loads.get(worker).unwrap_or(&UNKNOWN_LOAD)).collect();
-        let mut by_load: BTreeSet<(u32, usize)> = loads.iter().copied().zip(0..).collect();
+        let mut by_load: ChunkSet<(u32, usize)> = loads.iter().copied().zip(0..).collect();
         // With fewer workers than probes, tasks share their probes.
         let mut probes = (0..self.probed.len()).cycle();
         let place_task = |task| {

@@ -26,7 +26,7 @@ pub(super) type AlarmId = (Nanos, u64);
 pub(super) struct Agenda {
     /// The monotonic clock in the current handler.
     pub(super) now: Nanos,
-    alarms: BTreeMap<AlarmId, Alarm>,
+    alarms: ChunkMap<AlarmId, Alarm>,
     added_count: u64,
     armed_for: Option<Nanos>,
 }

@@ -7,7 +7,7 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Queue {
     /// In the order of service.
-    tasks: BTreeMap<(u32, u64), Task>,
+    tasks: ChunkMap<(u32, u64), Task>,
 }
 
 impl Queue {

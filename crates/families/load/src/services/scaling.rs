@@ -43,7 +43,7 @@ impl Workers {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Autoscaler {
     /// The reports since the last decision.
-    usage_permille: BTreeMap<NodeId, u64>,
+    usage_permille: ChunkMap<NodeId, u64>,
     replicas: u32,
 }
 

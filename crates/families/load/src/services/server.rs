@@ -20,12 +20,12 @@ pub(super) struct Server {
     pub(super) workers: Workers,
     codel: Codel,
     /// The requests that have left the queue and have no answer yet.
-    running: BTreeMap<u64, Task>,
+    running: ChunkMap<u64, Task>,
     task_count: u64,
     /// By key, for optimistic calls.
-    versions: BTreeMap<u32, u64>,
+    versions: ChunkMap<u32, u64>,
     /// The attempts that are not idempotent, so that a copy made by the network has no effect.
-    seen: BTreeSet<(NodeId, u64, u32, bool)>,
+    seen: ChunkSet<(NodeId, u64, u32, bool)>,
 }
 
 /// A request at this replica.

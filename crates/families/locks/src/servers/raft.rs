@@ -52,7 +52,7 @@ impl LockRegister {
 pub(crate) struct RaftServer {
     raft: EmbeddedRaft,
     /// Per key: the current register, and the time on this server's clock at which Raft applied that value.
-    registers: BTreeMap<u32, (LockRegister, i64)>,
+    registers: ChunkMap<u32, (LockRegister, i64)>,
     /// `None` unless this server is the Raft leader.
     leader_state: Option<LeaderState>,
     /// The renewals that Raft has applied, and that this server has yet to confirm.
@@ -64,21 +64,21 @@ struct LeaderState {
     term: u64,
     proposal_count: u32,
     /// The proposed grants that are not applied yet, in log order.
-    proposed_grants: BTreeMap<OpId, Lease>,
+    proposed_grants: ChunkMap<OpId, Lease>,
     /// Per key: the proposed renewal that is not applied yet.
-    proposed_renewals: BTreeMap<u32, (OpId, Renewal)>,
+    proposed_renewals: ChunkMap<u32, (OpId, Renewal)>,
     /// Per key: the token of the latest proposed release. Lets the leader propose the next grant before the release is
     /// committed.
-    released_tokens: BTreeMap<u32, u64>,
+    released_tokens: ChunkMap<u32, u64>,
     /// For [`Mistake::NewLeaderIgnoresLeases`]: the keys for which this leader has proposed a grant.
-    keys_granted: BTreeSet<u32>,
+    keys_granted: ChunkSet<u32>,
 }
 
 impl RaftServer {
     pub(crate) fn new(node: NodeId, node_count: u32, options: &RaftOptions) -> RaftServer {
         RaftServer {
             raft: EmbeddedRaft::new(node, node_count, &options.0),
-            registers: BTreeMap::new(),
+            registers: ChunkMap::new(),
             leader_state: None,
             committed_renewals: Vec::new(),
         }

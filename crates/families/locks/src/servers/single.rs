@@ -17,7 +17,7 @@ pub(crate) struct SingleServer {
 impl SingleServer {
     pub(crate) fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.outbox = Outbox::recovered(records);
-        let mut last_grants = BTreeMap::new();
+        let mut last_grants = ChunkMap::new();
         for record in records {
             if let Record::Granted(lease) = record {
                 last_grants.insert(lease.key, Lock { owner: Some(lease.id), token: lease.token });

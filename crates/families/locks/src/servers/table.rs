@@ -11,7 +11,7 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct LockTable {
     /// Each lock, with the time of its last `set` or `renew`, in ns on the server's clock. Expiry is checked lazily, on the next request.
-    by_key: BTreeMap<u32, (Lock, i64)>,
+    by_key: ChunkMap<u32, (Lock, i64)>,
 }
 
 /// The result of a request for a lock.

@@ -51,7 +51,7 @@ impl Object for Aggregate {
 }
 
 #[derive(Clone, Default)]
-pub(super) struct DurableAdditions(BTreeSet<OpId>);
+pub(super) struct DurableAdditions(ChunkSet<OpId>);
 
 impl DurableState<AggregationNode> for DurableAdditions {
     fn add_record(&mut self, (operation, _): &(OpId, i64)) {

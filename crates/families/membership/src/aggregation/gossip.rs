@@ -16,7 +16,7 @@ pub(super) struct Gossip {
     /// Each call has the mass to take back if the peer stays silent.
     calls: Calls<Message, Mass>,
     /// The messages applied in this epoch, each with the mass that its acknowledgement returns.
-    applied: BTreeMap<(NodeId, CallId), Option<Mass>>,
+    applied: ChunkMap<(NodeId, CallId), Option<Mass>>,
     /// The estimate at the end of the last epoch.
     published: Option<Real>,
 }

@@ -92,7 +92,7 @@ fn label_nodes(setup: &Setup, level: Scope) -> Vec<Option<usize>> {
 }
 
 fn group_by(nodes: impl Iterator<Item = NodeId>, labels: &[Option<usize>]) -> Vec<Vec<NodeId>> {
-    let mut groups: BTreeMap<Option<usize>, Vec<NodeId>> = BTreeMap::new();
+    let mut groups: ChunkMap<Option<usize>, Vec<NodeId>> = ChunkMap::new();
     nodes.for_each(|node| groups.entry(labels[node.index()]).or_default().push(node));
     groups.into_values().collect()
 }

@@ -66,7 +66,7 @@ pub(crate) enum Fact {
 pub(crate) struct AggregationNode {
     value: i128,
     /// Recognises the retries of clients.
-    additions: BTreeSet<OpId>,
+    additions: ChunkSet<OpId>,
     outbox: Outbox<Message, Response>,
     tree: Tree,
     gossip: Gossip,

@@ -14,7 +14,7 @@ struct Child {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Tree {
-    children: BTreeMap<NodeId, Child>,
+    children: ChunkMap<NodeId, Child>,
     /// The number of candidates that were silent. The next one is the parent; if none is left, this node is the root.
     skipped_count: usize,
     unanswered_count: u32,

@@ -97,7 +97,7 @@ fn broken_assumption(options: &Options, conditions: &Conditions, suspicions: &[S
         outage.from > Time::ZERO || options.ids.initial_members.binary_search(&options.ids.contact(*node)).is_ok()
     };
     let mut crashes: Vec<Time> = faults.outages().filter(is_crash).map(|(_, outage)| outage.from).collect();
-    crashes.sort_unstable();
+    crashes.compact_sort();
     let is_too_fast = crashes.windows(list_length).any(|times| times[list_length - 1].since(times[0]) < flush_time);
     is_too_fast.then(|| format!("rings do not merge, and {list_length} nodes failed within {}", format_duration(flush_time)))
 }
@@ -105,9 +105,9 @@ fn broken_assumption(options: &Options, conditions: &Conditions, suspicions: &[S
 /// The changes of successor pointers since the ideal ring at time 0.
 #[derive(Default)]
 struct SuccessorHistory {
-    changes: BTreeMap<NodeId, Vec<(Time, NodeId)>>,
+    changes: ChunkMap<NodeId, Vec<(Time, NodeId)>>,
     /// For each node, the nodes that have taken it as their successor.
-    sources: BTreeMap<NodeId, BTreeSet<NodeId>>,
+    sources: ChunkMap<NodeId, ChunkSet<NodeId>>,
 }
 
 impl SuccessorHistory {

@@ -133,7 +133,7 @@ pub(crate) fn answered<'a, A: Actor>(run: &RunView<'a, A>, outcome: &'a Outcome)
         Some(Answered { request, response: response.as_ref()?, period, operation })
     });
     let mut answers: Vec<_> = answers.collect();
-    answers.sort_by_key(|answer| answer.period.from);
+    answers.compact_sort_by_key(|answer| answer.period.from);
     answers
 }
 

@@ -46,7 +46,7 @@ impl Periods {
 #[derive(Default)]
 pub(crate) struct FaultTimeline {
     /// Has entries only for the nodes that were ever down.
-    outages: BTreeMap<NodeId, Periods>,
+    outages: ChunkMap<NodeId, Periods>,
     /// Partitions, degraded links and stalls count while they last. All other faults count as instants.
     disturbances: Periods,
     /// Periods with a paused or slow node.
@@ -95,7 +95,7 @@ impl FaultTimeline {
             let event = |&(at, target): &_| (at, Some((record.fault_at(target, setup.nodes), record.planned.trigger.is_some())));
             events.extend(record.instants.iter().map(event));
         }
-        events.sort_by_key(|(at, _)| *at);
+        events.compact_sort_by_key(|(at, _)| *at);
 
         let mut active = ActiveFaults { absent: absent_at_start(&setup.faults), ..ActiveFaults::default() };
         let mut timeline = FaultTimeline::default();

@@ -58,10 +58,10 @@ impl DurableState<Member> for OnDisk {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct TrafficMonitor {
-    disks: BTreeMap<NodeId, OnDisk>,
-    last_sent_epochs: BTreeMap<NodeId, u32>,
+    disks: ChunkMap<NodeId, OnDisk>,
+    last_sent_epochs: ChunkMap<NodeId, u32>,
     /// The evidence of the first violation of each check.
-    pub(super) violations: BTreeMap<&'static str, String>,
+    pub(super) violations: ChunkMap<&'static str, String>,
 }
 
 impl TrafficMonitor {

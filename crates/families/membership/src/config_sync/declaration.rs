@@ -55,7 +55,7 @@ impl Declaration for Member {
 }
 
 fn measure(run: &RunView<'_, Member>, outcome: &Outcome) -> Vec<(&'static str, f64)> {
-    let (mut created_at, mut rotated_at, mut undecryptable_count) = (BTreeMap::new(), BTreeMap::new(), 0_u32);
+    let (mut created_at, mut rotated_at, mut undecryptable_count) = (ChunkMap::new(), ChunkMap::new(), 0_u32);
     for &(at, node, fact) in run.facts {
         match fact {
             Fact::KeysChanged { keys } if node == STORE => _ = created_at.entry(keys.newest).or_insert(at),

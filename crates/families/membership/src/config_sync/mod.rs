@@ -26,14 +26,14 @@ const STORE: NodeId = NodeId(0);
 struct Member {
     epoch: u32,
     keys: keys::Keyring,
-    changes: BTreeMap<OpId, plans::Change>,
+    changes: ChunkMap<OpId, plans::Change>,
     outbox: Outbox<Message, Epoch>,
     /// At the store: the plan of each operation, so that a repeated request creates no second one.
-    plan_numbers: BTreeMap<OpId, u32>,
+    plan_numbers: ChunkMap<OpId, u32>,
     /// At the store: the plans before this one are deleted.
     oldest_plan: u32,
     /// At the store: the members that have yet to acknowledge its keyring.
-    awaited_members: BTreeSet<NodeId>,
+    awaited_members: ChunkSet<NodeId>,
 }
 
 impl Member {

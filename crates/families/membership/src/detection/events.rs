@@ -28,7 +28,7 @@ pub(super) fn applied_faults(outcome: &Outcome, node_count: u32) -> Vec<(Time, F
         faults.extend(record.instants.iter().map(|&(at, target)| (at, record.fault_at(target, node_count), record)));
     }
     // Within an instant, a timed fault may trigger another one, but not the reverse.
-    faults.sort_by_key(|(at, _, record)| (*at, record.planned.trigger.is_some()));
+    faults.compact_sort_by_key(|(at, _, record)| (*at, record.planned.trigger.is_some()));
     faults
 }
 
@@ -43,6 +43,6 @@ pub(super) fn merge(mut events: Vec<(Time, NodeId, Event)>, outcome: &Outcome, n
         };
         events.extend(nodes.iter().map(|node| (at, node, event)));
     }
-    events.sort_by_key(|(at, ..)| *at);
+    events.compact_sort_by_key(|(at, ..)| *at);
     events
 }

@@ -11,7 +11,7 @@ struct Process {
     generation: u32,
     has_initial_list: bool,
     /// Whether the view lists a member, and since when.
-    changes: BTreeMap<Name, (bool, Time)>,
+    changes: ChunkMap<Name, (bool, Time)>,
     paused_at: Option<Time>,
     /// The last restart or resume.
     returned_at: Option<Time>,
@@ -42,13 +42,13 @@ pub(super) struct FalseSuspicion {
 #[derive(Default)]
 pub(super) struct Findings {
     /// Crashes of members that some view still lists.
-    pub(super) open_crashes: BTreeMap<Name, Crash>,
+    pub(super) open_crashes: ChunkMap<Name, Crash>,
     pub(super) closed_crashes: Vec<Crash>,
     pub(super) false_suspicions: Vec<FalseSuspicion>,
     /// Convictions that an observer keeps to itself.
     pub(super) local_false_convictions: usize,
     /// Convictions that spread, by member and incarnation.
-    pub(super) shared_false_convictions: BTreeSet<(Name, u32)>,
+    pub(super) shared_false_convictions: ChunkSet<(Name, u32)>,
     /// The sum of the times for which the members were up.
     pub(super) member_seconds: f64,
     /// Since when each view has listed exactly the members that are up.
@@ -62,7 +62,7 @@ pub(super) struct Timeline<'a> {
     processes: Vec<Option<Process>>,
     up_count: i64,
     /// The number of views that list each member.
-    listings: BTreeMap<Name, i64>,
+    listings: ChunkMap<Name, i64>,
     /// The sum of `listings` over all members, and over those that are up.
     listing_count: i64,
     right_listing_count: i64,

@@ -97,7 +97,7 @@ impl IdSpace {
 
     fn sorted(&self, nodes: impl Iterator<Item = NodeId>) -> Vec<Contact> {
         let mut contacts: Vec<Contact> = nodes.map(|node| self.contact(node)).collect();
-        contacts.sort_unstable();
+        contacts.compact_sort();
         contacts
     }
 

@@ -31,7 +31,7 @@ pub(super) struct Entry {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Cache {
     /// By service and instance. An expired entry stays, so that a late copy of its announcement cannot revive it.
-    pub(super) entries: BTreeMap<(u32, NodeId), Entry>,
+    pub(super) entries: ChunkMap<(u32, NodeId), Entry>,
 }
 
 fn now(ctx: &mut Ctx<'_>) -> i64 {

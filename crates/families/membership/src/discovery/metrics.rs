@@ -24,9 +24,9 @@ const ENDPOINTS_SHOWN_MAX: usize = 10;
 
 pub(super) fn measure(options: &Options, conditions: &Conditions, listings: &[Listing]) -> Vec<(&'static str, f64)> {
     // By instance and time of its crash.
-    let mut last_listed: BTreeMap<(NodeId, Time), Time> = BTreeMap::new();
+    let mut last_listed: ChunkMap<(NodeId, Time), Time> = ChunkMap::new();
     // By node and time of its start.
-    let mut waits: BTreeMap<(NodeId, Time), f64> = BTreeMap::new();
+    let mut waits: ChunkMap<(NodeId, Time), f64> = ChunkMap::new();
     for Listing { node, period, dead, missing, .. } in listings {
         last_listed.extend(dead.iter().map(|crash| (*crash, period.from)));
         if let Some(outage) =

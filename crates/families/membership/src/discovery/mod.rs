@@ -65,7 +65,7 @@ pub(crate) struct DiscoveryNode {
     queries: Queries,
     dht: KademliaNode,
     /// The service of each operation that waits for the DHT.
-    resolving: BTreeMap<OpId, u32>,
+    resolving: ChunkMap<OpId, u32>,
 }
 
 impl DiscoveryNode {
@@ -137,7 +137,7 @@ impl Actor for DiscoveryNode {
             versions: IdGenerator::default(),
             queries: Queries::default(),
             dht,
-            resolving: BTreeMap::new(),
+            resolving: ChunkMap::new(),
         }
     }
 

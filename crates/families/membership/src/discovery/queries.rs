@@ -11,7 +11,7 @@ struct Query {
     /// `None` for a broadcast, which cannot know how many nodes will answer.
     awaited: Option<Vec<NodeId>>,
     /// `None` until the first answer, except in a broadcast, where silence means that there is no instance.
-    found: Option<BTreeSet<NodeId>>,
+    found: Option<ChunkSet<NodeId>>,
 }
 
 impl Query {
@@ -27,7 +27,7 @@ impl Query {
 pub(super) struct Queries {
     ids: IdGenerator,
     /// Deadlines ascend with the ids.
-    open: BTreeMap<u64, Query>,
+    open: ChunkMap<u64, Query>,
 }
 
 impl Queries {
@@ -44,7 +44,7 @@ impl Queries {
         if self.open.is_empty() {
             ctx.set_timer(Timer::Query, timeout);
         }
-        let found = recipients.is_none().then(BTreeSet::new);
+        let found = recipients.is_none().then(ChunkSet::new);
         self.open.insert(query, Query { operation, deadline: ctx.monotonic_clock() + timeout, awaited: recipients, found });
     }
 

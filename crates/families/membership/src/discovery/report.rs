@@ -51,7 +51,7 @@ pub(super) fn report(run: &RunView<'_, DiscoveryNode>, report: &mut Report) {
 
 fn compare_answers(run: &RunView<'_, DiscoveryNode>, outcome: &Outcome, conditions: &Conditions) -> Vec<Listing> {
     let (options, faults) = (run.options, &conditions.faults);
-    let mut providers: BTreeMap<Option<u32>, Vec<NodeId>> = BTreeMap::new();
+    let mut providers: ChunkMap<Option<u32>, Vec<NodeId>> = ChunkMap::new();
     options.providers.iter().for_each(|node| providers.entry(options.service_of(node)).or_default().push(node));
     let listings = answered(run, outcome).into_iter().map(|answer| {
         let (service, period, listed) = (answer.request.key % options.services, answer.period, &answer.response.0);

@@ -56,7 +56,7 @@ pub(crate) struct KademliaNode {
     table: RoutingTable,
     /// Each call has the number of its lookup, and the contact that it asks.
     calls: Calls<Message, (u64, Contact)>,
-    lookups: BTreeMap<u64, Lookup>,
+    lookups: ChunkMap<u64, Lookup>,
     lookup_count: u64,
     bootstrap_count: u32,
     /// The results of [`KademliaNode::find_closest`], for the embedding actor to take.
@@ -186,7 +186,7 @@ impl Actor for KademliaNode {
         KademliaNode {
             table,
             calls: Calls::default(),
-            lookups: BTreeMap::new(),
+            lookups: ChunkMap::new(),
             lookup_count: 0,
             bootstrap_count: 0,
             found: Vec::new(),

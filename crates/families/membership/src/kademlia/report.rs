@@ -18,7 +18,7 @@ pub(super) fn report(run: &RunView<'_, KademliaNode>, report: &mut Report) {
     let Options { ids, rpc, honest, .. } = run.options;
     let conditions = &Conditions::new(run.job.setup, &report.outcome);
     let members = &ids.all_members(honest);
-    let (mut facts_by_node, mut suspicions) = (BTreeMap::<NodeId, Vec<(Time, &Fact)>>::new(), Vec::new());
+    let (mut facts_by_node, mut suspicions) = (ChunkMap::<NodeId, Vec<(Time, &Fact)>>::new(), Vec::new());
     for &(at, node, ref fact) in run.facts {
         facts_by_node.entry(node).or_default().push((at, fact));
         if let Fact::Suspected { peer } = fact {
@@ -72,9 +72,9 @@ fn contacts_throughout(
     node: Contact,
     facts: &[(Time, &Fact)],
     period: Period,
-) -> BTreeSet<Contact> {
+) -> ChunkSet<Contact> {
     let started = conditions.faults.last_outage(node.node(), period.until).map(|outage| outage.until);
-    let mut contacts = BTreeSet::new();
+    let mut contacts = ChunkSet::new();
     if started.is_none() && options.honest.contains(node.node()) {
         contacts.extend(RoutingTable::initial(options, node).contacts());
     }

@@ -20,8 +20,8 @@ pub(super) const SUSPICION_FIRST: CheckInfo = CheckInfo::new(
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct IncarnationMonitor {
     /// The entries that each node has changed since it started.
-    entries: BTreeMap<NodeId, BTreeMap<Name, (u32, Status)>>,
-    announced: BTreeSet<(Name, u32)>,
+    entries: ChunkMap<NodeId, ChunkMap<Name, (u32, Status)>>,
+    announced: ChunkSet<(Name, u32)>,
 }
 
 impl Monitor<Member> for IncarnationMonitor {
@@ -58,7 +58,7 @@ impl Monitor<Member> for IncarnationMonitor {
 pub(super) fn check_suspicion_first(run: &RunView<'_, Member>, outcome: &Outcome) -> Verdict {
     const ROUNDING_MARGIN: Nanos = MICROSECOND;
     let shortest = (run.options.suspicion_timeout_min() as f64 / (1.0 + drift_max(run.job.setup, outcome))) as Nanos;
-    let (mut suspected_at, mut convicted) = (BTreeMap::new(), BTreeSet::new());
+    let (mut suspected_at, mut convicted) = (ChunkMap::new(), ChunkSet::new());
     for &(at, node, fact) in run.facts {
         match fact {
             Fact::Suspected { member, incarnation } => _ = suspected_at.insert((node, member, incarnation), at),

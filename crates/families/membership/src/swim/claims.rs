@@ -19,8 +19,8 @@ struct Suspicion {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Suspicions {
-    by_member: BTreeMap<Name, Suspicion>,
-    by_deadline: BTreeSet<(Nanos, Name)>,
+    by_member: ChunkMap<Name, Suspicion>,
+    by_deadline: ChunkSet<(Nanos, Name)>,
 }
 
 impl Suspicions {

@@ -11,9 +11,9 @@ type Priority = (u32, Reverse<u64>);
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct NewsQueue {
-    claims: BTreeMap<Priority, Claim>,
+    claims: ChunkMap<Priority, Claim>,
     /// The queue holds only the latest claim about each member.
-    priorities: BTreeMap<Name, Priority>,
+    priorities: ChunkMap<Name, Priority>,
     serial_number: u64,
     is_timer_armed: bool,
 }

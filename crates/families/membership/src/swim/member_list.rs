@@ -22,7 +22,7 @@ pub(super) struct MemberList {
     initial: NodeSet,
     /// The other members, in the order in which they became known.
     added: Vec<Name>,
-    changed: BTreeMap<Name, Entry>,
+    changed: ChunkMap<Name, Entry>,
     dead_count: u32,
 }
 
@@ -100,7 +100,7 @@ impl MemberList {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Shuffle {
     drawn_count: u32,
-    displaced: BTreeMap<u32, u32>,
+    displaced: ChunkMap<u32, u32>,
 }
 
 impl Shuffle {

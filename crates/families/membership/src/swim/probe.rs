@@ -32,7 +32,7 @@ pub(super) struct Prober {
     pass: Shuffle,
     pending: Option<Probe>,
     /// By the number of the ping, and therefore in the order of their deadlines.
-    relays: BTreeMap<u32, Relay>,
+    relays: ChunkMap<u32, Relay>,
     /// The further periods that a probe may take, because this member may be the slow one.
     health_penalty: u32,
 }

@@ -42,10 +42,10 @@ impl DurableState<Node> for Storage {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct DiskMonitor {
     /// Each item as the primary first wrote it. The checks compare copies with these, and so rely on no checksum.
-    originals: BTreeMap<ItemId, Item>,
-    holders: BTreeSet<(ItemId, NodeId)>,
+    originals: ChunkMap<ItemId, Item>,
+    holders: ChunkSet<(ItemId, NodeId)>,
     /// The nodes that had stored an item when the first reference to the archive became durable.
-    holders_at_switch: BTreeMap<ItemId, Vec<NodeId>>,
+    holders_at_switch: ChunkMap<ItemId, Vec<NodeId>>,
 }
 
 impl DiskMonitor {
@@ -73,7 +73,7 @@ impl Monitor<Node> for DiskMonitor {
 }
 
 /// The items of which a running node has an unchanged copy.
-fn surviving_items(run: &Run<'_>) -> BTreeSet<ItemId> {
+fn surviving_items(run: &Run<'_>) -> ChunkSet<ItemId> {
     let copies = run.live().flat_map(|(_, node)| node.storage.copies.values());
     copies.filter(|item| run.monitor.is_original(item)).map(|item| item.id).collect()
 }
@@ -81,7 +81,7 @@ fn surviving_items(run: &Run<'_>) -> BTreeSet<ItemId> {
 /// The last acknowledged item of each key, if neither it nor a later one survives.
 pub(super) fn lost_items(run: &Run<'_>) -> Vec<ItemId> {
     let acknowledged = run.monitor.originals.values().filter(|item| run.client_calls[item.operation.index()].1.is_some());
-    let latest: BTreeMap<u32, ItemId> = acknowledged.map(|item| (item.id.key, item.id)).collect();
+    let latest: ChunkMap<u32, ItemId> = acknowledged.map(|item| (item.id.key, item.id)).collect();
     let surviving = surviving_items(run);
     latest.into_values().filter(|id| surviving.range(id..).next().is_none_or(|next| next.key != id.key)).collect()
 }

@@ -81,7 +81,7 @@ struct Durations {
 impl Durations {
     fn of(facts: &[(Time, NodeId, Fact)], end: Time) -> Durations {
         let mut durations = Durations::default();
-        let (mut written, mut frozen, mut rotted) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let (mut written, mut frozen, mut rotted) = (ChunkMap::new(), ChunkMap::new(), ChunkMap::new());
         for &(at, node, fact) in facts {
             let since = |start: Time| at.since(start);
             match fact {

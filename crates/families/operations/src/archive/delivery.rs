@@ -19,7 +19,7 @@ pub(super) enum Topic {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Delivery {
     message: Message,
-    awaited: BTreeSet<NodeId>,
+    awaited: ChunkSet<NodeId>,
     /// Whether the message will have waited a whole interval when the timer next fires.
     is_due: bool,
 }
@@ -28,7 +28,7 @@ impl Node {
     /// Sends a message to the other nodes in the range, unless its topic is already under way.
     pub(super) fn deliver(&mut self, ctx: &mut Ctx<'_>, topic: Topic, to: Range<u32>, message: Message) {
         // Only a node that has nobody else to wait for sends to itself: a primary without backups.
-        let awaited: BTreeSet<NodeId> = to.clone().map(NodeId).filter(|node| *node != ctx.node() || to.len() == 1).collect();
+        let awaited: ChunkSet<NodeId> = to.clone().map(NodeId).filter(|node| *node != ctx.node() || to.len() == 1).collect();
         if awaited.is_empty() || self.deliveries.contains_key(&topic) {
             return;
         }

@@ -41,16 +41,16 @@ struct Node {
     role: Role,
     storage: Storage,
     outbox: Outbox<Message, Response>,
-    deliveries: BTreeMap<Topic, Delivery>,
+    deliveries: ChunkMap<Topic, Delivery>,
     is_resend_armed: bool,
     /// The scrubber continues with this copy.
     scrub_cursor: ItemId,
     /// At the primary: the number of changes since its start.
     change_count: u32,
     /// At the primary: the requests of each key that have no answer yet.
-    waiting: BTreeMap<u32, BTreeMap<OpId, Request>>,
+    waiting: ChunkMap<u32, ChunkMap<OpId, Request>>,
     /// At the primary: when to freeze a key or roll it back, if it still has this revision.
-    deadlines: BTreeSet<(Nanos, u32, Version)>,
+    deadlines: ChunkSet<(Nanos, u32, Version)>,
 }
 
 impl Node {

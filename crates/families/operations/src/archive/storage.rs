@@ -112,10 +112,10 @@ pub(super) enum Record {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Storage {
     /// Empty at an archive, which therefore never drops a copy.
-    pub(super) references: BTreeMap<u32, Reference>,
-    pub(super) copies: BTreeMap<ItemId, Item>,
-    pub(super) confirmed: BTreeMap<u32, ItemId>,
-    pub(super) applied: BTreeSet<OpId>,
+    pub(super) references: ChunkMap<u32, Reference>,
+    pub(super) copies: ChunkMap<ItemId, Item>,
+    pub(super) confirmed: ChunkMap<u32, ItemId>,
+    pub(super) applied: ChunkSet<OpId>,
     pub(super) rot_count: u32,
     pub(super) is_rebuilding: bool,
     pub(super) fence: u32,

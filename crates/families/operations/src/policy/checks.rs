@@ -34,7 +34,7 @@ pub(super) fn judge(run: &RunView<'_, Node>, timeline: &Timeline, report: &mut R
 }
 
 fn early_answer(run: &RunView<'_, Node>, timeline: &Timeline, report: &Report) -> Option<String> {
-    let agreed: BTreeMap<usize, Time> =
+    let agreed: ChunkMap<usize, Time> =
         timeline.rollouts.values().map(|rollout| (rollout.change.operation.index(), rollout.agreed)).collect();
     report.outcome.operations.iter().enumerate().find_map(|(index, operation)| {
         let answered = operation.completed().filter(|_| run.client_calls[index].1 == Some(Response::Agreed))?;

@@ -79,7 +79,7 @@ fn measure_accesses(timeline: &Timeline) -> Vec<(&'static str, f64)> {
     defined_metrics([
         (HARMED.name, Some(with(Decision::Harmed).count() as f64)),
         (HARM_TIME.name, harm_times.max().map(seconds)),
-        (HARMED_NODES.name, Some(BTreeSet::from_iter(with(Decision::Harmed).map(|access| access.node)).len() as f64)),
+        (HARMED_NODES.name, Some(ChunkSet::from_iter(with(Decision::Harmed).map(|access| access.node)).len() as f64)),
         (REVOCATION_TIME.name, revocation_time.map(seconds)),
         (REVOKED_USES.name, Some(late_uses.len() as f64)),
     ])

@@ -15,7 +15,7 @@ pub(super) struct Enforcer {
     /// The operations that wait for a policy: (arrival, operation, user).
     accesses: VecDeque<(Nanos, OpId, u32)>,
     /// The changes that wait for agreement, with their arrival.
-    changes: BTreeMap<OpId, (Nanos, Change)>,
+    changes: ChunkMap<OpId, (Nanos, Change)>,
     leader: Option<NodeId>,
 }
 

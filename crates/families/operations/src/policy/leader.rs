@@ -9,12 +9,12 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Leader {
     pub(super) term: u64,
-    pub(super) submitters: BTreeMap<OpId, NodeId>,
+    pub(super) submitters: ChunkMap<OpId, NodeId>,
     /// The fetches that arrived before the barrier in flight was proposed.
     covered_fetches: Vec<(NodeId, AskedAt)>,
     later_fetches: Vec<(NodeId, AskedAt)>,
     /// The latest report of each node on the rules that are being rolled out, and their sum.
-    reports: BTreeMap<NodeId, Health>,
+    reports: ChunkMap<NodeId, Health>,
     total: Health,
     /// Whether the bake time has passed or, after a halt, the operator has approved.
     pub(super) has_waited: bool,

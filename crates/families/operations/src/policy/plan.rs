@@ -68,7 +68,7 @@ impl Command {
 pub(super) struct Policy {
     /// The version of the change that brought the rules. A rollback lowers it.
     pub(super) rules: u32,
-    pub(super) denied: BTreeSet<u32>,
+    pub(super) denied: ChunkSet<u32>,
     /// See [`Plan::revision`].
     pub(super) revision: u32,
 }
@@ -78,7 +78,7 @@ pub(super) struct Policy {
 struct Effects {
     rules: u32,
     /// The version that revoked each denied user.
-    revoked: BTreeMap<u32, u32>,
+    revoked: ChunkMap<u32, u32>,
 }
 
 impl Effects {

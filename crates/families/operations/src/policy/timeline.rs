@@ -46,15 +46,15 @@ pub(super) struct Access {
 
 #[derive(Default)]
 pub(super) struct Timeline {
-    pub(super) rollouts: BTreeMap<u32, Rollout>,
-    versions_by_user: BTreeMap<u32, Vec<u32>>,
+    pub(super) rollouts: ChunkMap<u32, Rollout>,
+    versions_by_user: ChunkMap<u32, Vec<u32>>,
     pub(super) accesses: Vec<Access>,
     pub(super) disagreement: Option<String>,
 }
 
 impl Timeline {
     pub(super) fn of(run: &RunView<'_, Node>, outcome: &Outcome) -> Timeline {
-        let (mut timeline, mut log) = (Timeline::default(), BTreeMap::new());
+        let (mut timeline, mut log) = (Timeline::default(), ChunkMap::new());
         for &(at, node, fact) in run.facts {
             let Fact::Applied { revision, command } = fact else { continue };
             match log.insert(revision, command) {

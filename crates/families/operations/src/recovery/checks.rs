@@ -21,8 +21,8 @@ type Run<'a> = RunView<'a, Node>;
 #[derive(Clone, Default)]
 pub(super) struct OnDisk {
     /// The epoch and the length of the log, by chunk.
-    chunks: BTreeMap<u32, (u32, usize)>,
-    operations: BTreeSet<OpId>,
+    chunks: ChunkMap<u32, (u32, usize)>,
+    operations: ChunkSet<OpId>,
 }
 
 impl DurableState<Node> for OnDisk {
@@ -64,7 +64,7 @@ impl DurableState<Node> for OnDisk {
 pub(super) struct Decisions {
     configs: Configs,
     /// The chunk and the epoch of each restore.
-    pub(super) restores: BTreeSet<(u32, u32)>,
+    pub(super) restores: ChunkSet<(u32, u32)>,
 }
 
 impl Monitor<Node> for Decisions {
@@ -114,7 +114,7 @@ pub(super) fn lost_writes(run: &Run<'_>) -> Vec<(OpId, u32)> {
 }
 
 fn unapproved_restore(run: &Run<'_>) -> Option<String> {
-    let (mut escalated, mut unapproved) = (BTreeMap::new(), run.monitor.restores.clone());
+    let (mut escalated, mut unapproved) = (ChunkMap::new(), run.monitor.restores.clone());
     for &(at, _, fact) in run.facts {
         let has_waited = |since: &Time| !falls_short(at.since(*since), run.options.governance_delay);
         match fact {
@@ -151,7 +151,7 @@ fn judge_redundancy(run: &Run<'_>, report: &mut Report) {
 
 /// Adds the checks. `lost` are the [`lost_writes`].
 pub(super) fn judge(run: &Run<'_>, lost: &[(OpId, u32)], report: &mut Report) {
-    let restored: BTreeSet<u32> = run.monitor.restores.iter().map(|(chunk, _)| *chunk).collect();
+    let restored: ChunkSet<u32> = run.monitor.restores.iter().map(|(chunk, _)| *chunk).collect();
     let unexplained = lost.iter().find(|(_, chunk)| !restored.contains(chunk) && !is_lost(run, *chunk));
     let unfenced = (!run.options.fencing, "fencing is off");
     let corrupt = (report.outcome.disks.corrupt > 0, "a corrupt last record looks like a torn write");

@@ -40,7 +40,7 @@ impl Config {
 
 /// The latest known configuration of each chunk. Only those after the first are stored.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Configs(BTreeMap<u32, Config>);
+pub(super) struct Configs(ChunkMap<u32, Config>);
 
 impl Configs {
     pub(super) fn get(&self, options: &Options, chunk: u32) -> Config {
@@ -91,8 +91,8 @@ impl Segment {
 pub(super) struct Replica {
     pub(super) epoch: u32,
     pub(super) log: Vec<Write>,
-    pub(super) values: BTreeMap<u32, u64>,
-    pub(super) operations: BTreeSet<OpId>,
+    pub(super) values: ChunkMap<u32, u64>,
+    pub(super) operations: ChunkSet<OpId>,
 }
 
 impl Replica {

@@ -16,10 +16,10 @@ pub(super) struct Controller {
     /// The chunk of each decision. The length is the latest epoch.
     decided_chunks: Vec<u32>,
     /// The chunks whose latest configuration is not yet active.
-    pub(super) pending: BTreeSet<u32>,
-    backups: BTreeMap<u32, Vec<Write>>,
+    pub(super) pending: ChunkSet<u32>,
+    backups: ChunkMap<u32, Vec<Write>>,
     pub(super) detector: Detector,
-    pub(super) incidents: BTreeMap<u32, Incident>,
+    pub(super) incidents: ChunkMap<u32, Incident>,
     pub(super) has_paged: bool,
     /// A controller that has forgotten decisions must take no more.
     pub(super) has_lost_disk: bool,
@@ -91,7 +91,7 @@ impl Controller {
     }
 
     fn send_routes(&mut self, ctx: &mut Ctx<'_>, to: NodeId, since: u32) {
-        let chunks = BTreeSet::from_iter(self.decided_chunks.get(since as usize..).unwrap_or_default());
+        let chunks = ChunkSet::from_iter(self.decided_chunks.get(since as usize..).unwrap_or_default());
         if !chunks.is_empty() {
             let configs = chunks.into_iter().map(|chunk| self.configs.get(ctx.options(), *chunk)).collect();
             self.outbox.send(ctx, to, Message::Routes { since, configs });

@@ -75,12 +75,12 @@ impl Declaration for Node {
 
 fn longest_outage(run: &RunView<'_, Node>, outcome: &Outcome) -> Option<Nanos> {
     let calls = || run.client_calls.iter().zip(&outcome.operations);
-    let answers: BTreeSet<(u32, Time)> = calls()
+    let answers: ChunkSet<(u32, Time)> = calls()
         .filter_map(|((request, response), operation)| {
             Some((chunk_of(run.options, *request), response.and(operation.completed())?))
         })
         .collect();
-    let (mut longest, mut unanswered) = (None, BTreeMap::new());
+    let (mut longest, mut unanswered) = (None, ChunkMap::new());
     for ((request, _), operation) in calls() {
         let (chunk, Some(invoked)) = (chunk_of(run.options, *request), operation.invoked()) else { continue };
         if let Some((_, answered)) = answers.range((chunk, invoked)..=(chunk, Time::NEVER)).next() {

@@ -12,11 +12,11 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Server {
     pub(super) disk: u32,
-    pub(super) replicas: BTreeMap<u32, Replica>,
+    pub(super) replicas: ChunkMap<u32, Replica>,
     pub(super) routes: Configs,
     /// The routes include all decisions up to this epoch.
     routes_epoch: u32,
-    pub(super) primaries: BTreeMap<u32, Primary>,
+    pub(super) primaries: ChunkMap<u32, Primary>,
     pub(super) round_count: u32,
     pub(super) outbox: Outbox<Message, Response>,
 }
@@ -24,7 +24,7 @@ pub(super) struct Server {
 impl Server {
     fn apply(&mut self, record: &Record) {
         match record {
-            Record::NewDisk(disk) => (self.disk, self.replicas) = (*disk, BTreeMap::new()),
+            Record::NewDisk(disk) => (self.disk, self.replicas) = (*disk, ChunkMap::new()),
             Record::Joined(config, log) => {
                 self.routes.update(config);
                 let replica = self.replicas.entry(config.chunk).or_default();

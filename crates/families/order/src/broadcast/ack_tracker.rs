@@ -10,17 +10,17 @@ const RETRANSMIT_BATCH_MAX: usize = 64;
 /// Acknowledgement state of the messages that some process may still lack.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct AckTracker {
-    tracked_by_id: BTreeMap<MessageId, TrackedMessage>,
+    tracked_by_id: ChunkMap<MessageId, TrackedMessage>,
     /// Processes that have left the protocol after losing their disk. Nothing is retransmitted to them.
-    pub(super) withdrawn: BTreeSet<NodeId>,
+    pub(super) withdrawn: ChunkSet<NodeId>,
     /// Processes heard from since the last retransmission round.
-    pub(super) recently_heard_from: BTreeSet<NodeId>,
+    pub(super) recently_heard_from: ChunkSet<NodeId>,
 }
 
 /// The other processes known to hold one message, and the retransmission state of that message.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct TrackedMessage {
-    holders: BTreeSet<NodeId>,
+    holders: ChunkSet<NodeId>,
     /// Whether this process retransmits the message to the processes that lack it.
     is_retransmitting: bool,
     /// Whether a round has run since `is_retransmitting` was set.

@@ -6,9 +6,9 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct FailureDetector {
     /// Heartbeat intervals since the last message from each process, capped at `missed_heartbeats_max`.
-    missed_heartbeats: BTreeMap<NodeId, u32>,
+    missed_heartbeats: ChunkMap<NodeId, u32>,
     /// Processes that have been silent for `missed_heartbeats_max` intervals.
-    pub(super) suspected: BTreeSet<NodeId>,
+    pub(super) suspected: ChunkSet<NodeId>,
 }
 
 impl FailureDetector {

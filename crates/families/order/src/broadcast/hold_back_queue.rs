@@ -9,13 +9,13 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct HoldBackQueue {
     /// (Lamport timestamp, id), sorted by timestamp, origin and message number. The timestamp is 0 except under total order.
-    queue: BTreeSet<(u64, MessageId)>,
+    queue: ChunkSet<(u64, MessageId)>,
     /// Number of delivered messages per origin (the process that broadcast them).
-    delivered_counts: BTreeMap<NodeId, u32>,
+    delivered_counts: ChunkMap<NodeId, u32>,
     /// Per origin: a timestamp such that all of the origin's messages up to it, past or future, have already arrived.
-    complete_upto: BTreeMap<NodeId, u64>,
+    complete_upto: ChunkMap<NodeId, u64>,
     /// Each origin's latest announcement. Once all announced messages have arrived, the timestamp moves to `complete_upto`.
-    pending_announcements: BTreeMap<NodeId, Announcement>,
+    pending_announcements: ChunkMap<NodeId, Announcement>,
 }
 
 /// A promise: the process has broadcast `broadcast_count` messages, and its future timestamps exceed `timestamp` (Lamport 1978).

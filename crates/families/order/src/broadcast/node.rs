@@ -25,7 +25,7 @@ pub struct Process {
     pub(super) has_lost_disk: bool,
     pub(super) log: Log<AfterSync>,
     /// All messages in the log, durable or not.
-    pub(super) logged_messages: BTreeMap<MessageId, Envelope>,
+    pub(super) logged_messages: ChunkMap<MessageId, Envelope>,
     /// Logged messages that are not delivered yet.
     pub(super) hold_back_queue: HoldBackQueue,
     pub(super) ack_tracker: AckTracker,
@@ -34,9 +34,9 @@ pub struct Process {
     /// The digest of `delivered`.
     pub(super) digest: u64,
     /// The message that this process broadcast for each client operation. Used to recognise client retries.
-    message_by_operation: BTreeMap<OpId, MessageId>,
+    message_by_operation: ChunkMap<OpId, MessageId>,
     /// Client operations that have not been answered yet.
-    pub(super) waiting_clients: BTreeSet<OpId>,
+    pub(super) waiting_clients: ChunkSet<OpId>,
     /// The highest timestamp in the log, durable or not.
     pub(super) lamport_clock: u64,
     /// The highest timestamp on disk. The process announces this instead of `lamport_clock`, which a crash can lower.
@@ -44,10 +44,10 @@ pub struct Process {
     /// Number of this process's own broadcasts that are durable.
     pub(super) durable_broadcast_count: u32,
     /// Per origin: how many of the origin's messages have arrived without a gap.
-    pub(super) contiguous_counts: BTreeMap<NodeId, u32>,
+    pub(super) contiguous_counts: ChunkMap<NodeId, u32>,
     pub(super) detector: FailureDetector,
     /// Per origin: the message number up to which all processes have every message, as reported in the origin's heartbeats.
-    pub(super) held_by_all_upto: BTreeMap<NodeId, u32>,
+    pub(super) held_by_all_upto: ChunkMap<NodeId, u32>,
     pub(super) is_resend_timer_set: bool,
 }
 
@@ -84,7 +84,7 @@ impl Process {
 
     fn replay_log(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         let forgets_deliveries = ctx.options().mistake == Some(Mistake::ForgetsDelivered);
-        let mut held_by_all = BTreeSet::new();
+        let mut held_by_all = ChunkSet::new();
         for record in records {
             match record {
                 Record::Broadcast(envelope) => {
@@ -261,7 +261,7 @@ impl Actor for Process {
         // The digest covers the order of deliveries only under total order.
         Some(match self.delivered.iter().any(|id| self.logged_messages[id].timestamp > 0) {
             true => format!("deliveries [{}]", list_briefly(&self.delivered)),
-            false => format!("deliveries {{{}}}", list_briefly(BTreeSet::from_iter(&self.delivered))),
+            false => format!("deliveries {{{}}}", list_briefly(ChunkSet::from_iter(&self.delivered))),
         })
     }
 

@@ -27,7 +27,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     checks::add_to_report(run, report);
     let options = run.options;
     if options.guarantee == Guarantee::BestEffort {
-        let has_correct_origin = |id: MessageId, correct: &BTreeSet<u32>| correct.contains(&id.origin.0);
+        let has_correct_origin = |id: MessageId, correct: &ChunkSet<u32>| correct.contains(&id.origin.0);
         let properties = [Property::Validity, Property::Agreement(Scope::All)];
         let verdict = checks::check_history(run, &properties, has_correct_origin);
         report.checks.push(Check { name: VALIDITY_CHECK.name, verdict });

@@ -6,7 +6,8 @@ use super::message::AllocationRequest;
 use super::node::Ctx;
 use super::options::{Mistake, Options, Scheme};
 use quorate_engine::NodeId;
-use std::collections::{BTreeMap, VecDeque};
+use quorate_engine::collections::ChunkMap;
+use std::collections::VecDeque;
 
 /// The allocator's response to a request.
 pub(super) struct Grant {
@@ -24,7 +25,7 @@ pub(super) struct Allocator {
     queued_requests: VecDeque<(NodeId, AllocationRequest)>,
     /// Each node's last block request and the first id granted for that request, so that a retry gets the same block. A restart
     /// clears this map, so a retry may then get a new block. That wastes ids, but never issues an id twice.
-    last_block_grants: BTreeMap<NodeId, (AllocationRequest, u64)>,
+    last_block_grants: ChunkMap<NodeId, (AllocationRequest, u64)>,
 }
 
 impl Allocator {

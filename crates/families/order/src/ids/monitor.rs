@@ -28,7 +28,7 @@ pub const ISSUED_ONCE: &str = "given-once";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct UniquenessMonitor {
-    pub(super) issuer_by_id: BTreeMap<u64, NodeId>,
+    pub(super) issuer_by_id: ChunkMap<u64, NodeId>,
 }
 
 impl Monitor<Node> for UniquenessMonitor {

@@ -32,7 +32,7 @@ pub struct Node {
     /// Operations waiting for a locally issued id (`blocks` and `snowflake`).
     waiting_clients: VecDeque<OpId>,
     /// Unanswered requests to the allocator, each with its age in resend intervals.
-    pending_requests: BTreeMap<AllocationRequest, u32>,
+    pending_requests: ChunkMap<AllocationRequest, u32>,
     /// Number of ids returned to clients since the last restart.
     issued_count: u64,
     /// Set if the disk was replaced or damaged. The node then stops issuing ids.

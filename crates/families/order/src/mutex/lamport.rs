@@ -46,9 +46,9 @@ pub struct Lamport {
     /// This node's request, kept until the node leaves the critical section.
     own_request: Option<Timestamp>,
     /// The request queue, oldest first. Holds at most one request per node.
-    request_queue: BTreeSet<Timestamp>,
+    request_queue: ChunkSet<Timestamp>,
     /// The latest timestamp received from each other node.
-    latest_timestamps: BTreeMap<NodeId, Timestamp>,
+    latest_timestamps: ChunkMap<NodeId, Timestamp>,
 }
 
 impl Lamport {
@@ -89,7 +89,7 @@ impl MutexAlgorithm for Lamport {
     fn new(node: NodeId, node_count: u32) -> Lamport {
         let initial_timestamps =
             (0..node_count).map(NodeId).filter(|other| *other != node).map(|other| (other, Timestamp { clock: 0, node: other }));
-        Lamport { clock: 0, own_request: None, request_queue: BTreeSet::new(), latest_timestamps: initial_timestamps.collect() }
+        Lamport { clock: 0, own_request: None, request_queue: ChunkSet::new(), latest_timestamps: initial_timestamps.collect() }
     }
 
     fn request_entry(&mut self, ctx: &mut AlgorithmContext<'_, Lamport>) {

@@ -66,11 +66,11 @@ pub struct Maekawa {
     /// The highest logical time seen in any request.
     highest_clock: u64,
     /// Voters that have granted their vote to `own_request`.
-    granting_voters: BTreeSet<NodeId>,
+    granting_voters: ChunkSet<NodeId>,
     /// Voters known to prefer another request. Invariant: disjoint from `granting_voters`.
-    refusing_voters: BTreeSet<NodeId>,
+    refusing_voters: ChunkSet<NodeId>,
     /// Voters that have sent `Inquire`. They get their votes back as soon as any voter is in `refusing_voters`.
-    inquiring_voters: BTreeSet<NodeId>,
+    inquiring_voters: ChunkSet<NodeId>,
     quorum_size: usize,
     voter: VoterState,
 }
@@ -84,7 +84,7 @@ struct VoterState {
     has_inquired: bool,
     /// Requests waiting for the vote, oldest first. Invariant: every waiting node knows that it lacks this vote (it was sent
     /// `Failed`, or sent `Relinquish`). Exception: the first node, if its request is older than `voted_for`.
-    waiting_requests: BTreeSet<Timestamp>,
+    waiting_requests: ChunkSet<Timestamp>,
 }
 
 impl VoterState {

@@ -26,7 +26,7 @@ pub const MUTUAL_EXCLUSION: &str = "mutual-exclusion";
 /// it has stopped.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct MutualExclusionMonitor {
-    occupants: BTreeSet<NodeId>,
+    occupants: ChunkSet<NodeId>,
 }
 
 impl<A: MutexAlgorithm> Monitor<Node<A>> for MutualExclusionMonitor {

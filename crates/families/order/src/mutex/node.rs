@@ -50,7 +50,7 @@ pub struct Node<A: MutexAlgorithm> {
     /// Pending `Enter` operations, oldest first. The node is serving the first one.
     pending_operations: VecDeque<OpId>,
     /// Completed operations, kept so that a client retry does not cause a second entry.
-    completed_operations: BTreeSet<OpId>,
+    completed_operations: ChunkSet<OpId>,
 }
 
 impl<A: MutexAlgorithm> Node<A> {
@@ -130,7 +130,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
             algorithm: A::new(node, node_count),
             state: NodeState::Idle,
             pending_operations: VecDeque::new(),
-            completed_operations: BTreeSet::new(),
+            completed_operations: ChunkSet::new(),
         }
     }
 

@@ -28,14 +28,14 @@ struct Timeline {
     /// One element per entry into the critical section.
     sections: Vec<Section>,
     /// When each node that is still waiting made its request.
-    waiting_since: BTreeMap<NodeId, Time>,
+    waiting_since: ChunkMap<NodeId, Time>,
     /// The time from each request to the corresponding entry.
     wait_durations: Vec<Nanos>,
     /// Synchronization delays: the time from an exit to the next entry, if the entering node was already waiting at the exit.
     sync_delays: Vec<Nanos>,
     /// Intervals in which the critical section was free.
     idle_intervals: Vec<(Time, Time)>,
-    entry_counts: BTreeMap<NodeId, u64>,
+    entry_counts: ChunkMap<NodeId, u64>,
     /// Nodes that restarted after a crash, and therefore withdrew.
     withdrawn: Vec<NodeId>,
 }
@@ -43,7 +43,7 @@ struct Timeline {
 fn collect_timeline<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, end: Time) -> Timeline {
     let mut timeline = Timeline::default();
     // Maps each node in the critical section to its index in `timeline.sections`.
-    let mut occupants: BTreeMap<NodeId, usize> = BTreeMap::new();
+    let mut occupants: ChunkMap<NodeId, usize> = ChunkMap::new();
     let mut last_exit: Option<Time> = None;
     let mut idle_since = Time::ZERO;
     for &(time, node, fact) in run.facts {
@@ -129,7 +129,7 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
     }
     let is_down = |node: &NodeId| run.replicas[node.index()].is_none();
     let down = (0..run.job.setup.nodes).map(NodeId).filter(is_down);
-    let crashed: BTreeSet<NodeId> = down.chain(timeline.withdrawn.iter().copied()).collect();
+    let crashed: ChunkSet<NodeId> = down.chain(timeline.withdrawn.iter().copied()).collect();
     if !crashed.is_empty() {
         let waiting: Vec<(&NodeId, &Time)> = timeline.waiting_since.iter().filter(|(node, _)| !is_down(node)).collect();
         let Some((_, earliest)) = waiting.iter().min_by_key(|(_, requested_at)| **requested_at) else { return Verdict::Ok };
@@ -163,7 +163,7 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
 }
 
 /// Formats a list of nodes for a verdict, abbreviating long lists.
-fn format_nodes(nodes: &BTreeSet<NodeId>) -> String {
+fn format_nodes(nodes: &ChunkSet<NodeId>) -> String {
     let names: Vec<String> = nodes.iter().take(NODES_NAMED_MAX).map(NodeId::to_string).collect();
     match nodes.len().saturating_sub(NODES_NAMED_MAX) {
         0 => names.join(", "),

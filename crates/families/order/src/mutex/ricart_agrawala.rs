@@ -48,7 +48,7 @@ pub struct RicartAgrawala {
     highest_sequence_number: u64,
     outstanding_reply_count: u32,
     /// Nodes to which this node replies only after it leaves the critical section.
-    deferred_requesters: BTreeSet<NodeId>,
+    deferred_requesters: ChunkSet<NodeId>,
 }
 
 impl RicartAgrawala {

@@ -1,13 +1,14 @@
 //! The receiver's deduplication window: a sliding range of `window_size` sequence numbers. A restart rebuilds it from the log.
 
-use std::collections::{BTreeMap, VecDeque};
+use quorate_engine::collections::ChunkMap;
+use std::collections::VecDeque;
 
 /// The sequence numbers recently delivered from one sender. A number that is `window_size` or more below `highest_number` counts
 /// as delivered, because the sender advances its own window only past acknowledged messages.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct DedupWindow {
     /// Maps a sequence number to its message's delivery time, in ns on the monotonic clock. Holds at most `window_size` entries.
-    delivered_at: BTreeMap<u32, u64>,
+    delivered_at: ChunkMap<u32, u64>,
     /// (delivery time, sequence number), oldest first. May contain stale numbers that were already removed from `delivered_at`.
     expiry_queue: VecDeque<(u64, u32)>,
     highest_number: u32,

@@ -18,11 +18,11 @@ pub struct Node {
     pub(super) has_lost_disk: bool,
     log: Log<AfterSync>,
     /// Outgoing messages per receiver.
-    send_queues: BTreeMap<NodeId, SendQueue>,
+    send_queues: ChunkMap<NodeId, SendQueue>,
     /// For each client operation: whether the receiver has acknowledged the message. Used to recognise client retries.
-    is_acked_by_operation: BTreeMap<OpId, bool>,
+    is_acked_by_operation: ChunkMap<OpId, bool>,
     /// The deduplication window for each sender.
-    pub(super) dedup_windows: BTreeMap<NodeId, DedupWindow>,
+    pub(super) dedup_windows: ChunkMap<NodeId, DedupWindow>,
     /// The payloads that this node has delivered, oldest first.
     delivered_values: Vec<u64>,
     /// Number of messages sent with fire and forget since the last start.
@@ -45,7 +45,7 @@ enum AfterSync {
 struct SendQueue {
     last_sequence_number: u32,
     /// Unacknowledged messages by sequence number.
-    unacked: BTreeMap<u32, OutgoingMessage>,
+    unacked: ChunkMap<u32, OutgoingMessage>,
 }
 
 /// A message that the receiver has not acknowledged.

@@ -122,8 +122,8 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     });
 }
 
-fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<MessageId, MessageTimeline> {
-    let mut timelines: BTreeMap<MessageId, MessageTimeline> = BTreeMap::new();
+fn collect_timelines(run: &RunView<'_, Node>) -> ChunkMap<MessageId, MessageTimeline> {
+    let mut timelines: ChunkMap<MessageId, MessageTimeline> = ChunkMap::new();
     for ((_, _, fact), depth) in run.facts.iter().zip(run.causal_depths) {
         match *fact {
             Fact::Sent { id, to } => {
@@ -144,7 +144,7 @@ fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<MessageId, MessageTime
 }
 
 /// Checks that a message was delivered if it was acknowledged, or if its sender and receiver are both up at the end.
-fn check_arrival(run: &RunView<'_, Node>, timelines: &BTreeMap<MessageId, MessageTimeline>) -> Verdict {
+fn check_arrival(run: &RunView<'_, Node>, timelines: &ChunkMap<MessageId, MessageTimeline>) -> Verdict {
     if !run.options.uses_acks() {
         return Verdict::NotJudged("the sender never learns whether a message arrived".to_string());
     }

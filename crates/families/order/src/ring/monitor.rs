@@ -71,9 +71,9 @@ pub const ASSIGNED_ONCE: &str = "numbered-once";
 pub struct RingMonitor {
     delivery_monitor: DeliveryMonitor,
     /// The first message to which each (epoch, sequence number) was assigned.
-    pub(super) id_by_epoch_and_number: BTreeMap<(Epoch, u64), MessageId>,
+    pub(super) id_by_epoch_and_number: ChunkMap<(Epoch, u64), MessageId>,
     /// How many sequence numbers each process assigned.
-    pub(super) assigned_counts: BTreeMap<NodeId, u64>,
+    pub(super) assigned_counts: ChunkMap<NodeId, u64>,
     /// Number of times that any process received the token.
     pub(super) hop_count: u64,
 }

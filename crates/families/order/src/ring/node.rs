@@ -25,12 +25,12 @@ pub struct Process {
     /// Whether this process has lost its disk and no longer takes part.
     pub(super) has_lost_disk: bool,
     /// The `id.number` of the message that this process broadcast for each client operation.
-    pub(super) message_number_by_operation: BTreeMap<OpId, u32>,
+    pub(super) message_number_by_operation: ChunkMap<OpId, u32>,
     /// Undelivered messages that this process may have to sequence: its own durable messages and, with a moving sequencer, those
     /// received from others.
-    pub(super) undelivered: BTreeMap<MessageId, Envelope>,
+    pub(super) undelivered: ChunkMap<MessageId, Envelope>,
     /// Moving sequencer only: sequence numbers that are waiting for their message bodies.
-    pub(super) numbers_awaiting_body: BTreeMap<u64, (Epoch, MessageId)>,
+    pub(super) numbers_awaiting_body: ChunkMap<u64, (Epoch, MessageId)>,
     pub(super) total_order: TotalOrder,
     /// The durable deliveries. Index `i` holds sequence number `i + 1`.
     pub(super) delivered: Vec<Envelope>,
@@ -47,7 +47,7 @@ pub struct Process {
     /// The token that this process has passed on, until the receiver acknowledges it.
     pub(super) passed_token: Option<PassedToken>,
     /// Pending requests to join the ring: the requester's (restart count, promised epoch).
-    pub(super) join_requests: BTreeMap<NodeId, (u32, Epoch)>,
+    pub(super) join_requests: ChunkMap<NodeId, (u32, Epoch)>,
     /// Whether the token was seen within the last `Options::token_timeout`.
     pub(super) saw_token_recently: bool,
     /// The current attempt to replace a lost token, if any.

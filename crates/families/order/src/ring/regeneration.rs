@@ -21,10 +21,10 @@ pub(super) enum Regeneration {
         /// The token's last known position.
         position: TokenPosition,
         /// The processes that have seen no later position.
-        not_seen_by: BTreeSet<NodeId>,
+        not_seen_by: ChunkSet<NodeId>,
     },
     /// Collects promises to reject all tokens before `epoch`.
-    Sealing { epoch: Epoch, promises: BTreeMap<NodeId, Promise> },
+    Sealing { epoch: Epoch, promises: ChunkMap<NodeId, Promise> },
     /// A majority has promised. The new token starts once the entries `recovered` from the promises are durable.
     Logging { token: Token, recovered: Vec<Entry> },
 }
@@ -61,7 +61,7 @@ impl Process {
     /// Asks all processes whether they have seen the token.
     pub(super) fn start_probe(&mut self, ctx: &mut Ctx<'_>) {
         self.regeneration =
-            Some(Regeneration::Probing { position: self.last_seen_position, not_seen_by: BTreeSet::from([ctx.node()]) });
+            Some(Regeneration::Probing { position: self.last_seen_position, not_seen_by: ChunkSet::from([ctx.node()]) });
         ctx.broadcast(Message::Probe(self.last_seen_position));
         self.set_attempt_timers(ctx);
         self.start_epoch_if_lost(ctx);
@@ -114,7 +114,7 @@ impl Process {
         let round = self.promised_epoch.round.max(highest_seen.round) + 1;
         let epoch = Epoch { round, node: ctx.node() };
         self.adopt_epoch(ctx, epoch);
-        self.regeneration = Some(Regeneration::Sealing { epoch, promises: BTreeMap::new() });
+        self.regeneration = Some(Regeneration::Sealing { epoch, promises: ChunkMap::new() });
         self.log.append_and_defer(ctx, Record::Promised(epoch), AfterSync::SendSeal(epoch));
         self.observe_token(ctx, TokenPosition { epoch, hop: 0 });
         self.set_attempt_timers(ctx);
@@ -205,7 +205,7 @@ impl Process {
     }
 
     /// Creates a token. Messages that a majority may have accepted keep their numbers, and are accepted again in the new epoch.
-    fn create_token(&mut self, ctx: &mut Ctx<'_>, epoch: Epoch, promises: &BTreeMap<NodeId, Promise>) {
+    fn create_token(&mut self, ctx: &mut Ctx<'_>, epoch: Epoch, promises: &ChunkMap<NodeId, Promise>) {
         let delivered_upto = self.total_order.delivered_upto;
         let own_entries = self.total_order.entries_after(delivered_upto);
         // `Mistake::RegeneratesFromOwnLog` ignores the entries of all other processes.

@@ -20,11 +20,11 @@ const REGENERATIONS_SHOWN_MAX: usize = 20;
 #[derive(Default)]
 struct Timeline {
     /// When each message became durable at its sender.
-    durable_at: BTreeMap<MessageId, Time>,
+    durable_at: ChunkMap<MessageId, Time>,
     /// Per message: (time at which it was first sequenced, number of times it was sequenced).
-    sequenced: BTreeMap<MessageId, (Time, u64)>,
+    sequenced: ChunkMap<MessageId, (Time, u64)>,
     /// Per token epoch: samples of (arrival time at the ring's first member, rotation count).
-    rotations: BTreeMap<Epoch, Vec<(Time, u64)>>,
+    rotations: ChunkMap<Epoch, Vec<(Time, u64)>>,
     /// One JSON description per regenerated token.
     regenerations: Vec<Value>,
 }
@@ -55,7 +55,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let busiest_share = run.monitor.assigned_counts.values().max().map(|count| *count as f64 / assigned_total as f64);
     let sent_count: u64 =
         report.outcome.ledger.by_kind().take(Message::BROADCAST_KIND_COUNT).map(|(_, counts)| counts.sent).sum();
-    let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<BTreeSet<&MessageId>>().len();
+    let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<ChunkSet<&MessageId>>().len();
     report.metrics.extend(defined_metrics([
         (TOKEN_WAIT.name, mean(token_waits_sec())),
         (ROTATION_TIME.name, mean_rotation_sec),

@@ -42,11 +42,11 @@ impl AcceptedMessage {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct TotalOrder {
-    accepted: BTreeMap<u64, AcceptedMessage>,
+    accepted: ChunkMap<u64, AcceptedMessage>,
     /// Every message up to this number is delivered, or its delivery is being logged.
     pub(super) delivered_upto: u64,
     /// Ids of the messages up to `delivered_upto`.
-    delivered_ids: BTreeSet<MessageId>,
+    delivered_ids: ChunkSet<MessageId>,
     /// The latest epoch for which this process has learned how far messages are stable.
     stable_epoch: Epoch,
     /// Messages accepted in `stable_epoch` are stable up to this sequence number.
@@ -122,7 +122,7 @@ impl TotalOrder {
     }
 
     /// The ids of the undelivered messages that are stable or were accepted in `epoch`.
-    pub(super) fn undelivered_ids(&self, epoch: Epoch) -> BTreeSet<MessageId> {
+    pub(super) fn undelivered_ids(&self, epoch: Epoch) -> ChunkSet<MessageId> {
         let undelivered = self.accepted.range(self.delivered_upto + 1..).map(|(_, accepted)| accepted);
         undelivered.filter(|accepted| accepted.is_valid_in(epoch)).map(|accepted| accepted.envelope.id).collect()
     }

@@ -6,7 +6,7 @@ use super::node::Process;
 use super::options::Options;
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, require_durable};
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 pub(super) const CHECKS: &[ActionCheck<Process>] = &[ActionCheck::durable_promises::<OnDisk>()];
 
@@ -14,7 +14,7 @@ pub(super) const CHECKS: &[ActionCheck<Process>] = &[ActionCheck::durable_promis
 struct OnDisk {
     /// The number of this process's latest message.
     sent_upto: u32,
-    channels: BTreeMap<u32, ChannelOnDisk>,
+    channels: ChunkMap<u32, ChannelOnDisk>,
 }
 
 #[derive(Clone, Copy, Default)]

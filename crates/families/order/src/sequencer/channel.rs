@@ -19,9 +19,9 @@ pub(super) struct Channel {
     /// Length of the prefix of `deliveries` that is durable and has been reported to the monitor.
     pub(super) durable_delivery_count: usize,
     /// Messages accepted but not yet delivered, by sequence number.
-    pub(super) accepted: BTreeMap<u64, AcceptedMessage>,
+    pub(super) accepted: ChunkMap<u64, AcceptedMessage>,
     /// The sequence number of every delivered or accepted message.
-    pub(super) number_by_id: BTreeMap<MessageId, u64>,
+    pub(super) number_by_id: ChunkMap<MessageId, u64>,
     /// All messages up to this sequence number are stable.
     pub(super) stable_upto: u64,
     /// The highest sequence number known to have been assigned in this epoch.
@@ -31,9 +31,9 @@ pub(super) struct Channel {
     /// The value of [`Channel::durable_upto`] when the sequencer's last heartbeat arrived. Used to detect a lost `Ack`.
     pub(super) durable_at_last_heartbeat: u64,
     /// Message bodies that are waiting for their sequence numbers.
-    pub(super) unsequenced_bodies: BTreeMap<MessageId, Envelope>,
+    pub(super) unsequenced_bodies: ChunkMap<MessageId, Envelope>,
     /// Sequence numbers that are waiting for their message bodies.
-    pub(super) numbers_awaiting_body: BTreeMap<u64, MessageId>,
+    pub(super) numbers_awaiting_body: ChunkMap<u64, MessageId>,
     /// Heartbeat intervals since the last message from the sequencer.
     pub(super) missed_heartbeats: u32,
     pub(super) role: Role,
@@ -61,7 +61,7 @@ pub(super) enum Role {
 pub(super) struct Takeover {
     pub(super) epoch: Epoch,
     /// The accepted messages that each node reported with its promise.
-    pub(super) promises: BTreeMap<NodeId, Vec<Entry>>,
+    pub(super) promises: ChunkMap<NodeId, Vec<Entry>>,
     /// Heartbeat intervals since the takeover began.
     pub(super) elapsed_intervals: u32,
 }
@@ -73,12 +73,12 @@ pub(super) struct SequencerState {
     pub(super) first_number: u64,
     pub(super) next_number: u64,
     /// The sequence number up to which each replica has acknowledged all messages.
-    pub(super) acked_upto: BTreeMap<NodeId, u64>,
+    pub(super) acked_upto: ChunkMap<NodeId, u64>,
     /// Messages waiting for the batch to fill. `batch_ids` holds their ids, to detect duplicates.
     pub(super) batch: Vec<Envelope>,
-    pub(super) batch_ids: BTreeSet<MessageId>,
+    pub(super) batch_ids: ChunkSet<MessageId>,
     /// Sequence numbers granted at a sender's request, for messages that have not arrived yet.
-    pub(super) unused_grants: BTreeMap<MessageId, u64>,
+    pub(super) unused_grants: ChunkMap<MessageId, u64>,
     /// The lowest sequence number whose message had not arrived by the last heartbeat.
     pub(super) stalled_number: u64,
     /// For how many heartbeat intervals that message has been missing.

@@ -28,16 +28,16 @@ pub struct Process {
     /// Number of messages that this process has broadcast.
     pub(super) broadcast_count: u32,
     /// Messages that this process has broadcast but not yet delivered.
-    pub(super) own_undelivered: BTreeMap<MessageId, OwnMessage>,
+    pub(super) own_undelivered: ChunkMap<MessageId, OwnMessage>,
     /// The message of each client operation that is awaiting delivery.
-    message_by_operation: BTreeMap<OpId, MessageId>,
+    message_by_operation: ChunkMap<OpId, MessageId>,
     /// The inverse of `message_by_operation`.
-    operation_by_message: BTreeMap<MessageId, OpId>,
+    operation_by_message: ChunkMap<MessageId, OpId>,
     pub(super) is_linger_timer_set: bool,
     /// Heartbeat intervals since each node's last heartbeat, indexed by node.
     pub(super) missed_heartbeats: Vec<u32>,
     /// Channels with accepted messages that have become durable and are not acknowledged yet.
-    unacknowledged_channels: BTreeSet<u32>,
+    unacknowledged_channels: ChunkSet<u32>,
     /// XOR of `channel_digests`.
     pub(super) digest: u64,
     /// Digest of the delivered messages of each channel.

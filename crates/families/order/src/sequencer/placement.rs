@@ -74,7 +74,7 @@ impl Placement {
         }
         let sequencer_ring = build_hash_ring(0..options.sequencer_count);
         let member_ring =
-            if options.member_count > 0 { build_hash_ring(options.sequencer_count..options.node_count) } else { BTreeMap::new() };
+            if options.member_count > 0 { build_hash_ring(options.sequencer_count..options.node_count) } else { ChunkMap::new() };
         let capacity = options.capacity(options.sequencer_count);
         let mut loads = vec![0; options.sequencer_count as usize];
         let (mut replicas, mut receivers) = (Vec::new(), Vec::new());
@@ -91,7 +91,7 @@ impl Placement {
                 0 => all_nodes.clone(),
                 member_count => nodes_clockwise(&member_ring, position, member_count),
             };
-            let channel_receivers: BTreeSet<NodeId> = subscribers.iter().chain(&channel_replicas).copied().collect();
+            let channel_receivers: ChunkSet<NodeId> = subscribers.iter().chain(&channel_replicas).copied().collect();
             replicas.push(channel_replicas);
             receivers.push(channel_receivers.into_iter().collect());
         }
@@ -140,14 +140,14 @@ impl Placement {
 }
 
 /// Builds a hash ring that maps the position of each virtual node to its owner.
-fn build_hash_ring(nodes: std::ops::Range<u32>) -> BTreeMap<u64, NodeId> {
+fn build_hash_ring(nodes: std::ops::Range<u32>) -> ChunkMap<u64, NodeId> {
     let positions = |node: u32| (0..VIRTUAL_NODES_PER_NODE).map(move |point| mix(2, u64::from(node) << 32 | point));
     nodes.flat_map(|node| positions(node).map(move |position| (position, NodeId(node)))).collect()
 }
 
 /// Walks the ring clockwise from `position` and returns up to `nodes_max` distinct nodes.
-fn nodes_clockwise(ring: &BTreeMap<u64, NodeId>, position: u64, nodes_max: u32) -> Vec<NodeId> {
-    let mut seen = BTreeSet::new();
+fn nodes_clockwise(ring: &ChunkMap<u64, NodeId>, position: u64, nodes_max: u32) -> Vec<NodeId> {
+    let mut seen = ChunkSet::new();
     let clockwise = ring.range(position..).chain(ring.range(..position)).map(|(_, node)| *node);
     clockwise.filter(|node| seen.insert(*node)).take(nodes_max as usize).collect()
 }

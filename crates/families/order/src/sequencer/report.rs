@@ -50,12 +50,12 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let initial_sequencer = |channel: u32| placement.replicas(channel)[0];
     let mut current_sequencers: Vec<NodeId> = (0..placement.channel_count()).map(initial_sequencer).collect();
     let mut takeovers: Vec<Takeover> = Vec::new();
-    let mut broadcast_at: BTreeMap<MessageId, Time> = BTreeMap::new();
+    let mut broadcast_at: ChunkMap<MessageId, Time> = ChunkMap::new();
     // The longest time from a broadcast until its first delivery, per channel.
-    let mut longest_waits: BTreeMap<u32, Nanos> = BTreeMap::new();
+    let mut longest_waits: ChunkMap<u32, Nanos> = ChunkMap::new();
     // How many sequence numbers each (channel, sequencer) assigned.
-    let mut assigned_counts: BTreeMap<(u32, NodeId), u64> = BTreeMap::new();
-    let mut delivered_ids: BTreeSet<MessageId> = BTreeSet::new();
+    let mut assigned_counts: ChunkMap<(u32, NodeId), u64> = ChunkMap::new();
+    let mut delivered_ids: ChunkSet<MessageId> = ChunkSet::new();
     for (time, _, fact) in run.facts {
         match *fact {
             Fact::BecameSequencer { channel, epoch } => {
@@ -76,7 +76,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
             Fact::SealedEpoch { .. } => {}
         }
     }
-    takeovers.sort_by_key(|takeover| takeover.channel);
+    takeovers.compact_sort_by_key(|takeover| takeover.channel);
     let moved_channel_count =
         (0..).zip(&current_sequencers).filter(|(channel, sequencer)| **sequencer != initial_sequencer(*channel)).count();
     let assigned_by_node = count_assigned_numbers(run, &assigned_counts, &takeovers);
@@ -108,10 +108,10 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
 /// Counts the sequence numbers that each node assigned. For a channel without a takeover, uses the nodes' final state.
 fn count_assigned_numbers(
     run: &RunView<'_, Process>,
-    assigned_counts: &BTreeMap<(u32, NodeId), u64>,
+    assigned_counts: &ChunkMap<(u32, NodeId), u64>,
     takeovers: &[Takeover],
-) -> BTreeMap<NodeId, u64> {
-    let mut by_node: BTreeMap<NodeId, u64> = BTreeMap::new();
+) -> ChunkMap<NodeId, u64> {
+    let mut by_node: ChunkMap<NodeId, u64> = ChunkMap::new();
     for channel in 0..run.options.placement.channel_count() {
         if takeovers.iter().any(|takeover| takeover.channel == channel) {
             for ((_, node), count) in assigned_counts.range((channel, NodeId(0))..=(channel, NodeId(u32::MAX))) {

@@ -73,7 +73,7 @@ impl Process {
         let load = |node: NodeId| self.channels.iter().filter(|channel| channel.epoch.node == node).count() as u32;
         let mut candidates: Vec<NodeId> = options.placement.replicas(channel).iter().copied().filter(is_up).collect();
         let capacity = options.placement.options.capacity(options.placement.sequencers().filter(is_up).count() as u32);
-        candidates.sort_by_key(|node| load(*node) >= capacity); // The sort is stable, so ties keep the placement order.
+        candidates.compact_sort_by_key(|node| load(*node) >= capacity); // The sort is stable, so ties keep the placement order.
         candidates[attempt as usize % candidates.len()]
     }
 
@@ -81,7 +81,7 @@ impl Process {
     fn start_takeover(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
         let channel_state = self.channel_mut(channel);
         let epoch = Epoch { round: channel_state.epoch.round + 1, node: ctx.node() };
-        channel_state.role = Role::TakingOver(Box::new(Takeover { epoch, promises: BTreeMap::new(), elapsed_intervals: 0 }));
+        channel_state.role = Role::TakingOver(Box::new(Takeover { epoch, promises: ChunkMap::new(), elapsed_intervals: 0 }));
         self.send_seal(ctx, channel);
         self.start_epoch_if_sealed(ctx, channel);
     }
@@ -143,7 +143,7 @@ impl Process {
         }
         let (epoch, delivered_upto) = (takeover.epoch, channel_state.last_delivered());
         let own_entries = channel_state.entries_after(delivered_upto);
-        let delivered_ids: BTreeSet<MessageId> = channel_state.deliveries.iter().map(|(_, envelope)| envelope.id).collect();
+        let delivered_ids: ChunkSet<MessageId> = channel_state.deliveries.iter().map(|(_, envelope)| envelope.id).collect();
         let reported_entries = takeover.promises.values().flatten().filter(|_| !ignores_reported_entries);
         let recovered_entries =
             recover_order(delivered_upto, delivered_ids, own_entries.iter().chain(reported_entries), |envelope| envelope.id);

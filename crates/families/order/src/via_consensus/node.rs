@@ -23,19 +23,19 @@ pub struct Process {
     log: Log<AfterSync>,
     raft: EmbeddedRaft,
     /// The message that this process broadcast for each client operation. Used to recognise client retries.
-    envelope_by_operation: BTreeMap<OpId, Envelope>,
+    envelope_by_operation: ChunkMap<OpId, Envelope>,
     /// Own messages that are durable but not yet delivered locally, keyed by `id.number`.
-    own_undelivered: BTreeMap<u32, Envelope>,
+    own_undelivered: ChunkMap<u32, Envelope>,
     /// Client operations that have not been answered yet.
-    waiting_clients: BTreeSet<OpId>,
+    waiting_clients: ChunkSet<OpId>,
     /// Number of deliveries appended to the log per channel, including those not yet durable.
-    logged_delivery_counts: BTreeMap<u32, usize>,
+    logged_delivery_counts: ChunkMap<u32, usize>,
     /// Ids of the messages counted in `logged_delivery_counts`.
-    logged_delivery_ids: BTreeSet<MessageId>,
+    logged_delivery_ids: ChunkSet<MessageId>,
     /// Durable deliveries in order.
     pub(super) delivered: Vec<Envelope>,
     /// Per channel: (count, running digest) of the durable deliveries.
-    digest_by_channel: BTreeMap<u32, (u64, u64)>,
+    digest_by_channel: ChunkMap<u32, (u64, u64)>,
     is_retry_timer_set: bool,
 }
 
@@ -210,13 +210,13 @@ impl Actor for Process {
             has_lost_disk: false,
             log: Log::default(),
             raft: EmbeddedRaft::new(node, node_count, &options.raft.0),
-            envelope_by_operation: BTreeMap::new(),
-            own_undelivered: BTreeMap::new(),
-            waiting_clients: BTreeSet::new(),
-            logged_delivery_counts: BTreeMap::new(),
-            logged_delivery_ids: BTreeSet::new(),
+            envelope_by_operation: ChunkMap::new(),
+            own_undelivered: ChunkMap::new(),
+            waiting_clients: ChunkSet::new(),
+            logged_delivery_counts: ChunkMap::new(),
+            logged_delivery_ids: ChunkSet::new(),
             delivered: Vec::new(),
-            digest_by_channel: BTreeMap::new(),
+            digest_by_channel: ChunkMap::new(),
             is_retry_timer_set: false,
         }
     }
@@ -289,7 +289,7 @@ impl Actor for Process {
 
     /// Recomputes the digest of the deliveries from scratch.
     fn replica_digest(&self) -> Option<u64> {
-        let mut digest_by_channel: BTreeMap<u32, u64> = BTreeMap::new();
+        let mut digest_by_channel: ChunkMap<u32, u64> = ChunkMap::new();
         for envelope in &self.delivered {
             let digest = digest_by_channel.entry(envelope.channel).or_default();
             *digest = (*digest, *envelope).wire_digest();

@@ -8,14 +8,14 @@ use super::options::{Mistake, Mode};
 use crate::sums::Response;
 use quorate::prelude::*;
 use quorate_engine::SharedContent;
-use std::collections::btree_map::Entry;
+use quorate_engine::collections::Entry;
 use std::mem::take;
 
 /// Coordinator state. It is not persisted: after a crash, clients retry their requests.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Coordinator {
     /// Unfinished jobs, by client operation.
-    jobs: BTreeMap<OpId, Job>,
+    jobs: ChunkMap<OpId, Job>,
     is_resend_timer_set: bool,
 }
 
@@ -27,7 +27,7 @@ struct Job {
     /// Index of the next item to start. Unused in batch mode, which sends all items together.
     next_item_index: u32,
     /// The last step sent for each item in progress, by item index. Empty in batch mode.
-    step_by_item: BTreeMap<u32, SentStep>,
+    step_by_item: ChunkMap<u32, SentStep>,
     /// Batch mode only. If true, the next resend timer skips the batch, because the reply may still be in flight.
     was_sent_recently: bool,
 }
@@ -86,7 +86,7 @@ impl Coordinator {
     pub(super) fn start_job(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: u32) {
         if let Entry::Vacant(entry) = self.jobs.entry(operation) {
             let job =
-                entry.insert(Job { key, amount, next_item_index: 0, step_by_item: BTreeMap::new(), was_sent_recently: true });
+                entry.insert(Job { key, amount, next_item_index: 0, step_by_item: ChunkMap::new(), was_sent_recently: true });
             match ctx.options().mode {
                 Mode::Batch => job.send_batch(ctx, operation, Attempt::First),
                 Mode::Chatty | Mode::Pipelined => _ = job.start_items(ctx, operation),

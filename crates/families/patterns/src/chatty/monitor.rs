@@ -30,7 +30,7 @@ pub const FINISHED_IMPLIES_PROCESSED: &str = "finished-is-processed";
 /// Counts how often each item was processed.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ExactlyOnceMonitor {
-    process_counts: BTreeMap<ItemId, u32>,
+    process_counts: ChunkMap<ItemId, u32>,
 }
 
 impl ExactlyOnceMonitor {

@@ -14,17 +14,17 @@ use std::collections::VecDeque;
 pub(super) struct Worker {
     journal: Journal,
     /// Items received but not yet committed. They are not logged: after a crash, the coordinators resend them.
-    uncommitted_items: BTreeMap<ItemId, Item>,
+    uncommitted_items: ChunkMap<ItemId, Item>,
     /// All items in the log, durable or not.
-    logged_items: BTreeMap<ItemId, Item>,
+    logged_items: ChunkMap<ItemId, Item>,
     /// Logged items that are not durable yet, in log order.
     unsynced_items: VecDeque<Item>,
     /// The durable items, in log order.
     durable_items: Vec<Item>,
     /// The number of durable items of each job.
-    durable_count_by_job: BTreeMap<OpId, u32>,
+    durable_count_by_job: ChunkMap<OpId, u32>,
     /// The sum of the durable items' amounts, by key.
-    pub(super) sums: BTreeMap<u32, u64>,
+    pub(super) sums: ChunkMap<u32, u64>,
     /// A running hash of `durable_items`, which the simulator uses to detect convergence.
     digest: u64,
     /// (receiver, reply) pairs that are deferred until the log is durable.
@@ -35,12 +35,12 @@ impl Worker {
     pub(super) fn new() -> Worker {
         Worker {
             journal: Journal::recovered(0),
-            uncommitted_items: BTreeMap::new(),
-            logged_items: BTreeMap::new(),
+            uncommitted_items: ChunkMap::new(),
+            logged_items: ChunkMap::new(),
             unsynced_items: VecDeque::new(),
             durable_items: Vec::new(),
-            durable_count_by_job: BTreeMap::new(),
-            sums: BTreeMap::new(),
+            durable_count_by_job: ChunkMap::new(),
+            sums: ChunkMap::new(),
             digest: 0,
             deferred_replies: SyncQueue::default(),
         }

@@ -31,7 +31,7 @@ pub const NO_FALSE_ACKNOWLEDGEMENT: &str = "no-false-acknowledgement";
 /// Tracks which nodes have ever had each update on disk.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct AckMonitor {
-    holders_by_update: BTreeMap<OpId, NodeBitSet>,
+    holders_by_update: ChunkMap<OpId, NodeBitSet>,
 }
 
 impl AckMonitor {

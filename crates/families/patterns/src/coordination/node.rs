@@ -18,13 +18,13 @@ pub struct Node {
     journal: Journal,
     /// Updates whose log records are not durable yet.
     unsynced_updates: SyncQueue<OpId>,
-    updates: BTreeMap<OpId, UpdateState>,
+    updates: ChunkMap<OpId, UpdateState>,
     /// The sums of the durable updates, by key.
-    sums: BTreeMap<u32, u64>,
+    sums: ChunkMap<u32, u64>,
     /// The sum of the durable updates' hashes. The simulator compares these sums to detect convergence.
     digest: u64,
     /// Updates that still need the timer, for retransmission, gossip or a client's reply.
-    unfinished_updates: BTreeSet<OpId>,
+    unfinished_updates: ChunkSet<OpId>,
     is_timer_set: bool,
 }
 
@@ -153,10 +153,10 @@ impl Actor for Node {
         Node {
             journal: Journal::recovered(0),
             unsynced_updates: SyncQueue::default(),
-            updates: BTreeMap::new(),
-            sums: BTreeMap::new(),
+            updates: ChunkMap::new(),
+            sums: ChunkMap::new(),
             digest: 0,
-            unfinished_updates: BTreeSet::new(),
+            unfinished_updates: ChunkSet::new(),
             is_timer_set: false,
         }
     }

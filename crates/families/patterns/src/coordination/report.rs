@@ -96,8 +96,8 @@ fn skip_convergence_if_tree_is_cut(run: &RunView<'_, Node>, report: &mut Report)
 
 /// Builds the timeline of every requested update, including those that reached no node.
 fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTimeline> {
-    let mut received_at: BTreeMap<(OpId, NodeId), Time> = BTreeMap::new();
-    let mut confirmation_times: BTreeMap<(OpId, NodeId), Time> = BTreeMap::new();
+    let mut received_at: ChunkMap<(OpId, NodeId), Time> = ChunkMap::new();
+    let mut confirmation_times: ChunkMap<(OpId, NodeId), Time> = ChunkMap::new();
     for (time, node, fact) in run.facts {
         match fact {
             Fact::Stored(operation) => _ = received_at.entry((*operation, *node)).or_insert(*time),
@@ -105,7 +105,7 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
             Fact::LearnedHolders(..) | Fact::Answered(..) => {}
         }
     }
-    let updates_by_node: BTreeMap<u32, BTreeSet<OpId>> =
+    let updates_by_node: ChunkMap<u32, ChunkSet<OpId>> =
         run.live().map(|(node_id, node)| (node_id, node.durable_updates().map(|update| update.operation).collect())).collect();
     let client_calls = run.client_calls.iter().zip(&report.outcome.operations).zip(0..);
     type ClientCall = (Request, Option<Response<u32>>);

@@ -75,7 +75,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
 /// For each update, the seconds from the request until every node that is up at the end had stored the update. Omits updates
 /// that were overwritten before reaching all nodes.
 fn measure_staleness(run: &RunView<'_, Node>, report: &Report) -> Vec<(UpdateId, f64)> {
-    let mut received_at: BTreeMap<UpdateId, BTreeMap<NodeId, Time>> = BTreeMap::new();
+    let mut received_at: ChunkMap<UpdateId, ChunkMap<NodeId, Time>> = ChunkMap::new();
     for (time, node, fact) in run.facts {
         let entries = match fact {
             Fact::Stored(entry) => std::slice::from_ref(entry),
@@ -85,10 +85,10 @@ fn measure_staleness(run: &RunView<'_, Node>, report: &Report) -> Vec<(UpdateId,
             received_at.entry(entry.write_id).or_default().entry(*node).or_insert(*time);
         }
     }
-    let live_nodes: BTreeSet<NodeId> = run.live().map(|(node, _)| NodeId(node)).collect();
-    let operation_by_update: BTreeMap<UpdateId, OpId> =
+    let live_nodes: ChunkSet<NodeId> = run.live().map(|(node, _)| NodeId(node)).collect();
+    let operation_by_update: ChunkMap<UpdateId, OpId> =
         report.outcome.convergence.updates.iter().map(|coverage| (coverage.update, coverage.operation)).collect();
-    let staleness = |(update, received_at_by_node): (UpdateId, BTreeMap<NodeId, Time>)| {
+    let staleness = |(update, received_at_by_node): (UpdateId, ChunkMap<NodeId, Time>)| {
         let requested_at = report.outcome.operations.get(operation_by_update.get(&update)?.index())?.invoked()?;
         let receive_times: Option<Vec<Time>> = live_nodes.iter().map(|node| received_at_by_node.get(node).copied()).collect();
         Some((update, seconds(receive_times?.into_iter().max()?.0.saturating_sub(requested_at.0))))

@@ -4,8 +4,8 @@ use super::actor::PrimaryBackupNode;
 use super::message::{Message, Record, ReplicaReport, View};
 use super::options::{Mode, Options};
 use quorate_engine::actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim, PromiseResult, Reply, require_durable};
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, OpId};
-use std::collections::BTreeSet;
 
 pub(super) const CHECKS: &[ActionCheck<PrimaryBackupNode>] =
     &[ActionCheck::durable_promises::<OnDisk>(), ActionCheck::leader_actions::<Claims>()];
@@ -14,7 +14,7 @@ pub(super) const CHECKS: &[ActionCheck<PrimaryBackupNode>] =
 struct OnDisk {
     entry_count: u32,
     /// The operations of all entries, including truncated ones.
-    operations: BTreeSet<OpId>,
+    operations: ChunkSet<OpId>,
     joined_view: u32,
     /// On the view server: the latest view, and the latest active one.
     started_view: u32,

@@ -4,8 +4,8 @@
 
 use quorate::machine::Command;
 use quorate_derive::Wire;
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, OpId};
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// A command, tagged with the view in which the command was logged and with that view's primary.
@@ -33,13 +33,13 @@ pub struct Log {
     /// Invariant: views are non-decreasing, and no operation occurs twice.
     entries: Vec<Entry>,
     /// The operations whose entries have not been applied to the state machine yet. Used to deduplicate client retries.
-    unapplied_operations: BTreeSet<OpId>,
+    unapplied_operations: ChunkSet<OpId>,
 }
 
 impl Log {
     /// Creates a log in which all `entries` are still unapplied.
     pub fn new(entries: &[Entry]) -> Log {
-        let mut log = Log { entries: entries.to_vec(), unapplied_operations: BTreeSet::new() };
+        let mut log = Log { entries: entries.to_vec(), unapplied_operations: ChunkSet::new() };
         log.mark_all_unapplied();
         log
     }

@@ -5,6 +5,7 @@
 use super::log::{Entry, Position, ViewEnds};
 use quorate::machine::{Access, Request};
 use quorate_derive::{Message, Timer, Wire};
+use quorate_engine::collections::CompactSort;
 use quorate_engine::{NodeId, SharedContent};
 
 /// A configuration: the primary and its backups. Every change of configuration starts a new view.
@@ -130,7 +131,7 @@ impl Message {
             Message::View(view) => {
                 let index = (random % view.backups.len().max(1) as u64) as usize;
                 std::mem::swap(view.backups.get_mut(index)?, &mut view.primary);
-                view.backups.sort_unstable();
+                view.backups.compact_sort();
             }
             Message::Activate(_) | Message::Activated(_) | Message::FetchLog => return None,
         }

@@ -4,8 +4,8 @@
 use super::actor::PrimaryBackupNode;
 use super::options::{Mode, Options};
 use quorate_derive::Fact;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Monitor, NodeId, PropertyViolation};
-use std::collections::BTreeMap;
 
 /// Events that a node reports for checks, triggers and traces. A `u32` tuple field is a view number.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
@@ -50,9 +50,9 @@ pub const VIEW_HAS_ACKED_WRITES: &str = "handed-over";
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ViewMonitor {
     /// Per view: (primary, log length when the view began).
-    view_starts: BTreeMap<u32, (NodeId, u32)>,
+    view_starts: ChunkMap<u32, (NodeId, u32)>,
     /// Per view: the number of acknowledged entries.
-    acknowledged_counts: BTreeMap<u32, u32>,
+    acknowledged_counts: ChunkMap<u32, u32>,
 }
 
 impl ViewMonitor {

@@ -8,8 +8,8 @@ use super::monitor::Fact;
 use super::options::{Mistake, Mode};
 use super::replica::{LogStatus, Replica, Role};
 use quorate::journal::Journal;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{NodeId, SharedContent};
-use std::collections::BTreeMap;
 
 /// The primary of the first view. Without a view server, it is the primary of all views.
 pub(super) fn first_primary(ctx: Ctx<'_, '_>) -> NodeId {
@@ -68,7 +68,7 @@ impl Replica {
                 LogStatus::Lost => true,
             };
             if must_collect_logs {
-                self.role = Role::CollectingLogs(BTreeMap::new());
+                self.role = Role::CollectingLogs(ChunkMap::new());
                 ctx.broadcast(Message::FetchLog);
                 ctx.set_timer(Timer::Resend, options.resend_interval);
             } else {

@@ -13,8 +13,9 @@ use quorate::disk_watch::DiskWatch;
 use quorate::journal::Journal;
 use quorate::machine::{Machine, Object, Request};
 use quorate::retransmission::{RepeatedRequest, SMALL_TRANSFER_ENTRIES_MAX};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{NodeId, OpId, SharedContent, StateSummary};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// A node that stores the data, as primary or backup.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -47,7 +48,7 @@ pub struct Replica {
     /// Requests queued until there is an active primary.
     pub(super) queued_requests: VecDeque<(OpId, Request)>,
     /// Operations that this primary has logged but not yet answered.
-    pub(super) operations_awaiting_commit: BTreeSet<OpId>,
+    pub(super) operations_awaiting_commit: ChunkSet<OpId>,
     /// The requests for this replica's log since it last entered a view.
     log_fetches: RepeatedRequest,
 }
@@ -71,7 +72,7 @@ pub(super) enum Role {
     Idle,
     /// Without a view server: the primary may have lost entries, and is fetching the other replicas' logs. Maps each replica that
     /// has replied to `(its latest view, its entries)`.
-    CollectingLogs(BTreeMap<NodeId, (u32, SharedContent<Vec<Entry>>)>),
+    CollectingLogs(ChunkMap<NodeId, (u32, SharedContent<Vec<Entry>>)>),
     Primary(PrimaryState),
     Backup(BackupState),
 }
@@ -107,7 +108,7 @@ impl Replica {
             view: None,
             role: Role::Idle,
             queued_requests: VecDeque::new(),
-            operations_awaiting_commit: BTreeSet::new(),
+            operations_awaiting_commit: ChunkSet::new(),
             log_fetches: RepeatedRequest::default(),
         }
     }

@@ -10,6 +10,7 @@ use quorate::judge;
 use quorate::registry::Report;
 use quorate::run::RunView;
 use quorate_check::{Verdict, durable};
+use quorate_engine::collections::CompactSort;
 use quorate_engine::{NodeId, OpId, Time};
 use serde_json::{Value, json};
 
@@ -32,7 +33,7 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
         _ => None,
     };
     let mut active_views: Vec<ActiveView> = run.facts.iter().filter_map(to_active_view).collect();
-    active_views.sort_by_key(|active_view| active_view.view);
+    active_views.compact_sort_by_key(|active_view| active_view.view);
     let failovers = || active_views.windows(2).filter(|pair| pair[0].primary != pair[1].primary);
     // Asynchronous replication guarantees a total order of operations only until the first failover.
     let first_failover = failovers().map(|pair| pair[1].activated_at).min().filter(|_| run.options.mode == Mode::Asynchronous);

@@ -3,13 +3,13 @@
 use super::actor::{Options, Record, RegisterNode};
 use quorate_engine::OpId;
 use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, Reply, require_durable};
-use std::collections::BTreeSet;
+use quorate_engine::collections::ChunkSet;
 
 pub(super) const CHECKS: &[ActionCheck<RegisterNode>] = &[ActionCheck::durable_promises::<OnDisk>()];
 
 /// The operations whose commands are durable.
 #[derive(Clone, Default)]
-struct OnDisk(BTreeSet<OpId>);
+struct OnDisk(ChunkSet<OpId>);
 
 impl DurableState<RegisterNode> for OnDisk {
     fn add_record(&mut self, record: &Record) {

@@ -81,10 +81,10 @@ impl Account {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Accounts {
-    by_key: BTreeMap<u32, Account>,
-    local_operations: BTreeSet<OpId>,
+    by_key: ChunkMap<u32, Account>,
+    local_operations: ChunkSet<OpId>,
     /// One for each executed command: Raft applies an operation only once.
-    pub(super) decisions: BTreeMap<OpId, Decision>,
+    pub(super) decisions: ChunkMap<OpId, Decision>,
     pub(super) digest: u64,
 }
 

@@ -13,7 +13,7 @@ pub(super) const CHECKS: &[ActionCheck<Node>] =
 #[derive(Clone, Default)]
 struct OnDisk {
     raft: raft::OnDisk,
-    deposits: BTreeSet<OpId>,
+    deposits: ChunkSet<OpId>,
 }
 
 impl DurableState<Node> for OnDisk {

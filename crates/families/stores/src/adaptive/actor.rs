@@ -25,11 +25,11 @@ pub(crate) struct Node {
     unsynced: SyncQueue<Update>,
     raft: EmbeddedRaft,
     /// The coordinated operations of this node's clients.
-    pending: BTreeMap<OpId, (Request, Age)>,
+    pending: ChunkMap<OpId, (Request, Age)>,
     /// The leader to which the pending operations were sent.
     known_leader: Option<NodeId>,
     /// The peers that wait for a decision from this node.
-    proposers: BTreeMap<OpId, NodeId>,
+    proposers: ChunkMap<OpId, NodeId>,
     resend_timer: ResendTimer,
 }
 
@@ -214,9 +214,9 @@ impl Actor for Node {
             journal: Journal::default(),
             unsynced: SyncQueue::default(),
             raft: EmbeddedRaft::new(node, nodes, &options.raft.0),
-            pending: BTreeMap::new(),
+            pending: ChunkMap::new(),
             known_leader: None,
-            proposers: BTreeMap::new(),
+            proposers: ChunkMap::new(),
             resend_timer: ResendTimer::default(),
         }
     }

@@ -17,9 +17,9 @@ enum Mode {
     Degraded,
     CatchUp {
         /// The first version that each peer has sent in this mode.
-        targets: BTreeMap<NodeId, VersionVector>,
+        targets: ChunkMap<NodeId, VersionVector>,
         /// The peers that have the buffer, and whose target this node has reached.
-        merged: BTreeSet<NodeId>,
+        merged: ChunkSet<NodeId>,
     },
 }
 
@@ -27,7 +27,7 @@ enum Mode {
 pub(super) struct Modes {
     mode: Mode,
     /// For each reachable peer, the number of intervals that have ended since its last version arrived.
-    silences: BTreeMap<NodeId, u64>,
+    silences: ChunkMap<NodeId, u64>,
     /// The deposits accepted while degraded. They are in the log too, from which peers pull them if a crash loses this list.
     pub(super) buffer: Vec<Update>,
 }
@@ -62,7 +62,7 @@ impl Modes {
     }
 
     pub(super) fn begin_catch_up(&mut self, ctx: &mut Ctx<'_>) {
-        self.mode = Mode::CatchUp { targets: BTreeMap::new(), merged: BTreeSet::new() };
+        self.mode = Mode::CatchUp { targets: ChunkMap::new(), merged: ChunkSet::new() };
         ctx.fact(Fact::CatchUp { reachable: self.silences.len() as u32, buffered: self.buffer.len() as u32 });
     }
 

@@ -113,7 +113,7 @@ fn path_metrics(run: &RunView<'_, Node>, calls: &[ClientCall<'_>]) -> Vec<(&'sta
 }
 
 fn mode_metrics(run: &RunView<'_, Node>) -> Vec<(&'static str, f64)> {
-    let (mut degraded_since, mut catching_up_since) = (BTreeMap::new(), BTreeMap::new());
+    let (mut degraded_since, mut catching_up_since) = (ChunkMap::new(), ChunkMap::new());
     let (mut degraded_sec, mut catch_up_sec) = (Vec::new(), Vec::new());
     let (mut degradations, mut replayed) = (0.0, 0.0);
     for (time, node, fact) in run.facts {

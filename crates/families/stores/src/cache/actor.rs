@@ -33,14 +33,14 @@ pub(super) enum Alarm {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct CacheNode {
     pub front: Level<Times>,
-    pub tasks: BTreeMap<u64, Task>,
+    pub tasks: ChunkMap<u64, Task>,
     pub task_ids: IdGenerator,
     /// By key: the task that further misses wait for. Empty without coalescing.
-    pub fetches: BTreeMap<u32, u64>,
+    pub fetches: ChunkMap<u32, u64>,
     /// By key: the newest write that write-back has acknowledged and the database has not.
-    pub dirty: BTreeMap<u32, Dirty>,
+    pub dirty: ChunkMap<u32, Dirty>,
     /// The writes that write-back has accepted. A client's retry must not replace a newer dirty value.
-    pub accepted_writes: BTreeSet<OpId>,
+    pub accepted_writes: ChunkSet<OpId>,
     pub pool: Pool,
     pub shared: SharedCache,
     pub database: Database<PendingWrites>,

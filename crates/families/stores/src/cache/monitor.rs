@@ -12,9 +12,9 @@ use quorate::prelude::*;
 pub(super) struct FetchMonitor {
     pub observer: Observer,
     /// By server and key: the task of the last read, unless the server has given it up.
-    last_fetches: BTreeMap<(NodeId, u32), u64>,
+    last_fetches: ChunkMap<(NodeId, u32), u64>,
     /// By server and key: the newest task that the database has answered. A retry can cross that answer.
-    answered: BTreeMap<(NodeId, u32), u64>,
+    answered: ChunkMap<(NodeId, u32), u64>,
     /// Describes the first fetch that overlapped another.
     pub duplicate_fetch: Option<String>,
 }
@@ -66,8 +66,8 @@ impl Monitor<CacheNode> for FetchMonitor {
 /// The operations and values of the durable writes.
 #[derive(Clone, Default)]
 pub(super) struct OnDisk {
-    operations: BTreeSet<OpId>,
-    values: BTreeSet<u64>,
+    operations: ChunkSet<OpId>,
+    values: ChunkSet<u64>,
 }
 
 impl DurableState<CacheNode> for OnDisk {

@@ -25,7 +25,7 @@ pub(super) struct Pool {
     /// Indexed by [`BatchKind`].
     open_batches: [Vec<u64>; 2],
     closed_batches: VecDeque<Vec<u64>>,
-    queries: BTreeMap<u64, Query>,
+    queries: ChunkMap<u64, Query>,
     query_ids: IdGenerator,
     /// For each idle connection, the end of its last use, in ascending order.
     idle_since: VecDeque<Nanos>,

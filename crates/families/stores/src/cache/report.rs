@@ -82,7 +82,7 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
 /// A value counts as overwritten once any later version was committed, acknowledged or read.
 fn find_stalest_read<'a>(run: &Run<'_>, audit: &'a Audit<'_>) -> Option<(&'a Access, Nanos)> {
     // By key and version.
-    let mut overwritten_at: BTreeMap<u32, Vec<Time>> =
+    let mut overwritten_at: ChunkMap<u32, Vec<Time>> =
         audit.rows.iter().map(|(key, row)| (*key, vec![Time::NEVER; row.version as usize])).collect();
     let commits = run.facts.iter().filter_map(|(at, _, fact)| match *fact {
         Event::Committed { key, value, .. } => Some((key, *audit.versions.get(&(key, value))?, *at)),
@@ -112,10 +112,10 @@ fn judge_bound(bound: Nanos, stalest: Option<(&Access, Nanos)>) -> Verdict {
 }
 
 fn find_lost_writes<'a>(run: &Run<'_>, report: &Report, audit: &'a Audit<'_>) -> Vec<&'a Access> {
-    let dirty_values: BTreeSet<u64> =
+    let dirty_values: ChunkSet<u64> =
         run.live().flat_map(|(_, node)| node.dirty.values().map(|dirty| dirty.write.value)).collect();
     // By key: the last response to a write that survives.
-    let mut covered_until: BTreeMap<u32, Time> = BTreeMap::new();
+    let mut covered_until: ChunkMap<u32, Time> = ChunkMap::new();
     for ((request, _), outcome) in run.client_calls.iter().zip(&report.outcome.operations) {
         if let Request::Write(key, value) = *request
             && (audit.versions.contains_key(&(key, value)) || dirty_values.contains(&value))

@@ -11,12 +11,12 @@ use quorate::prelude::*;
 pub(super) struct SharedCache {
     pub level: Level<Times>,
     /// By key: other misses wait for the holder of the lease until this time.
-    reserved_until: BTreeMap<u32, i64>,
+    reserved_until: ChunkMap<u32, i64>,
 }
 
 impl SharedCache {
     pub(super) fn new(level: Level<Times>) -> SharedCache {
-        SharedCache { level, reserved_until: BTreeMap::new() }
+        SharedCache { level, reserved_until: ChunkMap::new() }
     }
 
     pub(super) fn handle_get(&mut self, ctx: &mut Ctx<'_>, from: NodeId, task: u64, key: u32, wants_lease: bool) {

@@ -62,15 +62,15 @@ pub(crate) struct Audit<'a> {
     pub reads: Vec<Access>,
     pub writes: Vec<Access>,
     /// The last row of each key in the log.
-    pub rows: BTreeMap<u32, Row>,
+    pub rows: ChunkMap<u32, Row>,
     /// The version of each key and value in the log.
-    pub versions: BTreeMap<(u32, u64), u32>,
+    pub versions: ChunkMap<(u32, u64), u32>,
 }
 
 impl<'a> Audit<'a> {
     pub(crate) fn new<A: CachingActor>(run: &RunView<'_, A>, report: &Report, observer: &'a Observer) -> Audit<'a> {
         let mut audit =
-            Audit { observer, reads: Vec::new(), writes: Vec::new(), rows: BTreeMap::new(), versions: BTreeMap::new() };
+            Audit { observer, reads: Vec::new(), writes: Vec::new(), rows: ChunkMap::new(), versions: ChunkMap::new() };
         for write in &observer.log {
             let row = audit.rows.entry(write.key).or_default();
             *row = Row { value: Some(write.value), version: row.version + 1 };
@@ -122,7 +122,7 @@ impl<'a> Audit<'a> {
     }
 
     pub(crate) fn judge_writes(&self) -> Verdict {
-        let mut operations = BTreeSet::new();
+        let mut operations = ChunkSet::new();
         if let Some(write) = self.observer.log.iter().find(|write| !operations.insert(write.operation)) {
             return Verdict::Violation(format!("the database applied the write of {} to key {} twice", write.value, write.key));
         }
@@ -130,7 +130,7 @@ impl<'a> Audit<'a> {
     }
 
     /// `copies` are the final rows of all nodes. Changes of the `pending_keys` are still unacknowledged.
-    pub(crate) fn judge_copies(&self, copies: impl Iterator<Item = (u32, (u32, Row))>, pending_keys: &BTreeSet<u32>) -> Verdict {
+    pub(crate) fn judge_copies(&self, copies: impl Iterator<Item = (u32, (u32, Row))>, pending_keys: &ChunkSet<u32>) -> Verdict {
         let current = |key| self.rows.get(&key).copied().unwrap_or_default();
         let outdated = copies.filter(|(_, (key, row))| row.value != current(*key).value);
         let Some((node, (key, row))) = outdated.min_by_key(|(_, (key, _))| pending_keys.contains(key)) else {

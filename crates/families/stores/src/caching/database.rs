@@ -31,8 +31,8 @@ pub(crate) enum Synced<T> {
 pub(crate) struct Database<T> {
     journal: Journal,
     unsynced: SyncQueue<Unsynced<T>>,
-    rows: BTreeMap<u32, Row>,
-    logged_operations: BTreeSet<OpId>,
+    rows: ChunkMap<u32, Row>,
+    logged_operations: ChunkSet<OpId>,
 }
 
 impl<T> Default for Database<T> {
@@ -46,8 +46,8 @@ impl<T> Database<T> {
         let mut database = Database {
             journal: Journal::recovered(records.len()),
             unsynced: SyncQueue::default(),
-            rows: BTreeMap::new(),
-            logged_operations: BTreeSet::new(),
+            rows: ChunkMap::new(),
+            logged_operations: ChunkSet::new(),
         };
         for record in records {
             database.apply(*record);
@@ -63,7 +63,7 @@ impl<T> Database<T> {
     }
 
     /// Each written key with its version.
-    pub(crate) fn versions(&self) -> BTreeMap<u32, u32> {
+    pub(crate) fn versions(&self) -> ChunkMap<u32, u32> {
         self.rows.iter().map(|(key, row)| (*key, row.version)).collect()
     }
 
@@ -121,7 +121,7 @@ impl<T> Database<T> {
 }
 
 /// Raises the version of `key` to at least `version`. Returns whether it was lower.
-pub(crate) fn raise_version(versions: &mut BTreeMap<u32, u32>, key: u32, version: u32) -> bool {
+pub(crate) fn raise_version(versions: &mut ChunkMap<u32, u32>, key: u32, version: u32) -> bool {
     let known = versions.entry(key).or_default();
     let was_lower = *known < version;
     *known = version.max(*known);

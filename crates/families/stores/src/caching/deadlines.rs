@@ -5,8 +5,8 @@ use quorate::prelude::*;
 /// Each `T` has at most one deadline, on the monotonic clock.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Deadlines<T> {
-    by_time: BTreeSet<(Nanos, T)>,
-    by_alarm: BTreeMap<T, Nanos>,
+    by_time: ChunkSet<(Nanos, T)>,
+    by_alarm: ChunkMap<T, Nanos>,
     armed_for: Option<Nanos>,
 }
 
@@ -15,7 +15,7 @@ pub(crate) struct Deadline;
 
 impl<T> Default for Deadlines<T> {
     fn default() -> Deadlines<T> {
-        Deadlines { by_time: BTreeSet::new(), by_alarm: BTreeMap::new(), armed_for: None }
+        Deadlines { by_time: ChunkSet::new(), by_alarm: ChunkMap::new(), armed_for: None }
     }
 }
 

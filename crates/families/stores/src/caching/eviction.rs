@@ -19,9 +19,9 @@ type Rank = (u64, u64);
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct EvictionOrder {
     policy: Eviction,
-    ranks: BTreeMap<u32, Rank>,
-    keys: BTreeMap<Rank, u32>,
-    read_counts: BTreeMap<u32, u64>,
+    ranks: ChunkMap<u32, Rank>,
+    keys: ChunkMap<Rank, u32>,
+    read_counts: ChunkMap<u32, u64>,
     logical_time: u64,
 }
 

@@ -17,14 +17,14 @@ pub(crate) struct Notice {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct Backlog {
     /// By key: the newest unacknowledged version, and the period in which it was announced.
-    versions: BTreeMap<u32, (u32, u64)>,
+    versions: ChunkMap<u32, (u32, u64)>,
     has_responded: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Feed {
     /// No backlog is empty.
-    backlogs: BTreeMap<(NodeId, Tier), Backlog>,
+    backlogs: ChunkMap<(NodeId, Tier), Backlog>,
     period: u64,
 }
 

@@ -25,9 +25,9 @@ struct Lease {
 pub(crate) struct Level<T> {
     capacity: u32,
     checks_leases: bool,
-    entries: BTreeMap<u32, Entry<T>>,
+    entries: ChunkMap<u32, Entry<T>>,
     order: EvictionOrder,
-    leases: BTreeMap<u32, Lease>,
+    leases: ChunkMap<u32, Lease>,
     tokens: IdGenerator,
 }
 

@@ -11,7 +11,7 @@ pub(crate) struct Observer {
     /// The durable writes. Those of one key are in the order of their versions.
     pub log: Vec<Write>,
     /// By node and key: when the front cache acknowledged an invalidation, and its version. Times and versions ascend.
-    invalidations: BTreeMap<(NodeId, u32), Vec<(Time, u32)>>,
+    invalidations: ChunkMap<(NodeId, u32), Vec<(Time, u32)>>,
     /// The number of keys that caches requested from a database.
     pub database_read_count: u64,
 }

@@ -10,8 +10,8 @@ pub(super) const CHECKS: &[ActionCheck<Replica>] = &[ActionCheck::durable_promis
 
 #[derive(Clone, Default)]
 struct OnDisk {
-    updates: BTreeSet<UpdateId>,
-    operations: BTreeSet<OpId>,
+    updates: ChunkSet<UpdateId>,
+    operations: ChunkSet<OpId>,
 }
 
 impl DurableState<Replica> for OnDisk {

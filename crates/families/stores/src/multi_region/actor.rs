@@ -20,7 +20,7 @@ pub(crate) struct Replica {
     unsynced: SyncQueue<(Update, AfterSync)>,
     /// The hybrid clock: the highest timestamp that this replica has seen or issued.
     latest_timestamp: Option<i64>,
-    rounds: BTreeMap<OpId, Round>,
+    rounds: ChunkMap<OpId, Round>,
     resend_timer: ResendTimer,
     /// The distance to the peer that last got this replica's version.
     peer_offset: u32,
@@ -39,7 +39,7 @@ struct Round {
     task: Task,
     request: Message,
     quorum_size: u32,
-    answers: BTreeMap<NodeId, Vec<Update>>,
+    answers: ChunkMap<NodeId, Vec<Update>>,
     age: Age,
 }
 
@@ -121,7 +121,7 @@ impl Replica {
         ctx.broadcast(request.clone());
         self.rounds.insert(
             operation,
-            Round { task, request: request.clone(), quorum_size, answers: BTreeMap::new(), age: Age::default() },
+            Round { task, request: request.clone(), quorum_size, answers: ChunkMap::new(), age: Age::default() },
         );
         self.resend_timer.arm(ctx, Timer::Resend, &ctx.options().resending);
         self.message(ctx, ctx.node(), request);

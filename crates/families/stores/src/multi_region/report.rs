@@ -105,7 +105,7 @@ fn judge_registers(run: &RunView<'_, Replica>, calls: &[ClientCall<'_>], report:
         check(COUNTED_ONCE, Verdict::NotJudged("the keys are registers".to_string()), None),
     ]);
     let lost = calls.iter().filter_map(|read| writes.missed_by(read, Scope::Region)).map(|write| write.value);
-    report.metrics.push((LOST_WRITES.name, lost.collect::<BTreeSet<u64>>().len() as f64));
+    report.metrics.push((LOST_WRITES.name, lost.collect::<ChunkSet<u64>>().len() as f64));
     staleness::add_metrics(run.job, &history, report);
 }
 

@@ -9,10 +9,10 @@ use quorate_engine::trace::list_entries_briefly;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Values {
     /// What a read returns, for both kinds of key.
-    by_key: BTreeMap<u32, i64>,
+    by_key: ChunkMap<u32, i64>,
     /// The winning write of each register.
-    pub(super) winners: BTreeMap<u32, Update>,
-    pub(super) by_operation: BTreeMap<OpId, Update>,
+    pub(super) winners: ChunkMap<u32, Update>,
+    pub(super) by_operation: ChunkMap<OpId, Update>,
     pub(super) digest: u64,
 }
 
@@ -45,7 +45,7 @@ impl Values {
             Change::Add(amount) if !self.by_operation.contains_key(&update.operation) => Some((update.operation, amount)),
             _ => None,
         });
-        self.sum(key) + unknown.collect::<BTreeMap<_, _>>().values().sum::<i64>()
+        self.sum(key) + unknown.collect::<ChunkMap<_, _>>().values().sum::<i64>()
     }
 
     pub(super) fn read(&self, options: &Settings, key: u32) -> Response {

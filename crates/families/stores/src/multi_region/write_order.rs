@@ -28,16 +28,16 @@ type Place = Option<NodeId>;
 #[derive(Default)]
 pub(super) struct WriteOrder {
     /// The acknowledged writes of each key, ascending in both their times. A write that encloses another is left out.
-    by_key: BTreeMap<(Place, u32), Vec<Write>>,
+    by_key: ChunkMap<(Place, u32), Vec<Write>>,
     /// When a client first learned of each value.
-    shown: BTreeMap<(Place, u64), Time>,
-    retried_values: BTreeSet<u64>,
+    shown: ChunkMap<(Place, u64), Time>,
+    retried_values: ChunkSet<u64>,
 }
 
 impl WriteOrder {
     pub(super) fn of(calls: &[ClientCall<'_>]) -> WriteOrder {
         let mut calls = calls.to_vec();
-        calls.sort_by_key(|call| call.completed);
+        calls.compact_sort_by_key(|call| call.completed);
         let mut order = WriteOrder::default();
         for ClientCall { request, response, invoked, completed, replica } in calls {
             match (request, response, replica) {

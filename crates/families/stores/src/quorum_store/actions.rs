@@ -9,7 +9,7 @@ use quorate::prelude::*;
 pub(super) const CHECKS: &[ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
 
 #[derive(Clone, Default)]
-struct OnDisk(BTreeMap<u32, Highest>);
+struct OnDisk(ChunkMap<u32, Highest>);
 
 /// The highest values among the durable records of one key.
 #[derive(Clone, Copy, Default)]

@@ -21,11 +21,11 @@ pub(super) struct Node {
     pub rounds: OpenRounds,
     pub ids: IdGenerator,
     /// The nodes that have missed an answer and sent nothing since, each with the monotonic time of the first miss.
-    pub silent_since: BTreeMap<NodeId, Nanos>,
+    pub silent_since: ChunkMap<NodeId, Nanos>,
     /// With version vectors: this node's name in each key's vector, and the row that it last wrote.
-    pub last_written: BTreeMap<u32, (Writer, Row)>,
+    pub last_written: ChunkMap<u32, (Writer, Row)>,
     /// The keys for which this node runs Paxos, each with the operations that wait for their turn.
-    pub serial_queues: BTreeMap<u32, VecDeque<Task>>,
+    pub serial_queues: ChunkMap<u32, VecDeque<Task>>,
 }
 
 impl Actor for Node {
@@ -45,9 +45,9 @@ impl Actor for Node {
             replica: Replica::new(options.placement.is_full() && Node::keeps_state(options, node, nodes)),
             rounds: OpenRounds::default(),
             ids: IdGenerator::default(),
-            silent_since: BTreeMap::new(),
-            last_written: BTreeMap::new(),
-            serial_queues: BTreeMap::new(),
+            silent_since: ChunkMap::new(),
+            last_written: ChunkMap::new(),
+            serial_queues: ChunkMap::new(),
         }
     }
 

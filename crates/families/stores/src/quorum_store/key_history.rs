@@ -58,7 +58,7 @@ pub(super) struct KeyHistory<'a> {
     pub writes: Vec<Access<'a>>,
     /// The acknowledged writes during which no other began and ended. Invocations and responses both ascend.
     frontier: Vec<Access<'a>>,
-    effect_end_by_value: BTreeMap<u64, Position>,
+    effect_end_by_value: ChunkMap<u64, Position>,
     /// The invocation of each removal, with the latest [`Access::effect_end`] of the removals up to it.
     removals: Vec<(Position, Position)>,
     /// What a read of each live replica would return at the end.
@@ -69,7 +69,7 @@ pub(super) struct KeyHistory<'a> {
 
 impl<'a> KeyHistory<'a> {
     pub(super) fn of_run(run: &RunView<'a, Node>, outcome: &Outcome) -> Vec<KeyHistory<'a>> {
-        let mut keys: BTreeMap<u32, KeyHistory<'a>> = BTreeMap::new();
+        let mut keys: ChunkMap<u32, KeyHistory<'a>> = ChunkMap::new();
         for (((request, response), result), number) in run.client_calls.iter().zip(&outcome.operations).zip(0..) {
             let Some(invoked) = result.invoked().filter(|_| result.status != OperationStatus::Refused) else { continue };
             let access = Access {
@@ -102,8 +102,8 @@ impl<'a> KeyHistory<'a> {
     }
 
     fn index_writes(&mut self) {
-        self.reads.sort_by_key(|read| read.begin);
-        self.writes.sort_by_key(|write| write.begin);
+        self.reads.compact_sort_by_key(|read| read.begin);
+        self.writes.compact_sort_by_key(|write| write.begin);
         self.effect_end_by_value =
             self.writes.iter().filter_map(|write| Some((write.request.value()?, write.effect_end()))).collect();
         let mut latest_end = 0;
@@ -126,7 +126,7 @@ impl<'a> KeyHistory<'a> {
             self.survivors.extend(&values);
             self.copies.push((replica, values));
         }
-        self.survivors.sort_unstable();
+        self.survivors.compact_sort();
         self.survivors.dedup();
     }
 
@@ -156,7 +156,7 @@ impl<'a> KeyHistory<'a> {
 
     /// With version vectors: the acknowledged values that are gone, although no replica showed them to another write.
     pub(super) fn lost_siblings(&self, run: &RunView<'_, Node>) -> Vec<&Access<'a>> {
-        let mut replaced: BTreeSet<OpId> = BTreeSet::new();
+        let mut replaced: ChunkSet<OpId> = ChunkSet::new();
         for write in &self.writes {
             let shown = run.monitor.of(write.operation).into_iter().flat_map(|traffic| &traffic.shown);
             replaced.extend(shown.filter(|other| **other != write.operation));

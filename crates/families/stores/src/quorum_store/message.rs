@@ -94,7 +94,7 @@ pub(super) enum Message {
     },
     #[kind(recovery)]
     Handoff {
-        rows: BTreeMap<u32, Row>,
+        rows: ChunkMap<u32, Row>,
     },
     /// The key, timestamp and hash of each hint that the replica has stored.
     #[kind(recovery)]
@@ -109,11 +109,11 @@ pub(super) enum Message {
     /// The hash of each range of those keys.
     #[kind(recovery)]
     RangeHashes {
-        digests: BTreeMap<u32, u64>,
+        digests: ChunkMap<u32, u64>,
     },
     #[kind(recovery)]
     Repair {
-        rows: BTreeMap<u32, Row>,
+        rows: ChunkMap<u32, Row>,
     },
 }
 

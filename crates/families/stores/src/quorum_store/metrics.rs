@@ -85,7 +85,7 @@ pub(super) fn measure(run: &RunView<'_, Node>, outcome: &Outcome, keys: &[KeyHis
 }
 
 fn summarise([average, p99, p999]: [MetricInfo; 3], mut durations: Vec<Nanos>) -> [(&'static str, Option<f64>); 3] {
-    durations.sort_unstable();
+    durations.compact_sort();
     let quantile = |permille: usize| {
         let duration = durations[(durations.len() * permille).div_ceil(1_000).checked_sub(1)?];
         (duration != INFINITE).then(|| seconds(duration))
@@ -119,7 +119,7 @@ fn count_lost_versions(run: &RunView<'_, Node>, key: &KeyHistory<'_>) -> Option<
     }
     let stamped = key.acknowledged_writes().filter_map(|write| Some((run.monitor.of(write.operation)?.timestamp?, write)));
     let mut writes: Vec<(i64, &Access<'_>)> = stamped.collect();
-    writes.sort_by_key(|(timestamp, write)| (*timestamp, write.operation));
+    writes.compact_sort_by_key(|(timestamp, write)| (*timestamp, write.operation));
     let (mut lost_count, mut first_winner_begin) = (0, NEVER);
     for (_, write) in writes.into_iter().rev() {
         lost_count += usize::from(first_winner_begin < write.end);

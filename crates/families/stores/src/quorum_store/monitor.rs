@@ -16,7 +16,7 @@ pub(super) struct OperationTraffic {
     /// The timestamp of a plain write.
     pub timestamp: Option<i64>,
     /// With version vectors: the writes that replicas showed to this operation's coordinator.
-    pub shown: BTreeSet<OpId>,
+    pub shown: ChunkSet<OpId>,
     /// When each replica acknowledged the write.
     pub acks: Vec<(NodeId, Time)>,
     pub reads: Vec<ReplicaRead>,

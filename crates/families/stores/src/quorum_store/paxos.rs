@@ -39,7 +39,7 @@ pub(super) struct Proposal {
     pub ballot: Ballot,
     /// The last write of each coordinator that led to this state. A coordinator runs one operation on a key at a time, so after
     /// a lost ballot this tells it whether a rival has completed its write.
-    applied: BTreeMap<NodeId, OpId>,
+    applied: ChunkMap<NodeId, OpId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]

@@ -18,7 +18,7 @@ const KEYS_PER_RANGE: u32 = 16;
 pub(super) struct HashTree {
     root: u64,
     /// By the first key of the range.
-    ranges: BTreeMap<u32, u64>,
+    ranges: ChunkMap<u32, u64>,
 }
 
 impl HashTree {
@@ -49,13 +49,13 @@ impl Replica {
 
     fn send_hints(&self, ctx: &mut Ctx<'_>, replica: NodeId) {
         let batch = self.hints[&replica].iter().take(HINTS_PER_MESSAGE_MAX);
-        let rows: BTreeMap<u32, Row> = batch.map(|(key, row)| (*key, row.clone())).collect();
+        let rows: ChunkMap<u32, Row> = batch.map(|(key, row)| (*key, row.clone())).collect();
         if !rows.is_empty() {
             ctx.send(replica, Message::Handoff { rows });
         }
     }
 
-    pub(super) fn handle_handoff(&mut self, ctx: &mut Ctx<'_>, from: NodeId, rows: &BTreeMap<u32, Row>) {
+    pub(super) fn handle_handoff(&mut self, ctx: &mut Ctx<'_>, from: NodeId, rows: &ChunkMap<u32, Row>) {
         rows.iter().for_each(|(key, row)| self.store(ctx, *key, row));
         let receipts = rows.iter().map(|(key, row)| (*key, row.timestamp(), row.wire_digest())).collect();
         self.send_when_durable(ctx, from, Message::HandoffAck { receipts });
@@ -82,18 +82,18 @@ impl Replica {
         }
     }
 
-    pub(super) fn handle_range_hashes(&self, ctx: &mut Ctx<'_>, from: NodeId, digests: &BTreeMap<u32, u64>) {
+    pub(super) fn handle_range_hashes(&self, ctx: &mut Ctx<'_>, from: NodeId, digests: &ChunkMap<u32, u64>) {
         let Some(tree) = self.trees.get(&from) else { return };
         let differing = tree.ranges.iter().filter(|(first, digest)| digests.get(first) != Some(digest));
         let candidates = differing.flat_map(|(first, _)| self.rows.range(*first..=first + (KEYS_PER_RANGE - 1)));
         let shared = candidates.filter(|(key, _)| ctx.options().placement.replicas(**key).contains(&from));
-        let rows: BTreeMap<u32, Row> = shared.map(|(key, row)| (*key, row.clone())).collect();
+        let rows: ChunkMap<u32, Row> = shared.map(|(key, row)| (*key, row.clone())).collect();
         if !rows.is_empty() {
             ctx.send(from, Message::Repair { rows });
         }
     }
 
-    pub(super) fn handle_repair(&mut self, ctx: &mut Ctx<'_>, rows: &BTreeMap<u32, Row>) {
+    pub(super) fn handle_repair(&mut self, ctx: &mut Ctx<'_>, rows: &ChunkMap<u32, Row>) {
         for (key, row) in rows {
             // Replicas purge at different times, and must not hand an expired tombstone back and forth.
             let is_expired = row.removed_at().is_some_and(|removed_at| is_past_grace(ctx, removed_at));

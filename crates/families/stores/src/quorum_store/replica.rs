@@ -12,14 +12,14 @@ use std::collections::VecDeque;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Replica {
-    pub rows: BTreeMap<u32, Row>,
+    pub rows: ChunkMap<u32, Row>,
     /// The writes that this node keeps for each other replica.
-    pub hints: BTreeMap<NodeId, BTreeMap<u32, Row>>,
-    pub acceptors: BTreeMap<u32, Acceptor>,
+    pub hints: ChunkMap<NodeId, ChunkMap<u32, Row>>,
+    pub acceptors: ChunkMap<u32, Acceptor>,
     /// For each peer, the hashes of the rows that it should have too. Empty without anti-entropy.
-    pub trees: BTreeMap<NodeId, HashTree>,
+    pub trees: ChunkMap<NodeId, HashTree>,
     /// The removed keys, by the time of their removal.
-    tombstones: BTreeSet<(i64, u32)>,
+    tombstones: ChunkSet<(i64, u32)>,
     /// The hash of all rows. `None` unless all replicas store the same keys, which the engine's metrics of convergence assume.
     digest: Option<u64>,
     journal: Journal,
@@ -31,11 +31,11 @@ pub(super) struct Replica {
 impl Replica {
     pub(super) fn new(has_all_keys: bool) -> Replica {
         Replica {
-            rows: BTreeMap::new(),
-            hints: BTreeMap::new(),
-            acceptors: BTreeMap::new(),
-            trees: BTreeMap::new(),
-            tombstones: BTreeSet::new(),
+            rows: ChunkMap::new(),
+            hints: ChunkMap::new(),
+            acceptors: ChunkMap::new(),
+            trees: ChunkMap::new(),
+            tombstones: ChunkSet::new(),
             digest: has_all_keys.then_some(0),
             journal: Journal::recovered(0),
             unsynced_keys: VecDeque::new(),

@@ -79,9 +79,9 @@ impl Round {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct OpenRounds {
-    by_id: BTreeMap<RoundId, Box<Round>>,
+    by_id: ChunkMap<RoundId, Box<Round>>,
     /// Also has entries of rounds that have ended or moved, which [`OpenRounds::pop_due`] skips.
-    by_due: BTreeSet<(Nanos, RoundId)>,
+    by_due: ChunkSet<(Nanos, RoundId)>,
 }
 
 impl OpenRounds {

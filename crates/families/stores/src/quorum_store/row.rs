@@ -76,7 +76,7 @@ impl Row {
         let survives =
             |version: &Version| [self, other].iter().all(|row| !row.has_seen(version) || row.versions.contains(version));
         let mut versions: Vec<Version> = self.versions.iter().chain(&*other.versions).copied().filter(survives).collect();
-        versions.sort_unstable();
+        versions.compact_sort();
         versions.dedup();
         let mut vector = self.vector.clone();
         vector.merge(&other.vector);

@@ -11,9 +11,9 @@ pub(super) const CHECKS: &[ActionCheck<Node>] = &[ActionCheck::durable_promises:
 #[derive(Clone, Default)]
 struct OnDisk {
     /// The writes that the shard has executed or imported.
-    writes: BTreeSet<OpId>,
-    prepared: BTreeSet<(Attempt, u32)>,
-    committed: BTreeSet<Attempt>,
+    writes: ChunkSet<OpId>,
+    prepared: ChunkSet<(Attempt, u32)>,
+    committed: ChunkSet<Attempt>,
     planned_epoch: u32,
     exported: StepId,
     acknowledged: StepId,

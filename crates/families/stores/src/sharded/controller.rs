@@ -23,8 +23,8 @@ pub(super) struct Controller {
     queue: VecDeque<Move>,
     age: Age,
     /// The epoch with which each change is complete.
-    last_epochs: BTreeMap<OpId, u32>,
-    waiting_operators: BTreeSet<OpId>,
+    last_epochs: ChunkMap<OpId, u32>,
+    waiting_operators: ChunkSet<OpId>,
 }
 
 impl Controller {
@@ -84,7 +84,7 @@ impl Controller {
         let mut before = self.table.owners(options);
         self.queue.iter().for_each(|queued| queued.slots().for_each(|slot| before[slot as usize] = queued.to));
         let after = options.rebalance(&before, members);
-        let mut by_pair: BTreeMap<(NodeId, NodeId), Vec<(u32, u32)>> = BTreeMap::new();
+        let mut by_pair: ChunkMap<(NodeId, NodeId), Vec<(u32, u32)>> = ChunkMap::new();
         for (pair, slot) in before.into_iter().zip(after).zip(0..).filter(|((from, to), _)| from != to) {
             let ranges = by_pair.entry(pair).or_default();
             match ranges.last_mut() {

@@ -55,14 +55,14 @@ pub(crate) struct Entry {
     #[wire(value)]
     pub(super) value: Option<u64>,
     /// The responses to the logged requests whose first key this is.
-    pub(super) responses: BTreeMap<OpId, Response>,
+    pub(super) responses: ChunkMap<OpId, Response>,
 }
 
 /// A step of a migration, which the source repeats until the target acknowledges it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub(crate) enum Step {
     Begin(Move),
-    Keys(BTreeMap<u32, Entry>),
+    Keys(ChunkMap<u32, Entry>),
     HandOver,
 }
 
@@ -190,12 +190,12 @@ pub(super) fn keys_of(request: &Request) -> Vec<u32> {
 }
 
 /// The last value that a request writes to each key, if it takes effect.
-pub(super) fn writes_of(request: &Request, response: Option<&Response>) -> BTreeMap<u32, u64> {
+pub(super) fn writes_of(request: &Request, response: Option<&Response>) -> ChunkMap<u32, u64> {
     let written = |access: &Access| if let Access::Write(key, value) = *access { Some((key, value)) } else { None };
     match (request, response) {
-        (_, Some(Response::Held(_))) => BTreeMap::new(),
+        (_, Some(Response::Held(_))) => ChunkMap::new(),
         (Request::Write(key, value) | Request::Cas { key, value, .. }, _) => [(*key, *value)].into(),
         (Request::Transaction(accesses), _) => accesses.iter().filter_map(written).collect(),
-        _ => BTreeMap::new(),
+        _ => ChunkMap::new(),
     }
 }

@@ -25,7 +25,7 @@ struct Export {
     unacknowledged: Option<Step>,
     age: Age,
     /// The keys that are still to be sent, once the target has begun.
-    remaining: BTreeSet<u32>,
+    remaining: ChunkSet<u32>,
 }
 
 impl Migrations {
@@ -37,7 +37,7 @@ impl Migrations {
         self.import.is_some()
     }
 
-    pub(super) fn keys_in_transit(&self) -> Option<&BTreeMap<u32, Entry>> {
+    pub(super) fn keys_in_transit(&self) -> Option<&ChunkMap<u32, Entry>> {
         if let Some(Step::Keys(entries)) = &self.export.as_ref()?.unacknowledged { Some(entries) } else { None }
     }
 }
@@ -82,7 +82,7 @@ impl Shard {
         let options = ctx.options();
         let movable =
             remaining.iter().filter(|key| !self.locks.contains_key(key) || options.mistake == Some(Mistake::MoveLockedKeys));
-        let mut batch: BTreeMap<u32, Entry> =
+        let mut batch: ChunkMap<u32, Entry> =
             movable.take(options.cluster_pipeline as usize).map(|key| (*key, self.entries[key].clone())).collect();
         if options.mistake == Some(Mistake::MoveWithoutResponses) {
             batch.values_mut().for_each(|entry| entry.responses.clear());
@@ -137,7 +137,7 @@ impl Shard {
         self.migrations.last_exported = id;
         if let Step::Begin(plan) = step {
             self.migrations.export =
-                Some(Export { plan: plan.clone(), unacknowledged: None, age: Age::default(), remaining: BTreeSet::new() });
+                Some(Export { plan: plan.clone(), unacknowledged: None, age: Age::default(), remaining: ChunkSet::new() });
         }
         let export = self.migrations.export.as_mut().expect("the first step of a migration is Begin");
         (export.unacknowledged, export.age) = (Some(step.clone()), Age::default());

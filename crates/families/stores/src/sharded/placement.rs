@@ -14,7 +14,7 @@ impl Ring {
         let tokens_of =
             |node: u32| (0..tokens_per_node).map(move |index| (mix(mix(seed, node.into()), index.into()), NodeId(node)));
         let mut tokens: Vec<_> = (0..nodes).flat_map(tokens_of).collect();
-        tokens.sort_unstable();
+        tokens.compact_sort();
         Ring(tokens)
     }
 
@@ -70,12 +70,12 @@ impl Settings {
 
 /// Moves as few slots as possible: the members that have the most keep the remainder of the division.
 fn share_equally(mut owners: Vec<NodeId>, members: &NodeSet) -> Vec<NodeId> {
-    let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
+    let mut counts: ChunkMap<NodeId, usize> = ChunkMap::new();
     owners.iter().for_each(|owner| *counts.entry(*owner).or_default() += 1);
     let mut ranked: Vec<NodeId> = members.iter().collect();
-    ranked.sort_by_key(|member| std::cmp::Reverse(counts.get(member)));
+    ranked.compact_sort_by_key(|member| std::cmp::Reverse(counts.get(member)));
     let quota = |rank: usize| owners.len() / ranked.len() + usize::from(rank < owners.len() % ranked.len());
-    let mut room: BTreeMap<NodeId, usize> = ranked.iter().enumerate().map(|(rank, member)| (*member, quota(rank))).collect();
+    let mut room: ChunkMap<NodeId, usize> = ranked.iter().enumerate().map(|(rank, member)| (*member, quota(rank))).collect();
     let mut surplus = Vec::new();
     for owner in &mut owners {
         match room.get_mut(owner) {
@@ -103,7 +103,7 @@ fn crc16(text: &str) -> u16 {
 
 /// The owners of slots as one party knows them. It stores only the changes since the start.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
-pub(super) struct SlotTable(BTreeMap<u32, NodeId>);
+pub(super) struct SlotTable(ChunkMap<u32, NodeId>);
 
 impl SlotTable {
     pub(super) fn owner(&self, options: &Settings, slot: u32) -> NodeId {

@@ -55,7 +55,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     // A shard that crashes may report a step twice.
     let batch =
         |fact: &Fact| if let Fact::Exported { step, key_count } = *fact { Some((step, u64::from(key_count))) } else { None };
-    let batches: BTreeMap<_, u64> = run.facts.iter().filter_map(|(_, _, fact)| batch(fact)).collect();
+    let batches: ChunkMap<_, u64> = run.facts.iter().filter_map(|(_, _, fact)| batch(fact)).collect();
     let changes = calls.iter().filter(|call| matches!(call.request, Request::Change(_)));
     report.metrics = defined_metrics([
         (MOVED.name, sent("moved")),
@@ -75,14 +75,14 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
 
 /// The number and the latency of the answered operations with that many slots.
 fn describe_scope(run: &RunView<'_, Node>, calls: &[ClientCall<'_>], slot_counts: std::ops::Range<usize>) -> serde_json::Value {
-    let slots = |request| BTreeSet::from_iter(keys_of(request).into_iter().map(|key| run.options.slot_of(key)));
+    let slots = |request| ChunkSet::from_iter(keys_of(request).into_iter().map(|key| run.options.slot_of(key)));
     let in_scope = calls.iter().filter(|call| slot_counts.contains(&slots(call.request).len()));
     let latencies: Vec<f64> = in_scope.filter_map(ClientCall::latency_sec).collect();
     json!({ "answered": latencies.len(), "latency_ms": mean(latencies.iter().map(|sec| sec * 1e3)) })
 }
 
 fn hottest_slot(run: &RunView<'_, Node>, calls: &[ClientCall<'_>]) -> Option<u32> {
-    let mut counts: BTreeMap<u32, u64> = BTreeMap::new();
+    let mut counts: ChunkMap<u32, u64> = ChunkMap::new();
     calls.iter().flat_map(|call| keys_of(call.request)).for_each(|key| *counts.entry(run.options.slot_of(key)).or_default() += 1);
     counts.into_iter().max_by_key(|(_, count)| *count).map(|(slot, _)| slot)
 }
@@ -113,9 +113,9 @@ fn balance_metrics(run: &RunView<'_, Node>) -> Vec<(&'static str, f64)> {
 }
 
 fn judge_final_keys(run: &RunView<'_, Node>, calls: &[ClientCall<'_>]) -> Verdict {
-    let (mut stored, mut exempt) = (BTreeMap::new(), BTreeSet::<u32>::new());
+    let (mut stored, mut exempt) = (ChunkMap::new(), ChunkSet::<u32>::new());
     for (node, Node { shard, .. }) in run.live() {
-        exempt.extend(shard.locks.keys().chain(shard.migrations.keys_in_transit().into_iter().flat_map(BTreeMap::keys)));
+        exempt.extend(shard.locks.keys().chain(shard.migrations.keys_in_transit().into_iter().flat_map(ChunkMap::keys)));
         for (key, entry) in &shard.entries {
             if let Some((other, _)) = stored.insert(*key, (node, entry.value)) {
                 return Verdict::Violation(format!("key {key} is on both n{other} and n{node}"));
@@ -124,7 +124,7 @@ fn judge_final_keys(run: &RunView<'_, Node>, calls: &[ClientCall<'_>]) -> Verdic
     }
     let writes =
         || calls.iter().flat_map(|call| writes_of(call.request, call.response).into_iter().map(move |write| (write, call)));
-    let completions: BTreeMap<(u32, u64), Time> = writes().map(|(write, call)| (write, call.completed)).collect();
+    let completions: ChunkMap<(u32, u64), Time> = writes().map(|(write, call)| (write, call.completed)).collect();
     let are_all_up = run.live().count() == run.replicas.len();
     let mut required = writes().filter(|((key, _), call)| call.response.is_some() && !exempt.contains(key));
     let violation = required.find_map(|((key, value), call)| {

@@ -15,10 +15,10 @@ pub(super) struct Router {
     /// May be stale, and starts afresh after a crash.
     table: SlotTable,
     ids: IdGenerator,
-    open: BTreeMap<OpId, Operation>,
+    open: ChunkMap<OpId, Operation>,
     /// The transactions that met a lock, and wait for [`Timer::Backoff`].
-    postponed: BTreeMap<OpId, (Request, Age)>,
-    pub(super) committed: BTreeMap<Attempt, Response>,
+    postponed: ChunkMap<OpId, (Request, Age)>,
+    pub(super) committed: ChunkMap<Attempt, Response>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -26,7 +26,7 @@ struct Operation {
     request: Request,
     attempt: Attempt,
     /// By slot. Several parts need two-phase commit.
-    parts: BTreeMap<u32, Part>,
+    parts: ChunkMap<u32, Part>,
     age: Age,
 }
 
@@ -45,7 +45,7 @@ impl Part {
 }
 
 impl Operation {
-    fn shards(&self) -> BTreeSet<NodeId> {
+    fn shards(&self) -> ChunkSet<NodeId> {
         self.parts.values().map(|part| part.shard).collect()
     }
 
@@ -65,7 +65,7 @@ impl Operation {
 
 fn split_by_slot(options: &Settings, request: &Request) -> Vec<(u32, Request)> {
     let Request::Transaction(accesses) = request else { return vec![(options.slot_of(keys_of(request)[0]), request.clone())] };
-    let mut by_slot: BTreeMap<u32, Vec<Access>> = BTreeMap::new();
+    let mut by_slot: ChunkMap<u32, Vec<Access>> = ChunkMap::new();
     accesses.iter().for_each(|access| by_slot.entry(options.slot_of(key_of(access))).or_default().push(*access));
     by_slot.into_iter().map(|(slot, accesses)| (slot, Request::Transaction(accesses))).collect()
 }
@@ -85,7 +85,7 @@ impl Router {
             return ctx.refuse(operation);
         }
         let attempt = Attempt { operation, router: ctx.node(), number: self.ids.next(ctx) };
-        let mut parts = BTreeMap::new();
+        let mut parts = ChunkMap::new();
         for (slot, request) in requests {
             let call = ShardCall { request, id: CallId { slot, attempt, hop: 0 }, asking: None, is_prepare };
             let part = Part { call, shard: self.table.owner(options, slot), values: None };
@@ -182,7 +182,7 @@ impl Router {
             age.tick();
         }
         let overdue = self.open.values_mut().filter_map(|open| open.age.tick().then_some(&open.parts));
-        for part in overdue.flat_map(BTreeMap::values).filter(|part| part.values.is_none()) {
+        for part in overdue.flat_map(ChunkMap::values).filter(|part| part.values.is_none()) {
             part.send(ctx);
             ctx.send(CONTROLLER, Message::Locate(part.call.id));
         }

@@ -12,16 +12,16 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Shard {
-    pub(super) entries: BTreeMap<u32, Entry>,
+    pub(super) entries: ChunkMap<u32, Entry>,
     /// Exact for the slots of this shard. For a former slot, it names the next owner.
     pub(super) table: SlotTable,
     pub(super) migrations: Migrations,
     /// The parts of each transaction that is in doubt, by slot.
-    prepared: BTreeMap<Attempt, (BTreeMap<u32, Request>, Age)>,
+    prepared: ChunkMap<Attempt, (ChunkMap<u32, Request>, Age)>,
     /// A locked key has an entry, and does not move.
-    pub(super) locks: BTreeMap<u32, Attempt>,
+    pub(super) locks: ChunkMap<u32, Attempt>,
     /// The calls that wait for a lock, or for keys in transit.
-    blocked: BTreeMap<(Attempt, u32), ShardCall>,
+    blocked: ChunkMap<(Attempt, u32), ShardCall>,
 }
 
 /// What a shard does with a call.
@@ -74,7 +74,7 @@ impl Shard {
             Request::Cas { key, expected, .. } if self.value(*key) == *expected => Response::Swapped,
             Request::Cas { key, .. } => Response::Held(self.value(*key)),
             Request::Transaction(accesses) => {
-                let (mut written, mut values) = (BTreeMap::new(), Vec::new());
+                let (mut written, mut values) = (ChunkMap::new(), Vec::new());
                 for access in accesses {
                     match *access {
                         Access::Read(key) => values.push(written.get(&key).copied().or(self.value(key))),

@@ -28,15 +28,15 @@ pub(super) enum Alarm {
 pub(super) struct TaoNode {
     /// The follower and the leader, indexed by [`Tier`].
     pub caches: [Level<()>; 2],
-    pub calls: BTreeMap<u64, OpenCall>,
+    pub calls: ChunkMap<u64, OpenCall>,
     pub call_ids: IdGenerator,
     /// By tier and key: the call that further misses wait for.
-    pub fetches: BTreeMap<(Tier, u32), u64>,
+    pub fetches: ChunkMap<(Tier, u32), u64>,
     /// By key: the newest version that a client of this follower wrote.
-    pub written_versions: BTreeMap<u32, u32>,
+    pub written_versions: ChunkMap<u32, u32>,
     pub database: Database<Promise>,
     /// By key: the newest replicated version in the log, durable or not.
-    pub logged_versions: BTreeMap<u32, u32>,
+    pub logged_versions: ChunkMap<u32, u32>,
     pub feed: Feed,
     pub deadlines: Deadlines<Alarm>,
 }

@@ -36,7 +36,7 @@ pub(super) struct Layout {
 impl Layout {
     pub(super) fn new(setup: &Setup, settings: &Settings) -> Result<Layout, OptionError> {
         let mut groups = find_regions(setup, "master")?;
-        groups.sort_by_key(|nodes| (!nodes.contains(NodeId(settings.master)), nodes.nth(0)));
+        groups.compact_sort_by_key(|nodes| (!nodes.contains(NodeId(settings.master)), nodes.nth(0)));
         let master_count = if settings.spread_masters { groups.len() } else { 1 };
         Ok(Layout {
             regions: groups.into_iter().map(|nodes| Region { nodes, leader_count: settings.leaders }).collect(),

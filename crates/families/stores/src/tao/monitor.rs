@@ -33,9 +33,9 @@ impl Monitor<TaoNode> for Observer {
 
 #[derive(Clone, Default)]
 pub(super) struct OnDisk {
-    operations: BTreeSet<OpId>,
-    versions: BTreeMap<u32, u32>,
-    tracked_keys: BTreeSet<u32>,
+    operations: ChunkSet<OpId>,
+    versions: ChunkMap<u32, u32>,
+    tracked_keys: ChunkSet<u32>,
 }
 
 impl DurableState<TaoNode> for OnDisk {

@@ -62,8 +62,8 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
 fn find_missed_writes<'a, S: Ord>(audit: &'a Audit<'_>, session_of: fn(&Access) -> Option<S>) -> Vec<(&'a Access, &'a Access)> {
     let acknowledgements = audit.writes.iter().map(|write| (write.event_numbers.1, true, write));
     let mut events: Vec<_> = acknowledgements.chain(audit.reads.iter().map(|read| (read.event_numbers.0, false, read))).collect();
-    events.sort_by_key(|(number, ..)| *number);
-    let mut newest_writes: BTreeMap<(S, u32), &Access> = BTreeMap::new();
+    events.compact_sort_by_key(|(number, ..)| *number);
+    let mut newest_writes: ChunkMap<(S, u32), &Access> = ChunkMap::new();
     let mut missed = Vec::new();
     for (_, is_write, access) in events {
         let Some(place) = session_of(access).map(|session| (session, access.key)) else { continue };

@@ -11,7 +11,7 @@ pub(crate) struct Timeout;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Initiator {
-    channels: BTreeMap<NodeId, Channel>,
+    channels: ChunkMap<NodeId, Channel>,
     share_numbers: IdGenerator,
     is_timer_armed: bool,
 }
@@ -26,7 +26,7 @@ struct Channel {
     sent_count: u64,
     /// The commands that wait for the handshake.
     queued: Vec<Command>,
-    unanswered: BTreeSet<OpId>,
+    unanswered: ChunkSet<OpId>,
     /// Whether the channel will have waited in silence for a whole period when the timer fires next.
     is_due: bool,
 }

@@ -15,7 +15,7 @@ pub(super) const CONFIDENTIAL: CheckInfo = CheckInfo::new("confidential", "the n
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct ChannelMonitor {
     /// How often each command was sent but not yet executed. A client's retry is another sending.
-    outstanding: BTreeMap<(Ends, Command), u32>,
+    outstanding: ChunkMap<(Ends, Command), u32>,
     pub(super) counts: Counts,
 }
 

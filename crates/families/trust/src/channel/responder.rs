@@ -9,9 +9,9 @@ use std::mem;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Responder {
     /// The unfinished handshakes, by the initiator's share. Each opens at most one session.
-    offers: BTreeMap<(Ends, KeyShare), Signed<Transcript>>,
+    offers: ChunkMap<(Ends, KeyShare), Signed<Transcript>>,
     /// The latest session of each initiator.
-    channels: BTreeMap<NodeId, Channel>,
+    channels: ChunkMap<NodeId, Channel>,
     share_numbers: IdGenerator,
 }
 

@@ -5,7 +5,7 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ReplayWindow {
     /// The accepted sequence numbers that are less than the window's size below the highest one.
-    accepted: BTreeSet<u64>,
+    accepted: ChunkSet<u64>,
 }
 
 impl ReplayWindow {

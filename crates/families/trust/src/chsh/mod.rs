@@ -65,12 +65,12 @@ struct Pending {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct Node {
     /// The referee's open games.
-    answers: BTreeMap<u32, [Option<u8>; 2]>,
-    pending: BTreeMap<u32, Pending>,
+    answers: ChunkMap<u32, [Option<u8>; 2]>,
+    pending: ChunkMap<u32, Pending>,
     /// The deadline and the game of each pending question, in ascending order.
     deadlines: VecDeque<(u64, u32)>,
     /// Signals that arrived while their question was not pending.
-    signals: BTreeMap<u32, u8>,
+    signals: ChunkMap<u32, u8>,
     /// The latest answer or verdict, for diagrams.
     label: &'static str,
 }

@@ -105,7 +105,7 @@ struct Shift {
 impl Tally {
     /// A client's retry repeats a game with the same outcomes, so each game counts once.
     fn of(run: &RunView<'_, Node>) -> Tally {
-        let (mut tally, mut seen) = (Tally::default(), BTreeSet::new());
+        let (mut tally, mut seen) = (Tally::default(), ChunkSet::new());
         for &(_, _, Fact::Judged { game, x, y, a, b, is_won }) in run.facts {
             if seen.insert(game) {
                 tally.played += 1.0;

@@ -41,8 +41,8 @@ pub(super) struct Round<'a> {
 }
 
 pub(super) fn sealed_rounds<'a>(run: &Run<'a>) -> Vec<Round<'a>> {
-    let mut shares: BTreeMap<(Deal, NodeId), Share> = BTreeMap::new();
-    let mut unsealed: BTreeMap<Block, &Certificate> = BTreeMap::new();
+    let mut shares: ChunkMap<(Deal, NodeId), Share> = ChunkMap::new();
+    let mut unsealed: ChunkMap<Block, &Certificate> = ChunkMap::new();
     let mut rounds = Vec::new();
     for (_, node, fact) in run.facts {
         match fact {
@@ -98,7 +98,7 @@ impl Round<'_> {
     }
 
     /// The share of a single participant is the supply, which is no secret.
-    fn exposed_share(&self, guesses: &BTreeMap<Block, i64>) -> Option<String> {
+    fn exposed_share(&self, guesses: &ChunkMap<Block, i64>) -> Option<String> {
         let acceptances = Some(&self.certificate.evidence.acceptances).filter(|acceptances| acceptances.len() > 1)?;
         acceptances.iter().find_map(|signed| {
             let (cpus, memory) = signed.commitments;
@@ -145,7 +145,7 @@ pub(super) fn add_checks(run: &Run<'_>, rounds: &[Round<'_>], report: &mut Repor
 }
 
 fn find_disagreement(run: &Run<'_>) -> Option<String> {
-    let mut first_seals: BTreeMap<u32, (Block, NodeId)> = BTreeMap::new();
+    let mut first_seals: ChunkMap<u32, (Block, NodeId)> = ChunkMap::new();
     run.facts.iter().find_map(|(_, node, fact)| {
         let Fact::Sealed { round, root } = *fact else { return None };
         let (first_root, first_node) = *first_seals.entry(round).or_insert((root, *node));

@@ -29,14 +29,14 @@ pub(super) struct Dealing {
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Stage {
-    Bidding(BTreeMap<NodeId, UnitValues>),
-    Offering { offers: BTreeMap<NodeId, Offer>, acceptances: BTreeMap<NodeId, Signed<Acceptance>>, is_envy_free: bool },
+    Bidding(ChunkMap<NodeId, UnitValues>),
+    Offering { offers: ChunkMap<NodeId, Offer>, acceptances: ChunkMap<NodeId, Signed<Acceptance>>, is_envy_free: bool },
     Composed,
 }
 
 impl Dealing {
     pub(super) fn begin(ctx: &mut Ctx<'_>, deal: Deal, pool: u32, value: u64, previous: Option<u64>) -> Dealing {
-        let dealing = Dealing { deal, pool, value, previous, attempts: 1, stage: Stage::Bidding(BTreeMap::new()), tick_count: 0 };
+        let dealing = Dealing { deal, pool, value, previous, attempts: 1, stage: Stage::Bidding(ChunkMap::new()), tick_count: 0 };
         dealing.send_unanswered(ctx);
         dealing
     }
@@ -44,7 +44,7 @@ impl Dealing {
     pub(super) fn begin_again(&mut self, ctx: &mut Ctx<'_>, number: u64) {
         self.deal.number = number;
         self.attempts += 1;
-        self.enter(ctx, Stage::Bidding(BTreeMap::new()));
+        self.enter(ctx, Stage::Bidding(ChunkMap::new()));
     }
 
     fn enter(&mut self, ctx: &mut Ctx<'_>, stage: Stage) {
@@ -109,7 +109,7 @@ impl Dealing {
         }
         let offer = |(share, blindings)| Offer { share, price: allocation.price, deal: self.deal, blindings };
         let offers = bids.keys().copied().zip(allocation.shares.iter().copied().zip(blindings).map(offer)).collect();
-        self.enter(ctx, Stage::Offering { offers, acceptances: BTreeMap::new(), is_envy_free: allocation.is_envy_free });
+        self.enter(ctx, Stage::Offering { offers, acceptances: ChunkMap::new(), is_envy_free: allocation.is_envy_free });
     }
 
     /// Returns the certificate if this was the last acceptance.

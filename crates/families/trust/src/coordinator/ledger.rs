@@ -57,9 +57,9 @@ impl Entry {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Ledger {
     round_count: u32,
-    in_force: BTreeMap<u32, u64>,
+    in_force: ChunkMap<u32, u64>,
     /// The latest decision on each operation.
-    decisions: BTreeMap<OpId, Decision>,
+    decisions: ChunkMap<OpId, Decision>,
 }
 
 impl Ledger {

@@ -161,7 +161,7 @@ fn even_part(amount: i64, count: usize, index: usize) -> i64 {
 /// Returns the equilibrium with the least envy or, unless `is_fair`, one that gives everything to one bidder. There must be a bid.
 pub(super) fn clear(bids: &[UnitValues], supply: Share, is_fair: bool) -> Allocation {
     let mut order: Vec<usize> = (0..bids.len()).collect();
-    order.sort_by(|a, b| bids[*b].compare_rate(bids[*a]));
+    order.compact_sort_by(|a, b| bids[*b].compare_rate(bids[*a]));
     let market = Market { sorted_bids: order.iter().map(|index| bids[*index]).collect(), supply };
     let best = if is_fair { market.fairest() } else { Candidate { pivot: 0, pivot_share: supply } };
     let mut shares = vec![supply; bids.len()];

@@ -14,7 +14,7 @@ const RESENT_COUNT_MAX: usize = 64;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Organiser {
-    tasks: BTreeMap<OpId, Task>,
+    tasks: ChunkMap<OpId, Task>,
     deal_numbers: IdGenerator,
     /// The coordinator that answered last.
     leader: Option<NodeId>,

@@ -14,13 +14,13 @@ pub(super) struct Server {
     ledger: Ledger,
     applied_word_count: usize,
     /// The organisers that wait for a decision, by the id of their entry. A certificate in here has been verified.
-    waiting: BTreeMap<OpId, Vec<(NodeId, Entry)>>,
+    waiting: ChunkMap<OpId, Vec<(NodeId, Entry)>>,
 }
 
 impl Server {
     pub(super) fn new(node: NodeId, nodes: u32, settings: &Settings) -> Server {
         let raft = EmbeddedRaft::new(node, nodes, &settings.raft.0);
-        Server { raft, ledger: Ledger::default(), applied_word_count: 0, waiting: BTreeMap::new() }
+        Server { raft, ledger: Ledger::default(), applied_word_count: 0, waiting: ChunkMap::new() }
     }
 
     pub(super) fn submit(&mut self, ctx: &mut Ctx<'_>, from: NodeId, command: &Command) {

@@ -57,7 +57,7 @@ pub(super) fn find_improvement(holders: &[Holder], supply: Share) -> Option<Vec<
 
 /// Finds a holder that prefers another's share to its own. With `up_to_one_unit`, it must do so whichever unit is removed.
 pub(super) fn find_envy(holders: &[Holder], up_to_one_unit: bool) -> Option<(Holder, Holder)> {
-    let distinct: BTreeMap<Share, &Holder> = holders.iter().map(|holder| (holder.share, holder)).collect();
+    let distinct: ChunkMap<Share, &Holder> = holders.iter().map(|holder| (holder.share, holder)).collect();
     let envies = |holder: &Holder, Share { cpus, memory }: Share| {
         let removed = i64::from(up_to_one_unit);
         let remainders = [Share { cpus: (cpus - removed).max(0), memory }, Share { cpus, memory: (memory - removed).max(0) }];

@@ -7,7 +7,7 @@ use quorate::prelude::*;
 
 pub(super) fn ratings(settings: &Settings, node: NodeId) -> Ratings {
     let next = settings.honest_count + (node.0 - settings.honest_count + 1) % settings.attackers;
-    Ratings { version: 0, points: BTreeMap::from([(NodeId(next), INITIAL_POINTS)]) }
+    Ratings { version: 0, points: ChunkMap::from([(NodeId(next), INITIAL_POINTS)]) }
 }
 
 /// Replaces the news for `to` by what the attack calls for.
@@ -18,7 +18,7 @@ pub(super) fn censor(ctx: &mut Ctx<'_>, to: NodeId, standings: &mut Vec<Standing
         standings.retain(is_own);
     } else if settings.attack == Attack::Equivocate && to.0 % 2 == 1 && !settings.is_attacker(to) {
         // These peers are told that the attacker trusts an honest peer.
-        let harmless = Ratings { version: 0, points: BTreeMap::from([(NodeId(0), INITIAL_POINTS)]) };
+        let harmless = Ratings { version: 0, points: ChunkMap::from([(NodeId(0), INITIAL_POINTS)]) };
         standings.retain(|standing| !is_own(standing));
         standings.push(Standing::Rates(ctx.sign(harmless)));
     }

@@ -67,7 +67,7 @@ pub(super) fn add(run: &RunView<'_, Peer>, report: &mut Report, honest: &[(NodeI
 }
 
 fn add_eclipses(run: &RunView<'_, Peer>, report: &mut Report) {
-    let (mut victims, mut eclipsed_since) = (BTreeSet::new(), BTreeMap::new());
+    let (mut victims, mut eclipsed_since) = (ChunkSet::new(), ChunkMap::new());
     let (mut detection_times, mut false_alarm_count) = (Vec::new(), 0.0);
     for (at, node, fact) in run.facts {
         match fact {

@@ -99,7 +99,7 @@ fn initial_ratings(settings: &Settings, node: NodeId) -> Ratings {
         return attacker::ratings(settings, node);
     }
     let misplaced = libm::round(settings.misplaced_trust * INITIAL_POINTS as f64) as u64;
-    let mut points = BTreeMap::new();
+    let mut points = ChunkMap::new();
     points.extend((misplaced > 0).then(|| (NodeId(settings.honest_count + node.0 % settings.attackers), misplaced)));
     for (step, share) in [(1, (INITIAL_POINTS - misplaced).div_ceil(2)), (2, (INITIAL_POINTS - misplaced) / 2)] {
         *points.entry(NodeId((node.0 + step) % settings.honest_count)).or_default() += share;

@@ -13,9 +13,9 @@ pub(crate) struct Beacon(pub(super) u64);
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Table {
     pub(super) contacts: Vec<NodeId>,
-    pinged: BTreeSet<NodeId>,
+    pinged: ChunkSet<NodeId>,
     pull_count: u64,
-    pub(super) beacons: BTreeMap<NodeId, Signed<Beacon>>,
+    pub(super) beacons: ChunkMap<NodeId, Signed<Beacon>>,
     /// Intervals since the last new beacon of another peer.
     silent_count: u32,
     has_suspected: bool,
@@ -26,7 +26,7 @@ impl Table {
     pub(super) fn fill(&mut self, ctx: &mut Ctx<'_>) {
         let mut taken: Vec<NodeId> = self.contacts.iter().copied().chain([ctx.node()]).collect();
         for _ in self.contacts.len()..ctx.options().contacts as usize {
-            taken.sort_unstable();
+            taken.compact_sort();
             let rank = ctx.choose(u64::from(ctx.nodes()) - taken.len() as u64) as u32;
             let address = NodeId(taken.iter().fold(rank, |address, taken| address + u32::from(taken.0 <= address)));
             taken.push(address);

@@ -8,7 +8,7 @@ use std::fmt;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Wire)]
 pub(crate) struct Ratings {
     pub(super) version: u64,
-    pub(super) points: BTreeMap<NodeId, u64>,
+    pub(super) points: ChunkMap<NodeId, u64>,
 }
 
 impl fmt::Debug for Ratings {
@@ -25,7 +25,7 @@ pub(crate) enum Standing {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct View(BTreeMap<NodeId, Standing>);
+pub(super) struct View(ChunkMap<NodeId, Standing>);
 
 impl View {
     pub(super) fn iter(&self) -> impl Iterator<Item = (NodeId, &Standing)> {

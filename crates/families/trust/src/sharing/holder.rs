@@ -8,9 +8,9 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Holder {
-    pub(super) shares: BTreeMap<Dealing, Signed<Share>>,
+    pub(super) shares: ChunkMap<Dealing, Signed<Share>>,
     /// The shares that attackers have leaked to the last node.
-    pooled: BTreeMap<Dealing, Vec<(u8, Vec<u8>)>>,
+    pooled: ChunkMap<Dealing, Vec<(u8, Vec<u8>)>>,
 }
 
 impl Holder {

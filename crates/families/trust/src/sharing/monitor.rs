@@ -12,10 +12,10 @@ pub(super) const SHARES_DURABLE: CheckInfo =
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct SharingMonitor {
-    pub(super) keys: BTreeMap<Dealing, Bytes>,
+    pub(super) keys: ChunkMap<Dealing, Bytes>,
     /// The shares that have reached a disk, by their x.
-    pub(super) stored: BTreeMap<Dealing, BTreeMap<u8, Signed<Share>>>,
-    pub(super) stolen: BTreeSet<Dealing>,
+    pub(super) stored: ChunkMap<Dealing, ChunkMap<u8, Signed<Share>>>,
+    pub(super) stolen: ChunkSet<Dealing>,
     pub(super) recovered_count: u64,
     pub(super) wrong_count: u64,
 }
@@ -29,7 +29,7 @@ impl Monitor<Node> for SharingMonitor {
             Fact::Guessed { dealing, key } => self.stolen.extend((self.keys[dealing] == *key).then_some(dealing)),
             Fact::Discarded { .. } => {}
             Fact::Confirmed { dealing } => {
-                let (count, threshold) = (self.stored.get(dealing).map_or(0, BTreeMap::len), settings.threshold);
+                let (count, threshold) = (self.stored.get(dealing).map_or(0, ChunkMap::len), settings.threshold);
                 return require(count >= threshold as usize, SHARES_DURABLE, || {
                     format!(
                         "{node} confirmed the key {:?} with {count} shares on disk, but needs {threshold}",

@@ -13,9 +13,9 @@ const PERIODS_MAX: u32 = 20;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Owner {
     /// The confirmed dealing of each name.
-    pub(super) latest: BTreeMap<u32, Dealing>,
-    deliveries: BTreeMap<Dealing, Delivery>,
-    recoveries: BTreeMap<Dealing, Recovery>,
+    pub(super) latest: ChunkMap<u32, Dealing>,
+    deliveries: ChunkMap<Dealing, Delivery>,
+    recoveries: ChunkMap<Dealing, Recovery>,
     dealing_numbers: IdGenerator,
     is_timer_armed: bool,
 }
@@ -25,7 +25,7 @@ struct Delivery {
     operation: OpId,
     name: u32,
     response: Response,
-    unacknowledged: BTreeMap<NodeId, Signed<Share>>,
+    unacknowledged: ChunkMap<NodeId, Signed<Share>>,
     period_count: u32,
 }
 
@@ -33,7 +33,7 @@ struct Delivery {
 struct Recovery {
     operations: Vec<OpId>,
     points: Vec<(u8, Vec<u8>)>,
-    answered: BTreeSet<NodeId>,
+    answered: ChunkSet<NodeId>,
     period_count: u32,
 }
 
@@ -57,7 +57,7 @@ impl Owner {
         let key = Bytes(coefficients[0].clone());
         let response = Response::Value(key.abbreviate());
         ctx.fact(Fact::Generated { dealing, key });
-        let mut unacknowledged = BTreeMap::new();
+        let mut unacknowledged = ChunkMap::new();
         for (holder, x) in ctx.options().holder_nodes.iter().zip(1..=u8::MAX) {
             let share = ctx.sign(Share { dealing, x, y: Bytes(evaluate(&coefficients, x)) });
             ctx.send(holder, Message::Deal(share.clone()));

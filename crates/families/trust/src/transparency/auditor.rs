@@ -12,9 +12,9 @@ const BATCH_SIZE_MAX: usize = 256;
 pub(crate) struct Auditor {
     pub(super) trusted: Option<Signed<Head>>,
     pub(super) evidence: Option<Signed<Proofs>>,
-    unconfirmed: BTreeSet<Entry>,
+    unconfirmed: ChunkSet<Entry>,
     /// The latest head of each peer, until the log has proved that it extends that head.
-    gossiped: BTreeMap<NodeId, Signed<Head>>,
+    gossiped: ChunkMap<NodeId, Signed<Head>>,
     /// Only a query with the trusted head can advance it, so an auditor waits for each answer until the next audit.
     is_waiting: bool,
     pub(super) outbox: Outbox<Message, Response>,

@@ -10,12 +10,12 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct View {
     tree: Tree<Entry>,
-    indexes: BTreeMap<Entry, u64>,
+    indexes: ChunkMap<Entry, u64>,
 }
 
 impl View {
     fn new() -> View {
-        View { tree: Tree::new(), indexes: BTreeMap::new() }
+        View { tree: Tree::new(), indexes: ChunkMap::new() }
     }
 
     fn push(&mut self, entry: Entry, facts: &mut Vec<Fact>) {

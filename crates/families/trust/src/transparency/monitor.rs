@@ -17,9 +17,9 @@ pub(super) const ACCUSATIONS_TRUE: CheckInfo =
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct LogMonitor {
     /// For the root of each list that the log ever had: its last entry, and the root of the list without that entry.
-    lists: BTreeMap<Root, (Entry, Root)>,
-    trusted: BTreeMap<NodeId, Head>,
-    durable: BTreeMap<NodeId, Head>,
+    lists: ChunkMap<Root, (Entry, Root)>,
+    trusted: ChunkMap<NodeId, Head>,
+    durable: ChunkMap<NodeId, Head>,
     has_attacked: bool,
     /// Heads and confirmations that auditors have wrongly accepted.
     pub(super) deception_count: u64,

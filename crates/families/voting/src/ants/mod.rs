@@ -65,8 +65,8 @@ pub(crate) struct Launch;
 pub(crate) struct Router {
     trails: Trails,
     /// Digests of the messages of this interval and the previous one. Without them, duplicates would multiply at each hop.
-    seen: BTreeSet<u64>,
-    seen_before: BTreeSet<u64>,
+    seen: ChunkSet<u64>,
+    seen_before: ChunkSet<u64>,
 }
 
 impl Router {

@@ -30,7 +30,7 @@ impl Route {
 pub(super) struct FinalNetwork<'a> {
     run: &'a RunView<'a, Router>,
     faults: &'a LastingFaults,
-    neighbours: Vec<BTreeSet<NodeId>>,
+    neighbours: Vec<ChunkSet<NodeId>>,
 }
 
 impl<'a> FinalNetwork<'a> {
@@ -40,7 +40,7 @@ impl<'a> FinalNetwork<'a> {
 
     /// The routes of all nodes that can reach `destination` within the hop limit, by breadth-first search.
     pub(super) fn routes_to(&self, destination: NodeId) -> Vec<Route> {
-        let (mut routes, mut reached) = (Vec::new(), BTreeSet::from([destination]));
+        let (mut routes, mut reached) = (Vec::new(), ChunkSet::from([destination]));
         let mut queue = VecDeque::from([(destination, 0)]);
         while let Some((node, hops)) = queue.pop_front().filter(|(_, hops)| *hops < self.run.options.hop_limit) {
             for &source in &self.neighbours[node.index()] {
@@ -72,14 +72,14 @@ impl<'a> FinalNetwork<'a> {
 }
 
 /// The topology after the changes up to `time`.
-fn neighbours_at(setup: &Setup, time: Time) -> Vec<BTreeSet<NodeId>> {
+fn neighbours_at(setup: &Setup, time: Time) -> Vec<ChunkSet<NodeId>> {
     let nodes = || (0..setup.nodes).map(NodeId);
     let graph = setup.network.topology.graph(setup.nodes, setup.seed).expect("the run has used this topology");
     let initial_neighbours = |node| match &graph {
         Some(graph) => graph.neighbours(node).iter().copied().collect(),
         None => nodes().filter(|other| *other != node).collect(),
     };
-    let mut neighbours: Vec<BTreeSet<NodeId>> = nodes().map(initial_neighbours).collect();
+    let mut neighbours: Vec<ChunkSet<NodeId>> = nodes().map(initial_neighbours).collect();
     let mut set_link = |a: NodeId, b: NodeId, exists: bool| {
         for (from, to) in [(a, b), (b, a)] {
             _ = if exists { neighbours[from.index()].insert(to) } else { neighbours[from.index()].remove(&to) };

@@ -5,7 +5,7 @@ use quorate::prelude::*;
 
 /// Maps (destination, neighbour) to the bits of an `f64`, because an actor's state must be `Eq` and `Hash`.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Trails(BTreeMap<(NodeId, NodeId), u64>);
+pub(super) struct Trails(ChunkMap<(NodeId, NodeId), u64>);
 
 impl Trails {
     fn strength(&self, destination: NodeId, via: NodeId) -> f64 {

@@ -44,7 +44,7 @@ struct Instance {
     /// Indexed by step. Slower processes may still ask for any of them.
     own_votes: Vec<Vote>,
     /// The first n - f votes of the current step and of later ones.
-    received: BTreeMap<Step, BTreeMap<NodeId, Vote>>,
+    received: ChunkMap<Step, ChunkMap<NodeId, Vote>>,
     /// Whether the process has been in this step since the timer last fired.
     is_due: bool,
 }
@@ -54,7 +54,7 @@ impl Instance {
         Step(self.own_votes.len() as u32 - 1)
     }
 
-    fn take_quorum(&mut self, quorum: usize) -> Option<(Step, BTreeMap<NodeId, Vote>)> {
+    fn take_quorum(&mut self, quorum: usize) -> Option<(Step, ChunkMap<NodeId, Vote>)> {
         let step = self.step();
         if self.received.get(&step)?.len() < quorum { None } else { self.received.remove_entry(&step) }
     }
@@ -62,9 +62,9 @@ impl Instance {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Process {
-    open: BTreeMap<u32, Instance>,
-    decided: BTreeMap<u32, Bit>,
-    waiting_clients: BTreeSet<OpId>,
+    open: ChunkMap<u32, Instance>,
+    decided: ChunkMap<u32, Bit>,
+    waiting_clients: ChunkSet<OpId>,
     outbox: Outbox<Message, Response>,
     /// Only the node of a hostile scheduler uses this field, and it uses no other.
     scheduler: scheduler::Scheduler,
@@ -125,7 +125,7 @@ impl Process {
         }
     }
 
-    fn end_round(&mut self, ctx: &mut Ctx<'_>, instance: u32, round: u32, proposals: &BTreeMap<NodeId, Vote>) {
+    fn end_round(&mut self, ctx: &mut Ctx<'_>, instance: u32, round: u32, proposals: &ChunkMap<NodeId, Vote>) {
         let settings = ctx.options();
         let (value, count) = most_frequent(proposals);
         let tolerated_count = settings.process_count as usize - settings.quorum;
@@ -166,7 +166,7 @@ impl Process {
     }
 }
 
-fn choose_proposal(settings: &Settings, reports: &BTreeMap<NodeId, Vote>) -> Vote {
+fn choose_proposal(settings: &Settings, reports: &ChunkMap<NodeId, Vote>) -> Vote {
     let (value, count) = most_frequent(reports);
     let needed = if settings.mistake == Some(Mistake::MajorityOfQuorum) { reports.len() / 2 + 1 } else { settings.majority() };
     (count >= needed).then_some(value)

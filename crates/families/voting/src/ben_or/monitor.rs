@@ -22,7 +22,7 @@ struct InstanceLog {
     first_decision: Option<(Bit, NodeId)>,
     lowest_deciding_round: Option<u32>,
     /// The processes with a durable vote. Each of them must decide.
-    participants: BTreeSet<NodeId>,
+    participants: ChunkSet<NodeId>,
 }
 
 impl InstanceLog {
@@ -47,10 +47,10 @@ impl InstanceLog {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(crate) struct DecisionMonitor(BTreeMap<u32, InstanceLog>);
+pub(crate) struct DecisionMonitor(ChunkMap<u32, InstanceLog>);
 
 impl DecisionMonitor {
-    pub(super) fn participants(&self, instance: u32) -> &BTreeSet<NodeId> {
+    pub(super) fn participants(&self, instance: u32) -> &ChunkSet<NodeId> {
         &self.0[&instance].participants
     }
 
@@ -96,7 +96,7 @@ impl Monitor<Process> for DecisionMonitor {
 
 /// A process's first durable vote in each step. The process may send no other.
 #[derive(Clone, Default)]
-pub(super) struct FirstVotes(BTreeMap<(u32, Step), Vote>);
+pub(super) struct FirstVotes(ChunkMap<(u32, Step), Vote>);
 
 impl DurableState<Process> for FirstVotes {
     fn add_record(&mut self, record: &Record) {

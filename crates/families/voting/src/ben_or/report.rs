@@ -80,14 +80,14 @@ struct Progress {
     round: u32,
     round_began_at: Time,
     first_decision: Option<Decision>,
-    deciders: BTreeSet<NodeId>,
+    deciders: ChunkSet<NodeId>,
 }
 
-fn collect_progress(run: &RunView<'_, Process>) -> BTreeMap<u32, Progress> {
-    let mut instances = BTreeMap::new();
+fn collect_progress(run: &RunView<'_, Process>) -> ChunkMap<u32, Progress> {
+    let mut instances = ChunkMap::new();
     for &(at, node, ref fact) in run.facts {
         let (Fact::BeganRound { instance, .. } | Fact::Decided { instance, .. } | Fact::Learned { instance, .. }) = *fact;
-        let start = Progress { started_at: at, round: 1, round_began_at: at, first_decision: None, deciders: BTreeSet::new() };
+        let start = Progress { started_at: at, round: 1, round_began_at: at, first_decision: None, deciders: ChunkSet::new() };
         let progress = instances.entry(instance).or_insert(start);
         match *fact {
             Fact::BeganRound { round, .. } => (progress.round, progress.round_began_at) = (progress.round.max(round), at),

@@ -12,7 +12,7 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Scheduler {
-    held: BTreeMap<(u32, Step), BTreeMap<NodeId, Vote>>,
+    held: ChunkMap<(u32, Step), ChunkMap<NodeId, Vote>>,
 }
 
 impl Scheduler {
@@ -32,7 +32,7 @@ impl Scheduler {
     }
 }
 
-fn order_senders(settings: &Settings, step: Step, votes: &BTreeMap<NodeId, Vote>, to: NodeId) -> Vec<NodeId> {
+fn order_senders(settings: &Settings, step: Step, votes: &ChunkMap<NodeId, Vote>, to: NodeId) -> Vec<NodeId> {
     let leading_vote = Some(most_frequent(votes).0);
     let (supporters, others): (Vec<NodeId>, Vec<NodeId>) = votes.keys().partition(|sender| votes[*sender] == leading_vote);
     // This many supporters of the leading value come first, and the remaining ones last.

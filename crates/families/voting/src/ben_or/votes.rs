@@ -83,7 +83,7 @@ pub(crate) enum Record {
 }
 
 /// The more frequent value among `votes`, and its count.
-pub(super) fn most_frequent(votes: &BTreeMap<NodeId, Vote>) -> (Bit, usize) {
+pub(super) fn most_frequent(votes: &ChunkMap<NodeId, Vote>) -> (Bit, usize) {
     let [zeros, ones] = [0, 1].map(|value| votes.values().filter(|vote| **vote == Some(value)).count());
     if ones > zeros { (1, ones) } else { (0, zeros) }
 }

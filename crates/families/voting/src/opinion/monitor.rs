@@ -13,7 +13,7 @@ pub(super) const DECISIONS_CONFIRMED: CheckInfo = CheckInfo::new(
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct PollMonitor {
     /// For each node and opinion, the latest consecutive polls with `alpha-confidence` answers.
-    streaks: BTreeMap<NodeId, [u32; 2]>,
+    streaks: ChunkMap<NodeId, [u32; 2]>,
     pub(super) poll_count: u64,
     pub(super) poll_count_at_last_change: u64,
     pub(super) change_count: u64,

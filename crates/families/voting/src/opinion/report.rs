@@ -60,7 +60,7 @@ impl Declaration for Peer {
         let minority = Opinion::from(2 * ones_count < final_preferences(run).count());
         add_mean(report, ONES, final_preferences(run).map(|(_, preference)| preference.opinion));
         add_mean(report, MINORITY, final_preferences(run).map(|(_, preference)| preference.opinion == minority));
-        if final_preferences(run).map(|(_, preference)| preference.opinion).collect::<BTreeSet<_>>().len() == 1 {
+        if final_preferences(run).map(|(_, preference)| preference.opinion).collect::<ChunkSet<_>>().len() == 1 {
             report.metrics.push((POLLS_TO_AGREE.name, run.monitor.poll_count_at_last_change as f64));
         }
         report.metrics.extend([(POLLS.name, run.monitor.poll_count as f64), (CHANGES.name, run.monitor.change_count as f64)]);

@@ -71,7 +71,7 @@ pub(crate) enum Fact {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct Tally {
-    voters: BTreeSet<NodeId>,
+    voters: ChunkSet<NodeId>,
     weight: u64,
 }
 
@@ -84,11 +84,11 @@ struct Proposal {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Voter {
-    own_votes: BTreeMap<Motion, i64>,
+    own_votes: ChunkMap<Motion, i64>,
     /// This node's motions that have not passed yet.
-    proposals: BTreeMap<Motion, Proposal>,
-    tallies: BTreeMap<(Motion, i64), Tally>,
-    passed: BTreeMap<Motion, i64>,
+    proposals: ChunkMap<Motion, Proposal>,
+    tallies: ChunkMap<(Motion, i64), Tally>,
+    passed: ChunkMap<Motion, i64>,
     outbox: Outbox<Message, Response>,
 }
 

@@ -13,8 +13,8 @@ pub(super) const QUORUM_VOTED: CheckInfo = CheckInfo::new(
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct VoteMonitor {
-    voters: BTreeMap<(Motion, i64), BTreeSet<NodeId>>,
-    byzantine: BTreeSet<NodeId>,
+    voters: ChunkMap<(Motion, i64), ChunkSet<NodeId>>,
+    byzantine: ChunkSet<NodeId>,
 }
 
 impl VoteMonitor {
@@ -52,7 +52,7 @@ impl Monitor<Voter> for VoteMonitor {
 
 /// A node's first durable vote in each motion. The node may send no other.
 #[derive(Clone, Default)]
-pub(super) struct FirstVotes(BTreeMap<Motion, i64>);
+pub(super) struct FirstVotes(ChunkMap<Motion, i64>);
 
 impl DurableState<Voter> for FirstVotes {
     fn add_record(&mut self, (motion, value): &(Motion, i64)) {

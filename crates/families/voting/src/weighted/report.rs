@@ -78,10 +78,10 @@ fn is_liar(run: &RunView<'_, Voter>, node: NodeId) -> bool {
 }
 
 /// The values that passed in one motion, each with the first honest node that announced it or told it to a client.
-type PassedValues = BTreeMap<i64, NodeId>;
+type PassedValues = ChunkMap<i64, NodeId>;
 
-fn collect_results(run: &RunView<'_, Voter>, report: &Report) -> BTreeMap<Motion, PassedValues> {
-    let mut results: BTreeMap<Motion, PassedValues> = BTreeMap::new();
+fn collect_results(run: &RunView<'_, Voter>, report: &Report) -> ChunkMap<Motion, PassedValues> {
+    let mut results: ChunkMap<Motion, PassedValues> = ChunkMap::new();
     for (_, node, fact) in run.facts {
         match *fact {
             Fact::Proposed { motion, .. } => _ = results.entry(motion).or_default(),
@@ -113,7 +113,7 @@ fn find_false_value(run: &RunView<'_, Voter>, (motion, values): (&Motion, &Passe
 }
 
 fn find_open_motion(run: &RunView<'_, Voter>) -> Option<String> {
-    let mut open: Vec<BTreeMap<Motion, Time>> = vec![BTreeMap::new(); run.replicas.len()];
+    let mut open: Vec<ChunkMap<Motion, Time>> = vec![ChunkMap::new(); run.replicas.len()];
     for (at, node, fact) in run.facts {
         let own = &mut open[node.index()];
         match fact {

@@ -16,7 +16,7 @@ pub(super) struct Weights {
     /// The least weight that passes a motion.
     pub(super) quorum: u64,
     /// Honest nodes with about half of the honest weight. An equivocating attacker tells them the second value.
-    pub(super) second_half: BTreeSet<NodeId>,
+    pub(super) second_half: ChunkSet<NodeId>,
 }
 
 impl Weights {
@@ -42,7 +42,7 @@ impl Weights {
     /// The most nodes among the first `count` that together weigh at most `limit`, even if they are the heaviest.
     pub(super) fn heaviest_within(&self, count: u32, limit: u64) -> u32 {
         let mut weights = self.by_node[..count as usize].to_vec();
-        weights.sort_unstable();
+        weights.compact_sort();
         let remainders = weights.into_iter().rev().scan(limit, |rest, weight| {
             *rest = rest.checked_sub(weight)?;
             Some(*rest)
@@ -114,9 +114,9 @@ fn solved_puzzles(power: &[f64], puzzle_count: u32, seed: u64) -> Vec<f64> {
 }
 
 /// Splits the nodes greedily: each joins the lighter half, the heaviest node first.
-fn second_half(weights: &[u64]) -> BTreeSet<NodeId> {
+fn second_half(weights: &[u64]) -> ChunkSet<NodeId> {
     let mut nodes: Vec<NodeId> = (0..weights.len() as u32).map(NodeId).collect();
-    nodes.sort_by_key(|node| Reverse(weights[node.index()]));
+    nodes.compact_sort_by_key(|node| Reverse(weights[node.index()]));
     let mut sums = [0, 0];
     nodes.retain(|node| {
         let is_second = sums[1] < sums[0];

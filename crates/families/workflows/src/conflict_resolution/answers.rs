@@ -14,7 +14,7 @@ pub(super) fn answers_true(run: &RunView<'_, Node>, outcome: &Outcome, replay: &
 }
 
 fn edits_match(run: &RunView<'_, Node>, outcome: &Outcome, replay: &Replay<'_>) -> Finding {
-    let mut authors: BTreeMap<usize, BTreeSet<NodeId>> = BTreeMap::new();
+    let mut authors: ChunkMap<usize, ChunkSet<NodeId>> = ChunkMap::new();
     for Write { version, .. } in &replay.writes {
         let Some((operation, _)) = version.origin else { continue };
         let (index, author) = (operation.index(), version.dot.author);
@@ -34,7 +34,7 @@ fn reads_match(run: &RunView<'_, Node>, outcome: &Outcome, replay: &Replay<'_>) 
         let operation = &outcome.operations[version.origin?.0.index()];
         Some(((version.dot.author, version.key, operation.completed().filter(|_| operation.attempts == 1)?), *position))
     };
-    let acknowledged: BTreeMap<(NodeId, u32, Time), usize> = replay.writes.iter().filter_map(acknowledgement).collect();
+    let acknowledged: ChunkMap<(NodeId, u32, Time), usize> = replay.writes.iter().filter_map(acknowledgement).collect();
     for ((request, response), operation) in run.client_calls.iter().zip(&outcome.operations) {
         let (Some(Response::Found(items)), Some(began)) = (response, operation.invoked()) else { continue };
         let key = request.key;

@@ -80,7 +80,7 @@ fn strategy_followed(run: &RunView<'_, Node>, Write { version, replaced, .. }: &
     };
     let (removed, kept) = before.split_at(before.len() - kept_count);
     let mut expected = [kept, added.as_slice()].concat();
-    expected.sort_unstable();
+    expected.compact_sort();
     ensure!(version.items == expected, "instead of {}; the document was {}", list(&expected), list(&before));
     ensure!(version.removed == removed, "and claims to remove {} from {}", list(&version.removed), list(&before));
     Ok(())

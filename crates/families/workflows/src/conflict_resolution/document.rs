@@ -118,7 +118,7 @@ impl Document {
                 all_items.filter(|item| siblings().all(|sibling| sibling.has(item) || !sibling.includes(item.added_by))).collect()
             }
         };
-        items.sort_unstable();
+        items.compact_sort();
         items.dedup();
         items
     }

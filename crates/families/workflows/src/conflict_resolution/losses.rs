@@ -19,10 +19,10 @@ pub(super) struct Losses<'a> {
 
 impl<'a> Losses<'a> {
     pub(super) fn of(replay: &Replay<'a>, strategy: Strategy) -> Losses<'a> {
-        let last_values: BTreeMap<u32, Items> =
+        let last_values: ChunkMap<u32, Items> =
             replay.last_siblings.iter().map(|(key, siblings)| (*key, specified_value(strategy, siblings))).collect();
         let versions = || replay.writes.iter().map(|write| write.version);
-        let mut removers: BTreeMap<Item, Vec<&Version>> = BTreeMap::new();
+        let mut removers: ChunkMap<Item, Vec<&Version>> = ChunkMap::new();
         for version in versions() {
             version.removed.iter().for_each(|item| removers.entry(*item).or_default().push(version));
         }

@@ -18,13 +18,13 @@ use std::rc::Rc;
 pub(crate) struct Node {
     pub(super) clock: HybridClock,
     pub(super) transport: Transport,
-    pub(super) documents: BTreeMap<u32, Document>,
+    pub(super) documents: ChunkMap<u32, Document>,
     pub(super) edits: Edits,
     /// The timestamp of each finished edit, or `None` if it was rejected.
-    pub(super) results: BTreeMap<OpId, Option<Stamp>>,
+    pub(super) results: ChunkMap<OpId, Option<Stamp>>,
     /// The operator's open cases, each with the node that asked.
     deciding: TimerQueue<(Case, NodeId), Timer>,
-    approved: BTreeSet<Case>,
+    approved: ChunkSet<Case>,
 }
 
 impl Actor for Node {
@@ -43,11 +43,11 @@ impl Actor for Node {
         Node {
             clock: HybridClock::default(),
             transport: Transport::new(),
-            documents: BTreeMap::new(),
+            documents: ChunkMap::new(),
             edits: Edits::new(),
-            results: BTreeMap::new(),
+            results: ChunkMap::new(),
             deciding: TimerQueue::new(Timer::Decide),
-            approved: BTreeSet::new(),
+            approved: ChunkSet::new(),
         }
     }
 

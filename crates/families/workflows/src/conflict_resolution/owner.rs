@@ -14,25 +14,25 @@ use std::rc::Rc;
 /// The unfinished edits. A crash loses them, and their gateways send them again.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Edits {
-    admitted: BTreeSet<OpId>,
-    unapproved: BTreeMap<OpId, Routed>,
-    queues: BTreeMap<u32, VecDeque<Routed>>,
+    admitted: ChunkSet<OpId>,
+    unapproved: ChunkMap<OpId, Routed>,
+    queues: ChunkMap<u32, VecDeque<Routed>>,
     /// By key: the edit in progress, and the document as it read it.
-    running: BTreeMap<u32, (Routed, Document)>,
+    running: ChunkMap<u32, (Routed, Document)>,
     ends: TimerQueue<u32, Timer>,
     /// The keys whose first edit has had a read-write conflict.
-    retried: BTreeSet<u32>,
+    retried: ChunkSet<u32>,
 }
 
 impl Edits {
     pub(super) fn new() -> Edits {
         Edits {
-            admitted: BTreeSet::new(),
-            unapproved: BTreeMap::new(),
-            queues: BTreeMap::new(),
-            running: BTreeMap::new(),
+            admitted: ChunkSet::new(),
+            unapproved: ChunkMap::new(),
+            queues: ChunkMap::new(),
+            running: ChunkMap::new(),
             ends: TimerQueue::new(Timer::EditDone),
-            retried: BTreeSet::new(),
+            retried: ChunkSet::new(),
         }
     }
 

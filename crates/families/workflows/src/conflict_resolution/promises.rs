@@ -7,10 +7,10 @@ use quorate::prelude::*;
 
 #[derive(Clone, Default)]
 pub(super) struct OnDisk {
-    vectors: BTreeMap<u32, VersionVector>,
-    written: BTreeSet<OpId>,
-    rejected: BTreeSet<OpId>,
-    approved: BTreeSet<Case>,
+    vectors: ChunkMap<u32, VersionVector>,
+    written: ChunkSet<OpId>,
+    rejected: ChunkSet<OpId>,
+    approved: ChunkSet<Case>,
 }
 
 impl OnDisk {

@@ -21,18 +21,18 @@ pub(super) struct Write<'a> {
 #[derive(Default)]
 pub(super) struct Replay<'a> {
     pub writes: Vec<Write<'a>>,
-    pub by_dot: BTreeMap<(u32, Dot), &'a Version>,
+    pub by_dot: ChunkMap<(u32, Dot), &'a Version>,
     /// By key: the siblings once all versions have arrived.
-    pub last_siblings: BTreeMap<u32, Siblings<'a>>,
+    pub last_siblings: ChunkMap<u32, Siblings<'a>>,
     /// By owner and key: each value, and the position of the last record that led to it.
-    pub values: BTreeMap<(NodeId, u32), BTreeMap<Items, usize>>,
-    pub approvals: BTreeSet<Case>,
+    pub values: ChunkMap<(NodeId, u32), ChunkMap<Items, usize>>,
+    pub approvals: ChunkSet<Case>,
 }
 
 impl<'a> Replay<'a> {
     pub(super) fn of(records: &'a [(NodeId, Record)], strategy: Strategy) -> Replay<'a> {
         let mut replay = Replay::default();
-        let mut copies: BTreeMap<(NodeId, u32), Siblings<'a>> = BTreeMap::new();
+        let mut copies: ChunkMap<(NodeId, u32), Siblings<'a>> = ChunkMap::new();
         for (position, (node, record)) in records.iter().enumerate() {
             if let Record::Approved(case) = record {
                 replay.approvals.insert(*case);
@@ -69,8 +69,8 @@ pub(super) fn specified_value(strategy: Strategy, siblings: &[&Version]) -> Item
         return only.items.clone();
     }
     let mut oldest_first = siblings.to_vec();
-    oldest_first.sort_by_key(|version| (version.stamp, version.dot));
-    let candidates: BTreeSet<Item> = siblings.iter().flat_map(|version| &version.items).copied().collect();
+    oldest_first.compact_sort_by_key(|version| (version.stamp, version.dot));
+    let candidates: ChunkSet<Item> = siblings.iter().flat_map(|version| &version.items).copied().collect();
     candidates.into_iter().filter(|item| must_keep(strategy, &oldest_first, item)).collect()
 }
 

@@ -17,13 +17,13 @@ pub(super) enum Topic {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Transport {
     pub outbox: Outbox<Message, Response>,
-    unanswered: BTreeMap<Topic, (NodeId, Message, Backoff)>,
+    unanswered: ChunkMap<Topic, (NodeId, Message, Backoff)>,
     resends: TimerQueue<Topic, Timer>,
 }
 
 impl Transport {
     pub(super) fn new() -> Transport {
-        Transport { outbox: Outbox::default(), unanswered: BTreeMap::new(), resends: TimerQueue::new(Timer::Resend) }
+        Transport { outbox: Outbox::default(), unanswered: ChunkMap::new(), resends: TimerQueue::new(Timer::Resend) }
     }
 
     pub(super) fn ask(&mut self, ctx: &mut Ctx<'_>, topic: Topic, to: NodeId, message: Message) {

@@ -119,7 +119,7 @@ fn audits_match(run: &RunView<'_, Node>, outcome: &Outcome, heads: &[Head]) -> F
         );
         events.extend([(began, false, length), (ended, true, length)]);
     }
-    events.sort_unstable();
+    events.compact_sort();
     let mut longest = 0;
     for (at, is_end, length) in events {
         if is_end {

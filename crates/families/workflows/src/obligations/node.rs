@@ -101,8 +101,8 @@ impl Node {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct Recipient {
-    effects: BTreeSet<Id>,
-    escalations: BTreeSet<Id>,
+    effects: ChunkSet<Id>,
+    escalations: ChunkSet<Id>,
     outbox: Outbox<Message, Response>,
 }
 
@@ -138,9 +138,9 @@ impl Recipient {
 #[derive(Clone, Default)]
 struct OnDisk {
     record_count: u32,
-    scheduled: BTreeSet<Id>,
-    effects: BTreeSet<Id>,
-    escalations: BTreeSet<Id>,
+    scheduled: ChunkSet<Id>,
+    effects: ChunkSet<Id>,
+    escalations: ChunkSet<Id>,
 }
 
 impl DurableState<Node> for OnDisk {

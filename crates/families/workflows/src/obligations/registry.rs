@@ -12,9 +12,9 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Registry {
     history: History,
-    known: BTreeSet<Id>,
-    open: BTreeMap<Id, Open>,
-    unreceived_escalations: BTreeMap<Id, Backoff>,
+    known: ChunkSet<Id>,
+    open: ChunkMap<Id, Open>,
+    unreceived_escalations: ChunkMap<Id, Backoff>,
     redeliveries: TimerQueue<Id, Timer>,
     /// The end of the grace period and, after that, the next copy of the escalation.
     escalations: TimerQueue<Id, Timer>,
@@ -36,9 +36,9 @@ impl Registry {
     pub(super) fn new() -> Registry {
         Registry {
             history: History::default(),
-            known: BTreeSet::new(),
-            open: BTreeMap::new(),
-            unreceived_escalations: BTreeMap::new(),
+            known: ChunkSet::new(),
+            open: ChunkMap::new(),
+            unreceived_escalations: ChunkMap::new(),
             redeliveries: TimerQueue::new(Timer::Redeliver),
             escalations: TimerQueue::new(Timer::Escalate),
             outbox: Outbox::default(),

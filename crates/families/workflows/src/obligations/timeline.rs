@@ -27,7 +27,7 @@ pub(super) struct Timeline {
 impl Timeline {
     /// The obligations on the registry's disk.
     pub(super) fn all_of(run: &RunView<'_, Node>) -> Vec<Timeline> {
-        let mut timelines: BTreeMap<Id, Timeline> = BTreeMap::new();
+        let mut timelines: ChunkMap<Id, Timeline> = ChunkMap::new();
         // If a crash loses a record, its fact occurs again, and the later one counts.
         for &(at, node, ref fact) in run.facts {
             let (Fact::Scheduled { id, .. } | Fact::Assigned { id } | Fact::TookEffect { id, .. } | Fact::Escalated { id }) =

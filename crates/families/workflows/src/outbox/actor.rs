@@ -20,7 +20,7 @@ pub(super) struct OutboxNode {
     role: &'static str,
     database: Database,
     /// By consumer.
-    relays: BTreeMap<NodeId, Relay>,
+    relays: ChunkMap<NodeId, Relay>,
 }
 
 impl Actor for OutboxNode {

@@ -7,17 +7,17 @@ use quorate::prelude::*;
 #[derive(Default)]
 pub(super) struct Audit {
     /// The position of each write in the order of commits.
-    pub positions: BTreeMap<Write, usize>,
+    pub positions: ChunkMap<Write, usize>,
     /// The value that each key's consumer has processed last.
-    pub last_values: BTreeMap<u32, u64>,
+    pub last_values: ChunkMap<u32, u64>,
     pub has_lost_disk: bool,
     pub uncommitted: Option<Write>,
     pub committed_twice: Option<Write>,
     pub duplicates: Vec<Write>,
     /// Writes that were first processed after a later write of their key, each with that later write.
     pub reordered: Vec<(Write, Write)>,
-    processed: BTreeSet<Write>,
-    newest_processed: BTreeMap<u32, (usize, Write)>,
+    processed: ChunkSet<Write>,
+    newest_processed: ChunkMap<u32, (usize, Write)>,
 }
 
 impl Audit {

@@ -8,8 +8,8 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Consumer {
-    pub values: BTreeMap<u32, u64>,
-    inbox: BTreeSet<OpId>,
+    pub values: ChunkMap<u32, u64>,
+    inbox: ChunkSet<OpId>,
 }
 
 impl Consumer {

@@ -10,14 +10,14 @@ use std::collections::VecDeque;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Database {
     /// The open transactions of each entity. The first holds the lock, so the ids of one entity follow the order of its commits.
-    lock_queues: BTreeMap<u32, VecDeque<Write>>,
+    lock_queues: ChunkMap<u32, VecDeque<Write>>,
     /// Whether each known operation has committed.
-    operations: BTreeMap<OpId, bool>,
+    operations: ChunkMap<OpId, bool>,
     committed: Vec<Write>,
     /// By consumer and id.
-    unmarked: BTreeMap<(NodeId, u64), Write>,
+    unmarked: ChunkMap<(NodeId, u64), Write>,
     /// The highest marked id of each consumer, for [`Mistake::SequenceGap`].
-    cursors: BTreeMap<NodeId, u64>,
+    cursors: ChunkMap<NodeId, u64>,
     last_id: u64,
     has_replayed: bool,
 }

@@ -10,9 +10,9 @@ use quorate_engine::actions::Reply;
 #[derive(Clone, Default)]
 pub(super) struct OnDisk {
     /// Keys with their values.
-    committed: BTreeSet<(u32, u64)>,
-    processed: BTreeSet<(u32, u64)>,
-    deliveries: BTreeMap<RequestId, Vec<Write>>,
+    committed: ChunkSet<(u32, u64)>,
+    processed: ChunkSet<(u32, u64)>,
+    deliveries: ChunkMap<RequestId, Vec<Write>>,
 }
 
 impl DurableState<OutboxNode> for OnDisk {

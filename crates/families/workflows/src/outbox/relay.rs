@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 pub(super) struct Relay {
     consumer: NodeId,
     numbers: IdGenerator,
-    in_flight: BTreeMap<RequestId, Msg>,
+    in_flight: ChunkMap<RequestId, Msg>,
     unsent: VecDeque<Write>,
     unmarked_ids: Vec<u64>,
     is_batch_full: bool,

@@ -93,7 +93,7 @@ fn judge_delivery(run: &Run<'_>, audit: &Audit) -> Verdict {
 }
 
 fn measure(run: &Run<'_>, audit: &Audit, report: &Report) -> Vec<(&'static str, f64)> {
-    let (mut commit_times, mut lags, mut dropped_count) = (BTreeMap::new(), Vec::new(), 0);
+    let (mut commit_times, mut lags, mut dropped_count) = (ChunkMap::new(), Vec::new(), 0);
     for (time, _, fact) in run.facts {
         match fact {
             Event::Committed(write) => _ = commit_times.insert(write.operation, *time),

@@ -17,11 +17,11 @@ type TaskId = (OpId, Phase);
 pub(super) struct SagaNode {
     pub store: Store,
     pub runtime: Runtime<SagaNode, TaskId>,
-    tasks: BTreeMap<TaskId, Task>,
+    tasks: ChunkMap<TaskId, Task>,
     /// The phases from which this node has advanced a saga. `None` stands for the client's request.
-    handled: BTreeSet<(OpId, Option<Phase>)>,
+    handled: ChunkSet<(OpId, Option<Phase>)>,
     /// The sagas that have ended here. A compensated one has no response.
-    ended: BTreeMap<OpId, Option<Completed>>,
+    ended: ChunkMap<OpId, Option<Completed>>,
     /// Messages to this node itself. They need not wait for the disk, since their effects follow their causes in the same log.
     local_messages: VecDeque<Msg>,
 }
@@ -62,7 +62,7 @@ impl Actor for SagaNode {
 
     fn request(&mut self, ctx: &mut Ctx<'_>, saga: OpId, Steps(mut steps): Steps) {
         if ctx.options().has(Mistake::CreditFirst) {
-            steps.sort_by_key(|step| step.amount() <= 0);
+            steps.compact_sort_by_key(|step| step.amount() <= 0);
         }
         let home = ctx.options().home_of(saga, &steps);
         if home != ctx.node() {

@@ -25,13 +25,13 @@ pub(super) struct Audit<'a> {
     /// Indexed by operation.
     pub sagas: Vec<Saga>,
     pub overdraft: Option<String>,
-    balances: BTreeMap<u32, i64>,
+    balances: ChunkMap<u32, i64>,
 }
 
 impl<'a> Audit<'a> {
     pub(super) fn new(run: &'a RunView<'a, SagaNode>) -> Audit<'a> {
         let sagas = vec![Saga::default(); run.client_calls.len()];
-        let mut audit = Audit { run, sagas, overdraft: None, balances: BTreeMap::new() };
+        let mut audit = Audit { run, sagas, overdraft: None, balances: ChunkMap::new() };
         for (node, record) in &run.monitor.records {
             match record {
                 Record::Local(target, change) if target.step.is_update() => audit.add_change(*target, *change),
@@ -130,8 +130,8 @@ impl<'a> Audit<'a> {
     /// Counts the reads of a key at which an update was in effect that another saga compensated later.
     pub(super) fn count_dirty_reads(&self) -> u64 {
         let compensated = self.changes().filter(|(_, change)| *change == Change::Compensated);
-        let compensated: BTreeSet<_> = compensated.map(|(target, _)| (target.saga, target.index)).collect();
-        let mut doomed_by_key: BTreeMap<u32, BTreeSet<(OpId, u32)>> = BTreeMap::new();
+        let compensated: ChunkSet<_> = compensated.map(|(target, _)| (target.saga, target.index)).collect();
+        let mut doomed_by_key: ChunkMap<u32, ChunkSet<(OpId, u32)>> = ChunkMap::new();
         let mut count = 0;
         for (SagaStep { saga, index, step }, change) in self.changes() {
             let doomed = doomed_by_key.entry(step.key).or_default();
@@ -156,7 +156,7 @@ impl<'a> Audit<'a> {
     /// Finds a value that a list still has, although the log says that it was removed.
     fn find_leftover_value(&self) -> Option<String> {
         let lists = self.run.live().flat_map(|(_, node)| &node.store.lists);
-        let listed: BTreeSet<(u32, u64)> = lists.flat_map(|(key, list)| list.iter().map(|value| (*key, *value))).collect();
+        let listed: ChunkSet<(u32, u64)> = lists.flat_map(|(key, list)| list.iter().map(|value| (*key, *value))).collect();
         self.changes().find_map(|(SagaStep { saga, step, .. }, change)| {
             let (Change::Compensated, Action::Append(value)) = (change, step.action) else { return None };
             listed.contains(&(step.key, value)).then(|| format!("saga {} undid its {step}, but the value remains", saga.0))

@@ -9,8 +9,8 @@ use quorate_engine::actions::Reply;
 
 #[derive(Clone, Default)]
 pub(super) struct OnDisk {
-    entered: BTreeSet<(OpId, Phase)>,
-    performed: BTreeSet<(OpId, Phase)>,
+    entered: ChunkSet<(OpId, Phase)>,
+    performed: ChunkSet<(OpId, Phase)>,
 }
 
 impl OnDisk {

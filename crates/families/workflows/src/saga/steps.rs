@@ -77,7 +77,7 @@ impl Steps {
         if let ClientOperation::Update { key, .. } = operation {
             steps.push(Step { key: key.wrapping_add(1), action: Action::Add(0) });
         }
-        steps.sort_by_key(|step| step.is_update());
+        steps.compact_sort_by_key(|step| step.is_update());
         if let Some((last, others)) = steps.split_last_mut().filter(|(last, _)| last.is_update()) {
             last.action = Action::Add(-others.iter().map(|step| step.amount()).sum::<i64>());
         }
@@ -121,7 +121,7 @@ impl Object for Sagas {
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(number: u64, operation: &ClientOperation) -> Result<Steps, String> {
-        let mut last_values: BTreeMap<u32, u64> = BTreeMap::new();
+        let mut last_values: ChunkMap<u32, u64> = ChunkMap::new();
         let mut next_value = |key| *last_values.entry(key).and_modify(|value| *value += VALUE_STRIDE).or_insert(number + 1);
         parse(operation, |key, _| Ok(Action::Append(next_value(key)))).map(Steps)
     }

@@ -9,11 +9,11 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Store {
     /// The difference from the initial balance, by key.
-    pub gains: BTreeMap<u32, i64>,
-    pub lists: BTreeMap<u32, Vec<u64>>,
+    pub gains: ChunkMap<u32, i64>,
+    pub lists: ChunkMap<u32, Vec<u64>>,
     /// Whether the lock is exclusive, by key, saga and index of the step.
-    pub locks: BTreeMap<(u32, OpId, u32), bool>,
-    last_changes: BTreeMap<(OpId, u32), Change>,
+    pub locks: ChunkMap<(u32, OpId, u32), bool>,
+    last_changes: ChunkMap<(OpId, u32), Change>,
 }
 
 impl Store {

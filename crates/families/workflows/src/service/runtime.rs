@@ -24,8 +24,8 @@ pub(crate) struct Runtime<A: Actor, T> {
     journal: Journal,
     outputs: SyncQueue<Output<A::Message, A::Response, A::Fact>>,
     /// On the monotonic clock.
-    deadlines: BTreeMap<T, Nanos>,
-    by_deadline: BTreeSet<(Nanos, T)>,
+    deadlines: ChunkMap<T, Nanos>,
+    by_deadline: ChunkSet<(Nanos, T)>,
     /// The deadline of the engine's timer.
     armed: Option<Nanos>,
 }

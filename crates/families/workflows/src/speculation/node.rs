@@ -78,10 +78,10 @@ impl Actor for Node {
 
 #[derive(Clone, Default)]
 struct OnDisk {
-    committed: BTreeSet<OpId>,
-    versions: BTreeMap<u32, u64>,
+    committed: ChunkSet<OpId>,
+    versions: ChunkMap<u32, u64>,
     /// Answers do not repeat the key of their request.
-    keys: BTreeMap<OpId, u32>,
+    keys: ChunkMap<OpId, u32>,
 }
 
 impl DurableState<Node> for OnDisk {

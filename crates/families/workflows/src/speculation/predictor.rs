@@ -11,7 +11,7 @@ const INITIAL_SCORE: u8 = 1;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Predictor {
-    scores: BTreeMap<u32, u8>,
+    scores: ChunkMap<u32, u8>,
 }
 
 impl Predictor {

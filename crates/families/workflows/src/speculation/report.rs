@@ -34,7 +34,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
 }
 
 fn serial_commits(run: &RunView<'_, Node>) -> Finding {
-    let (mut values, mut committed) = (BTreeMap::new(), BTreeSet::new());
+    let (mut values, mut committed) = (ChunkMap::new(), ChunkSet::new());
     for &(_, Write { state, key, operation }) in &run.monitor.0 {
         let (index, old, new) = (operation.index(), values.insert(key, state.value).unwrap_or(0), state.value);
         let amount = match run.client_calls.get(index) {

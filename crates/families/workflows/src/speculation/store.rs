@@ -13,11 +13,11 @@ type Contender = (NodeId, OpId);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Store {
-    counters: BTreeMap<u32, Versioned>,
-    committed: BTreeMap<OpId, Versioned>,
+    counters: ChunkMap<u32, Versioned>,
+    committed: ChunkMap<OpId, Versioned>,
     /// The first contender of a key holds its lock.
-    queues: BTreeMap<u32, VecDeque<Contender>>,
-    queued: BTreeSet<Contender>,
+    queues: ChunkMap<u32, VecDeque<Contender>>,
+    queued: ChunkSet<Contender>,
     expiries: TimerQueue<u32, Timer>,
     pub outbox: Outbox<Message, Response>,
 }
@@ -27,8 +27,8 @@ impl Store {
         Store {
             counters: records.iter().map(|write| (write.key, write.state)).collect(),
             committed: records.iter().map(|write| (write.operation, write.state)).collect(),
-            queues: BTreeMap::new(),
-            queued: BTreeSet::new(),
+            queues: ChunkMap::new(),
+            queued: ChunkSet::new(),
             expiries: TimerQueue::new(Timer::LockExpired),
             outbox: Outbox::recovered(records),
         }

@@ -10,11 +10,11 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Worker {
-    cache: BTreeMap<u32, Versioned>,
+    cache: ChunkMap<u32, Versioned>,
     predictor: Predictor,
-    transactions: BTreeMap<OpId, Transaction>,
+    transactions: ChunkMap<OpId, Transaction>,
     working: TimerQueue<OpId, Timer>,
-    unanswered: BTreeMap<OpId, (Message, Backoff)>,
+    unanswered: ChunkMap<OpId, (Message, Backoff)>,
     resends: TimerQueue<OpId, Timer>,
 }
 
@@ -34,11 +34,11 @@ struct Transaction {
 impl Worker {
     pub(super) fn new() -> Worker {
         Worker {
-            cache: BTreeMap::new(),
+            cache: ChunkMap::new(),
             predictor: Predictor::default(),
-            transactions: BTreeMap::new(),
+            transactions: ChunkMap::new(),
             working: TimerQueue::new(Timer::WorkDone),
-            unanswered: BTreeMap::new(),
+            unanswered: ChunkMap::new(),
             resends: TimerQueue::new(Timer::Resend),
         }
     }

@@ -113,7 +113,7 @@ impl Actor for WorkflowNode {
 /// The service outside, whose effects no workflow can take back.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 struct Provider {
-    charged: BTreeSet<(OpId, u32)>,
+    charged: ChunkSet<(OpId, u32)>,
 }
 
 impl Provider {

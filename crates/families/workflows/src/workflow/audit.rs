@@ -19,9 +19,9 @@ pub(super) struct Workflow {
 
 #[derive(Default)]
 pub(super) struct Audit {
-    pub workflows: BTreeMap<OpId, Workflow>,
+    pub workflows: ChunkMap<OpId, Workflow>,
     /// By workflow and step.
-    pub charge_counts: BTreeMap<(OpId, u32), u32>,
+    pub charge_counts: ChunkMap<(OpId, u32), u32>,
     pub activity_count: u64,
     pub attempt_count: u64,
     pub timer_lateness_max: Option<Nanos>,

@@ -11,8 +11,8 @@ use quorate_engine::actions::Reply;
 
 #[derive(Clone, Default)]
 pub(super) struct OnDisk {
-    executions: BTreeMap<OpId, Execution>,
-    charges: BTreeSet<(OpId, u32)>,
+    executions: ChunkMap<OpId, Execution>,
+    charges: ChunkSet<(OpId, u32)>,
 }
 
 impl OnDisk {

@@ -12,11 +12,11 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Server {
     pub pool: WorkerPool,
-    open: BTreeMap<OpId, Execution>,
-    open_by_key: BTreeSet<(u32, OpId)>,
+    open: ChunkMap<OpId, Execution>,
+    open_by_key: ChunkSet<(u32, OpId)>,
     /// The responses for closed workflows and logged signals, which a client's retry gets again.
-    responses: BTreeMap<OpId, Response>,
-    completed_counts: BTreeMap<u32, u64>,
+    responses: ChunkMap<OpId, Response>,
+    completed_counts: ChunkMap<u32, u64>,
 }
 
 impl Server {

@@ -10,8 +10,8 @@ use quorate::prelude::*;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Worker {
     /// Each instance has seen only events from the server's log, so a rejected command cannot spoil it.
-    cache: BTreeMap<OpId, Instance>,
-    current_steps: BTreeMap<Attempt, u32>,
+    cache: ChunkMap<OpId, Instance>,
+    current_steps: ChunkMap<Attempt, u32>,
 }
 
 impl Worker {
@@ -31,7 +31,7 @@ impl Worker {
             ctx.observe(Measure::Replay, events.len() as u32);
             ctx.fact(Event::Replayed { count: events.len() as u32 });
             if options.has(Mistake::SignalsFirst) {
-                events.sort_by_key(|event| !matches!(event, HistoryEvent::CancelSignal(_)));
+                events.compact_sort_by_key(|event| !matches!(event, HistoryEvent::CancelSignal(_)));
             }
         }
         let replayed = events.into_iter().skip(known_count as usize).try_for_each(|event| instance.replay(options, event));

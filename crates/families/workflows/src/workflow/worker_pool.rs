@@ -7,7 +7,7 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct WorkerPool {
-    pub suspects: BTreeSet<NodeId>,
+    pub suspects: ChunkSet<NodeId>,
     turn: u32,
 }
 

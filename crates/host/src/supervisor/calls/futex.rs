@@ -1,6 +1,7 @@
 //! Futexes, which live entirely in the supervisor.
 
 use libc::*;
+use quorate_collections::CompactSort;
 
 use super::{Answer, SUCCESS};
 use crate::supervisor::Errno;
@@ -94,7 +95,7 @@ fn waiters(node: &Node, wanted: FutexKey, wanted_bits: u32, count: u32) -> Vec<u
         _ => None,
     };
     let mut waiters: Vec<_> = (0..node.threads.len()).filter_map(ticket).collect();
-    waiters.sort_unstable();
+    waiters.compact_sort();
     waiters.into_iter().take(count as usize).map(|(_, index)| index).collect()
 }
 

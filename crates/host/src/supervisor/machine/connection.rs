@@ -1,7 +1,8 @@
 //! One end of a TCP connection, with the timeouts of Linux. It has cumulative and delayed acknowledgements, flow control and slow
 //! start, and retransmits only after a timeout.
 
-use std::collections::{BTreeMap, VecDeque};
+use quorate_collections::ChunkMap;
+use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 
 use libc::*;
@@ -73,7 +74,7 @@ pub(super) struct Connection {
     readable: VecDeque<u8>,
     received: u64,
     /// Segments beyond a gap, by position.
-    early: BTreeMap<u64, Vec<u8>>,
+    early: ChunkMap<u64, Vec<u8>>,
     peer_end: Option<u64>,
     /// The `acknowledged` and the `limit` of the last packet sent.
     announced: (u64, u64),
@@ -112,7 +113,7 @@ impl Connection {
             slow_start_threshold: u64::MAX,
             readable: VecDeque::new(),
             received: 0,
-            early: BTreeMap::new(),
+            early: ChunkMap::new(),
             peer_end: None,
             announced: (0, 0),
             acknowledge_at: None,

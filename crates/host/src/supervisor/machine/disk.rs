@@ -4,7 +4,8 @@
 //! The changes of one file reach the disk in order, and so do all changes of names, as in the journal of ext4. Nothing orders
 //! these sequences among each other.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use quorate_collections::{ChunkMap, ChunkSet, CompactSort};
+use std::collections::VecDeque;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
@@ -109,7 +110,7 @@ impl Scope {
 pub(in crate::supervisor) struct Disk {
     /// Canonical.
     folder: PathBuf,
-    files: BTreeMap<FileId, DirtyFile>,
+    files: ChunkMap<FileId, DirtyFile>,
     /// The files that a program can write to through `mmap`, in the order of their first mapping.
     mapped: Vec<(FileId, MappedFile)>,
     /// When the next periodic search for changes of `mapped` is due.
@@ -292,8 +293,8 @@ impl Disk {
         self.find_mapped_writes(Scope::Everything, self.next_search_at)?;
         // Real inodes must not decide the order of the draws.
         let mut files: Vec<DirtyFile> = std::mem::take(&mut self.files).into_values().collect();
-        files.sort_by_key(|dirty| dirty.changes.front().map(|change| change.number));
-        let (mut lost_count, mut paths) = (0, BTreeSet::new());
+        files.compact_sort_by_key(|dirty| dirty.changes.front().map(|change| change.number));
+        let (mut lost_count, mut paths) = (0, ChunkSet::new());
         for DirtyFile { file, path, mut changes } in files {
             let lost = changes.split_off(surviving(changes.len(), random));
             for (index, Pending { undo: before, .. }) in lost.iter().enumerate().rev() {
@@ -357,7 +358,7 @@ mod tests {
             fs::read(&path).unwrap()
         };
         let written_until = |end: usize| (0..end.max(1000)).map(|at| 1 + u8::from((100..end).contains(&at))).collect::<Vec<_>>();
-        assert_eq!((0..100).map(outcome).collect::<BTreeSet<_>>(), [0, 512, 1024, 1300].map(written_until).into());
+        assert_eq!((0..100).map(outcome).collect::<ChunkSet<_>>(), [0, 512, 1024, 1300].map(written_until).into());
     }
 
     /// The test's own writes stand for those through a mapping: the disk is not told of them.
@@ -381,6 +382,6 @@ mod tests {
             let file = File::open(&path).unwrap();
             String::from_utf8(offsets.map(|at| read(&file, at, at + 1).unwrap()).concat()).unwrap().replace('\0', "-")
         };
-        assert_eq!((0..100).map(outcome).collect::<BTreeSet<_>>(), ["a---", "ab--", "abc-", "abcd"].map(String::from).into());
+        assert_eq!((0..100).map(outcome).collect::<ChunkSet<_>>(), ["a---", "ab--", "abc-", "abcd"].map(String::from).into());
     }
 }

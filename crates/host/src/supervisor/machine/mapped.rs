@@ -1,6 +1,6 @@
 //! Finds the writes to a file through `mmap`. They make no system call, so the file is compared with a copy.
 
-use std::collections::BTreeMap;
+use quorate_collections::ChunkMap;
 use std::fs::File;
 use std::io;
 use std::ops::Range;
@@ -16,14 +16,14 @@ pub(super) struct MappedFile {
     pub(super) file: File,
     pub(super) path: PathBuf,
     /// The pages at the last comparison, by their offsets. A missing page has only zeros.
-    pages: BTreeMap<u64, Page>,
+    pages: ChunkMap<u64, Page>,
     /// The bytes that a system call has changed since then. The disk already knows of that change.
     pub(super) changed_by_call: Range<u64>,
 }
 
 impl MappedFile {
     pub(super) fn new(file: File, path: PathBuf) -> io::Result<MappedFile> {
-        let mut mapped = MappedFile { file, path, pages: BTreeMap::new(), changed_by_call: 0..u64::MAX };
+        let mut mapped = MappedFile { file, path, pages: ChunkMap::new(), changed_by_call: 0..u64::MAX };
         mapped.take_changes().map(|_| mapped)
     }
 

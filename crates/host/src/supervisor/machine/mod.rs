@@ -8,8 +8,8 @@ pub(super) mod disk;
 mod mapped;
 pub(super) mod network;
 
+use quorate_collections::ChunkMap;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
 
@@ -59,7 +59,7 @@ pub(super) struct Machine {
     restart_after: Option<u64>,
     arrived: Vec<Packet>,
     /// The forced writes in progress, by [`Slice::sync`].
-    syncs: BTreeMap<u64, Vec<Sync>>,
+    syncs: ChunkMap<u64, Vec<Sync>>,
     sync_count: u64,
 }
 
@@ -82,7 +82,7 @@ impl Machine {
             programs.push(Program { launch: launch.clone(), is_server, node: Some(node), due: 0 });
         }
         let restart_after = launch.restart_after;
-        Ok(Machine { programs, devices, random, restart_after, arrived: Vec::new(), syncs: BTreeMap::new(), sync_count: 0 })
+        Ok(Machine { programs, devices, random, restart_after, arrived: Vec::new(), syncs: ChunkMap::new(), sync_count: 0 })
     }
 
     /// Lets the threads look again whose sockets have had an event.

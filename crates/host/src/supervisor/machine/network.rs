@@ -1,6 +1,7 @@
 //! The sockets of a machine, and the packets that they exchange with the network. Nothing here touches a real socket.
 
-use std::collections::{BTreeMap, VecDeque};
+use quorate_collections::ChunkMap;
+use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use libc::*;
@@ -35,7 +36,7 @@ pub(in crate::supervisor) struct Socket {
     used: Use,
     pub(in crate::supervisor) local: SocketAddrV4,
     /// The values of `setsockopt`, by level and name.
-    pub(in crate::supervisor) options: BTreeMap<(c_int, c_int), Vec<u8>>,
+    pub(in crate::supervisor) options: ChunkMap<(c_int, c_int), Vec<u8>>,
     /// Counts the events that an edge-triggered epoll reports.
     pub(in crate::supervisor) edges: u64,
     /// Whether `connect` has yet to report its result.
@@ -80,10 +81,10 @@ pub(in crate::supervisor) struct Network {
     address: Ipv4Addr,
     reachable: Vec<Ipv4Addr>,
     random: Random,
-    sockets: BTreeMap<SocketId, Socket>,
+    sockets: ChunkMap<SocketId, Socket>,
     last_socket: SocketId,
     /// Each connection with its socket, which is the listening one until `accept`.
-    connections: BTreeMap<Ends, (SocketId, Connection)>,
+    connections: ChunkMap<Ends, (SocketId, Connection)>,
     outgoing: Vec<Packet>,
     /// The sockets that have had an event since the machine last looked.
     pub(super) woken: Vec<SocketId>,
@@ -91,7 +92,7 @@ pub(in crate::supervisor) struct Network {
 
 impl Network {
     pub(super) fn new(address: Ipv4Addr, reachable: Vec<Ipv4Addr>, random: Random) -> Network {
-        let (sockets, connections) = (BTreeMap::new(), BTreeMap::new());
+        let (sockets, connections) = (ChunkMap::new(), ChunkMap::new());
         Network { address, reachable, random, sockets, last_socket: 0, connections, outgoing: Vec::new(), woken: Vec::new() }
     }
 
@@ -110,7 +111,7 @@ impl Network {
 
     fn add(&mut self, used: Use, local: SocketAddrV4) -> SocketId {
         self.last_socket += 1;
-        let socket = Socket { used, local, options: BTreeMap::new(), edges: 1, is_connecting: false, has_stopped_reading: false };
+        let socket = Socket { used, local, options: ChunkMap::new(), edges: 1, is_connecting: false, has_stopped_reading: false };
         self.sockets.insert(self.last_socket, socket);
         self.last_socket
     }

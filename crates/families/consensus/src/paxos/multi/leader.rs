@@ -6,8 +6,9 @@ use crate::reads::PendingReads;
 use quorate::disk_watch::DiskWatch;
 use quorate::machine::Request;
 use quorate::retransmission::SMALL_TRANSFER_ENTRIES_MAX;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{NodeId, OpId};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Leader {
@@ -17,7 +18,7 @@ pub(super) struct Leader {
     /// The highest slot in which a value may have been chosen before this leader's election.
     pub(super) inherited_upto: Slot,
     /// For each slot that is proposed but not yet chosen: the value, and the acceptors that have accepted the value.
-    pub(super) in_flight_proposals: BTreeMap<Slot, (Value, BTreeSet<NodeId>)>,
+    pub(super) in_flight_proposals: ChunkMap<Slot, (Value, ChunkSet<NodeId>)>,
     /// The leader's own acceptances are durable up to this slot. A majority of the followers can choose later slots without the
     /// leader.
     pub(super) durable_upto: Slot,
@@ -27,14 +28,14 @@ pub(super) struct Leader {
     pub(super) in_flight_batches: VecDeque<Slot>,
     /// The last slot proposed before the previous heartbeat. In-flight proposals up to this slot are overdue.
     pub(super) resend_upto: Slot,
-    pub(super) followers: BTreeMap<NodeId, Progress>,
+    pub(super) followers: ChunkMap<NodeId, Progress>,
     /// Servers heard from since the last quorum check.
-    pub(super) heard_from: BTreeSet<NodeId>,
+    pub(super) heard_from: ChunkSet<NodeId>,
     pub(super) reads: PendingReads,
     /// Commands that are not proposed yet.
     pub(super) queued_commands: VecDeque<(OpId, Request)>,
     /// Operations whose commands are queued or proposed, and not applied yet.
-    pub(super) pending_operations: BTreeSet<OpId>,
+    pub(super) pending_operations: ChunkSet<OpId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
@@ -132,7 +133,7 @@ mod tests {
     fn leader_with_six_proposals() -> Leader {
         let mut leader = Leader::new(Ballot { round: 1, proposer: 0 }, (1..5).map(NodeId), 10, 10);
         for slot in 11..=16 {
-            leader.in_flight_proposals.insert(slot, (Value::Noop, BTreeSet::new()));
+            leader.in_flight_proposals.insert(slot, (Value::Noop, ChunkSet::new()));
         }
         (leader.next_slot, leader.resend_upto) = (17, 15);
         leader.in_flight_batches = VecDeque::from([12, 14, 16]);

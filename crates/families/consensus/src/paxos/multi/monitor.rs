@@ -8,8 +8,8 @@ use crate::paxos::ballot::Ballot;
 use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY};
 use crate::{CheckResult, ensure};
 use quorate_derive::Fact;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Monitor, NodeId};
-use std::collections::BTreeMap;
 
 /// The `scope` of every [`ProtocolStep`]: a Multi-Paxos promise covers all slots.
 pub(super) const WHOLE_LOG: u64 = 0;
@@ -54,9 +54,9 @@ pub const BALLOT_MONOTONE: &str = "ballot-monotone";
 pub struct Invariants {
     consensus: ConsensusMonitor,
     /// The state machine's digest after each slot, as reported by the first server to reach the slot.
-    digest_by_slot: BTreeMap<Slot, u64>,
+    digest_by_slot: ChunkMap<Slot, u64>,
     /// The last ballot in which each server campaigned.
-    last_campaign_ballots: BTreeMap<NodeId, Ballot>,
+    last_campaign_ballots: ChunkMap<NodeId, Ballot>,
 }
 
 impl Monitor<MultiPaxos> for Invariants {

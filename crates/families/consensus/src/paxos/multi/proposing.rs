@@ -11,8 +11,8 @@ use crate::paxos::is_majority;
 use crate::paxos::monitor::ProtocolStep;
 use crate::reads::lease_duration_ns;
 use quorate::machine::{Command, Request};
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, OpId, SharedContent, Wire};
-use std::collections::BTreeSet;
 
 impl MultiPaxos {
     /// Handles a client's request as the leader. A retry of an applied operation gets the cached response.
@@ -60,7 +60,7 @@ impl MultiPaxos {
         for value in &values {
             ctx.fact(Fact::Step(ProtocolStep::Proposed { instance: leader.next_slot, ballot, value: value.digest() }));
             leader.pending_operations.extend(value.operation());
-            leader.in_flight_proposals.insert(leader.next_slot, (value.clone(), BTreeSet::new()));
+            leader.in_flight_proposals.insert(leader.next_slot, (value.clone(), ChunkSet::new()));
             leader.next_slot += 1;
         }
         leader.in_flight_batches.push_back(leader.next_slot - 1);
@@ -80,7 +80,7 @@ impl MultiPaxos {
         for (_, (_, acceptors)) in leader.in_flight_proposals.range_mut(first..first + Slot::from(count)) {
             acceptors.insert(from);
         }
-        let has_majority = |(_, acceptors): &(Value, BTreeSet<NodeId>)| is_majority(acceptors.len(), ctx.nodes());
+        let has_majority = |(_, acceptors): &(Value, ChunkSet<NodeId>)| is_majority(acceptors.len(), ctx.nodes());
         let is_chosen = |slot: &Slot| leader.in_flight_proposals.get(slot).is_some_and(has_majority);
         if let Some(last_chosen) = (commit_index + 1..).take_while(is_chosen).last() {
             self.apply_while(ctx, |slot, _| slot <= last_chosen);

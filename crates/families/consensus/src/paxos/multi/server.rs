@@ -15,8 +15,9 @@ use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Machine, Request, Response};
 use quorate::retransmission::RepeatedRequest;
 use quorate_engine::ActionCheck;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, MultiPaxos>;
 
@@ -33,7 +34,7 @@ pub struct MultiPaxos {
     /// only serves lagging servers.
     pub(super) compacted_upto: Slot,
     /// For each server that was sent a snapshot because of its own message: the snapshot's last slot, and the requests since.
-    pub(super) snapshot_requests: BTreeMap<NodeId, (Slot, RepeatedRequest)>,
+    pub(super) snapshot_requests: ChunkMap<NodeId, (Slot, RepeatedRequest)>,
     /// The highest ballot whose leader has announced a commit index to this server, and the highest such index.
     pub(super) leader_commit: (Ballot, Slot),
     /// All slots up to this one are chosen and applied. `acceptor` holds their values until they are compacted.
@@ -54,7 +55,7 @@ pub struct MultiPaxos {
     pub(super) lease_holder: Option<NodeId>,
     pub(super) requests_awaiting_leader: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied.
-    pub(super) operations_awaiting_apply: BTreeSet<OpId>,
+    pub(super) operations_awaiting_apply: ChunkSet<OpId>,
     /// Set if the disk has ever lost durable records. The server may have forgotten promises, so it stops participating.
     has_lost_disk: bool,
 }
@@ -70,9 +71,9 @@ pub(super) enum Role {
 pub(super) struct Candidate {
     pub(super) ballot: Ballot,
     /// The other servers that have promised.
-    pub(super) promises: BTreeSet<NodeId>,
+    pub(super) promises: ChunkSet<NodeId>,
     /// The highest-ballot proposal reported for each slot.
-    pub(super) highest_proposals: BTreeMap<Slot, Proposal<Value>>,
+    pub(super) highest_proposals: ChunkMap<Slot, Proposal<Value>>,
     /// Whether `promises` and the local acceptor together form a majority.
     pub(super) has_majority: bool,
 }
@@ -121,7 +122,7 @@ impl Actor for MultiPaxos {
             highest_round: 0,
             snapshot: None,
             compacted_upto: 0,
-            snapshot_requests: BTreeMap::new(),
+            snapshot_requests: ChunkMap::new(),
             leader_commit: (Ballot::default(), 0),
             commit_index: 0,
             machine: Machine::new(options.object),
@@ -133,7 +134,7 @@ impl Actor for MultiPaxos {
             has_recent_leader_contact: false,
             lease_holder: None,
             requests_awaiting_leader: VecDeque::new(),
-            operations_awaiting_apply: BTreeSet::new(),
+            operations_awaiting_apply: ChunkSet::new(),
             has_lost_disk: false,
         }
     }

@@ -6,7 +6,7 @@ use super::options::Options;
 use crate::paxos::durable::DurableBallots;
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult};
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 pub(super) const CHECKS: &[ActionCheck<Paxos>] = &[ActionCheck::durable_promises::<OnDisk>()];
 
@@ -15,7 +15,7 @@ const INSTANCE: u64 = 0;
 
 #[derive(Clone, Default)]
 struct OnDisk {
-    by_key: BTreeMap<u32, DurableBallots>,
+    by_key: ChunkMap<u32, DurableBallots>,
 }
 
 impl DurableState<Paxos> for OnDisk {

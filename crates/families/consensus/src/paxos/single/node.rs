@@ -12,8 +12,9 @@ use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
 use quorate_derive::Fact;
 use quorate_engine::ActionCheck;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{Actor, Context, Monitor, NodeId, OpId, PropertyViolation, StateSummary, Wire};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
 
@@ -22,21 +23,21 @@ pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
 pub struct Paxos {
     pub(super) me: NodeId,
     /// One acceptor per key. Each runs one Paxos instance, whose id is `()`. Changes are logged, but may not be durable yet.
-    pub(super) acceptors: BTreeMap<u32, Acceptor<(), Command>>,
+    pub(super) acceptors: ChunkMap<u32, Acceptor<(), Command>>,
     /// The active proposers, by key.
-    pub(super) proposers: BTreeMap<u32, Proposer>,
+    pub(super) proposers: ChunkMap<u32, Proposer>,
     /// Clients that wait for a chosen value, by key.
-    pub(super) waiting_clients: BTreeMap<u32, Vec<(OpId, Request)>>,
+    pub(super) waiting_clients: ChunkMap<u32, Vec<(OpId, Request)>>,
     /// Keys that wait for a free proposer slot, because the maximum number of proposers is already active.
     pub(super) waiting_keys: VecDeque<u32>,
     /// The chosen values that this node has learned, by key.
-    pub(super) chosen_values: BTreeMap<u32, Command>,
+    pub(super) chosen_values: ChunkMap<u32, Command>,
     /// (log record number, key) of each learned value, in the order learned. Other learners page through this list.
     pub(super) learned_keys: Vec<(u64, u32)>,
     /// How far this node has read each other learner's `learned_keys`.
-    pub(super) catch_up_cursors: BTreeMap<NodeId, u64>,
+    pub(super) catch_up_cursors: ChunkMap<NodeId, u64>,
     /// Keys that had an accepted value but no known chosen value when the catch-up timer last fired.
-    pub(super) undecided_keys: BTreeSet<u32>,
+    pub(super) undecided_keys: ChunkSet<u32>,
     /// The state machine: one write-once register per key, which holds the chosen value.
     pub(super) machine: Machine,
     pub(super) journal: Journal,
@@ -111,14 +112,14 @@ impl Actor for Paxos {
     fn new(node: NodeId, _: u32, _: &Options) -> Paxos {
         Paxos {
             me: node,
-            acceptors: BTreeMap::new(),
-            proposers: BTreeMap::new(),
-            waiting_clients: BTreeMap::new(),
+            acceptors: ChunkMap::new(),
+            proposers: ChunkMap::new(),
+            waiting_clients: ChunkMap::new(),
             waiting_keys: VecDeque::new(),
-            chosen_values: BTreeMap::new(),
+            chosen_values: ChunkMap::new(),
             learned_keys: Vec::new(),
-            catch_up_cursors: BTreeMap::new(),
-            undecided_keys: BTreeSet::new(),
+            catch_up_cursors: ChunkMap::new(),
+            undecided_keys: ChunkSet::new(),
             machine: Machine::default(),
             journal: Journal::recovered(0),
             after_sync: SyncQueue::default(),

@@ -7,8 +7,8 @@ use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::is_majority;
 use crate::paxos::monitor::ProtocolStep;
 use quorate::machine::{Command, Response};
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, OpId, Wire};
-use std::collections::BTreeSet;
 
 /// The proposer for one key. It starts ballots until a value is chosen.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -28,9 +28,9 @@ enum Phase {
     /// Waiting for the local acceptor's promise to become durable.
     PersistingPromise,
     /// Phase 1. Holds the acceptors that have promised, and the highest proposal that they reported.
-    Preparing(BTreeSet<NodeId>, LastAccepted),
+    Preparing(ChunkSet<NodeId>, LastAccepted),
     /// Phase 2. Holds the proposed value, and the acceptors that have accepted it.
-    Accepting(Command, BTreeSet<NodeId>),
+    Accepting(Command, ChunkSet<NodeId>),
     /// Backing off before the next ballot.
     #[default]
     Preempted,
@@ -42,7 +42,7 @@ impl Paxos {
         if self.proposers.contains_key(&key) || self.waiting_keys.contains(&key) {
             return;
         }
-        let used_slots: BTreeSet<u8> = self.proposers.values().map(|proposer| proposer.timer_slot).collect();
+        let used_slots: ChunkSet<u8> = self.proposers.values().map(|proposer| proposer.timer_slot).collect();
         let Some(timer_slot) = (0..PROPOSERS_MAX).find(|timer_slot| !used_slots.contains(timer_slot)) else {
             return self.waiting_keys.push_back(key);
         };
@@ -77,7 +77,7 @@ impl Paxos {
             return self.handle_refuse(ctx, key, ballot, promised);
         }
         let own_proposal = acceptor.accepted_in_range(.., now).next().map(|(_, proposal)| proposal);
-        proposer.phase = Phase::Preparing(BTreeSet::from([self.me]), own_proposal);
+        proposer.phase = Phase::Preparing(ChunkSet::from([self.me]), own_proposal);
         ctx.fact(Fact::Step(ProtocolStep::Promised { scope: key.into(), ballot }));
         ctx.broadcast(Message::Prepare(key, ballot));
         self.propose_if_majority_promised(ctx, key);
@@ -110,7 +110,7 @@ impl Paxos {
         };
         let Some(value) = accepted.or_else(first_update) else { return self.answer_reads_with_no_value(ctx, key) };
         let (ballot, digest) = (proposer.ballot, value.wire_digest());
-        proposer.phase = Phase::Accepting(value.clone(), BTreeSet::new());
+        proposer.phase = Phase::Accepting(value.clone(), ChunkSet::new());
         ctx.set_timer_within(Timer::Proposer(proposer.timer_slot), options.retry_min, options.retry_max);
         ctx.fact(Fact::Step(ProtocolStep::Proposed { instance: key.into(), ballot, value: Some(digest) }));
         let proposal = Proposal { ballot, value };
@@ -165,7 +165,7 @@ impl Paxos {
         let owner = self.proposers.iter().find(|(_, proposer)| proposer.timer_slot == timer_slot);
         let Some((&key, proposer)) = owner else { return };
         let others = ctx.others();
-        let silent_nodes = |responders| others.iter().filter(move |node| !BTreeSet::contains(responders, node));
+        let silent_nodes = |responders| others.iter().filter(move |node| !ChunkSet::contains(responders, node));
         match &proposer.phase {
             Phase::Preempted => return self.start_ballot(ctx, key),
             Phase::PersistingPromise => {}

@@ -14,6 +14,7 @@ use quorate::machine::Request;
 use quorate::options::Values;
 use quorate::registry::{Job, ReportDetail};
 use quorate_engine::bench::{Bench, InFlight};
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{Settings, Setup};
 use quorate_engine::time::SECOND;
@@ -48,15 +49,15 @@ pub(super) struct Cluster {
     bench: Bench<Raft>,
     server_count: u64,
     /// Servers that are cut off: messages to and from them are lost.
-    pub(super) isolated_servers: BTreeSet<ServerId>,
+    pub(super) isolated_servers: ChunkSet<ServerId>,
     /// Servers whose incoming and outgoing messages stay in flight.
-    pub(super) delayed_servers: BTreeSet<ServerId>,
+    pub(super) delayed_servers: ChunkSet<ServerId>,
     /// Servers whose disks hang.
-    pub(super) hung_disks: BTreeSet<ServerId>,
+    pub(super) hung_disks: ChunkSet<ServerId>,
     /// Delivered messages, as (sender, receiver, message).
     pub(super) delivered_messages: Vec<(ServerId, ServerId, Message)>,
     /// Refused votes, as (candidate, term, voter).
-    refused_votes: BTreeSet<(ServerId, Term, ServerId)>,
+    refused_votes: ChunkSet<(ServerId, Term, ServerId)>,
 }
 
 pub(super) fn node_of(id: ServerId) -> NodeId {
@@ -100,11 +101,11 @@ impl Cluster {
         Cluster {
             bench: Bench::with_settings(options, states.iter().map(to_records).collect(), without_tail),
             server_count: states.len() as u64,
-            isolated_servers: BTreeSet::new(),
-            delayed_servers: BTreeSet::new(),
-            hung_disks: BTreeSet::new(),
+            isolated_servers: ChunkSet::new(),
+            delayed_servers: ChunkSet::new(),
+            hung_disks: ChunkSet::new(),
             delivered_messages: Vec::new(),
-            refused_votes: BTreeSet::new(),
+            refused_votes: ChunkSet::new(),
         }
     }
 
@@ -319,7 +320,7 @@ impl Cluster {
     }
 
     /// Converts a configuration's servers to the ids of the case files.
-    pub(super) fn server_ids(servers: &BTreeSet<Server>) -> BTreeSet<ServerId> {
+    pub(super) fn server_ids(servers: &BTreeSet<Server>) -> ChunkSet<ServerId> {
         servers.iter().map(|server| id_of(server.node)).collect()
     }
 

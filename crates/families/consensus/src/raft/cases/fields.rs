@@ -1,8 +1,8 @@
 //! Reads the JSON objects in a file of test cases. An unread field is an error, so that no expectation is silently ignored.
 
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use serde_json::{Map, Value};
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 /// A value, or a message that says why the case is invalid or has failed.
@@ -12,7 +12,7 @@ pub(super) type CaseResult<T> = Result<T, String>;
 pub(super) struct Fields<'a> {
     name: String,
     map: &'a Map<String, Value>,
-    keys_read: RefCell<BTreeSet<&'a str>>,
+    keys_read: RefCell<ChunkSet<&'a str>>,
 }
 
 impl<'a> Fields<'a> {
@@ -104,7 +104,7 @@ impl<'a> Fields<'a> {
 
     pub(super) fn check_all_read(&self) -> CaseResult<()> {
         let keys_read = self.keys_read.borrow();
-        let unread: BTreeMap<&str, &Value> = self.entries().filter(|(key, _)| !keys_read.contains(key)).collect();
+        let unread: ChunkMap<&str, &Value> = self.entries().filter(|(key, _)| !keys_read.contains(key)).collect();
         if unread.is_empty() { Ok(()) } else { Err(format!("{}: unknown fields: {unread:?}", self.name)) }
     }
 }

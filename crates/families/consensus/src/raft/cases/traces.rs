@@ -13,8 +13,8 @@ use crate::raft::monitor::Fact;
 use crate::raft::options::Membership;
 use crate::raft::server::Role;
 use clauses::{Clause, parse_clauses};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::workload::AdminCommand;
-use std::collections::{BTreeMap, BTreeSet};
 
 struct ScriptRun {
     cluster: Cluster,
@@ -25,8 +25,8 @@ struct ScriptRun {
     /// The heartbeats sent in the current step.
     heartbeats: Vec<SentHeartbeat>,
     // The state before the current step.
-    commits_before: BTreeMap<ServerId, Index>,
-    terms_before: BTreeMap<ServerId, Term>,
+    commits_before: ChunkMap<ServerId, Index>,
+    terms_before: ChunkMap<ServerId, Term>,
     snapshot_installs_before: usize,
     leader_before: Option<ServerId>,
 }
@@ -125,9 +125,9 @@ impl ScriptRun {
             in_flight_max: options.pipeline_max,
             cluster: Cluster::new(&options, states),
             lagging_follower: None,
-            commits_before: BTreeMap::new(),
+            commits_before: ChunkMap::new(),
             heartbeats: Vec::new(),
-            terms_before: BTreeMap::new(),
+            terms_before: ChunkMap::new(),
             snapshot_installs_before: 0,
             leader_before: None,
         };
@@ -294,7 +294,7 @@ impl ScriptRun {
             Clause::ReplicateConfigurationTo(ids) => {
                 self.cluster.check_servers_exist(ids)?;
                 let leader = self.ensure_leader()?;
-                let informed: BTreeSet<ServerId> = ids.iter().copied().chain([leader]).collect();
+                let informed: ChunkSet<ServerId> = ids.iter().copied().chain([leader]).collect();
                 self.cluster.deliver(|from, to, _| informed.contains(&from) && informed.contains(&to));
                 self.cluster.drop_all_messages();
                 let configuration_index = |id| self.cluster.server(id).configuration_index;

@@ -6,7 +6,7 @@ use super::history::{AppliedOperation, History, set_bits};
 use super::orders::{random_topological_order, topological_orders};
 use super::{ChoiceSource, DescribeOperation, Law, LawId};
 use crate::types::Crdt;
-use std::collections::BTreeSet;
+use quorate_engine::collections::ChunkSet;
 use std::fmt::Debug;
 
 /// The maximum number of operation orders tested for a short history (up to 4 operations).
@@ -167,11 +167,11 @@ impl<T: Crdt> LawChecker<'_, T> {
 /// The ids of the Merkle tree pieces in which two states differ, in ascending order.
 pub(in crate::types) fn differing_pieces<T: Crdt>(x: &T, y: &T) -> Vec<u64> {
     let pieces_of = |state: &T| {
-        let mut pieces = BTreeSet::new();
+        let mut pieces = ChunkSet::new();
         state.for_each_piece(&mut |piece_id, hash| pieces.extend([(piece_id, hash)]));
         pieces
     };
-    let mut piece_ids: Vec<u64> = pieces_of(x).symmetric_difference(&pieces_of(y)).map(|(piece_id, _)| *piece_id).collect();
-    piece_ids.dedup();
-    piece_ids
+    let (x, y) = (pieces_of(x), pieces_of(y));
+    let piece_ids: ChunkSet<u64> = x.difference(&y).chain(y.difference(&x)).map(|(piece_id, _)| *piece_id).collect();
+    piece_ids.into_iter().collect()
 }

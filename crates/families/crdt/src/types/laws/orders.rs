@@ -3,7 +3,7 @@
 use super::ChoiceSource;
 use crate::types::{Crdt, CrdtConfig, Origin, PrepareContext, Request, Value};
 use quorate_engine::NodeId;
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 /// `(replica index, request for that replica to execute)`.
 pub type ReplicaRequest = (u32, Request);
@@ -22,7 +22,7 @@ pub struct ExecutionResult {
 pub fn execute_in_all_orders<T: Crdt>(initial: &T, config: &CrdtConfig, requests: &[ReplicaRequest]) -> Vec<ExecutionResult> {
     let execute_in_order = |order: Vec<usize>| {
         // Per replica: its state and the number of operations that it has issued.
-        let mut replicas: BTreeMap<u32, (T, u32)> = BTreeMap::new();
+        let mut replicas: ChunkMap<u32, (T, u32)> = ChunkMap::new();
         for request_index in &order {
             let (replica, request) = &requests[*request_index];
             let (state, operation_count) = replicas.entry(*replica).or_insert_with(|| (initial.clone(), 0));

@@ -8,7 +8,7 @@ use super::{minimal_delta_entries, saturate_to_i64};
 use quorate::sorted_map::SortedMap;
 use quorate_derive::Wire;
 use quorate_engine::NodeId;
-use std::collections::BTreeMap;
+use quorate_engine::collections::ChunkMap;
 
 /// The counter's state, keyed by *origin*: a node id and a generation, which increases when the node loses its disk.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
@@ -46,7 +46,7 @@ impl BoundedCounter {
     /// The possible recipients of rights: every other replica, in its latest known generation.
     fn recipients(&self, config: &CrdtConfig, own_origin: Origin) -> Vec<Origin> {
         let known_origins = self.transferred.keys().flat_map(|(from, to)| [from, to]).chain(self.consumed.keys());
-        let mut generations: BTreeMap<NodeId, u8> = (0..config.replica_count).map(|node| (NodeId(node), 0)).collect();
+        let mut generations: ChunkMap<NodeId, u8> = (0..config.replica_count).map(|node| (NodeId(node), 0)).collect();
         for origin in known_origins {
             let latest = generations.entry(origin.node).or_default();
             *latest = origin.generation.max(*latest);

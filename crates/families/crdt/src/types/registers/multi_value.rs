@@ -7,6 +7,7 @@
 
 use super::super::causal::{CausalSemantics, CausalStore, Change};
 use super::super::{CrdtConfig, Dot, Mistake, PrepareResult, Request, Value};
+use quorate_engine::collections::CompactSort;
 
 /// One multi-value register per key.
 pub type MvRegisters = CausalStore<MvSemantics>;
@@ -37,7 +38,7 @@ impl CausalSemantics for MvSemantics {
 
     fn key_value<'a>(payloads: impl Iterator<Item = &'a u64>) -> Value {
         let mut values: Vec<u64> = payloads.copied().collect();
-        values.sort_unstable();
+        values.compact_sort();
         Value::Siblings(values)
     }
 }

@@ -4,9 +4,9 @@
 use crate::types::dot::Dot;
 use crate::types::pairing::select_against;
 use quorate_derive::Wire;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::random::mix;
 use quorate_engine::{Sink, Wire};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// The id of a character: the id (*dot*) of the inserting operation, and the character's offset within that operation.
@@ -54,9 +54,9 @@ pub struct Span {
 /// All insertions, by operation id, and all deletions.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Content {
-    pub(super) inserted: BTreeMap<Dot, Insertion>,
+    pub(super) inserted: ChunkMap<Dot, Insertion>,
     /// Maps the first character of each deleted span to the span's length. Invariant: spans neither overlap nor touch.
-    deleted: BTreeMap<CharacterId, u32>,
+    deleted: ChunkMap<CharacterId, u32>,
 }
 
 impl CharacterId {
@@ -157,7 +157,7 @@ impl Content {
     pub(super) fn difference(&self, known: &Content) -> Content {
         let inserted = select_against(&self.inserted, &known.inserted, |_, known| known.is_none());
         let inserted = inserted.into_iter().map(|(dot, insertion)| (dot, insertion.clone())).collect();
-        let mut missing = Content { inserted, deleted: BTreeMap::new() };
+        let mut missing = Content { inserted, deleted: ChunkMap::new() };
         for (first, &length) in select_against(&self.deleted, &known.deleted, |length, known| known < Some(length)) {
             known.undeleted_parts(Span { first, length }).into_iter().for_each(|span| missing.delete(span));
         }
@@ -178,8 +178,8 @@ impl Content {
     }
 
     /// For each operation, a combined hash of the characters that it inserted and of the later deletions of those characters.
-    pub(super) fn hashes_by_operation(&self) -> BTreeMap<Dot, u64> {
-        let mut hashes: BTreeMap<Dot, u64> = self.inserted.iter().map(|(dot, insertion)| (*dot, insertion.hash(*dot))).collect();
+    pub(super) fn hashes_by_operation(&self) -> ChunkMap<Dot, u64> {
+        let mut hashes: ChunkMap<Dot, u64> = self.inserted.iter().map(|(dot, insertion)| (*dot, insertion.hash(*dot))).collect();
         for span in self.deleted_spans() {
             let hash = hashes.entry(span.first.dot).or_default();
             *hash = hash.wrapping_add(span.hash());

@@ -18,7 +18,7 @@ use content::Content;
 pub use content::{CharacterId, Insertion, Run, Side, Span};
 use order::CharacterOrder;
 use quorate_derive::Wire;
-use std::collections::BTreeSet;
+use quorate_engine::collections::ChunkSet;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 
@@ -30,7 +30,7 @@ pub struct Text {
     order: CharacterOrder,
     /// `(timestamp, operation id)` of each unplaced insertion. Sorting by timestamp puts parents before children.
     #[wire(skip)]
-    unplaced: BTreeSet<(u64, Dot)>,
+    unplaced: ChunkSet<(u64, Dot)>,
     #[wire(skip)]
     latest_timestamp: u64,
     /// The sum of the hashes of all insertions and deletions.

@@ -13,16 +13,16 @@
 use super::content::{CharacterId, Run, Side, Span};
 use super::sequence::{Fragment, Sequence};
 use crate::types::{CrdtConfig, Mistake, TextOrder};
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::random::mix;
-use std::collections::BTreeMap;
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct CharacterOrder {
     sequence: Sequence,
     /// The index of each fragment in the sequence, by the id of its first character.
-    fragment_by_first_id: BTreeMap<CharacterId, u32>,
+    fragment_by_first_id: ChunkMap<CharacterId, u32>,
     /// Maps each run's `(parent, side, first character)` to the run's last character. Only Fugue uses this index.
-    children: BTreeMap<(Option<CharacterId>, Side, CharacterId), CharacterId>,
+    children: ChunkMap<(Option<CharacterId>, Side, CharacterId), CharacterId>,
     /// The sum of the hashes of all pairs of adjacent characters, including deleted characters. Unlike a digest of the content,
     /// this digest differs between replicas that order the same characters differently.
     pub(super) digest: u64,

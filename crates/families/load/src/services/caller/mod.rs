@@ -21,9 +21,9 @@ use retry::{Backoff, RetryBudget};
 pub(super) struct Caller {
     /// One for each edge of the service.
     upstreams: Vec<Upstream>,
-    calls: BTreeMap<u64, Call>,
+    calls: ChunkMap<u64, Call>,
     /// By call and number. The slower attempt of a hedged call outlives the call.
-    attempts: BTreeMap<(u64, u32), Attempt>,
+    attempts: ChunkMap<(u64, u32), Attempt>,
     ids: IdGenerator,
 }
 

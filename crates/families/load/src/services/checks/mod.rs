@@ -55,9 +55,9 @@ pub(crate) struct Observer {
     /// Only a fact comes with the options and can fail, so messages wait here for the next one.
     unjudged: Vec<(Time, NodeId, NodeId, Msg)>,
     /// By caller and edge.
-    traffic: BTreeMap<(NodeId, usize), Traffic>,
+    traffic: ChunkMap<(NodeId, usize), Traffic>,
     /// By caller and id: the calls in progress, and all that are not idempotent.
-    calls: BTreeMap<(NodeId, u64), SeenCall>,
+    calls: ChunkMap<(NodeId, u64), SeenCall>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -67,7 +67,7 @@ struct SeenCall {
     is_served: bool,
     /// By attempt, if the call is not idempotent: the replica that processed it, or `None` once it was refused. A replica does
     /// both only if it restarts between two copies that the network made, which is not the caller's fault.
-    processed: BTreeMap<u32, Option<NodeId>>,
+    processed: ChunkMap<u32, Option<NodeId>>,
 }
 
 impl Monitor<Replica> for Observer {

@@ -124,12 +124,12 @@ fn samples(outcome: &Outcome, start: Time, end: Time) -> Vec<Sample> {
     let latency_max = started.clone().filter_map(|(_, latency, _)| latency).max().unwrap_or(0);
     let decided = started.filter(|(at, latency, _)| latency.is_some() || end.since(*at) > latency_max);
     let mut samples: Vec<Sample> = decided.map(|(at, _, is_success)| (at, is_success)).collect();
-    samples.sort_by_key(|(at, _)| *at);
+    samples.compact_sort_by_key(|(at, _)| *at);
     samples
 }
 
 /// The times at which a trigger began or ended. A change at time 0 is part of the set-up.
-fn trigger_times(run: &RunView<'_, Replica>, outcome: &Outcome) -> BTreeSet<Time> {
+fn trigger_times(run: &RunView<'_, Replica>, outcome: &Outcome) -> ChunkSet<Time> {
     let faults = outcome.strikes.iter().flat_map(|fault| &fault.instants).map(|(at, _)| *at);
     let groups = run.options.groups().flat_map(|group| [Time(group.at), Time(group.until)]);
     let populations = &run.job.setup.populations;

@@ -158,7 +158,7 @@ fn connect(services: &mut [Service], caller: usize, name: &str, options: CallOpt
 }
 
 fn reaches(services: &[Service], from: usize, to: usize) -> bool {
-    let (mut reached, mut frontier) = (BTreeSet::from([from]), vec![from]);
+    let (mut reached, mut frontier) = (ChunkSet::from([from]), vec![from]);
     while let Some(index) = frontier.pop() {
         frontier.extend(services[index].edges.iter().map(|edge| edge.callee).filter(|callee| reached.insert(*callee)));
     }

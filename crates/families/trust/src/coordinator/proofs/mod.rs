@@ -134,7 +134,7 @@ impl Scheme {
     }
 
     /// The commitments to the values from 0 to `last` without a blinding factor, which anyone can compute.
-    pub(super) fn guesses(self, last: i64) -> BTreeMap<Block, i64> {
+    pub(super) fn guesses(self, last: i64) -> ChunkMap<Block, i64> {
         match self {
             Scheme::Real => real::unblinded_commitments().zip(0..=last).collect(),
             Scheme::Ideal => (0..=last).map(|value| (ideal::commit(value, Block::default()), value)).collect(),

@@ -1,6 +1,7 @@
 //! Adds simulated sockets to what the kernel reports about real descriptors. Nothing here waits.
 
 use libc::*;
+use quorate_collections::CompactSort;
 
 use crate::supervisor::Errno;
 use crate::supervisor::calls::{Answer, SUCCESS};
@@ -123,7 +124,7 @@ pub(in crate::supervisor::calls) fn epoll(node: &mut Node, thread: usize) -> Res
         return Ok(None);
     }
     let real = node.inject(thread, SYS_epoll_wait, &[set, list, count, 0])? as usize;
-    ready.sort_unstable();
+    ready.compact_sort();
     ready.truncate(count as u32 as usize - real);
     for (index, &(_, key, edges, event)) in ready.iter().enumerate() {
         tracee.write(list + ((real + index) * size_of::<Event>()) as u64, event)?;

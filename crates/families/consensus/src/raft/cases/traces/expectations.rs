@@ -6,8 +6,8 @@ use crate::raft::cases::fields::{CaseResult, Fields, check_equal, parse_number, 
 use crate::raft::log::{Index, Term};
 use crate::raft::message::{Message, Timer, Vote};
 use crate::raft::monitor::Fact;
+use quorate_engine::collections::ChunkSet;
 use serde_json::Value;
-use std::collections::BTreeSet;
 
 /// Whether a value is the name of one of etcd's replication states.
 fn is_replication_state(value: &Value) -> bool {
@@ -71,7 +71,7 @@ impl ScriptRun {
         let configuration = || server_or_leader().map(|id| &cluster.server(id).configuration);
         let (named_server, leader) = (target_id.ok_or("`node` is missing"), cluster.leader().ok_or("there is no leader"));
         let replication_state = || -> CaseResult<_> { Ok(cluster.replication_state(leader?, named_server?)) };
-        let expected_ids = || parse_numbers(name, value).map(BTreeSet::from_iter);
+        let expected_ids = || parse_numbers(name, value).map(ChunkSet::from_iter);
         let expected_flag = || value.as_bool().ok_or_else(|| format!("expected true or false, got {value}"));
         let is_granted_vote = |message: &Message| matches!(message, Message::Vote(Vote { is_granted: true, .. }));
         let has_granted_vote =
@@ -111,12 +111,12 @@ impl ScriptRun {
                 })
             }
             "all_logs_equal" | "logs_equal" => {
-                let logs: BTreeSet<Vec<Term>> = ids.iter().map(|id| cluster.log_terms(*id)).collect();
+                let logs: ChunkSet<Vec<Term>> = ids.iter().map(|id| cluster.log_terms(*id)).collect();
                 let are_entries_equal = ids.windows(2).all(|pair| cluster.server(pair[0]).log == cluster.server(pair[1]).log);
                 check_equal(name, logs.len() == 1 && are_entries_equal, expected_flag()?)
             }
             "all_commits_equal" | "commits_equal" => {
-                let commits: BTreeSet<Index> = ids.iter().map(|id| cluster.server(*id).commit_index).collect();
+                let commits: ChunkSet<Index> = ids.iter().map(|id| cluster.server(*id).commit_index).collect();
                 check_equal(name, commits.len() == 1, expected_flag()?)
             }
             "config" | "voters" | "configuration" => {

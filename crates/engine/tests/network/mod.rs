@@ -1,0 +1,11 @@
+//! Tests of networks: different links, routing, queues of links and hosts, changing topologies, imperfect clocks.
+
+mod classes;
+mod clocks;
+mod hosts;
+mod messenger;
+mod order;
+mod queues;
+mod routing;
+mod script;
+mod unsent;

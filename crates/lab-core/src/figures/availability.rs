@@ -1,0 +1,160 @@
+//! Plots availability over time, with the fault periods below. Availability in a time slice is the fraction of pending operations
+//! that succeed in that slice. An operation is pending until its response arrives, so an outage is visible even if every retry
+//! eventually succeeds.
+
+use super::run_data::{RunData, RunGroup};
+use super::{Figure, band_of_runs, figure, format_seed_count, line_name};
+use crate::plan::Plan;
+use crate::statistics::sorted;
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::time::{Nanos, Time, seconds};
+use quorate_figure::{Axis, Lane, Mark, Panel, Point, Scale, Series, Unit};
+
+/// Draws a line for each group of runs, with the fault periods below if they are the same in all runs.
+pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
+    let all_runs = || groups.iter().flat_map(|(_, runs)| runs);
+    let Some(slice_length) = all_runs().map(|run| run.availability.slice_length).filter(|length| *length > 0).max() else {
+        return Err("clients sent no operations, so availability is undefined; try --kind convergence".to_string());
+    };
+    let series_for_group = |((name, runs), style): (&RunGroup, usize)| {
+        let points = availability_points(runs, slice_length);
+        Series { name: line_name(name), in_legend: true, style, mark: Mark::Steps, points }
+    };
+    let series = groups.iter().zip(0..).map(series_for_group).collect();
+    let faults = &all_runs().next().expect("a run with operations").faults;
+    let are_faults_equal = all_runs().all(|run| run.faults == *faults);
+    let lane = |(name, periods): &(&str, Vec<(Time, Time)>)| Lane {
+        name: name.to_string(),
+        spans: periods.iter().map(|(from, to)| (from.seconds(), to.seconds())).collect(),
+    };
+    let lanes = if are_faults_equal { faults.iter().map(lane).collect() } else { Vec::new() };
+    let end = all_runs().map(|run| run.ended.seconds()).fold(0.0, f64::max);
+    let x = Axis::new("time since the start", Unit::Seconds, Scale::Linear).with_tight_ends().including([0.0, end]);
+    let y = Axis::new("pending operations that succeed", Unit::Share, Scale::Linear).including([0.0, 1.0]);
+    let runs_per_group = all_runs().count() / groups.len();
+    let mut note = format!("Scenario {}, {}.", plan.name, format_seed_count(runs_per_group as u64));
+    if !are_faults_equal {
+        note += " Faults are not shown: they differ between seeds.";
+    }
+    if runs_per_group > 1 {
+        note += " Band: 90 % of the runs.";
+    }
+    let title = if lanes.is_empty() { "Availability over time" } else { "Availability during faults" };
+    Ok(figure(title, note, vec![Panel { x, y, series, lanes }]))
+}
+
+/// The minimum average number of operations per slice. With fewer, the fraction would be mostly noise.
+const OPERATIONS_PER_SLICE_MIN: u64 = 12;
+/// The allowed numbers of slices per run. Each doubles the previous, so finer slices can be merged to match a coarser run.
+const SLICE_COUNTS: [u64; 4] = [25, 50, 100, 200];
+
+/// The operation counts of one run, in time slices of equal length.
+#[derive(Clone, PartialEq, Default, Debug)]
+pub(super) struct Availability {
+    /// 0 if there were no operations.
+    slice_length: Nanos,
+    slices: Vec<SliceCounts>,
+}
+
+/// How many operations were pending during a slice, and how many succeeded in it.
+#[derive(Clone, Copy, PartialEq, Default, Debug)]
+struct SliceCounts {
+    pending: u64,
+    succeeded: u64,
+}
+
+impl SliceCounts {
+    fn sum(slices: &[SliceCounts]) -> SliceCounts {
+        let sum = |count: fn(&SliceCounts) -> u64| slices.iter().map(count).sum();
+        SliceCounts { pending: sum(|slice| slice.pending), succeeded: sum(|slice| slice.succeeded) }
+    }
+
+    fn success_share(&self) -> f64 {
+        self.succeeded as f64 / self.pending as f64
+    }
+}
+
+impl Availability {
+    pub(super) fn of(outcome: &Outcome, duration: Nanos) -> Availability {
+        let request_count = outcome.operations.iter().filter(|operation| operation.invoked().is_some()).count() as u64;
+        if request_count == 0 {
+            return Availability::default();
+        }
+        let has_enough = |slice_count: &u64| request_count >= slice_count * OPERATIONS_PER_SLICE_MIN;
+        let slice_count = SLICE_COUNTS.into_iter().rev().find(has_enough).unwrap_or(SLICE_COUNTS[0]);
+        let slice_length = (duration / slice_count).max(1);
+        let mut slices = vec![SliceCounts::default(); (outcome.ended.0 / slice_length + 1) as usize];
+        let last = slices.len() - 1;
+        let slice_at = |at: Time| ((at.0 / slice_length) as usize).min(last);
+        // An operation without a response counts as pending until its client sends the next one.
+        let mut next_invocation_by_client: ChunkMap<u32, Time> = ChunkMap::new();
+        for operation in outcome.operations.iter().rev() {
+            let Some(invoked) = operation.invoked() else { continue };
+            // The loop runs backwards, so the previous entry is the client's next operation.
+            let gave_up_at = next_invocation_by_client.insert(operation.client, invoked).filter(|later| *later > invoked);
+            let (mut from, to) = (slice_at(invoked), slice_at(operation.completed().or(gave_up_at).unwrap_or(invoked)));
+            // If an operation began in the second half of a slice, do not count it as pending in that slice: its response may
+            // simply be in flight.
+            if from < to && (from as u64 + 1) * slice_length - invoked.0 <= slice_length / 2 {
+                from += 1;
+            }
+            slices[from..=to].iter_mut().for_each(|slice| slice.pending += 1);
+            slices[to].succeeded += u64::from(operation.status == OperationStatus::Ok);
+        }
+        // The instant at which the run ends does not count as a slice of its own.
+        if outcome.ended.0.is_multiple_of(slice_length) && last > 0 {
+            let last_two = slices.split_off(last - 1);
+            slices.push(SliceCounts::sum(&last_two));
+        }
+        Availability { slice_length, slices }
+    }
+
+    /// Merges adjacent slices into slices of the given length.
+    fn merged_slices(&self, slice_length: Nanos) -> Vec<SliceCounts> {
+        self.slices.chunks((slice_length / self.slice_length).max(1) as usize).map(SliceCounts::sum).collect()
+    }
+}
+
+/// Returns the success fraction of each nonempty slice, pooled over the runs, with a band that shows the variation between runs.
+fn availability_points(runs: &[RunData], slice_length: Nanos) -> Vec<Point> {
+    let runs_with_operations = runs.iter().map(|run| &run.availability).filter(|availability| availability.slice_length > 0);
+    let slices_by_run: Vec<_> = runs_with_operations.map(|availability| availability.merged_slices(slice_length)).collect();
+    let slice_count = slices_by_run.iter().map(Vec::len).max().unwrap_or(0);
+    let mut points: Vec<Point> = Vec::new();
+    for index in 0..slice_count {
+        let counts = slices_by_run.iter().filter_map(|slices| slices.get(index).copied());
+        let counts: Vec<SliceCounts> = counts.filter(|counts| counts.pending > 0).collect();
+        if counts.is_empty() {
+            continue;
+        }
+        let shares = sorted(&counts.iter().map(SliceCounts::success_share).collect::<Vec<_>>());
+        let interval = (runs.len() > 1).then(|| band_of_runs(&shares));
+        points.push(Point { x: seconds(slice_length * index as u64), y: SliceCounts::sum(&counts).success_share(), interval });
+    }
+    // A step curve needs one more point to close the last slice.
+    points.extend(points.last().map(|last| Point { x: last.x + seconds(slice_length), ..*last }));
+    points
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::figures::RunData;
+    use crate::run::{Verify, run_seed};
+    use crate::text::{Files, Source, parse};
+
+    /// The leader is down for 3 of 10 seconds, and clients send an operation every 20 ms.
+    #[test]
+    fn outages_are_visible_even_if_every_operation_finally_succeeds() {
+        let text = "schema = 1\nname = \"x\"\nduration = \"10s\"\nnodes = 3\n[protocol.raft]\n[[faults]]\nat = \"4s\"\nfor = \"3s\"\n\
+            crash = [0, 1]\n[[workload.clients]]\nat = \"2s\"\nrate = \"50/s\"\ntimeout = \"8s\"\n\
+            [workload.clients.retries]\nattempts = 100\npatience = \"100ms\"\nelsewhere = true\n";
+        let plan = parse(&Source { name: "x.toml".to_string(), bytes: text.as_bytes() }, &[], &Files::default()).unwrap();
+        let run = RunData::of(&run_seed(&plan, 1, Verify::IfExpected).unwrap());
+        assert_eq!(run.faults, [("crash", vec![(Time(4_000_000_000), Time(7_000_000_000))])]);
+        let points = availability_points(std::slice::from_ref(&run), run.availability.slice_length);
+        let share = |at: f64| points.iter().rfind(|point| point.x <= at).unwrap().y;
+        assert_eq!((share(3.0), share(5.5), share(9.5)), (1.0, 0.0, 1.0), "{points:?}");
+    }
+}

@@ -1,0 +1,215 @@
+//! Plots metrics over time, one panel each, with the faults and with the thresholds and firings of alerts.
+
+use super::labels::metric_label;
+use super::{band_of_runs, format_seed_count};
+use crate::monitoring::{Alert, Dashboard, SampledRun, Signal, SignalParser, default_interval};
+use crate::plan::{Plan, PlanScope};
+use crate::run::RunReport;
+use crate::statistics::{Quantile, sorted};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_engine::monitoring::Monitoring;
+use quorate_engine::outcome::Digest;
+use quorate_engine::time::{Nanos, Time, format_duration};
+use quorate_figure::{Axis, Bound, Chart, Curve, Lane, Mark, Plot, PlotAxis, Point, Scale, Unit};
+
+/// The panels for a scenario that names no metric and has no alert.
+const DEFAULT_METRICS: [&str; 4] = ["ops.goodput", "op.latency_p99", "rate(messages.total)", "replication.lag"];
+
+/// A figure of metrics over time, before the runs.
+pub struct MetricsFigure {
+    scenario: String,
+    interval: Nanos,
+    panels: Vec<MetricPanel>,
+    /// Whether the user chose the panels, so that an empty one is an error.
+    is_chosen: bool,
+}
+
+struct MetricPanel {
+    label: String,
+    signal: Signal,
+    alert: Option<Alert>,
+}
+
+/// The data of one run for a [`MetricsFigure`].
+pub struct MetricsRun {
+    pub digest: Digest,
+    /// The end of each interval.
+    times: Vec<Time>,
+    faults: Vec<Lane>,
+    panels: Vec<PanelData>,
+}
+
+#[derive(Default)]
+struct PanelData {
+    /// By role; the empty name stands for all nodes.
+    lines: ChunkMap<String, Vec<Option<f64>>>,
+    bound: Option<Bound>,
+    firings: Vec<(f64, f64)>,
+}
+
+impl MetricsFigure {
+    /// Makes the plan's runs take samples. Each of `chosen` is a metric over time or the name of an alert.
+    ///
+    /// # Errors
+    /// Fails if one of them is neither.
+    pub fn new(plan: &mut Plan, chosen: &[String]) -> Result<MetricsFigure, String> {
+        if plan.monitoring().is_none() {
+            plan.set_monitoring(Some(Monitoring::every(default_interval(plan.duration))));
+        }
+        let Dashboard { interval, metrics, alerts } = Dashboard::of(plan).ok_or("the scenario's monitoring is invalid")?;
+        let scope = PlanScope::of(plan);
+        let parser = SignalParser { scope: scope.scope(), defined: metrics };
+        let find = |text: &str| MetricPanel::find(text.trim(), &parser, &alerts);
+        let panels = if !chosen.is_empty() {
+            chosen.iter().map(String::as_str).map(find).collect::<Result<_, _>>()?
+        } else if alerts.is_empty() && parser.defined.is_empty() {
+            DEFAULT_METRICS.into_iter().map(find).collect::<Result<_, _>>()?
+        } else {
+            let metrics = parser.defined.iter().map(|(name, signal)| MetricPanel::of_metric(name.clone(), signal.clone()));
+            alerts.iter().map(MetricPanel::of_alert).chain(metrics).collect()
+        };
+        Ok(MetricsFigure { scenario: plan.name.clone(), interval, panels, is_chosen: !chosen.is_empty() })
+    }
+
+    pub fn measure(&self, report: &RunReport<'_>) -> MetricsRun {
+        let run = SampledRun::of(report);
+        let lane = |(name, periods): (&str, Vec<(Time, Time)>)| Lane {
+            name: name.to_string(),
+            spans: periods.iter().map(|(from, until)| (from.seconds(), until.seconds())).collect(),
+        };
+        MetricsRun {
+            digest: report.outcome.digest,
+            times: run.samples().iter().map(|sample| sample.until).collect(),
+            faults: run.faults().into_iter().map(lane).collect(),
+            panels: self.panels.iter().map(|panel| panel.measure(run, self.interval)).collect(),
+        }
+    }
+
+    /// Whether the runs of both figures can share their panels.
+    pub fn has_same_panels(&self, other: &MetricsFigure) -> bool {
+        self.panels.iter().map(|panel| &panel.label).eq(other.panels.iter().map(|panel| &panel.label))
+    }
+
+    /// Draws a line for each named group of runs, and for each role.
+    ///
+    /// # Errors
+    /// Fails if a chosen metric has no value, or if no metric has one.
+    pub fn draw(&self, groups: &[(String, Vec<MetricsRun>)]) -> Result<Chart, String> {
+        let runs: Vec<&MetricsRun> = groups.iter().flat_map(|(_, runs)| runs).collect();
+        let (mut plots, mut line_names, mut empty) = (Vec::new(), Vec::new(), Vec::new());
+        for (index, panel) in self.panels.iter().enumerate() {
+            match curves(groups, index, &mut line_names) {
+                curves if curves.is_empty() => empty.push(panel.label.as_str()),
+                curves => plots.push(panel.plot(curves, &runs, index)),
+            }
+        }
+        if plots.is_empty() || (self.is_chosen && !empty.is_empty()) {
+            return Err(format!("no interval has a value of {}; choose other metrics or roles with --y", empty.join(", ")));
+        }
+        let seeds = groups[0].1.len() as u64;
+        let mut note = format!("Scenario {}, {}", self.scenario, format_seed_count(seeds));
+        if runs.iter().all(|run| run.times.first() == Some(&Time(self.interval))) {
+            note += &format!(", intervals of {}", format_duration(self.interval));
+        }
+        note += if seeds > 1 { ". Line: median. Band: 90 % of the runs." } else { "." };
+        if common_faults(&runs).is_none() {
+            note += " Faults are not shown: they differ between runs.";
+        }
+        if !empty.is_empty() {
+            note += &format!(" No values: {}.", empty.join(", "));
+        }
+        Ok(Chart::new("Metrics over time".to_string(), note, plots))
+    }
+}
+
+impl MetricPanel {
+    fn of_metric(label: String, signal: Signal) -> MetricPanel {
+        MetricPanel { label, signal, alert: None }
+    }
+
+    fn of_alert(alert: &Alert) -> MetricPanel {
+        let label = format!("alert {}: {}", alert.rule.name, alert.metric);
+        MetricPanel { label, signal: alert.signal.clone(), alert: Some(alert.clone()) }
+    }
+
+    fn find(text: &str, parser: &SignalParser<'_>, alerts: &[Alert]) -> Result<MetricPanel, String> {
+        if let Some(alert) = alerts.iter().find(|alert| alert.rule.name == text) {
+            return Ok(MetricPanel::of_alert(alert));
+        }
+        let signal = parser.parse_signal(text);
+        let signal = signal.map_err(|error| error.message + &error.help.map_or(String::new(), |help| format!(" ({help})")))?;
+        let is_own = parser.defined.iter().any(|(name, _)| name == text);
+        let label = if is_own { text.to_string() } else { metric_label(text).trim_end_matches(" per run").to_string() };
+        Ok(MetricPanel::of_metric(label, signal))
+    }
+
+    fn measure(&self, run: SampledRun<'_>, interval: Nanos) -> PanelData {
+        let Some(alert) = &self.alert else {
+            let roles = Some(self.signal.by_role(run)).filter(|roles| !roles.is_empty());
+            let signals = roles.unwrap_or_else(|| vec![(String::new(), self.signal.clone())]);
+            let lines = signals.into_iter().map(|(role, signal)| (role, signal.values(run, 1))).collect();
+            return PanelData { lines, ..PanelData::default() };
+        };
+        let history = alert.evaluate(run, interval);
+        PanelData {
+            bound: Some(Bound::new(alert.rule.name.clone(), alert.threshold, false)),
+            firings: history.firings.iter().map(|firing| (firing.from.seconds(), firing.until.seconds())).collect(),
+            lines: [(String::new(), history.values)].into(),
+        }
+    }
+
+    fn plot(&self, curves: Vec<Curve>, runs: &[&MetricsRun], index: usize) -> Plot {
+        let mut x = PlotAxis::from(Axis::new("time", Unit::Seconds, Scale::Linear));
+        x.limits = [Some(0.0), runs.iter().filter_map(|run| run.times.last()).max().map(|end| end.seconds())];
+        let mut y = PlotAxis::from(Axis::new(&self.label, self.signal.unit.into(), Scale::Linear).including([0.0]));
+        (y.per_second, y.is_measured) = (self.signal.is_per_second.then_some(""), true);
+        let mut plot = Plot::new(x, y, curves);
+        plot.is_flat = true;
+        plot.lanes = common_faults(runs).unwrap_or_default();
+        plot.bounds = runs.iter().filter_map(|run| run.panels[index].bound.clone()).collect();
+        plot.bounds.dedup();
+        if let ([run], Some(_)) = (runs, &self.alert) {
+            plot.lanes.push(Lane { name: "firing".to_string(), spans: run.panels[index].firings.clone() });
+        }
+        plot
+    }
+}
+
+fn common_faults(runs: &[&MetricsRun]) -> Option<Vec<Lane>> {
+    runs.iter().all(|run| run.faults == runs[0].faults).then(|| runs[0].faults.clone())
+}
+
+/// The curves of a panel. A line's position in `line_names` is its style in all panels.
+fn curves(groups: &[(String, Vec<MetricsRun>)], panel: usize, line_names: &mut Vec<String>) -> Vec<Curve> {
+    let mut curves = Vec::new();
+    for (group, runs) in groups {
+        for role in runs.iter().flat_map(|run| run.panels[panel].lines.keys()).collect::<ChunkSet<_>>() {
+            let name = match (group.as_str(), role.as_str()) {
+                ("", "") => "all".to_string(),
+                ("", name) | (name, "") => name.to_string(),
+                _ => format!("{role}, {group}"),
+            };
+            let style = line_names.iter().position(|other| *other == name).unwrap_or_else(|| {
+                line_names.push(name.clone());
+                line_names.len() - 1
+            });
+            // Intervals without a value interrupt the line.
+            for piece in points(runs, panel, role).split(Option::is_none).filter(|piece| !piece.is_empty()) {
+                let mark = if piece.len() == 1 { Mark::Dots } else { Mark::Band };
+                curves.push(Curve::new(name.clone(), style, mark, piece.iter().flatten().map(|point| (*point).into()).collect()));
+            }
+        }
+    }
+    curves
+}
+
+/// For each interval, the median of the runs that have a value.
+fn points(runs: &[MetricsRun], panel: usize, role: &str) -> Vec<Option<Point>> {
+    let point = |(index, time): (usize, &Time)| {
+        let values = sorted(&runs.iter().filter_map(|run| *run.panels[panel].lines.get(role)?.get(index)?).collect::<Vec<_>>());
+        let interval = || (runs.len() > 1).then(|| band_of_runs(&values));
+        (!values.is_empty()).then(|| Point { x: time.seconds(), y: Quantile::P50.of(&values), interval: interval() })
+    };
+    let longest_run = runs.iter().max_by_key(|run| run.times.last());
+    longest_run.into_iter().flat_map(|run| &run.times).enumerate().map(point).collect()
+}

@@ -1,0 +1,196 @@
+//! Resolves the flags of a sweep's figure, reads its values, and writes its title and note. `plots` draws the values.
+
+use super::keys::{describe_point, key_axis};
+use super::layout::{Layout, find_key};
+use super::measure::{Read, SweepMeasure, overloaded_points, unanswered_points};
+use super::plots::{Drawing, group_by_axis};
+use super::shown::{Shown, Values, comparison, find_expectation};
+use super::verdicts::describe_verdicts;
+use super::{MEASURE_DEFAULT, SweepFigureOptions};
+use crate::expect::{Expectation, Subject};
+use crate::figures::{Appearance, format_seed_count, labels, latency};
+use crate::report::escape::one_line;
+use crate::report::text::numbers::{count_with_noun, format_count};
+use crate::sweep::{Manifest, PointSummary, PointVerdict};
+use crate::text::did_you_mean;
+use quorate_engine::collections::CompactSort;
+use quorate_figure::Chart;
+
+/// The number of dash patterns, which tell measures apart.
+const MEASURES_MAX: usize = 5;
+
+/// The plan of a sweep's figure: measures against a key or against another measure.
+#[derive(Clone, PartialEq, Debug)]
+pub struct SweepChart {
+    pub(super) manifest: Manifest,
+    pub(super) layout: Layout,
+    /// `None` if the horizontal axis shows the key that varies along the lines.
+    pub(super) x: Option<Shown>,
+    pub(super) y: Vec<Shown>,
+    /// The expectations whose bounds are drawn, each with the index in `y` of a measure on the same axis.
+    pub(super) bounds: Vec<(String, usize)>,
+    must_x_be_numeric: bool,
+}
+
+impl SweepChart {
+    /// Resolves `options` against the sweep's keys and metrics, and against `expectations`. `options.x` may also be a measure,
+    /// and `options.y` a list with commas. Without `options.y`, the figure shows the first rate that is expected, if any.
+    ///
+    /// # Errors
+    /// Fails if a key, metric or expectation does not exist, or if the figure would have too many lines.
+    pub fn new(manifest: &Manifest, options: &SweepFigureOptions, expectations: &[Expectation]) -> Result<SweepChart, String> {
+        let keys = || manifest.axes.iter().map(|axis| axis.key.as_str());
+        let parse_x = |text: &str| {
+            Shown::parse(manifest, "--x", text, expectations).map_err(|error| match find_key(&manifest.axes, "--x", text) {
+                Err(key_error) if !did_you_mean(text, keys()).is_empty() => key_error,
+                _ => format!("{error}\n--x also takes a varied key: {}", keys().collect::<Vec<_>>().join(", ")),
+            })
+        };
+        let measured_x = options.x.as_deref().filter(|text| keys().all(|key| key != *text) && keys().len() > 0);
+        let x = measured_x.map(parse_x).transpose()?;
+        let layout = Layout::new(&manifest.axes, options, x.is_some())?;
+        let is_rate =
+            |expectation: &&Expectation| comparison(expectation).is_some_and(|claim| matches!(claim.subject, Subject::Rate(_)));
+        let y = match (options.y.as_deref(), expectations.iter().find(is_rate)) {
+            (None, Some(rate)) => vec![Shown::Expectation(rate.clone())],
+            (text, _) => Shown::parse_list(manifest, "--y", text.unwrap_or(MEASURE_DEFAULT), expectations)?,
+        };
+        if y.len() > MEASURES_MAX {
+            return Err(format!("--y: the figure would have {} measures, but the limit is {MEASURES_MAX}", y.len()));
+        }
+        let bound = |(index, shown): (usize, &Shown)| match shown {
+            Shown::Expectation(expectation) => Some((expectation.name.clone(), index)),
+            Shown::Measure(_) => None,
+        };
+        let bounds = y.iter().enumerate().filter_map(bound).collect();
+        Ok(SweepChart { bounds, x, ..SweepChart::of(manifest.clone(), layout, y) })
+    }
+
+    pub(super) fn of(manifest: Manifest, layout: Layout, y: Vec<Shown>) -> SweepChart {
+        SweepChart { manifest, layout, x: None, y, bounds: Vec::new(), must_x_be_numeric: false }
+    }
+
+    /// Adds the bounds of the expectations that `appearance` names. Also applies it to a figure without values, so that its errors
+    /// show before anything runs.
+    ///
+    /// # Errors
+    /// Fails if an expectation does not exist or bounds nothing that is drawn, and like [`Appearance::restyle`].
+    pub fn prepare_for(mut self, appearance: &Appearance, expectations: &[Expectation]) -> Result<SweepChart, String> {
+        self.must_x_be_numeric = appearance.x.is_logarithmic.is_some() || !appearance.x.ranges.is_empty();
+        for name in appearance.expectation_bounds() {
+            let bounded = || expectations.iter().filter(|expectation| comparison(expectation).is_some());
+            let Some(expectation) = find_expectation(expectations, name).filter(|found| comparison(found).is_some()) else {
+                let names: Vec<_> = bounded().map(|expectation| one_line(&expectation.name)).collect();
+                let known = if names.is_empty() { "the scenario has none".to_string() } else { names.join(", ") };
+                return Err(format!("--bound {name}: write a value such as 200ms, or an expectation with a bound: {known}"));
+            };
+            let judged = Shown::Expectation(expectation.clone());
+            let fits = |shown: &Shown| (shown.unit(), shown.per_second()) == (judged.unit(), judged.per_second());
+            let same_metric = self.y.iter().position(|shown| fits(shown) && shown.metric() == judged.metric());
+            let Some(index) = same_metric.or_else(|| self.y.iter().position(fits)) else {
+                return Err(format!("--bound {name}: no vertical axis has the unit of {}; add --y {name}", judged.name()));
+            };
+            if self.bounds.iter().all(|(drawn, _)| *drawn != expectation.name) {
+                self.bounds.push((expectation.name.clone(), index));
+            }
+        }
+        let mut empty = self.draw(&[], |_| Ok::<_, String>(Vec::new()))?;
+        appearance.add_bounds(&mut empty)?;
+        appearance.restyle(&mut empty)?;
+        Ok(self)
+    }
+
+    /// The numbers of the grid points that are drawn.
+    pub fn points(&self) -> &[u64] {
+        &self.layout.points
+    }
+
+    /// Draws the figure. `verdicts` are those on [`SweepChart::points`], or empty if they are unknown. `read` summarises a measure
+    /// at these points.
+    ///
+    /// # Errors
+    /// The first error of `read`.
+    pub fn draw<E>(
+        &self,
+        verdicts: &[PointVerdict],
+        mut read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
+    ) -> Result<Chart, E> {
+        let mut values = |shown: &Shown| shown.values(self.points().len(), self.manifest.seeds, verdicts, &mut read);
+        let mut x = self.x.as_ref().map(&mut values).transpose()?;
+        let mut y: Vec<Values> = self.y.iter().map(values).collect::<Result<_, E>>()?;
+        let mut has_constants = false;
+        // With several measures, these long bars would cover the curves.
+        if y.len() + x.iter().len() > 1 {
+            y.iter_mut().chain(&mut x).for_each(|values| has_constants |= values.drop_intervals_of_constants());
+        }
+        let overloaded = overloaded_points(&self.manifest, &mut read)?;
+        let key_axis = self.layout.along.as_ref().map(|key| key_axis(key, self.must_x_be_numeric));
+        let drawing = Drawing { chart: self, key_axis, x: x.as_ref(), y: &y, overloaded: &overloaded, verdicts };
+        let plots = drawing.plots();
+        let note = self.unanswered_note(&mut read)? + &self.note(&drawing, has_constants) + &describe_verdicts(verdicts);
+        Ok(Chart::new(format!("{} by {}", self.subject(), plots[0].x.axis.label), note, plots))
+    }
+
+    /// The start of the title.
+    fn subject(&self) -> String {
+        if let [Shown::Expectation(expectation)] = &self.y[..] {
+            return format!("Expectation {}", one_line(&expectation.name));
+        }
+        let mut quantities: Vec<String> = Vec::new();
+        for index in group_by_axis(&self.y).concat() {
+            let quantity = match &self.y[..] {
+                [Shown::Measure(measure)] if labels::latency_statistic(measure.metric()).is_none() => {
+                    labels::metric_label(measure.metric())
+                }
+                y => y[index].quantity_and_statistic().0,
+            };
+            if !quantities.contains(&quantity) {
+                quantities.push(quantity);
+            }
+        }
+        labels::capitalise(&enumerate(quantities))
+    }
+
+    fn note(&self, drawing: &Drawing<'_>, has_constants: bool) -> String {
+        let mut names = enumerate(self.y.iter().map(Shown::name).collect());
+        names.extend(self.x.iter().map(|x| format!(" against {}", x.name())));
+        names.extend(self.x.as_ref().and(self.layout.along.as_ref()).map(|along| format!(", as {} grows", along.key)));
+        let mut levels: Vec<String> = self.y.iter().chain(&self.x).map(|shown| shown.confidence_percent().to_string()).collect();
+        levels.dedup();
+        let (seeds, levels) = (format_seed_count(self.manifest.seeds), levels.join(" and "));
+        let exception = if has_constants { ", unless all runs agree" } else { "" };
+        let mut note =
+            format!("Scenario {}: {names}, {seeds} per point; bars: {levels} % intervals{exception}.", self.manifest.scenario);
+        let all_values = || drawing.y.iter().chain(drawing.x);
+        if let Some(missing) = all_values().map(|values| values.runs_without_value).max().filter(|missing| *missing > 0) {
+            let runs = self.manifest.seeds * self.points().len() as u64;
+            note += &format!(" {} of {} runs have no value.", format_count(missing), format_count(runs));
+        }
+        let estimates = all_values().flat_map(|values| &values.estimates);
+        if estimates.into_iter().any(|estimate| estimate.is_none_or(|estimate| !estimate.value.is_finite())) {
+            note += " Points without a finite value are not drawn.";
+        }
+        match drawing.overloaded.iter().filter(|is_overloaded| **is_overloaded).count() as u64 {
+            0 => note,
+            count => format!("{note} Overloaded, with a growing backlog: {}.", count_with_noun(count, "point")),
+        }
+    }
+
+    /// If the figure shows a latency, names the points with a large share of unanswered operations.
+    fn unanswered_note<E>(&self, read: Read<'_, E>) -> Result<String, E> {
+        let Some(metric) = self.y.iter().chain(&self.x).find_map(Shown::latency_metric) else { return Ok(String::new()) };
+        let points = self.points().iter().zip(unanswered_points(&self.manifest, metric, read)?);
+        let mut points: Vec<_> = points.filter_map(|(point, unanswered)| Some((*point, unanswered?))).collect();
+        points.compact_sort_by(|(_, one), (_, other)| other.share().total_cmp(&one.share()));
+        let places = points
+            .iter()
+            .map(|(point, share)| format!("{} at {}", share.percentage(), describe_point(&self.manifest.axes, *point)));
+        Ok(latency::describe_omissions(&places.collect::<Vec<_>>()))
+    }
+}
+
+/// Joins items as in `a, b and c`.
+fn enumerate(mut items: Vec<String>) -> String {
+    let last = items.pop().unwrap_or_default();
+    if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
+}

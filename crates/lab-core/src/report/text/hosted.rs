@@ -1,0 +1,64 @@
+//! The lines of the short report that only runs of real programs have: the figures that Maelstrom reports.
+
+use super::numbers::{format_number, format_value};
+use crate::metrics::Unit;
+use crate::plan::Plan;
+use crate::report::escape::one_line;
+use quorate_engine::collections::ChunkSet;
+use quorate_engine::workload::{LoadModel, Population};
+use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD};
+use quorate_harness::options::OptionValue;
+
+/// Names the servers, the command and the workload.
+pub(super) fn describe_program(plan: &Plan) -> String {
+    let time = if plan.options.flag(REAL_TIME) { " in real time (the run will not repeat)" } else { "" };
+    let mut programs = servers(plan);
+    programs.extend(Some(plan.options.words(COMMAND).join(" ")).filter(|command| !command.is_empty()));
+    let programs = if programs.is_empty() { "the programs of the roles".to_string() } else { programs.join(" with ") };
+    format!("{}{time}, workload {}", one_line(&programs), plan.options.choice(WORKLOAD))
+}
+
+/// The distinct programs in the options `server`, without their arguments.
+fn servers(plan: &Plan) -> Vec<String> {
+    let programs = plan.options.iter_all().filter_map(|(path, value)| match value {
+        OptionValue::Words(words) if path.rsplit('.').next() == Some("server") => words.into_iter().next(),
+        _ => None,
+    });
+    programs.collect::<ChunkSet<_>>().into_iter().collect()
+}
+
+/// Returns `(label, sentence)` pairs, or nothing for other protocols. `value_of` looks up a metric.
+pub(super) fn facts(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Vec<(&'static str, String)> {
+    if !plan.is_hosted() {
+        return Vec::new();
+    }
+    let messages = value_of("per_op.server_messages").zip(value_of("per_op.all_messages")).map(|(servers, all)| {
+        (
+            "Messages",
+            format!("{} per operation between servers, {} with those of clients", format_number(servers), format_number(all)),
+        )
+    });
+    let quantiles = [("median", "p50"), ("p95", "p95"), ("p99", "p99"), ("maximum", "max")].into_iter().map(|(word, suffix)| {
+        value_of(&format!("stable.latency_{suffix}")).map(|value| format!("{word} {}", format_value(value, Unit::Seconds)))
+    });
+    let latencies = quantiles.collect::<Option<Vec<_>>>().map(|parts| ("Stable after", parts.join(", ")));
+    let sent: f64 = ["ops.ok", "ops.refused", "ops.unknown"].into_iter().filter_map(&value_of).sum();
+    let asked = requests_at_full_rate(plan);
+    let shortfall = (asked > REQUESTS_MIN && sent < asked / 2.0 && messages.is_some()).then(|| {
+        ("Load", format!("clients waited so long that they sent {sent} of about {} requests", format_number(libm::round(asked))))
+    });
+    shortfall.into_iter().chain(messages).chain(latencies).collect()
+}
+
+/// Fewer requests could be half as many by chance.
+const REQUESTS_MIN: f64 = 40.0;
+
+/// The number of requests that the clients with `one-at-a-time` send if they never wait.
+fn requests_at_full_rate(plan: &Plan) -> f64 {
+    let populations = plan.populations.iter().filter(|entry| entry.odds.is_always()).map(|entry| &entry.population);
+    let count = |population: &Population| match &population.load_model {
+        LoadModel::Open { interval } => population.until.since(population.from) as f64 / interval.distribution().mean(),
+        _ => 0.0,
+    };
+    populations.filter(|population| plan.links.settings().one_at_a_time.contains(&population.number)).map(count).sum()
+}

@@ -1,0 +1,483 @@
+//! Runs a plan with one seed ([`run_seed`]) and combines the results of many seeds ([`summarise`]). This module is
+//! single-threaded. Parallel callers distribute the seeds themselves and pass the results in seed order, so reports do not depend
+//! on the number of threads. [`crate::report`] formats the results.
+//!
+//! A *check* is a property that the protocol must always have, such as `linearizable`. An *expectation* is a bound that the
+//! scenario sets, such as `p99(op.latency) <= 50ms`.
+
+#![warn(missing_docs)]
+
+mod accumulator;
+mod answered;
+mod check_tally;
+mod columns;
+mod expected_checks;
+mod explanation;
+pub(crate) mod fault_periods;
+mod goodput;
+mod marks;
+mod measure;
+mod multi_run;
+mod overload;
+mod sequential;
+mod service;
+#[allow(missing_docs, reason = "internal to reports; not public API")]
+pub mod sides;
+mod stored_runs;
+mod too_short;
+mod unanswered;
+mod window;
+
+pub use accumulator::RunAccumulator;
+pub(crate) use answered::ANSWERED;
+pub use check_tally::CheckSummary;
+pub(crate) use check_tally::summarise_checks;
+pub use columns::SpillFile;
+pub use marks::MarkTally;
+pub(crate) use measure::{answered_operations, summarise_latencies};
+pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
+pub(crate) use multi_run::{combined_digest, digest_of_runs};
+pub(crate) use overload::OverloadSign;
+pub use overload::Overloaded;
+pub use sequential::{SequentialRuns, StoppingTest};
+pub(crate) use stored_runs::{Judgement, StoredRuns};
+pub(crate) use too_short::{is_too_short, premature_metric_reason};
+pub use unanswered::Unanswered;
+pub(crate) use window::{WindowedRun, busiest_queue};
+
+use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
+use crate::monitoring::{SampledRun, alert_metric_values};
+use crate::plan::Plan;
+use crate::statistics::{Latencies, LatencyScope};
+use quorate_check::Verdict;
+use quorate_check::history::History;
+use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
+use quorate_engine::collections::CompactSort;
+use quorate_engine::outcome::{Digest, Outcome};
+use quorate_engine::script::Record;
+use quorate_engine::setup::Setup;
+use quorate_engine::trace::{Trace, TraceSelection};
+pub use quorate_harness::registry::ReportDetail;
+use quorate_harness::registry::{Check, ClientOperation, Job, JobError, Report};
+use quorate_harness::{hosted, settings};
+use std::borrow::Cow;
+use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+#[doc(hidden)]
+pub use crate::released::run::*;
+
+/// Whether to verify the state hashes that replicas report, by recomputing them from the replicas' actual states.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Verify {
+    /// Only if an expectation names the check `verified`.
+    IfExpected,
+    /// In every run, which is slower.
+    Always,
+}
+
+/// The results of one run, with its verdicts.
+#[derive(Clone, Debug)]
+pub struct RunReport<'p> {
+    /// The plan that was run.
+    pub plan: &'p Plan,
+    /// The seed of the run.
+    pub seed: u64,
+    /// The overall verdict on expectations and checks.
+    pub verdict: VerdictStatus,
+    /// The verdict on each expectation, in the plan's order.
+    pub expectations: Vec<ExpectationVerdict>,
+    /// The results of the checks.
+    pub checks: Vec<Check>,
+    /// The value of each metric, in the order of [`crate::metrics::for_protocol`]; `None` if this run has no value for it.
+    pub metrics: Vec<(&'static str, Option<f64>)>,
+    /// The value of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`].
+    pub slices: Vec<(Arc<str>, Option<f64>)>,
+    /// Everything that the engine recorded.
+    pub outcome: Outcome,
+    /// The protocol-specific section of the report, or null if the [`ReportDetail`] excluded it.
+    pub evidence: serde_json::Value,
+    /// The operations as clients saw them, if they were kept.
+    pub history: Option<History>,
+}
+
+/// The compact result of one run, which is all that multi-run reports need.
+#[derive(Clone, PartialEq, Debug)]
+pub struct SeedResult {
+    /// The seed of the run.
+    pub seed: u64,
+    /// A hash of everything that happened in the run.
+    pub digest: Digest,
+    /// The overall verdict on the checks and on those expectations that a single run can decide.
+    pub verdict: VerdictStatus,
+    /// The verdict of each check.
+    pub checks: Vec<(&'static str, Verdict)>,
+    /// The value of each metric, in the order of [`crate::metrics::for_protocol`].
+    pub metrics: Vec<(&'static str, Option<f64>)>,
+    /// The value of each filtered message count, in the order of [`Plan::slices`].
+    pub slices: Vec<(Arc<str>, Option<f64>)>,
+    /// The latencies of the answered operations.
+    pub latencies: Latencies,
+}
+
+/// The reason why a run could not be completed. Unless the protocol panicked, the scenario is at fault and the message says what
+/// to change.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RunFailure {
+    /// The scenario key or the flag at fault, such as `protocol.gossip.fanout` or `--seed`. Empty if there is none.
+    pub path: String,
+    /// What is wrong.
+    pub message: String,
+    /// Whether the protocol panicked, or the machine could not run a program.
+    pub is_panic: bool,
+}
+
+impl RunFailure {
+    pub(crate) fn new(path: impl Into<String>, message: impl Into<String>) -> RunFailure {
+        RunFailure { path: path.into(), message: message.into(), is_panic: false }
+    }
+}
+
+impl fmt::Display for RunFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.path.is_empty() {
+            write!(f, "{}: ", self.path)?;
+        }
+        f.write_str(&self.message)
+    }
+}
+
+impl std::error::Error for RunFailure {}
+
+/// Runs one seed.
+///
+/// # Errors
+/// Fails if options contradict each other, if the protocol does not support an operation, or if the run cannot finish.
+pub fn run_seed(plan: &Plan, seed: u64, verify: Verify) -> Result<RunReport<'_>, RunFailure> {
+    run_seed_with_detail(plan, seed, verify, ReportDetail::Evidence)
+}
+
+/// Runs one seed and keeps only what summaries of many runs need.
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure> {
+    measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, plan.protocol.run).map(|report| report.brief())
+}
+
+/// Runs one seed and keeps the level of detail selected by `detail`.
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
+    measure_run(plan, seed, verify, detail, plan.protocol.run).map(|run| add_verdicts(plan, run))
+}
+
+/// Runs one seed and records a trace of the selected events. The report equals that of [`run_seed`].
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
+    let mut trace = None;
+    let run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Evidence, |job| {
+        let (report, recorded) = (plan.protocol.trace)(job, selection)?;
+        trace = Some(recorded);
+        Ok(report)
+    })?;
+    Ok((add_verdicts(plan, run), trace.expect("a successful traced run sets the trace")))
+}
+
+/// Adds the verdicts on the expectations, and the overall verdict.
+fn add_verdicts<'p>(plan: &'p Plan, mut run: RunReport<'p>) -> RunReport<'p> {
+    run.expectations = plan.expectations.iter().map(|expectation| expectation.judge_one(&run)).collect();
+    add_latency_remarks(plan, LatencyScope::ALL.map(|scope| run.unanswered_in(scope)), &mut run.expectations);
+    run.verdict = run.combined_verdict(run.expectations.iter().map(|result| result.standing));
+    run
+}
+
+/// Adds a large share of unanswered operations to the verdict of each expectation on a latency.
+fn add_latency_remarks(plan: &Plan, unanswered: [Option<Unanswered>; 2], verdicts: &mut [ExpectationVerdict]) {
+    for (expectation, verdict) in plan.expectations.iter().zip(verdicts) {
+        unanswered.iter().flatten().for_each(|unanswered| unanswered.add_remark(&expectation.claim, verdict));
+    }
+}
+
+/// Runs one seed and computes its metrics, but does not judge expectations. `run` is the protocol's entry point.
+fn measure_run(
+    plan: &Plan,
+    seed: u64,
+    verify: Verify,
+    detail: ReportDetail,
+    run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
+) -> Result<RunReport<'_>, RunFailure> {
+    let mut setup = plan.setup(seed);
+    let measures_verified = plan.slices.iter().any(|slice| slice.check() == Some("verified"));
+    setup.verify = verify == Verify::Always || measures_verified || has_expectation_on(plan, "verified");
+    let options = plan.options_of(seed);
+    let job = Job { keep: detail, ..plan.job(&setup, &options) };
+    let mut report = run_with_checks(plan, &job, run)?;
+    too_short::withdraw_premature_violations(plan, &job, &mut report);
+    meter_final_window(plan, &job, &mut report.outcome)?;
+    let history =
+        report.history.take().map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
+    let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics);
+    report.metrics.extend(alert_metric_values(SampledRun { plan, outcome: &report.outcome, checks: &report.checks }));
+    let mut value_of = |metric: &MetricRef| match metric.check() {
+        Some(check) => expected_checks::measure(plan, &job, &mut report, check),
+        None => measure::slice(plan, &report.outcome, &metrics, &report.metrics, metric),
+    };
+    let slices = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).collect();
+    Ok(RunReport {
+        plan,
+        seed,
+        verdict: VerdictStatus::Held,
+        expectations: Vec::new(),
+        checks: report.checks,
+        metrics,
+        slices,
+        outcome: report.outcome,
+        evidence: report.evidence,
+        history,
+    })
+}
+
+/// If a population's limit of operations decided when the cool-down began, the engine has metered the queues for too long. The
+/// window is known now, so this repeats the run with it.
+fn meter_final_window(plan: &Plan, job: &Job<'_>, outcome: &mut Outcome) -> Result<(), RunFailure> {
+    let settings = job.setup.settings();
+    if settings.metered_periods.is_empty() || plan.window_margins().is_none_or(|margins| margins.cool_down == 0) {
+        return Ok(());
+    }
+    let run = WindowedRun::new(plan, job.setup, outcome);
+    let [links, signatures, hosts] = run.loads();
+    if run.periods != hosts.periods && [links, signatures, hosts].iter().any(|load| !load.queues.is_empty()) {
+        let setup = job.setup.clone().with_settings(settings.clone().with_metered_periods(run.window.periods));
+        let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
+        outcome.ledger = run_protocol(plan, || (plan.protocol.run)(&job))?.outcome.ledger;
+    }
+    Ok(())
+}
+
+/// Runs a job, and judges the protocol's own checks and those that the scenario expects.
+fn run_with_checks(
+    plan: &Plan,
+    job: &Job<'_>,
+    run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
+) -> Result<Report, RunFailure> {
+    let mut report = run_protocol(plan, || run(job))?;
+    expected_checks::judge(plan, job, &mut report);
+    report.checks.compact_sort_by_key(|check| is_action_check(check.name));
+    Ok(report)
+}
+
+/// Whether a check judges what a node sends, rather than the harm that follows. Reports name the harm first.
+pub(crate) fn is_action_check(name: &str) -> bool {
+    [DURABLE_PROMISES, LEADER_ACTIONS].contains(&name)
+}
+
+/// Runs one seed and returns only the engine's outcome.
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn simulate(plan: &Plan, seed: u64) -> Result<Outcome, RunFailure> {
+    let setup = plan.setup(seed);
+    let options = plan.options_of(seed);
+    run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &options))).map(|report| report.outcome)
+}
+
+/// Runs one seed and records every random decision.
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn record_seed(plan: &Plan, seed: u64) -> Result<(Outcome, Record), RunFailure> {
+    let setup = Setup { records: true, ..plan.setup(seed) };
+    let report = run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &plan.options_of(seed))))?;
+    let mut outcome = report.outcome;
+    let record = outcome.record.take().expect("recording is enabled in the setup");
+    Ok((outcome, *record))
+}
+
+/// Lets the protocol validate the plan's options and operations. Protocols validate at startup, so a 1 ns run per combination of
+/// options is enough.
+///
+/// # Errors
+/// The first rejected option or operation.
+pub fn check_with_protocol(plan: &Plan) -> Result<(), RunFailure> {
+    let mut setup = plan.setup(plan.seed);
+    setup.duration = 1;
+    setup.faults.clear();
+    setup.populations = plan.populations.iter().map(|entry| entry.population.clone()).collect();
+    for combination in 0..plan.option_combinations() {
+        let options = plan.options_of_combination(combination);
+        match run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &options))) {
+            // Ignore failures that point to no scenario key: they may be artefacts of the truncated run.
+            Err(failure) if failure.is_panic || !failure.path.is_empty() => return Err(failure),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+impl RunReport<'_> {
+    /// Combines the verdicts on the checks with those on the expectations.
+    fn combined_verdict(&self, expectation_statuses: impl Iterator<Item = VerdictStatus>) -> VerdictStatus {
+        combine_statuses(expectation_statuses.chain(self.checks.iter().map(|check| status_of_check(&check.verdict))))
+    }
+
+    /// The verdict on the checks and expectations that every run must satisfy.
+    pub(crate) fn verdict_without_statistics(&self) -> VerdictStatus {
+        let expectations = &self.plan.expectations;
+        let claims = expectations.iter().map(|expectation| &expectation.claim).filter(|claim| claim.binds_each_run());
+        let checks = self.checks.iter().filter(|check| !multi_run::has_only_rate_expectations(expectations, check.name));
+        combine_statuses(claims.map(|claim| claim.judge_run(self)).chain(checks.map(|check| status_of_check(&check.verdict))))
+    }
+
+    /// The operations that the latencies omit, if their share is large.
+    pub fn unanswered(&self) -> Option<Unanswered> {
+        self.unanswered_in(LatencyScope::Run)
+    }
+
+    pub(crate) fn unanswered_in(&self, scope: LatencyScope) -> Option<Unanswered> {
+        Unanswered::in_scope(scope, |name| self.metric(name).unwrap_or(0.0))
+    }
+
+    /// The checks and expectations that failed, as (name, evidence).
+    pub fn failures(&self) -> Vec<(String, String)> {
+        let checks = self.checks.iter().filter_map(|check| match &check.verdict {
+            Verdict::Violation(evidence) => Some((check.name.to_string(), evidence.clone())),
+            _ => None,
+        });
+        let expectations = self.plan.expectations.iter().zip(&self.expectations);
+        let failed_expectations = expectations
+            .filter(|(_, result)| result.standing == VerdictStatus::Failed)
+            .map(|(expectation, result)| (expectation.name.to_string(), result.observed.clone()));
+        checks.chain(failed_expectations).collect()
+    }
+
+    /// Reduces the report to the compact result needed for multi-run summaries.
+    pub fn brief(&self) -> SeedResult {
+        let claims = self.plan.expectations.iter().map(|expectation| &expectation.claim);
+        let single_run_claims = claims.filter(|claim| claim.needs_several_runs().is_none());
+        SeedResult {
+            seed: self.seed,
+            digest: self.outcome.digest,
+            verdict: self.combined_verdict(single_run_claims.map(|claim| claim.judge_run(self))),
+            checks: self.checks.iter().map(|check| (check.name, check.verdict.clone())).collect(),
+            metrics: self.metrics.clone(),
+            slices: self.slices.clone(),
+            latencies: self.latencies().into_owned(),
+        }
+    }
+}
+
+impl RunResults for RunReport<'_> {
+    fn metric(&self, name: &str) -> Option<f64> {
+        find_metric(&self.metrics, &self.slices, name)
+    }
+
+    fn check(&self, name: &str) -> Option<&Verdict> {
+        self.checks.iter().find(|check| check.name == name).map(|check| &check.verdict)
+    }
+
+    fn latencies(&self) -> Cow<'_, Latencies> {
+        let all = latencies(&self.outcome);
+        if self.plan.window_margins().is_none() {
+            return Cow::Owned(all);
+        }
+        let setup = self.plan.setup(self.seed);
+        Cow::Owned(all.with_window(Latencies::of(WindowedRun::new(self.plan, &setup, &self.outcome).latencies())))
+    }
+}
+
+impl RunResults for SeedResult {
+    fn metric(&self, name: &str) -> Option<f64> {
+        find_metric(&self.metrics, &self.slices, name)
+    }
+
+    fn check(&self, name: &str) -> Option<&Verdict> {
+        self.checks.iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
+    }
+
+    fn latencies(&self) -> Cow<'_, Latencies> {
+        Cow::Borrowed(&self.latencies)
+    }
+}
+
+/// The value of a metric or of a filtered message count.
+fn find_metric(metrics: &[(&'static str, Option<f64>)], message_counts: &[(Arc<str>, Option<f64>)], name: &str) -> Option<f64> {
+    let metric = metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value);
+    metric.or_else(|| message_counts.iter().find(|(counted, _)| **counted == *name).map(|(_, value)| *value)).flatten()
+}
+
+/// The latencies of the answered operations of a run.
+pub(crate) fn latencies(outcome: &Outcome) -> Latencies {
+    Latencies::of(answered_operations(outcome).filter_map(|operation| Some(operation.completed()?.since(operation.invoked()?))))
+}
+
+/// Whether an expectation refers to the check.
+fn has_expectation_on(plan: &Plan, check: &str) -> bool {
+    plan.expectations.iter().any(|expectation| expectation.claim.check() == Some(check))
+}
+
+/// Maps a check's verdict to a status. A check that does not apply to the run (`NotJudged`) counts as held.
+pub(crate) fn status_of_check(verdict: &Verdict) -> VerdictStatus {
+    match verdict {
+        Verdict::Ok => VerdictStatus::Held,
+        Verdict::Violation(_) => VerdictStatus::Failed,
+        Verdict::Unknown(_) => VerdictStatus::Undecided,
+        Verdict::NotJudged(_) => VerdictStatus::Held,
+    }
+}
+
+/// Returns the worst of the statuses, or `Held` if there are none.
+fn combine_statuses(statuses: impl Iterator<Item = VerdictStatus>) -> VerdictStatus {
+    statuses.max().unwrap_or(VerdictStatus::Held)
+}
+
+/// Calls into the protocol and converts a panic to an error, so that the report can name the seed.
+pub(crate) fn run_protocol<T>(plan: &Plan, run: impl FnOnce() -> Result<T, JobError>) -> Result<T, RunFailure> {
+    match catch_unwind(AssertUnwindSafe(run)) {
+        Ok(result) => result.map_err(|error| locate_failure(plan, error)),
+        Err(panic) => {
+            let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
+            let message = format!("the protocol {} panicked: {}", plan.protocol.name, text.unwrap_or("without a message"));
+            Err(RunFailure { is_panic: true, ..RunFailure::new("", message) })
+        }
+    }
+}
+
+/// Finds the scenario key that caused an error.
+fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
+    match error {
+        JobError::Options(error) if ["variant", settings::FIRST_LEADER, settings::VALUE_SIZE].contains(&error.field) => {
+            RunFailure::new(error.field, error.message)
+        }
+        JobError::Options(error) if error.field == hosted::MACHINE => {
+            RunFailure { is_panic: true, ..RunFailure::new("", error.message) }
+        }
+        JobError::Options(error) if error.field == "roles" && plan.options.get("roles").is_none() => {
+            RunFailure::new(if plan.links.settings().roles.is_empty() { "nodes" } else { "roles" }, error.message)
+        }
+        JobError::Options(error) => RunFailure::new(format!("protocol.{}.{}", plan.protocol.name, error.field), error.message),
+        JobError::Workload(index, message) => {
+            let operation = &plan.workload[index];
+            // Each membership change is a separate entry in the file, so the error can point to the exact entry.
+            let membership_changes = plan.asks.iter().filter(|entry| matches!(entry.ask, ClientOperation::Administer(_)));
+            let index = membership_changes
+                .clone()
+                .position(|entry| entry.ask == operation.ask && entry.from.contains(operation.to) && entry.at <= operation.at);
+            let path = match index {
+                Some(_) if membership_changes.count() == 1 => "workload.changes".to_string(),
+                Some(index) => format!("workload.changes[{index}]"),
+                None => "workload".to_string(),
+            };
+            RunFailure::new(path, format!("operation for {} at {}: {message}", operation.to, operation.at))
+        }
+        JobError::Population(index, message) => {
+            RunFailure::new(format!("workload.clients[{index}]"), format!("operation sent by these clients: {message}"))
+        }
+        JobError::Unexplorable(reason) => RunFailure::new("protocol", format!("exhaustive search is not available: {reason}")),
+        JobError::Run(error) => RunFailure::new("", error.to_string()),
+    }
+}

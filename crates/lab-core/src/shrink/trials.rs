@@ -1,0 +1,126 @@
+//! The shrinker's search state: tries candidate changes to a failing scenario, and keeps those that preserve the failure.
+
+use super::Shrunk;
+use super::cause::Cause;
+use crate::plan::Plan;
+use crate::schedule::rebuild;
+use quorate_engine::collections::ChunkSet;
+use quorate_engine::wire::Wire;
+use std::ops::Range;
+
+/// The most parts into which delta debugging splits a list if the failure is a missed bound.
+const CHUNKS_FOR_BOUND_MAX: usize = 64;
+
+/// Returns the lowest index in `0..count` that satisfies a predicate. Implementations may evaluate the predicate in parallel.
+pub type FindFirst<'a> = dyn Fn(u64, &(dyn Fn(u64) -> bool + Sync)) -> Option<u64> + 'a;
+
+/// The sequential implementation of [`FindFirst`].
+pub fn find_in_order(count: u64, predicate: &(dyn Fn(u64) -> bool + Sync)) -> Option<u64> {
+    (0..count).find(|index| predicate(*index))
+}
+
+/// The smallest failing scenario found so far, and the budget for improving on it.
+pub(super) struct Shrinker<'a> {
+    pub(super) plan: Plan,
+    pub(super) cause: &'a Cause,
+    /// Number of runs used so far.
+    runs: u64,
+    runs_max: u64,
+    find_first: &'a FindFirst<'a>,
+    /// The `(scenario digest, number of seeds)` of each candidate tried so far, so that no candidate is run twice.
+    already_tried: ChunkSet<(u64, u64)>,
+}
+
+impl<'a> Shrinker<'a> {
+    pub(super) fn new(plan: Plan, cause: &'a Cause, runs_max: u64, find_first: &'a FindFirst<'a>) -> Shrinker<'a> {
+        Shrinker { plan, cause, runs: 0, runs_max, find_first, already_tried: ChunkSet::new() }
+    }
+
+    pub(super) fn finish(self) -> Shrunk {
+        Shrunk { plan: self.plan, property: self.cause.failure.property.clone(), runs: self.runs }
+    }
+
+    pub(super) fn has_budget(&self) -> bool {
+        self.runs < self.runs_max
+    }
+
+    /// Applies `change` and keeps the result if the property still fails with one of `seed_count` seeds, starting with the current
+    /// seed. Returns whether the change was kept.
+    pub(super) fn try_change(&mut self, seed_count: u64, change: impl FnOnce(&mut Plan)) -> bool {
+        let mut candidate = self.plan.clone();
+        change(&mut candidate);
+        if candidate == self.plan {
+            return false;
+        }
+        // A change may make the scenario invalid, for example by leaving a restart without its crash.
+        let Ok(candidate) = rebuild(&candidate) else { return false };
+        if candidate == self.plan || !self.cause.admits(&candidate) {
+            return false;
+        }
+        let seed_count = seed_count.min(self.runs_max.saturating_sub(self.runs));
+        let digest = candidate.to_json().to_string().wire_digest();
+        if seed_count == 0 || !self.already_tried.insert((digest, seed_count)) {
+            return false;
+        }
+        let seed_of = |index: u64| if index == 0 { candidate.seed } else { index };
+        let cause = self.cause;
+        let found = (self.find_first)(seed_count, &|index| cause.explains(&candidate, seed_of(index)));
+        self.runs += found.map_or(seed_count, |index| index + 1);
+        let Some(index) = found else { return false };
+        let seed = seed_of(index);
+        self.plan = Plan { seed, ..candidate };
+        true
+    }
+
+    /// Returns the first of `seeds` with which the property fails.
+    pub(super) fn find_seed(&mut self, plan: &Plan, seeds: Range<u64>) -> Option<u64> {
+        let count = (seeds.end - seeds.start).min(self.runs_max.saturating_sub(self.runs));
+        let cause = self.cause;
+        let found = (self.find_first)(count, &|index| cause.explains(plan, seeds.start + index));
+        self.runs += found.map_or(count, |index| index + 1);
+        found.map(|index| seeds.start + index)
+    }
+
+    /// Adopts the first of `scenario(0)` to `scenario(count - 1)` in which the property fails. Returns whether one was found.
+    pub(super) fn try_scenarios(&mut self, count: u64, scenario: &(dyn Fn(u64) -> Plan + Sync)) -> bool {
+        let count = count.min(self.runs_max.saturating_sub(self.runs));
+        let cause = self.cause;
+        let predicate =
+            |index: u64| rebuild(&scenario(index)).is_ok_and(|plan| cause.admits(&plan) && cause.explains(&plan, plan.seed));
+        let found = (self.find_first)(count, &predicate);
+        self.runs += found.map_or(count, |index| index + 1);
+        let Some(plan) = found.and_then(|index| rebuild(&scenario(index)).ok()) else { return false };
+        self.plan = plan;
+        true
+    }
+
+    /// Delta debugging: tries to remove all items, then chunks of half the size, down to single items (after A. Zeller and R.
+    /// Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", IEEE TSE 28(2), 2002). Returns whether any were removed.
+    pub(super) fn remove_items(
+        &mut self,
+        seed_count: u64,
+        count: impl Fn(&Plan) -> usize,
+        remove: impl Fn(&mut Plan, Range<usize>),
+    ) -> bool {
+        let mut has_changed = false;
+        let mut chunk_size = count(&self.plan);
+        while chunk_size > 0 {
+            // A bound that needs hundreds of items is no clearer with a few less, and each attempt runs them all.
+            if self.cause.failure.is_bound && count(&self.plan) > CHUNKS_FOR_BOUND_MAX * chunk_size {
+                break;
+            }
+            let mut start = 0;
+            while start < count(&self.plan) && self.has_budget() {
+                let range = start..(start + chunk_size).min(count(&self.plan));
+                if self.try_change(seed_count, |plan| remove(plan, range)) {
+                    has_changed = true;
+                } else {
+                    start += chunk_size;
+                }
+            }
+            // Halve the chunk size, rounding up; after single items it becomes 0.
+            chunk_size = chunk_size.min(count(&self.plan)).div_ceil(2).min(chunk_size - 1);
+        }
+        has_changed
+    }
+}

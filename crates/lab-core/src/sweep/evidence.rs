@@ -1,0 +1,204 @@
+//! The evidence of a sweep: what judging its points needs beyond the metrics in its rows. For each point, these are the
+//! expectations, the verdicts of the checks in each run and, if an expectation pools them or the scenario has a
+//! `[window]`, the latencies of each run.
+
+use crate::expect::{Expectation, Intern};
+use crate::plan::Plan;
+use crate::run::SeedResult;
+use crate::statistics::{Latencies, LatencyScope};
+use quorate_check::Verdict;
+use quorate_engine::collections::ChunkMap;
+use quorate_harness::judge::unpromised_violation;
+use serde_json::{Value, json};
+use std::borrow::Cow;
+use std::fmt::Write;
+use std::iter::repeat_n;
+
+/// The evidence of consecutive rows.
+#[derive(Clone, Default, Debug)]
+pub struct Evidence {
+    /// In ascending order of points.
+    points: Vec<PointEvidence>,
+}
+
+/// The verdict of each check in one run.
+pub(super) type Checks = Vec<(&'static str, Verdict)>;
+
+/// The evidence of consecutive rows of one point.
+#[derive(Clone, Debug)]
+pub(super) struct PointEvidence {
+    point: u64,
+    pub(super) first_row: u64,
+    expectations: Vec<Expectation>,
+    /// The distinct combinations of verdicts. Each keeps the explanations of its first run, because reports quote no later run.
+    pub(super) outcomes: Vec<Checks>,
+    /// Finds an outcome by its [`essence`] while runs are added.
+    outcome_indices: ChunkMap<Vec<(&'static str, u8, String)>, usize>,
+    /// For each run, an index into `outcomes`.
+    pub(super) runs: Vec<usize>,
+    /// Empty unless the latencies are pooled. If no expectation does that, they cover only the measurement window.
+    pub(super) latencies: Vec<Latencies>,
+}
+
+impl Evidence {
+    /// Adds the run of the next row.
+    pub(super) fn add_run(&mut self, point: u64, row: u64, plan: &Plan, run: SeedResult) {
+        let expectations = &plan.expectations;
+        if self.points.last().is_none_or(|last| last.point != point) {
+            let (outcomes, outcome_indices, runs, latencies) = Default::default();
+            let expectations = expectations.clone();
+            self.points.push(PointEvidence { point, first_row: row, expectations, outcomes, outcome_indices, runs, latencies });
+        }
+        let current = self.points.last_mut().expect("the point was just added");
+        let outcome = current.outcome_index(run.checks);
+        current.runs.push(outcome);
+        if expectations.iter().any(|expectation| expectation.claim.pools_latencies()) {
+            current.latencies.push(run.latencies);
+        } else if plan.window_margins().is_some() {
+            current.latencies.push(LatencyScope::Window.select(Cow::Owned(run.latencies)).into_owned());
+        }
+    }
+
+    /// Appends the evidence of the rows that follow.
+    pub fn append(&mut self, other: Evidence) {
+        for next in other.points {
+            let Some(last) = self.points.last_mut().filter(|last| last.point == next.point) else {
+                self.points.push(next);
+                continue;
+            };
+            let indices: Vec<usize> = next.outcomes.into_iter().map(|checks| last.outcome_index(checks)).collect();
+            last.runs.extend(next.runs.iter().map(|outcome| indices[*outcome]));
+            last.latencies.extend(next.latencies);
+        }
+    }
+
+    pub(super) fn of_point(&self, point: u64) -> Option<&PointEvidence> {
+        self.points.binary_search_by_key(&point, |evidence| evidence.point).ok().map(|index| &self.points[index])
+    }
+
+    /// The expectations at a point, or `None` if none of the rows belongs to the point.
+    pub fn expectations(&self, point: u64) -> Option<&[Expectation]> {
+        self.of_point(point).map(|evidence| &evidence.expectations[..])
+    }
+
+    /// Encodes the evidence as JSON. The bytes do not depend on how the rows were divided into blocks.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        self.points.iter().map(PointEvidence::to_json).collect::<Value>().to_string().into_bytes()
+    }
+
+    /// The inverse of [`Evidence::to_bytes`]. Returns `None` unless the bytes hold the evidence of exactly `row_count` rows.
+    pub fn from_bytes(bytes: &[u8], row_count: usize, intern: Intern) -> Option<Evidence> {
+        let mut rows_left = row_count;
+        let document: Value = serde_json::from_slice(bytes).ok()?;
+        let points = parse_list(&document, |point| PointEvidence::from_json(point, &mut rows_left, intern))?;
+        (rows_left == 0).then_some(Evidence { points })
+    }
+}
+
+impl PointEvidence {
+    fn outcome_index(&mut self, checks: Checks) -> usize {
+        // Most runs have the outcome of the run before, which spares them the look-up.
+        if let Some(previous) = self.runs.last().filter(|index| essence(&self.outcomes[**index]).eq(essence(&checks))) {
+            return *previous;
+        }
+        let key = essence(&checks).map(|(name, kind, reason)| (name, kind, reason.to_string())).collect();
+        *self.outcome_indices.entry(key).or_insert_with(|| {
+            self.outcomes.push(checks);
+            self.outcomes.len() - 1
+        })
+    }
+
+    fn to_json(&self) -> Value {
+        let outcome = |checks: &Checks| checks.iter().map(check_json).collect::<Value>();
+        let repetitions = self.runs.chunk_by(usize::eq).map(|same| (same[0] as u64, same.len() as u64));
+        json!({
+            "point": self.point,
+            "first_row": self.first_row,
+            "expectations": self.expectations.iter().map(Expectation::to_stored).collect::<Value>(),
+            "outcomes": self.outcomes.iter().map(outcome).collect::<Value>(),
+            "runs": format_pairs(repetitions),
+            "latencies": self.latencies.iter().map(latencies_json).collect::<Value>(),
+        })
+    }
+
+    fn from_json(stored: &Value, rows_left: &mut usize, intern: Intern) -> Option<PointEvidence> {
+        let outcomes = parse_list(&stored["outcomes"], |checks| parse_list(checks, |check| parse_check(check, intern)))?;
+        let mut runs = Vec::new();
+        for (outcome, count) in parse_pairs(&stored["runs"])? {
+            *rows_left = rows_left.checked_sub(count as usize).filter(|_| outcome < outcomes.len() as u64)?;
+            runs.extend(repeat_n(outcome as usize, count as usize));
+        }
+        Some(PointEvidence {
+            point: stored["point"].as_u64()?,
+            first_row: stored["first_row"].as_u64()?,
+            expectations: parse_list(&stored["expectations"], |expectation| Expectation::from_stored(expectation, intern))?,
+            outcomes,
+            outcome_indices: ChunkMap::new(),
+            runs,
+            latencies: parse_list(&stored["latencies"], parse_latencies)?,
+        })
+    }
+}
+
+/// What a verdict on an expectation can depend on: the kind of each check's verdict, and the first line of the reason why a check
+/// is undecided.
+fn essence(checks: &Checks) -> impl Iterator<Item = (&'static str, u8, &str)> {
+    checks.iter().map(|(name, verdict)| match verdict {
+        Verdict::Ok => (*name, 0, ""),
+        Verdict::Violation(_) => (*name, 1, ""),
+        Verdict::Unknown(reason) => (*name, 2, reason.lines().next().unwrap_or_default()),
+        Verdict::NotJudged(_) if unpromised_violation(verdict).is_some() => (*name, 4, ""),
+        Verdict::NotJudged(_) => (*name, 3, ""),
+    })
+}
+
+fn check_json((name, verdict): &(&'static str, Verdict)) -> Value {
+    match verdict {
+        Verdict::Ok => json!([name, "ok", ""]),
+        Verdict::Violation(text) => json!([name, "violation", text]),
+        Verdict::Unknown(text) => json!([name, "unknown", text]),
+        Verdict::NotJudged(text) => json!([name, "not-judged", text]),
+    }
+}
+
+fn parse_check(stored: &Value, intern: Intern) -> Option<(&'static str, Verdict)> {
+    let text = stored[2].as_str()?.to_string();
+    let verdict = match stored[1].as_str()? {
+        "ok" => Verdict::Ok,
+        "violation" => Verdict::Violation(text),
+        "unknown" => Verdict::Unknown(text),
+        "not-judged" => Verdict::NotJudged(text),
+        _ => return None,
+    };
+    Some((intern(stored[0].as_str()?), verdict))
+}
+
+/// One histogram, or a list of that of the run and that of its measurement window.
+fn latencies_json(latencies: &Latencies) -> Value {
+    let all = format_pairs(latencies.counts());
+    latencies.narrower_window().map_or_else(|| json!(all), |window| json!([all, format_pairs(window.counts())]))
+}
+
+fn parse_latencies(stored: &Value) -> Option<Latencies> {
+    let histogram = |counts: &Value| Some(Latencies::from_counts(parse_pairs(counts)?.into_iter()));
+    if stored.is_string() { histogram(stored) } else { Some(histogram(&stored[0])?.with_window(histogram(&stored[1])?)) }
+}
+
+fn parse_list<T>(list: &Value, parse: impl FnMut(&Value) -> Option<T>) -> Option<Vec<T>> {
+    list.as_array()?.iter().map(parse).collect()
+}
+
+/// Formats pairs as one string, `1:20 3:4`, which takes a tenth of the memory of a JSON list.
+fn format_pairs(pairs: impl Iterator<Item = (u64, u64)>) -> String {
+    let mut text = String::new();
+    for (value, count) in pairs {
+        let separator = if text.is_empty() { "" } else { " " };
+        write!(text, "{separator}{value}:{count}").expect("writing to a string succeeds");
+    }
+    text
+}
+
+fn parse_pairs(text: &Value) -> Option<Vec<(u64, u64)>> {
+    let parse_pair = |pair: &str| pair.split_once(':').and_then(|(value, count)| value.parse().ok().zip(count.parse().ok()));
+    text.as_str()?.split_ascii_whitespace().map(parse_pair).collect()
+}

@@ -1,0 +1,217 @@
+//! Combines a table with its parsed scenarios ([`Plan`]s), and lists the runs as jobs. Parses each cell's *measure* (the
+//! statistic to compute) and *closed form* (the formula that predicts it) against the cell's scenario.
+
+use super::measure::Measure;
+use super::museum::BugRuns;
+use super::scenarios::{CellRuns, SkipReason};
+use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
+use crate::arithmetic::Quantity;
+use crate::expect::{Statistic, dimension_of, in_unit};
+use crate::plan::{Plan, PlanScope};
+use crate::run::{ANSWERED, Overloaded, RunFailure, SeedResult, Unanswered, run_seed_result};
+use crate::text::{Errors, Problem};
+use quorate_engine::collections::ChunkSet;
+use quorate_harness::run::DIGESTS_MATCH_STATES;
+
+/// A table whose cells were all parsed successfully.
+#[derive(Debug)]
+pub struct TablePlan {
+    pub(super) table: Table,
+    pub(super) scenarios: Vec<PlannedScenario>,
+    /// Indexed by row, then by column.
+    pub(super) cells: Vec<Vec<PlannedCell>>,
+    /// If the table is a list of published bugs, the runs of each bug.
+    pub(super) bugs: Vec<BugRuns>,
+}
+
+#[derive(Debug)]
+pub(super) struct PlannedScenario {
+    pub(super) source: TableScenario,
+    pub(super) plan: Plan,
+    /// The metrics that the cells use.
+    metrics: ChunkSet<&'static str>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum PlannedCell {
+    Skipped(SkipReason),
+    Measured(Box<MeasuredCell>),
+}
+
+/// What to measure for a cell, and what to compare the result with.
+#[derive(Clone, Debug)]
+pub(super) struct MeasuredCell {
+    pub(super) runs: CellRuns,
+    pub(super) measure: Measure,
+    /// The claimed value. This field, `closed_form` and `margin` are in the unit of the measure.
+    pub(super) claimed: Option<f64>,
+    pub(super) closed_form: Option<f64>,
+    pub(super) margin: Margin,
+    pub(super) tolerance: String,
+}
+
+/// A [`Tolerance`] in the unit of the measure.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Margin {
+    Relative(f64),
+    Absolute(f64),
+    /// A number of standard errors of the mean.
+    Sigmas(f64),
+}
+
+/// A run that a table needs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Job {
+    /// The index into the table's scenarios.
+    pub scenario: usize,
+    pub seed: u64,
+}
+
+impl TableScenarios {
+    /// Parses every cell against its scenario. `plans` holds the plan for each element of [`TableScenarios::as_slice`], in order.
+    ///
+    /// # Errors
+    /// All invalid measures, closed forms, claimed values and tolerances.
+    pub fn plan(self, plans: Vec<Plan>) -> Result<TablePlan, Errors> {
+        let TableScenarios { mut table, cells: runs_by_cell, bugs, scenarios } = self;
+        assert_eq!(plans.len(), scenarios.len(), "each scenario needs a plan");
+        let mut problems: Vec<Problem> = Vec::new();
+        let mut planned_scenarios = Vec::new();
+        for (source, mut plan) in scenarios.into_iter().zip(plans) {
+            // A cell may set options that give up a promise, so the checks that the scenario expects do not bind it. Museums and
+            // comparisons rely on their expectations.
+            if table.bugs.is_empty() && table.comparison.is_none() {
+                let runs_only_on_request = |check: &str| [DIGESTS_MATCH_STATES.name, ANSWERED.name].contains(&check);
+                plan.expectations.retain(|expectation| expectation.claim.check().is_none_or(runs_only_on_request));
+            }
+            if plan.seed.checked_add(u64::from(source.seeds).saturating_sub(1)).is_none() {
+                let reason = "the seeds would exceed the largest possible seed; lower the scenario's seed or run fewer";
+                problems.extend(source.unreadable_error(reason).problems);
+            }
+            planned_scenarios.push(PlannedScenario { source, plan, metrics: ChunkSet::new() });
+        }
+        let mut cells = Vec::new();
+        for (row, runs_by_column) in runs_by_cell.into_iter().enumerate() {
+            let mut planned = Vec::new();
+            for (column, runs) in runs_by_column.into_iter().enumerate() {
+                let runs = match runs {
+                    Ok(runs) => runs,
+                    Err(reason) => {
+                        planned.push(PlannedCell::Skipped(reason));
+                        continue;
+                    }
+                };
+                let PlannedScenario { plan, metrics, .. } = &mut planned_scenarios[runs.scenario];
+                match plan_cell(&table, row, column, runs, plan) {
+                    Ok(cell) => {
+                        metrics.extend(cell.measure.metric_names());
+                        metrics.extend(cell.measure.latency_scope().into_iter().flat_map(Unanswered::metrics_of));
+                        metrics.insert(Overloaded::METRIC);
+                        cell.measure.metric().into_iter().for_each(|metric| plan.add_message_count(metric));
+                        planned.push(PlannedCell::Measured(Box::new(cell)));
+                    }
+                    // The same mistake usually occurs in every column of a row. Report it once.
+                    Err(problem)
+                        if problems.iter().any(|existing| existing.span == problem.span && existing.path == problem.path) => {}
+                    Err(problem) => problems.push(*problem),
+                }
+            }
+            cells.push(planned);
+        }
+        if let Some(mut comparison) = table.comparison.take() {
+            problems.extend(comparison.evaluate(&table, &planned_scenarios).err().map(|problem| *problem));
+            table.comparison = Some(comparison);
+        }
+        if !problems.is_empty() {
+            return Err(Errors::new(&table.file, problems));
+        }
+        Ok(TablePlan { table, scenarios: planned_scenarios, cells, bugs })
+    }
+}
+
+/// Parses a cell's measure, claim, closed form and tolerance against the plan of its scenario.
+fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Plan) -> Result<MeasuredCell, Box<Problem>> {
+    let cell_suffix = table.cell_suffix(row, column);
+    let row = &table.rows[row];
+    let cell_scope = PlanScope::of(plan);
+    let scope = cell_scope.scope();
+    let measure =
+        Measure::in_plan(row.measure.text(), plan).map_err(|error| row.measure.expression_problem(&cell_suffix, error))?;
+    let convert = |quantity: Quantity, noun: &str| {
+        let (expected, found) = (dimension_of(measure.unit), quantity.dimension);
+        if found != expected {
+            return Err(format!("the measure is {}, but {noun} is {}{cell_suffix}", expected.describe(), found.describe()));
+        }
+        in_unit(quantity, measure.unit).ok_or_else(|| format!("this duration is too large to represent{cell_suffix}"))
+    };
+    let claimed = row.claimed[column]
+        .as_ref()
+        .map(|claim| convert(claim.quantity, "this value").map_err(|message| claim.location.problem(message)));
+    let closed_form = row.closed_forms[column].as_ref().map(|expression| {
+        let value = closed_form::evaluate(expression.text(), table, &scope)
+            .map_err(|error| expression.expression_problem(&cell_suffix, error))?;
+        convert(value, "this closed form").map_err(|message| expression.problem(message))
+    });
+    let tolerance = row.tolerance[column].as_ref().unwrap_or(&Tolerance::Exact);
+    let margin = match tolerance {
+        Tolerance::Exact => Margin::Absolute(0.0),
+        Tolerance::Relative(fraction) => Margin::Relative(*fraction),
+        Tolerance::Absolute(value, location) => {
+            Margin::Absolute(convert(*value, "this tolerance").map_err(|message| location.problem(message))?)
+        }
+        Tolerance::Sigmas(sigmas, location) => match measure.statistic {
+            Statistic::Mean => Margin::Sigmas(*sigmas),
+            other => {
+                return Err(
+                    location.problem(format!("a tolerance in sigma needs a mean, but the measure is {other}{cell_suffix}"))
+                );
+            }
+        },
+    };
+    let (claimed, closed_form) = (claimed.transpose()?, closed_form.transpose()?);
+    Ok(MeasuredCell { runs, measure, claimed, closed_form, margin, tolerance: tolerance.describe() })
+}
+
+impl TablePlan {
+    pub fn name(&self) -> &str {
+        &self.table.name
+    }
+
+    /// The number of nodes in the runs of a cell; `None` if the cell has no runs.
+    pub fn nodes(&self, row: usize, column: usize) -> Option<u32> {
+        match self.cells.get(row)?.get(column)? {
+            PlannedCell::Measured(cell) => Some(self.scenarios[cell.runs.scenario].plan.nodes),
+            PlannedCell::Skipped(_) => None,
+        }
+    }
+
+    pub fn scenarios(&self) -> impl Iterator<Item = (&TableScenario, &Plan)> {
+        self.scenarios.iter().map(|scenario| (&scenario.source, &scenario.plan))
+    }
+
+    /// All runs, ordered by scenario and seed.
+    pub fn jobs(&self) -> Vec<Job> {
+        let jobs_of = |(index, scenario): (usize, &PlannedScenario)| {
+            let first_seed = scenario.plan.seed;
+            (0..u64::from(scenario.source.seeds)).map(move |offset| Job { scenario: index, seed: first_seed + offset })
+        };
+        self.scenarios.iter().enumerate().flat_map(jobs_of).collect()
+    }
+
+    /// Runs one job and keeps only the metrics that the cells use.
+    ///
+    /// # Errors
+    /// Like [`crate::run::run_seed`].
+    pub fn run(&self, job: Job) -> Result<SeedResult, RunFailure> {
+        let scenario = &self.scenarios[job.scenario];
+        if let Some(comparison) = &self.table.comparison {
+            return comparison.run(&scenario.plan, job);
+        }
+        let mut result = run_seed_result(&scenario.plan, job.seed)?;
+        if !self.bugs.is_empty() {
+            self.reduce_to_verdict(job, &mut result);
+        }
+        result.metrics.retain(|(name, _)| scenario.metrics.contains(name));
+        Ok(result)
+    }
+}

@@ -1,0 +1,185 @@
+//! Writes a copy of a scenario that behaves like the original, also under overrides. [`Plan::to_json`] cannot do that, because it
+//! has a value wherever the original has an expression, a set such as `"all"`, or a default that follows another key.
+
+use super::error::Errors;
+use super::protocol::CHOICE_KEY;
+use super::schema::{Key, LATENCY, SCENARIO, ValueShape};
+use super::tree::{self, Content, Position, SyntaxNode};
+use super::{Override, Source, parse_tree};
+use crate::describe::{child_keys, format_scenario, meaning_and_default};
+use crate::plan::Plan;
+use quorate_engine::collections::CompactSort;
+use serde_json::{Map, Value};
+
+/// Formats the scenario as TOML, with its values as written, its constant defaults filled in, and the content of the files that it
+/// includes. `plan` must be the result of parsing `source` with `overrides`.
+///
+/// # Errors
+/// Fails if the syntax or an override is invalid.
+pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Result<String, Errors> {
+    let (root, resolved) = (parse_tree(source, overrides)?, plan.to_json());
+    let mut scenario = copy_table(&root, &resolved, SCENARIO);
+    let written_matrix = root.get("network").and_then(|network| network.get("matrix"));
+    // The rows of a matrix file can define the regions. A built-in matrix does so in the copy too, for any number of nodes.
+    if let Some(regions) = resolved.get("regions").filter(|_| written_matrix.is_none_or(|matrix| matrix.get("name").is_none())) {
+        scenario.entry("regions").or_insert_with(|| regions.clone());
+    }
+    // The edges of a graph file can add entries to those that are written.
+    let written_links = root.get("network").and_then(|network| network.get("links"));
+    if let (Some(written), Some(all_links)) = (written_links, resolved["network"]["links"].as_array()) {
+        let copied = scenario["network"]["links"].take();
+        let mut links = if matches!(written.content, Content::List(_)) {
+            copied.as_array().cloned().unwrap_or_default()
+        } else {
+            vec![copied]
+        };
+        links.extend(all_links.iter().skip(links.len()).cloned());
+        scenario["network"]["links"] = links.into();
+    }
+    if let Some(tail) = written_matrix.filter(|matrix| matrix.get("file").is_some()).and_then(|matrix| matrix.get("tail")) {
+        restore_tail(&mut scenario["network"]["matrix"], copy(tail, &Value::Null, &[]));
+    }
+    Ok(format_scenario(&scenario))
+}
+
+/// Returns the text of the scenario, with each path of an included file replaced by the result of `relocate`.
+///
+/// # Errors
+/// Fails if the syntax is invalid.
+pub fn with_paths(source: &Source<'_>, relocate: impl Fn(&str) -> String) -> Result<String, Errors> {
+    let root = parse_tree(source, &[])?;
+    let mut replacements = Vec::new();
+    for node in included_paths(&root, SCENARIO) {
+        if let (Position::File(span), Content::Text(path)) = (&node.position, &node.content) {
+            replacements.push((span.clone(), Value::from(relocate(path)).to_string()));
+        }
+    }
+    replacements.compact_sort_by_key(|(span, _)| span.start);
+    let mut text = String::from_utf8_lossy(source.bytes).into_owned();
+    replacements.into_iter().rev().for_each(|(span, path)| text.replace_range(span, &path));
+    Ok(text)
+}
+
+/// Copies a written value. `resolved` is the same value in [`Plan::to_json`], or null if it has another form there.
+fn copy(written: &SyntaxNode, resolved: &Value, keys: &[Key]) -> Value {
+    match &written.content {
+        Content::Text(text) | Content::Date(text) => text.as_str().into(),
+        Content::Boolean(flag) => (*flag).into(),
+        Content::Float(number) => (*number).into(),
+        Content::Integer(number) => number.and_then(serde_json::Number::from_i128).map_or_else(|| resolved.clone(), Value::from),
+        Content::List(items) => {
+            // A list of one table and that table are equivalent.
+            let counterparts = resolved.as_array().map_or(std::slice::from_ref(resolved), Vec::as_slice);
+            if counterparts.len() == items.len() {
+                items.iter().zip(counterparts).map(|(item, resolved)| copy(item, resolved, keys)).collect()
+            } else if resolved.is_null() || included_paths(written, keys).is_empty() {
+                items.iter().map(|item| copy(item, &Value::Null, keys)).collect()
+            } else {
+                resolved.clone()
+            }
+        }
+        Content::Table(entries) => {
+            let resolved = match resolved.as_array().map(Vec::as_slice) {
+                Some([only]) => only,
+                _ => resolved,
+            };
+            // The content of a file has other keys than its path, so the resolved table replaces the written one.
+            let mut unmatched = entries.iter().filter(|entry| resolved.get(&entry.key).is_none());
+            if !resolved.is_null() && unmatched.any(|entry| !paths_below(&entry.key, &entry.node, keys).is_empty()) {
+                return resolved.clone();
+            }
+            copy_table(written, resolved, keys).into()
+        }
+    }
+}
+
+fn copy_table(written: &SyntaxNode, resolved: &Value, keys: &[Key]) -> Map<String, Value> {
+    // Known keys follow the order of the resolved scenario. The order of the user's own names matters, so it stays as written.
+    let resolved_names = resolved.as_object().filter(|_| !keys.is_empty()).into_iter().flat_map(Map::keys);
+    let mut table = Map::new();
+    for name in resolved_names.chain(written.entries().iter().map(|entry| &entry.key)) {
+        if table.contains_key(name) {
+            continue;
+        }
+        let resolved = &resolved[name];
+        // Without a resolved value, a file of samples cannot be embedded, and its path stays.
+        let key = find_key(keys, name).filter(|_| !keys.is_empty() || !resolved.is_null());
+        let value = match (written.get(name), key) {
+            (Some(_), Some(Key { shape: ValueShape::File, .. })) => Some(resolved.clone()),
+            (Some(node), Some(Key { shape: ValueShape::Protocol, .. })) => Some(copy_protocol(node, resolved)),
+            (Some(node), key) => Some(copy(node, resolved, key.map_or(&[], child_keys))),
+            (None, key) => key.and_then(|key| constant_default(key, resolved)),
+        };
+        table.extend(value.map(|value| (name.clone(), value)));
+    }
+    table
+}
+
+/// The default of an absent key, or `None` if writing it down would change what an override of another key does.
+fn constant_default(key: &Key, resolved: &Value) -> Option<Value> {
+    let default = meaning_and_default(key).1.unwrap_or_default();
+    let is_literal = default.starts_with(|first: char| first.is_ascii_digit() || matches!(first, '"' | '['));
+    match key.shape {
+        // A default that is a table, such as that of `mix`, is not the sum of the defaults of its keys.
+        ValueShape::Table(_) if default.starts_with('{') => None,
+        ValueShape::Table(keys) => {
+            let defaults =
+                keys.iter().filter_map(|key| Some((key.name.to_string(), constant_default(key, resolved.get(key.name)?)?)));
+            Some(defaults.collect::<Map<String, Value>>()).filter(|table| !table.is_empty()).map(Value::from)
+        }
+        // The resolved value would be the nodes of this scenario, or their number.
+        // Contacts that the scenario does not write follow from the protocol's options.
+        _ if key.name == "contacts" && !resolved.is_null() => None,
+        _ if default.trim_matches('"') == "all" => Some("all".into()),
+        _ if resolved.is_object() => Some(copy(&tree::parse_value(default, "").ok()?.ok()?, &Value::Null, &[])),
+        _ => (is_literal || resolved.is_boolean()).then(|| resolved.clone()),
+    }
+}
+
+/// Fills in the options of the protocol that runs, and keeps those of other protocols as written.
+fn copy_protocol(written: &SyntaxNode, resolved: &Value) -> Value {
+    let (chosen, defaults) = resolved.as_object().and_then(|section| section.iter().next()).expect("a plan has one protocol");
+    let mut section = Map::new();
+    for entry in written.entries().iter().filter(|entry| matches!(entry.node.content, Content::Table(_))) {
+        section.insert(entry.key.clone(), copy(&entry.node, &resolved[&entry.key], &[]));
+    }
+    let mut options = defaults.as_object().cloned().unwrap_or_default();
+    options.extend(section.get(chosen).and_then(Value::as_object).cloned().unwrap_or_default());
+    section.insert(chosen.clone(), options.into());
+    if section.len() > 1 {
+        section.insert(CHOICE_KEY.to_string(), chosen.as_str().into());
+    }
+    section.into()
+}
+
+/// Turns the lognormal latencies of a resolved matrix back into medians and a `tail`.
+fn restore_tail(matrix: &mut Value, tail: Value) {
+    for cell in matrix["one-way"].as_array_mut().into_iter().flatten().filter_map(Value::as_array_mut).flatten() {
+        if let Some(median) = cell.pointer("/lognormal/median") {
+            *cell = median.clone();
+        }
+    }
+    matrix["tail"] = tail;
+}
+
+/// The values within `node` that are paths of included files.
+fn included_paths<'n>(node: &'n SyntaxNode, keys: &[Key]) -> Vec<&'n SyntaxNode> {
+    match &node.content {
+        Content::List(items) => items.iter().flat_map(|item| included_paths(item, keys)).collect(),
+        _ => node.entries().iter().flat_map(|entry| paths_below(&entry.key, &entry.node, keys)).collect(),
+    }
+}
+
+fn paths_below<'n>(name: &str, node: &'n SyntaxNode, keys: &[Key]) -> Vec<&'n SyntaxNode> {
+    let is_inline_json = matches!(&node.content, Content::Text(text) if text.trim_start().starts_with('{'));
+    match find_key(keys, name) {
+        Some(Key { shape: ValueShape::File, .. }) if !is_inline_json => vec![node],
+        key => included_paths(node, key.map_or(&[], child_keys)),
+    }
+}
+
+/// Looks up a key. A table without known keys, such as the options of a protocol, may be an empirical distribution.
+fn find_key<'k>(keys: &'k [Key], name: &str) -> Option<&'k Key> {
+    let keys = if keys.is_empty() && name == "empirical" { LATENCY } else { keys };
+    keys.iter().find(|key| key.name == name)
+}

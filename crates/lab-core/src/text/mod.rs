@@ -1,0 +1,304 @@
+//! Parses scenarios into [`Plan`]s, the validated form from which runs start. The steps are:
+//!
+//! 1. `tree` and `json` parse TOML or JSON into a tree of values with their positions.
+//! 2. `overrides` applies `--set` to the tree.
+//! 3. `check_keys` reports unknown and missing keys and values of the wrong shape, according to the [`schema`].
+//! 4. `parameters` evaluates the named parameters.
+//! 5. One module per section validates the values and builds its part of the plan.
+//!
+//! Invalid input is never corrected or ignored. Nothing here opens files: [`required_files`] lists the files that a scenario
+//! refers to, and the caller passes their contents to [`parse_with`].
+
+#![warn(missing_docs)]
+
+mod branches;
+mod cells;
+mod check_keys;
+mod clients;
+mod clocks;
+mod comparison;
+mod copy;
+mod disks;
+mod editing_session;
+mod error;
+mod expectations;
+pub(crate) mod explore;
+mod expression;
+mod faults;
+mod files;
+mod hosts;
+mod intervals;
+mod invisible;
+mod json;
+mod latency;
+mod layout;
+mod matrix;
+mod monitoring;
+mod nemesis;
+mod network;
+mod nodes;
+mod overrides;
+mod parameters;
+mod prices;
+mod protocol;
+mod regions;
+mod roles;
+mod samples;
+mod scenario;
+pub(crate) mod schedule;
+pub mod schema;
+pub(crate) mod sends;
+mod settings;
+mod spanned_value;
+mod table;
+mod table_references;
+mod targets;
+mod timeline;
+mod topology;
+mod tree;
+mod unused;
+mod window;
+mod workload;
+mod written;
+
+pub use branches::format_branches;
+pub(crate) use clients::NO_BACKOFF;
+pub use copy::{with_defaults, with_paths};
+pub use editing_session::{EditingSession, SessionTransaction};
+pub use error::{Errors, Origin, Problem, line_column};
+pub use files::{Files, INCLUDED_BYTES_MAX, PathBase, RequiredFile};
+pub(crate) use hosts::{IMMEDIATE, SERVICE_BY_KIND};
+pub use matrix::BuiltInMatrix;
+pub(crate) use prices::parse_price_file;
+pub(crate) use protocol::{CHOICE_KEY, RIGHT_VARIANT};
+pub(crate) use table::UnparsedValue;
+pub use table::{is_table, parse_table_file};
+pub(crate) use timeline::ending_fault;
+pub use topology::{EdgeListError, parse_edge_list};
+pub use unused::unused_settings;
+pub(crate) use written::scenario_as_written;
+
+use crate::arithmetic::Parameters;
+use crate::expect::Expectation;
+use crate::plan::Plan;
+use crate::report::escape::one_line;
+pub(crate) use crate::suggest::did_you_mean;
+use error::{ParseResult, Problems};
+use quorate_harness::registry::Registry;
+use spanned_value::{SpannedValue, ValueContext};
+use std::cell::RefCell;
+use tree::SyntaxNode;
+
+#[doc(hidden)]
+pub use crate::released::text::*;
+
+/// Maximum size of a scenario: 16 MiB.
+pub const SOURCE_BYTES_MAX: usize = 16 << 20;
+
+/// The unparsed text of a scenario.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Source<'a> {
+    /// The scenario's name in error messages, usually the path as typed.
+    pub name: String,
+    /// The raw content, which may be invalid UTF-8.
+    pub bytes: &'a [u8],
+}
+
+/// A command-line override of one scenario value: `--set key=value`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Override {
+    /// The key's path: `network.loss`, `faults[0].at`.
+    pub key: String,
+    /// A TOML value. Input that is not valid TOML is treated as a string, so strings need no quotes on the command line.
+    pub value: String,
+}
+
+impl Override {
+    /// Splits `key=value` at the first `=`. Returns `None` if the text contains no `=`.
+    pub fn parse(text: &str) -> Option<Override> {
+        let (key, value) = text.split_once('=')?;
+        Some(Override { key: key.to_string(), value: value.to_string() })
+    }
+}
+
+/// Lists the files that a scenario refers to, without duplicates.
+///
+/// # Errors
+/// Fails if the syntax or an override is invalid. Unknown keys are reported only by [`parse_with`].
+pub fn required_files(source: &Source<'_>, overrides: &[Override]) -> Result<Vec<RequiredFile>, Errors> {
+    let root = parse_tree(source, overrides)?;
+    Ok(with_empty_context(&root, files::collect_required_files))
+}
+
+/// Parses a scenario of a built-in protocol, like the function of this name in `quorate-lab`.
+#[cfg(test)]
+pub(crate) fn parse(source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<Plan, Errors> {
+    parse_with(&quorate_protocols::registry::builtin(), source, overrides, files)
+}
+
+/// Parses a scenario for a protocol in `registry` and applies the overrides. `files` must hold the contents of the files that
+/// [`required_files`] listed.
+///
+/// # Errors
+/// Returns all problems of the first step that fails. The steps are syntax, overrides, keys, parameters and values.
+pub fn parse_with(registry: &Registry, source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<Plan, Errors> {
+    parse_with_warnings(registry, source, overrides, files).map(|(plan, _)| plan)
+}
+
+/// Like [`parse_with`], but also returns one line for each warning about an included file: an ambiguous number, or data that was
+/// skipped.
+///
+/// # Errors
+/// Fails in the same cases as [`parse_with`].
+pub fn parse_with_warnings(
+    registry: &Registry,
+    source: &Source<'_>,
+    overrides: &[Override],
+    files: &Files,
+) -> Result<(Plan, Vec<String>), Errors> {
+    let root = parse_tree(source, overrides)?;
+    let context = ValueContext { parameters: &Parameters::default(), files, registry, warnings: &RefCell::default() };
+    let mut problems = Problems::default();
+    check_keys::check_keys(&SpannedValue::root(&root, context), schema::SCENARIO, &mut problems);
+    if !problems.list.is_empty() {
+        return Err(Errors::new(&source.name, problems.list));
+    }
+    let parameters = parameters::parse_parameters(&SpannedValue::root(&root, context), &mut problems);
+    let root = SpannedValue::root(&root, ValueContext { parameters: &parameters, ..context });
+    let plan = if problems.list.is_empty() { scenario::parse_plan(&root, &mut problems) } else { None };
+    if plan.is_some() {
+        problems.list.extend(parameters::unused_overrides(&root, &parameters));
+    }
+    match plan {
+        Some(plan) if problems.list.is_empty() => Ok((plan, context.warnings.take())),
+        _ => {
+            assert!(!problems.list.is_empty(), "{} produced neither a plan nor an error", source.name);
+            Err(Errors::new(&source.name, problems.list))
+        }
+    }
+}
+
+/// Attaches a protocol's error message to the scenario key at `path`, or to the innermost enclosing table if the scenario does
+/// not set that key. Returns `None` if the path does not match the scenario's structure.
+pub fn locate_error(source: &Source<'_>, overrides: &[Override], path: &str, message: &str) -> Option<Errors> {
+    let root = parse_tree(source, overrides).ok()?;
+    let problem = with_empty_context(&root, |root| problem_at_path(root, path, message))?;
+    Some(Errors::new(&source.name, vec![*problem]))
+}
+
+/// Creates a problem at `path`. If a key on the path is missing, points at the enclosing table and names the key in the message.
+fn problem_at_path(root: &SpannedValue<'_>, path: &str, message: &str) -> Option<Box<Problem>> {
+    let mut value = root.clone();
+    let mut missing_key_prefix = String::new();
+    for segment in path.split('.') {
+        let (key, index) = match segment.split_once('[') {
+            Some((key, rest)) => (key, rest.trim_end_matches(']').parse::<usize>().ok()),
+            None => (segment, None),
+        };
+        let Some(child) = value.get(key) else {
+            missing_key_prefix = format!("{key}: ");
+            break;
+        };
+        value = match (index, child.list()) {
+            (Some(index), items) => items?.into_iter().nth(index)?,
+            // The path may omit the index of a single-entry list.
+            (None, Some(items)) if items.len() == 1 && items[0].is_table() => items[0].clone(),
+            (None, _) => child,
+        };
+    }
+    Some(value.problem(format!("{missing_key_prefix}{message}")))
+}
+
+/// Warns about expectations that can never fail, nodes without any link, and settings without effect. Each warning is one line.
+pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
+    let warning = |section: &str, key: &str, message: String| {
+        let line = line_of(source, overrides, section, key).map_or(String::new(), |line| format!(":{line}"));
+        format!("{}{line}: warning: {section}.{}: {message}", source.name, one_line(key))
+    };
+    let expectations = plan.expectations.iter();
+    let never_failing = expectations.filter_map(|expectation| {
+        Some(warning("expect", &expectation.name, expectation.never_fails().or_else(|| sparse_reads(plan, expectation))?))
+    });
+    let unlinked = plan.network.unlinked_warning(plan.nodes).map(|message| warning("network", "topology", message));
+    never_failing.chain(unlinked).chain(unused_settings(plan, source, overrides, &[])).collect()
+}
+
+/// Warns of a bound on the convergence of a program whose nodes are not read repeatedly after the updates.
+fn sparse_reads(plan: &Plan, expectation: &Expectation) -> Option<String> {
+    let is_convergence = expectation.claim.metric().is_some_and(|metric| metric.name.starts_with("convergence."));
+    (plan.is_hosted() && is_convergence && !plan.has_repeated_reads()).then(|| {
+        "a program's convergence is seen only by reads; let [workload.reads] start with the last update, and repeat: count = 101, \
+         every = \"100ms\""
+            .to_string()
+    })
+}
+
+/// Returns the line on which the file sets `section.key`, or `None` if the key is unset or comes from an override.
+pub fn line_of(source: &Source<'_>, overrides: &[Override], section: &str, key: &str) -> Option<usize> {
+    let root = parse_tree(source, overrides).ok()?;
+    let problem = with_empty_context(&root, |root| Some(root.get(section)?.get(key)?.problem("")))?;
+    let span = problem.span.filter(|_| problem.origin == Origin::File)?;
+    Some(line_column(source.bytes, span.start).0)
+}
+
+/// Calls `visit` on the root of a tree, in a context without parameters, files or protocols.
+fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
+    let context = ValueContext {
+        parameters: &Parameters::default(),
+        files: &Files::default(),
+        registry: &Registry::new(),
+        warnings: &RefCell::default(),
+    };
+    visit(&SpannedValue::root(root, context))
+}
+
+/// Parses the syntax and applies the overrides.
+fn parse_tree(source: &Source<'_>, overrides: &[Override]) -> Result<SyntaxNode, Errors> {
+    let to_errors = |problems| Errors::new(&source.name, problems);
+    let mut root = parse_document(source.bytes, EMPTY_SCENARIO).map_err(|problem| to_errors(vec![*problem]))?;
+    // Detect a table file early; otherwise each of its keys would be reported as unknown.
+    if table::is_table_syntax(&root) {
+        return Err(to_errors(vec![*Problem::without_position("this is a table, not a scenario; run it with quorate table")]));
+    }
+    let problems = overrides::apply_overrides(&mut root, overrides);
+    if problems.is_empty() { Ok(root) } else { Err(to_errors(problems)) }
+}
+
+const EMPTY_SCENARIO: &str = "the file is empty; a scenario needs schema, name, duration, nodes and [protocol.NAME]";
+
+/// Parses TOML or JSON into a syntax tree. Fails with `empty_message` if the document has no keys.
+fn parse_document(bytes: &[u8], empty_message: &str) -> ParseResult<SyntaxNode> {
+    if bytes.len() > SOURCE_BYTES_MAX {
+        // The caller may have stopped reading at the limit, so the real length is unknown.
+        let message = format!("the file is too long; the maximum for a scenario is {SOURCE_BYTES_MAX} bytes (16 MiB)");
+        return Err(Problem::without_position(message));
+    }
+    if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [_, 0, _, 0, ..] | [0, _, 0, _, ..]) {
+        return Err(Problem::without_position("the file is UTF-16, which TOML and JSON do not allow; save it as UTF-8"));
+    }
+    let text = decode_utf8(bytes)?;
+    let root = if json::is_json(text) { json::parse_document(text)? } else { tree::parse_document(text)? };
+    if root.entries().is_empty() {
+        return Err(Problem::without_position(empty_message));
+    }
+    Ok(root)
+}
+
+/// Decodes UTF-8, or returns a problem that points at the first invalid byte.
+fn decode_utf8(bytes: &[u8]) -> ParseResult<&str> {
+    std::str::from_utf8(bytes).map_err(|error| {
+        let valid_length = error.valid_up_to();
+        let length = error.error_len().unwrap_or(bytes.len() - valid_length);
+        let message = format!("byte {:#04x} is not valid UTF-8; save the file as UTF-8", bytes[valid_length]);
+        Problem::without_position(message).with_span(valid_length..valid_length + length).with_label("not UTF-8")
+    })
+}
+
+/// Whether `name` is non-empty and consists only of `a-z`, `0-9` and `-`.
+fn is_plain_name(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(is_plain_name_character)
+}
+
+fn is_plain_name_character(c: char) -> bool {
+    c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-'
+}

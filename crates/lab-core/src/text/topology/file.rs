@@ -1,0 +1,88 @@
+//! Converts the graph in a file to a topology, and the latencies and losses of its edges to entries of `[[network.links]]`.
+
+use super::edge_list::{EdgeValues, Graph, parse_graph};
+use crate::plan::{DEFAULT_CLASS, LinkEntry, LinkOptions, LinkSelection, NodeSelection, starts_with_node_and_edge_counts};
+use crate::text::cells::{Diagnostic, Repeated};
+use crate::text::network::check_entry_count;
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::id::NodeSet;
+use quorate_engine::latency::Distribution;
+use quorate_engine::topology::{InvalidTopology, Topology};
+
+/// `first` is the number that the file gives to node 0.
+pub(super) fn parse_topology_file(
+    text: &str,
+    first: u32,
+    node_count: u32,
+    warnings: &mut Vec<Diagnostic>,
+) -> Result<(Topology, Vec<LinkEntry>), Diagnostic> {
+    let mut graph = parse_graph(text, warnings)?;
+    for edge in &mut graph.edges {
+        let below_first = || format!("this node number is below first = {first}; write a lower \"first\"");
+        let ends = edge.ends.0.checked_sub(first).zip(edge.ends.1.checked_sub(first));
+        edge.ends = ends.ok_or_else(|| Diagnostic::new(edge.span.clone(), below_first()))?;
+    }
+    if let Some(edge) = graph.edges.iter().find(|edge| edge.ends.0.max(edge.ends.1) >= node_count) {
+        let node = if edge.ends.0 >= node_count { edge.ends.0 } else { edge.ends.1 };
+        let hint = if first > 0 {
+            format!("; the file calls this node {}", u64::from(node) + u64::from(first))
+        } else if *edge == graph.edges[0] && starts_with_node_and_edge_counts(&graph.distinct_edges()) {
+            "; this line seems to contain the node and edge counts: remove it".to_string()
+        } else if graph.edges.iter().all(|edge| edge.ends.0.min(edge.ends.1) > 0) {
+            "; if the file numbers nodes from 1, add first = 1 to the scenario".to_string()
+        } else {
+            String::new()
+        };
+        let invalid = InvalidTopology::UnknownNode { index: 0, node, nodes: node_count };
+        return Err(Diagnostic::new(edge.span.clone(), format!("{invalid}{hint}")));
+    }
+    Ok((Topology::Edges(graph.distinct_edges().into()), link_entries(&graph, node_count, warnings)?))
+}
+
+/// Returns one entry for each edge with a latency or loss, or a single entry if all edges are alike. A direction that a directed
+/// graph omits takes the values of the opposite direction.
+fn link_entries(graph: &Graph, node_count: u32, warnings: &mut Vec<Diagnostic>) -> Result<Vec<LinkEntry>, Diagnostic> {
+    let selection = |low, high| NodeSelection { nodes: NodeSet::range(low, high), regions: Vec::new() };
+    if graph.values.iter().all(|values| *values == graph.values[0]) {
+        let all_links = LinkSelection::Within(selection(0, node_count));
+        return Ok(graph.values.first().and_then(|values| link_entry(all_links, *values)).into_iter().collect());
+    }
+    let mut values_by_ends = ChunkMap::new();
+    let mut conflicts = Repeated::default();
+    for (edge, values) in graph.edges.iter().zip(&graph.values) {
+        let (a, b) = edge.ends;
+        let ends = if graph.is_directed { (a, b) } else { (a.min(b), a.max(b)) };
+        if values_by_ends.entry(ends).or_insert(*values) != values {
+            let message = "this edge is skipped, because an earlier one with other values links the same nodes";
+            conflicts.add(|| Diagnostic::new(edge.span.clone(), message));
+        }
+    }
+    warnings.extend(conflicts.into_warning());
+    let mut entries = Vec::new();
+    for (&(a, b), values) in &values_by_ends {
+        let (from, to) = (selection(a, a + 1), selection(b, b + 1));
+        let ends = match values_by_ends.get(&(b, a)) {
+            Some(opposite) if opposite != values => LinkSelection::OneWay(from, to),
+            Some(_) if a > b => continue,
+            _ => LinkSelection::Between(from, to),
+        };
+        entries.extend(link_entry(ends, *values));
+        check_entry_count(entries.len(), node_count, "edges with values of their own")
+            .map_err(|message| Diagnostic::new(0..0, message))?;
+    }
+    Ok(entries)
+}
+
+fn link_entry(ends: LinkSelection, values: EdgeValues) -> Option<LinkEntry> {
+    let options = LinkOptions {
+        latency: values.latency.map(|ns| Distribution::Constant { ns }),
+        loss: values.loss,
+        duplication: None,
+        reordering: None,
+        bursts: None,
+        corruption: None,
+        packets: None,
+        bandwidth: None,
+    };
+    (values != EdgeValues::default()).then(|| LinkEntry { name: DEFAULT_CLASS.to_string(), ends, options })
+}
