@@ -164,7 +164,7 @@ impl TotalOrder {
 
     /// Computes the entries that a new token must preserve, from the `accepted` entries that a majority has reported.
     pub(super) fn recover_order<'a>(&self, accepted: impl Iterator<Item = &'a Entry>) -> Vec<Entry> {
-        recover_order(self.delivered_upto, self.delivered_ids.clone(), accepted, |envelope| envelope.id)
+        recover_order(self.delivered_upto, self.delivered_ids.iter().copied().collect(), accepted, |envelope| envelope.id)
     }
 }
 

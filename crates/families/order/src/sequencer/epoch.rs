@@ -53,7 +53,7 @@ pub(crate) enum OnGap {
 /// already appears under a lower number, because the message's second number cannot be stable. Senders retransmit the rest.
 pub fn recover_order<'a, E: Copy + 'a>(
     delivered_upto: u64,
-    mut delivered_ids: ChunkSet<MessageId>,
+    mut delivered_ids: BTreeSet<MessageId>,
     reported: impl Iterator<Item = &'a Entry<E>>,
     id_of: fn(&E) -> MessageId,
 ) -> Vec<Entry<E>> {
@@ -79,7 +79,7 @@ mod tests {
         let to_entry = |&(number, round, envelope): &(u64, Option<u32>, u32)| Entry { number, epoch: round.map(epoch), envelope };
         let entries: Vec<Entry<u32>> = accepted.iter().map(to_entry).collect();
         let id = |message: &u32| MessageId { origin: NodeId(0), number: *message };
-        let order = recover_order(delivered_upto, ChunkSet::new(), entries.iter(), id);
+        let order = recover_order(delivered_upto, BTreeSet::new(), entries.iter(), id);
         let messages: Vec<u32> = order.iter().map(|entry| entry.envelope).collect();
         assert_eq!(messages, expected, "wrong order recovered from {accepted:?} after number {delivered_upto}");
     }

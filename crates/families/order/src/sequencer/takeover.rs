@@ -9,7 +9,6 @@ use super::fact::Fact;
 use super::message::{Entry, Message, Record};
 use super::node::{AfterSync, Ctx, Process};
 use super::options::Mistake;
-use crate::MessageId;
 use quorate::prelude::*;
 
 /// Maximum number of recovered entries in one `Sequenced` message at the start of an epoch.
@@ -143,7 +142,7 @@ impl Process {
         }
         let (epoch, delivered_upto) = (takeover.epoch, channel_state.last_delivered());
         let own_entries = channel_state.entries_after(delivered_upto);
-        let delivered_ids: ChunkSet<MessageId> = channel_state.deliveries.iter().map(|(_, envelope)| envelope.id).collect();
+        let delivered_ids = channel_state.deliveries.iter().map(|(_, envelope)| envelope.id).collect();
         let reported_entries = takeover.promises.values().flatten().filter(|_| !ignores_reported_entries);
         let recovered_entries =
             recover_order(delivered_upto, delivered_ids, own_entries.iter().chain(reported_entries), |envelope| envelope.id);
