@@ -18,8 +18,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
-HELD, FAILED, WRONG_INPUT, UNDECIDED = 0, 1, 2, 3
+HELD, FAILED, WRONG_INPUT, UNDECIDED, MACHINE_FAILED = range(5)
 VERDICTS = (HELD, FAILED, UNDECIDED)
+REFUSALS = (WRONG_INPUT, MACHINE_FAILED)
 
 # The changelog's upgrade steps, for the files of each release that need one.
 UPGRADES: dict[str, dict[str, str]] = {
@@ -95,7 +96,7 @@ class Release:
 
     def check_recording(self, file: Path, recording: Path, result: Result) -> None:
         # The release refuses to record some runs, such as very long ones.
-        if run((*VERDICTS, WRONG_INPUT), self.old, "run", file, "--record", recording).returncode == WRONG_INPUT:
+        if run(VERDICTS + REFUSALS, self.old, "run", file, "--record", recording).returncode in REFUSALS:
             result.counts["runs that the release does not record"] += 1
             return
         expected = run(VERDICTS, self.old, "replay", recording).returncode
