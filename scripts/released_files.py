@@ -127,9 +127,11 @@ def main(commit: str, scenarios: str, old: str, new: str) -> int:
     changed = [file.relative_to(release.scenarios).as_posix() for file, result in results.items() if result.is_changed]
     print(f"changed results, which the changelog must explain: {' '.join(changed)}" if changed else "no result has changed")
     errors = [result.error for result in results.values() if result.error]
+    required = ["scenarios", "recordings", *(["certificates"] if has_certificates else [])]
+    errors += [f"no {kind} were checked" for kind in required if not counts[kind]]
     for error in errors:
         print(f"broken: {error}", file=sys.stderr)
-    return 1 if errors or not files else 0
+    return 1 if errors else 0
 
 
 if __name__ == "__main__":
