@@ -1,7 +1,8 @@
 //! What the crates above must know about the protocol whose nodes are real programs. Its runs are slow, and its kinds of message
 //! are known only at run time.
 
-use crate::registry::Protocol;
+use crate::options::{OptionValue, Values};
+use crate::registry::{CheckInfo, Protocol};
 use quorate_engine::collections::ChunkSet;
 use std::sync::{Mutex, PoisonError};
 
@@ -13,12 +14,61 @@ pub const COMMAND: &str = "command";
 pub const FOLDER: &str = "folder";
 pub const WORKLOAD: &str = "workload";
 pub const REAL_TIME: &str = "real-time";
+/// The key of the named tables with the scenario's own checks.
+#[doc(hidden)]
+pub const CHECK: &str = "check";
+/// The key of the named tables with the scenario's own operations.
+#[doc(hidden)]
+pub const OPERATION: &str = "operation";
+
+/// The entry of [`Values`] with the list of all bodies of requests that the workload spells out. It is no option.
+#[doc(hidden)]
+pub const BODIES: &str = "the bodies";
+/// An operation with this key has the first of the [`BODIES`], one with the next key the second, and so on.
+#[doc(hidden)]
+pub const FIRST_BODY_KEY: u32 = 0xF000_0000;
+
+/// The bodies of requests that the workload spells out.
+#[doc(hidden)]
+pub fn bodies(options: &Values) -> Vec<serde_json::Value> {
+    match options.get(BODIES) {
+        Some(OptionValue::Data(serde_json::Value::Array(bodies))) => bodies,
+        _ => Vec::new(),
+    }
+}
 
 /// The [`crate::options::OptionError::field`] of an error that is the machine's fault, not the scenario's.
 pub const MACHINE: &str = "the machine";
 
 pub fn is_hosted(protocol: &Protocol) -> bool {
     protocol.family == FAMILY
+}
+
+/// The summary of a check that a scenario declares.
+#[doc(hidden)]
+pub const OWN_CHECK: &str = "a check of the scenario's own";
+
+/// The protocol with the checks that the scenario declares among its `checks`. Each distinct result is stored once.
+#[doc(hidden)]
+pub fn with_own_checks(protocol: &'static Protocol, options: &Values) -> &'static Protocol {
+    static EXTENDED: Mutex<Vec<&Protocol>> = Mutex::new(Vec::new());
+    if !is_hosted(protocol) {
+        return protocol;
+    }
+    let mut checks: Vec<CheckInfo> = protocol.checks.iter().filter(|check| check.summary != OWN_CHECK).copied().collect();
+    for name in options.table_names(CHECK) {
+        if checks.iter().all(|check| check.name != name) {
+            checks.push(CheckInfo::new(name, OWN_CHECK));
+        }
+    }
+    let is_wanted = |known: &&Protocol| {
+        known.name == protocol.name && known.checks.iter().map(|check| check.name).eq(checks.iter().map(|check| check.name))
+    };
+    let mut extended = EXTENDED.lock().unwrap_or_else(PoisonError::into_inner);
+    extended.iter().copied().chain([protocol]).find(is_wanted).unwrap_or_else(|| {
+        extended.push(Box::leak(Box::new(Protocol { checks: checks.leak(), ..*protocol })));
+        extended[extended.len() - 1]
+    })
 }
 
 /// Gives the name of a kind of message the lifetime of a declared one. Each distinct name is stored once.

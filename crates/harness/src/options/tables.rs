@@ -92,6 +92,12 @@ impl Values {
         values
     }
 
+    /// The values of the table `key.name`, named relative to it, with the defaults of the protocol's `fields`.
+    #[doc(hidden)]
+    pub fn of_table(&self, fields: &[Field], key: &str, name: &str) -> Values {
+        self.below(&format!("{key}.{name}."), &fields_of_table(fields, key))
+    }
+
     /// The values of one table, named relative to it, with the defaults of `fields`.
     pub(super) fn below(&self, prefix: &str, fields: &[Field]) -> Values {
         let mut values = Values::default();

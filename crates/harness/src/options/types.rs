@@ -9,6 +9,7 @@
 //! | distribution | `Duration` | `Choice`, with a name and parameters: `uniform 1000 5000` |
 //! | text | `Choice`, without choices | `Choice`, with the text |
 //! | words | `Flag` | `Choice`, with the words between spaces |
+//! | data | `Flag` | `Integer` |
 
 use super::{Choice, Default, Field, FieldKind, Value};
 use quorate_engine::latency::{Distribution, RandomDuration};
@@ -30,6 +31,8 @@ pub enum OptionType {
     Text,
     /// A list of strings.
     Words,
+    /// A table of anything that JSON can hold.
+    Data,
 }
 
 /// The validated value of an option of any type.
@@ -43,6 +46,7 @@ pub enum OptionValue {
     Distribution(RandomDuration),
     Text(String),
     Words(Vec<String>),
+    Data(serde_json::Value),
 }
 
 impl Eq for OptionValue {}
@@ -78,6 +82,11 @@ impl Field {
         Field { name, kind: FieldKind::Flag, default: Default::Choice(default), doc }
     }
 
+    /// Declares an option that accepts any table. The default is an empty one.
+    pub const fn data(name: &'static str, doc: &'static str) -> Field {
+        Field { name, kind: FieldKind::Flag, default: Default::Integer(0), doc }
+    }
+
     /// The allowed values. Unlike [`Field::kind`], this is also valid for floats and distributions.
     pub fn option_type(&self) -> OptionType {
         match (self.kind, self.default) {
@@ -85,6 +94,7 @@ impl Field {
             (FieldKind::Duration(..), Default::Choice(_)) => OptionType::Distribution,
             (FieldKind::Choice([]), _) => OptionType::Text,
             (FieldKind::Flag, Default::Choice(_)) => OptionType::Words,
+            (FieldKind::Flag, Default::Integer(_)) => OptionType::Data,
             (FieldKind::Integer(low, high), _) => OptionType::Integer(low, high),
             (FieldKind::Duration(low, high), _) => OptionType::Duration(low, high),
             (FieldKind::Choice(choices), _) => OptionType::Choice(choices),
@@ -105,6 +115,7 @@ impl Field {
             }
             (FieldKind::Choice([]), Default::Choice(text)) => OptionValue::Text(text.to_string()),
             (FieldKind::Flag, Default::Choice(text)) => OptionValue::Words(text.split_whitespace().map(String::from).collect()),
+            (FieldKind::Flag, Default::Integer(_)) => OptionValue::Data(serde_json::json!({})),
             (_, default) => OptionValue::Basic(default.value()),
         }
     }

@@ -365,6 +365,7 @@ fn option_schema(field: &Field) -> Value {
         OptionType::Distribution => latency_schema(),
         OptionType::Text => json!({ "type": "string" }),
         OptionType::Words => json!({ "anyOf": [{ "type": "string" }, { "type": "array", "items": { "type": "string" } }] }),
+        OptionType::Data => json!({ "type": "object" }),
         other => unreachable!("scenarios have no syntax for {other:?}"),
     };
     let random_choice = json!({

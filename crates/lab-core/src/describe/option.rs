@@ -29,6 +29,7 @@ pub fn option_takes(field: &Field) -> String {
         OptionType::Distribution => "duration or latency distribution".to_string(),
         OptionType::Text => "string".to_string(),
         OptionType::Words => "list of strings, or words in one string".to_string(),
+        OptionType::Data => "table".to_string(),
         other => unreachable!("scenarios have no syntax for {other:?}"),
     }
 }

@@ -174,6 +174,7 @@ pub(crate) fn option_json(value: &OptionValue) -> Value {
         OptionValue::Distribution(duration) => random_duration_json(duration),
         OptionValue::Text(text) => text.as_str().into(),
         OptionValue::Words(words) => words.as_slice().into(),
+        OptionValue::Data(data) => data.clone(),
         other => unreachable!("scenarios have no syntax for {other:?}"),
     }
 }

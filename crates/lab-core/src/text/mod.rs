@@ -18,6 +18,7 @@ mod clients;
 mod clocks;
 mod comparison;
 mod copy;
+mod data;
 mod disks;
 mod editing_session;
 mod error;

@@ -1,12 +1,13 @@
 //! Parses `[protocol.NAME]` and `variant`. Each protocol declares its own options and its variants with planted bugs.
 
+use super::data::parse_data;
 use super::error::{ParseResult, Problems};
 use super::latency::parse_free_form_duration;
 use super::spanned_value::SpannedValue;
 use super::tree::Position;
 use crate::describe::option_takes;
 use quorate_engine::time::format_duration;
-use quorate_harness::hosted::intern;
+use quorate_harness::hosted::{intern, with_own_checks};
 use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Value, Values, fields_of_table, table_keys};
 use quorate_harness::registry::Protocol;
 
@@ -49,7 +50,7 @@ fn parse_options(protocol: &'static Protocol, options: Option<SpannedValue<'_>>,
     if let Some(options) = options {
         parse_table(&options, protocol.options, "", &mut choice, problems);
     }
-    choice
+    ProtocolChoice { protocol: with_own_checks(protocol, &choice.options), ..choice }
 }
 
 /// Parses a table of options and the named tables in it. `prefix` is its path below `[protocol.NAME]`, with a final dot.
@@ -80,7 +81,11 @@ fn parse_table(table: &SpannedValue<'_>, fields: &[Field], prefix: &str, choice:
 
 /// Parses an option's candidate values: a single value, or `{ any = [..] }`, from which each seed draws one value.
 fn parse_candidates(value: &SpannedValue<'_>, field: &Field) -> ParseResult<Vec<OptionValue>> {
-    if !value.is_table() || field.option_type() == OptionType::Distribution && value.get("any").is_none() {
+    let takes_table = match field.option_type() {
+        OptionType::Distribution => value.get("any").is_none(),
+        other => other == OptionType::Data,
+    };
+    if !value.is_table() || takes_table {
         return parse_option(value, field).map(|only| vec![only]);
     }
     let ("any", any) = value.require_single_entry("a random option")? else {
@@ -143,6 +148,7 @@ fn parse_option(value: &SpannedValue<'_>, field: &Field) -> ParseResult<OptionVa
             None => value.text().map(|text| text.split_whitespace().map(String::from).collect()),
         }
         .map(OptionValue::Words),
+        OptionType::Data => parse_data(value).map(OptionValue::Data),
         other => unreachable!("scenarios have no syntax for {other:?}"),
     };
     parsed.map_err(|problem| {

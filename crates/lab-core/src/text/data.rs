@@ -1,0 +1,41 @@
+//! Converts a table whose keys the user chooses, such as the body of a request, to JSON.
+
+use super::error::ParseResult;
+use super::spanned_value::SpannedValue;
+use super::tree::Content;
+use serde_json::{Number, Value};
+
+/// The key of the two bounds of a drawn field. They may be expressions of parameters.
+const RANGE: &str = "range";
+
+pub(super) fn parse_data(value: &SpannedValue<'_>) -> ParseResult<Value> {
+    if !value.is_table() {
+        return Err(value.problem(format!("expected a table, such as {{ seats = 2 }}, found {}", value.describe())));
+    }
+    to_json(value)
+}
+
+fn to_json(value: &SpannedValue<'_>) -> ParseResult<Value> {
+    let number = |number: Option<Number>| {
+        number.map(Value::Number).ok_or_else(|| value.problem("JSON has no such number; write a finite one of at most 64 bits"))
+    };
+    match &value.node.content {
+        Content::Text(text) | Content::Date(text) => Ok(text.as_str().into()),
+        Content::Integer(integer) => number(integer.and_then(Number::from_i128)),
+        Content::Float(float) => number(Number::from_f64(*float)),
+        Content::Boolean(flag) => Ok((*flag).into()),
+        Content::List(_) => value.items().iter().map(to_json).collect(),
+        Content::Table(_) => value.entries().map(|(key, inner)| Ok((key, entry_to_json(key, &inner)?))).collect(),
+    }
+}
+
+fn entry_to_json(key: &str, value: &SpannedValue<'_>) -> ParseResult<Value> {
+    let bound = |bound: &SpannedValue<'_>| match bound.node.content {
+        Content::Text(_) => bound.integer(i64::MIN..=i64::MAX).map(Value::from),
+        _ => to_json(bound),
+    };
+    match value.list() {
+        Some(bounds) if key == RANGE => bounds.iter().map(bound).collect(),
+        _ => to_json(value),
+    }
+}
