@@ -6,6 +6,7 @@ use crate::judge::format_time;
 use crate::logging::print_note;
 use crate::node::Life;
 use crate::options::{Options, invalid};
+use crate::own::Probing;
 use crate::services::Services;
 use crate::workloads::Clients;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -56,6 +57,7 @@ pub(crate) struct State {
     /// What each node's last crash lost, until its restart tells so.
     pub(crate) losses: ChunkMap<NodeId, String>,
     pub(crate) clients: Clients,
+    pub(crate) probing: Probing,
     pub(crate) services: Services,
     pub(crate) kinds: Kinds,
     /// The number of lines that all nodes have been given.
@@ -88,6 +90,7 @@ impl Shared {
                 lives: (0..setup.nodes).map(|_| None).collect(),
                 losses: ChunkMap::new(),
                 clients,
+                probing: Probing::default(),
                 services: Services::default(),
                 kinds,
                 input_count: 0,

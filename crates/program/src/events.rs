@@ -2,6 +2,7 @@
 
 use crate::cluster::Shared;
 use crate::node::Node;
+use crate::own::Sample;
 use crate::services::Service;
 use quorate_engine::{
     Fact, FactKind, Message, MessageKind, Monitor, Nanos, NodeId, PropertyViolation, Sink, Timer, TimerSlot, Wire,
@@ -97,17 +98,19 @@ pub(crate) enum NodeTimer {
     /// The process has slept, and acts on its own.
     Wake,
     InitDeadline,
+    /// The node is asked for the state that must converge.
+    Probe,
 }
 
 impl Timer for NodeTimer {
-    type Slots = [TimerSlot; 3];
+    type Slots = [TimerSlot; 4];
 
     fn index(self) -> usize {
         self as usize
     }
 
     fn from_index(index: usize) -> NodeTimer {
-        [NodeTimer::Continue, NodeTimer::Wake, NodeTimer::InitDeadline][index]
+        [NodeTimer::Continue, NodeTimer::Wake, NodeTimer::InitDeadline, NodeTimer::Probe][index]
     }
 }
 
@@ -119,6 +122,7 @@ pub(crate) enum NodeFact {
     Noted(String),
     Acknowledged,
     AskedService,
+    Probed(Sample),
     /// The program has broken a rule of [`CONDUCT`].
     Broke(PropertyViolation),
 }
@@ -138,7 +142,7 @@ impl Fact for NodeFact {
     }
 
     fn is_kept(&self) -> bool {
-        false
+        matches!(self, NodeFact::Probed(_))
     }
 }
 

@@ -2,7 +2,7 @@
 //! JSON message per line on standard input and output.
 //!
 //! `node` is the actor that stands for a process of `quorate-host`. `workloads` has the clients' requests and the checks, and
-//! `services` the stores that nodes may use.
+//! `services` the stores that nodes may use. `own` has the operations and checks that a scenario states itself.
 //!
 //! A node may also be a machine with a server, a simulated network and a disk. `roles` says what each node runs.
 //!
@@ -19,6 +19,7 @@ mod logging;
 mod node;
 mod options;
 mod output;
+mod own;
 mod roles;
 mod run;
 mod services;
@@ -30,5 +31,6 @@ pub use command::locate;
 pub use events::YIELDS;
 pub use logging::{Logging, log_to_stderr};
 pub use options::{TOPOLOGIES, WORKLOADS};
+pub use own::HISTORY;
 pub use quorate_host::check_supervisor;
 pub use run::{PROTOCOLS, allow_programs};

@@ -208,6 +208,10 @@ impl Actor for Node {
     fn timer(&mut self, ctx: &mut Context<'_, Node>, timer: NodeTimer) {
         handle(ctx, |handler| match timer {
             NodeTimer::InitDeadline => handler.check_init(),
+            NodeTimer::Probe => {
+                handler.probe();
+                Ok(())
+            }
             _ if handler.life.process.is_none() => handler.start(),
             _ => {
                 handler.life.has_work |= handler.life.slice.is_none();
@@ -233,7 +237,7 @@ impl Actor for Node {
     }
 
     fn prepare_request(shared: &Rc<Shared>, client: u32, request: &mut Request) {
-        shared.state.borrow_mut().clients.prepare(client, request);
+        shared.state.borrow_mut().clients.prepare(&shared.options.operations, client, request);
     }
 
     fn is_indefinite(response: &Response) -> bool {

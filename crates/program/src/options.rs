@@ -1,5 +1,6 @@
 //! The keys of `[protocol.program]`.
 
+use crate::own::{OWN, Operations, OwnCheck};
 use crate::roles::{Duties, ENVIRONMENT, FILES, SERVER};
 use quorate_check::checks::{ALIASES, Check, find_check};
 use quorate_check::history::Model;
@@ -17,7 +18,9 @@ const fn choice(name: &'static str, doc: &'static str) -> Choice {
 }
 
 /// The workloads, under Maelstrom's names.
-pub const WORKLOADS: &[Choice] = &[
+pub const WORKLOADS: &[Choice] = ALL_WORKLOADS.split_at(ALL_WORKLOADS.len() - 1).0;
+
+const ALL_WORKLOADS: &[Choice] = &[
     choice("echo", "Each reply repeats its request."),
     choice("unique-ids", "No id is generated twice."),
     choice("broadcast", "Every acknowledged message reaches every node."),
@@ -28,6 +31,7 @@ pub const WORKLOADS: &[Choice] = &[
     choice("txn-list-append", "Transactions that read and append to lists."),
     choice("txn-rw-register", "Transactions that read and write registers."),
     choice("kafka", "Logs with offsets, whose consumers neither skip nor repeat a message."),
+    choice(OWN, "Only the scenario's own operations and checks. The default if it has a table operation.NAME."),
 ];
 
 /// The neighbours that the workload `broadcast` can suggest.
@@ -56,12 +60,13 @@ pub(crate) const FIELDS: &[Field] = &[
     Field::words(COMMAND, "", "The program and its arguments. Words that name a file in `folder`, or a folder with a slash, become absolute paths."),
     Field::text(FOLDER, ".", "Where the files of `command` are, relative to the scenario. Each node runs in an empty folder of its own."),
     Field::words(ENVIRONMENT, "", "Further environment variables: \"NAME=value\", or \"NAME\" to pass on that of quorate."),
-    one_of(WORKLOAD, WORKLOADS, "lin-kv", "What clients ask, and what is checked."),
+    one_of(WORKLOAD, ALL_WORKLOADS, "lin-kv", "What clients ask, and what is checked."),
     one_of("topology", TOPOLOGIES, "grid", "The neighbours that `broadcast` suggests to the nodes. The network has its own topology."),
     Field::words("consistency-models", "strict-serializable", "The isolation levels that transactions must have."),
     Field::integer("max-writes-per-key", 1, u32::MAX as u64, 16, "After this many writes, clients replace a register, list or log by a new one."),
     duration("settle", 0, 10 * SECOND,
-        "A read is final, and must show all acknowledged updates, if it starts this long after the last update and the last fault."),
+        "A read is final, and must show all acknowledged updates, if it starts this long after the last update and the last fault. Nodes have as long to converge."),
+    duration("probe-every", MILLISECOND, 100 * MILLISECOND, "How often each node is asked for the state that an operation's `converges` names."),
     Field::words("node-names", "", "What the programs call the nodes, instead of n0, n1 and so on."),
     duration("compute-limit", 100 * MILLISECOND, 5 * SECOND, "Real processor time that a node may use without reading, writing or waiting."),
     Field::integer("lines-per-second", 1, u32::MAX as u64, 50_000, "Lines that a node may write in one simulated second, to both streams."),
@@ -71,6 +76,13 @@ pub(crate) const FIELDS: &[Field] = &[
     Field::flag(MACHINES, false,
         "Whether nodes have TCP, UDP and a disk that loses unsynced writes even without a `server`. On machines, {node}, {name} and {address} are variables in arguments, environment and files."),
     duration("restart-after", 0, 0, "A server that ends starts again after this time. With 0, its end violates keeps-running."),
+    Field::data("operation.NAME.body",
+        "The fields of the request. Its type is NAME, unless it has another. { range = [1, 4] }, { any = [\"a\", \"b\"] } and { unique = true } are drawn for each request."),
+    Field::integer("operation.NAME.weight", 0, 10_000, 1, "How often clients send the operation, relative to the others."),
+    Field::flag("operation.NAME.read-only", false, "Whether the operation changes nothing, and so counts as a read."),
+    Field::text("operation.NAME.converges", "", "A field of the reply, or an expression of its fields, on which all nodes must come to agree. Makes the operation a read."),
+    Field::text("check.NAME.expression", "", "A condition on the requests and replies of the run, such as sum(reserve.request.seats) <= 30."),
+    Field::words("check.NAME.command", "", "A program that reads the history as JSON lines. Exit status 0 means held, 3 undecided, and any other violated."),
     Field::words("role.NAME.command", "", "Replaces `command` for the nodes of a role in [roles]. An empty list means no client."),
     Field::words("role.NAME.server", "", "Replaces `server` for the nodes of the role. An empty list means no server."),
     Field::words("role.NAME.environment", "", "Replaces `environment` for the nodes of the role."),
@@ -87,7 +99,11 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
     rules.require("topology", is(WORKLOAD, "broadcast"));
     rules.require("consistency-models", is_any(WORKLOAD, &["txn-list-append", "txn-rw-register"]));
     rules.require("max-writes-per-key", is_any(WORKLOAD, &["lin-kv", "txn-list-append", "txn-rw-register", "kafka"]));
-    rules.require("settle", is_any(WORKLOAD, &["broadcast", "g-set", "g-counter", "pn-counter", "kafka"]));
+    let has_probes = custom("an operation with converges", |scope| {
+        Options::of_job(scope.job).ok().is_none_or(|options| !options.operations.probes.is_empty())
+    });
+    rules.require("settle", is_any(WORKLOAD, &["broadcast", "g-set", "g-counter", "pn-counter", "kafka"]).or(has_probes.clone()));
+    rules.require("probe-every", has_probes);
     rules.require("compute-limit", is_off(REAL_TIME));
     rules.require(MACHINES, custom("a cluster in which no node has a server", |scope| !has_node(scope, Duties::has_server)));
     rules.require("restart-after", custom("a server", |scope| has_node(scope, Duties::has_server)));
@@ -108,6 +124,11 @@ pub(crate) struct Options {
     pub(crate) restart_after: Option<Nanos>,
     pub(crate) folder: String,
     pub(crate) workload: &'static str,
+    pub(crate) operations: Operations,
+    pub(crate) checks: Vec<OwnCheck>,
+    pub(crate) probe_interval: Nanos,
+    /// The option `environment`, whatever roles replace it with.
+    pub(crate) environment: Vec<String>,
     pub(crate) topology: &'static str,
     pub(crate) isolation_checks: Vec<&'static Check>,
     pub(crate) writes_per_key_max: u64,
@@ -133,6 +154,7 @@ impl Options {
         }
         let duties = Duties::of_all_nodes(job)?;
         let has_machines = values.flag(MACHINES) || duties.iter().any(Duties::has_server);
+        let operations = Operations::of_job(job)?;
         Ok(Options {
             duties,
             roles: job.setup.settings().roles.clone(),
@@ -140,6 +162,10 @@ impl Options {
             restart_after: Some(values.duration("restart-after")).filter(|delay| *delay > 0),
             folder: values.text(FOLDER),
             workload: values.choice(WORKLOAD),
+            checks: OwnCheck::all_of_job(job, &operations)?,
+            operations,
+            probe_interval: values.duration("probe-every"),
+            environment: values.words(ENVIRONMENT),
             topology: values.choice("topology"),
             isolation_checks: isolation_checks(&values.words("consistency-models"))?,
             writes_per_key_max: values.integer("max-writes-per-key"),

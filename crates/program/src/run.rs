@@ -5,6 +5,7 @@ use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, WEL
 use crate::judge::{self, format_time, separate_sessions, unjudged_checks};
 use crate::node::Node;
 use crate::options::{FIELDS, Options, declare_rules, invalid};
+use crate::own::{self, OWN};
 use crate::trace::{add_clocks, describe_operations, rewrite, with_room_for_logs};
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
@@ -26,7 +27,8 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const NAME: &str = "program";
-const CHECKS: [CheckInfo; 13] = concat_arrays([WELL_FORMED, INITIALISES, KEEPS_RUNNING, YIELDS, NO_FLOOD], judge::CHECKS);
+pub(crate) const CHECKS: [CheckInfo; 14] =
+    concat_arrays([WELL_FORMED, INITIALISES, KEEPS_RUNNING, YIELDS, NO_FLOOD], judge::CHECKS);
 const NOT_COPYABLE: JobError = JobError::Unexplorable("a process cannot be copied");
 
 /// The protocol `program`.
@@ -91,8 +93,12 @@ fn with_preset(job: &Job<'_>) -> Result<Setup, JobError> {
 fn prepare(job: &Job<'_>, is_traced: bool) -> Result<(Rc<Shared>, Workload<Request>), JobError> {
     let options = Options::of_job(job).map_err(JobError::Options)?;
     refuse_settings(job, &options).map_err(JobError::Options)?;
-    let name = options.workload;
-    let workload = build_workload(job, Box::new(move |number, operation| workloads::request(name, number, operation)))?;
+    let (name, operations) = (options.workload, options.operations.clone());
+    let to_request = move |number, operation: &_| match operations.refusal(operation) {
+        Some(reason) => Err(reason),
+        None => workloads::request(name, number, operation),
+    };
+    let workload = build_workload(job, Box::new(to_request))?;
     // A run that only validates the scenario ends before any node starts.
     let starts_programs = job.setup.duration > 1;
     if starts_programs && !IS_ALLOWED.load(Ordering::Relaxed) {
@@ -156,7 +162,7 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
     if *until == StopCondition::Converged {
         return Err(invalid(WORKLOAD, "a program's convergence is known only after the run; remove until = \"converged\""));
     }
-    let is_idempotent = ["echo", "unique-ids", "broadcast", "g-set"].contains(&options.workload);
+    let is_idempotent = ["echo", "unique-ids", "broadcast", "g-set", OWN].contains(&options.workload);
     if !is_idempotent && populations.iter().any(|population| population.retries.is_some()) {
         return Err(invalid(
             WORKLOAD,
@@ -200,9 +206,13 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
     };
     let readiness = if outcome.violations.is_empty() { run.judge_readiness() } else { Verdict::Ok };
     let (checks, metrics, convergence) = match outcome.violations.is_empty() {
-        true => (run.checks(), run.metrics(state.clients.message_count), run.convergence(job.setup.round)),
+        true => (run.checks(), run.metrics(state.clients.message_count), run.convergence()),
         false => (unjudged_checks(options.workload), Vec::new(), None),
     };
+    let checks = checks.into_iter().filter(|(check, _)| options.workload != OWN || check.name != judge::check_of(OWN).name);
+    let own::Judgement { findings, convergence: probed, evidence } =
+        own::judge(job, shared, &run, &facts).map_err(JobError::Options)?;
+    let convergence = if options.operations.probes.is_empty() { convergence } else { probed };
     outcome.convergence.replicated = false;
     outcome.messages_to_convergence = None;
     if let Some(convergence) = convergence {
@@ -217,10 +227,11 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         }
         None => (name, if name == INITIALISES.name { readiness.clone().into_finding() } else { Finding::default() }),
     };
-    let history = (job.keep >= ReportDetail::History).then_some(history);
-    let mut report = Report { outcome, checks: Vec::new(), metrics, evidence: serde_json::Value::Null, history };
+    let history = (job.keep >= ReportDetail::History && options.workload != OWN).then_some(history);
+    let mut report = Report { outcome, checks: Vec::new(), metrics, evidence, history };
     report.judge_all(CONDUCT.map(judge_conduct).map(|(name, finding)| (name, finding.with_cases(job.setup.nodes as usize))));
     report.judge_all(checks);
+    report.judge_all(findings);
     apply_rules(job, &mut report, &DeclaredChecks { cases: judge::CASES, ..DeclaredChecks::default() });
     Ok(report)
 }

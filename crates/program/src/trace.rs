@@ -2,6 +2,7 @@
 //! node, with an id between those of the programs and those of the clients.
 
 use crate::cluster::Shared;
+use crate::own::describe_body;
 use crate::services::Service;
 use crate::workloads::{Request, Response, history_adapter};
 use quorate_check::visible::is_hidden;
@@ -27,6 +28,9 @@ pub(crate) fn with_room_for_logs(selection: &TraceSelection) -> TraceSelection {
 /// Describes operations in the words of their requests and replies, or else as histories do.
 pub(crate) fn describe_operations(workload: &str, calls: &[(Request, Option<Response>)]) -> Vec<OperationTexts> {
     let describe = |((request_text, answer_text), (request, response)): (OperationTexts, &(Request, Option<Response>))| {
+        if let (true, Some(Response::Body(body))) = (request.is_own, response) {
+            return (describe_body(&request.body), Some(describe_body(&serde_json::from_str(body).unwrap_or_default())));
+        }
         (describe_request(request).unwrap_or(request_text), response.as_ref().and_then(describe_response).or(answer_text))
     };
     history::describe_operations(&history_adapter(workload), calls).into_iter().zip(calls).map(describe).collect()
@@ -35,6 +39,7 @@ pub(crate) fn describe_operations(workload: &str, calls: &[(Request, Option<Resp
 fn describe_request(request: &Request) -> Option<String> {
     let (body, key) = (&request.body, &request.body["key"]);
     Some(match request.kind() {
+        _ if request.is_own => describe_body(body),
         "generate" => "generate".to_string(),
         "broadcast" => format!("broadcast {}", body["message"]),
         "add" => format!("add {}", body.get("delta")?),
@@ -117,7 +122,8 @@ fn limit_events(trace: &mut Trace) {
     let is_fact =
         |event: &TraceEvent, name: &str| matches!(event.kind, TraceEventKind::Fact(_)) && trace.text(event).starts_with(name);
     let (events, events_max) = (&trace.events, trace.selection.events_max);
-    let is_repetition = |event: &TraceEvent| ["Broke", "Acknowledged", "AskedService"].iter().any(|name| is_fact(event, name));
+    let is_repetition =
+        |event: &TraceEvent| ["Broke", "Acknowledged", "AskedService", "Probed"].iter().any(|name| is_fact(event, name));
     let is_counted = |index: &usize| !is_fact(&events[*index], "Logged") && !is_repetition(&events[*index]);
     let end = (0..events.len()).filter(is_counted).nth(events_max).unwrap_or(events.len());
     let last_dropped_line = (0..end).rev().filter(|index| is_fact(&events[*index], "Logged")).nth(events_max / 2);

@@ -65,7 +65,8 @@ pub(crate) fn run_one(
     out: Option<NewResult>,
     guide: Option<&Guide<'_>>,
 ) -> Result<Status, CliError> {
-    let report = run_seed(flags, plan, seed, ReportDetail::Evidence)?;
+    let mut report = run_seed(flags, plan, seed, ReportDetail::Evidence)?;
+    let history = take_history(&mut report);
     let failure = (report.verdict == VerdictStatus::Failed).then_some((seed, report.outcome.digest));
     let mut document = report.to_json();
     guide.iter().for_each(|guide| guide.add_to_json(&mut document));
@@ -75,7 +76,7 @@ pub(crate) fn run_one(
         write_junit(path, flags, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
     }
     if let Some(out) = out {
-        out.finish_one(&programs::stored_report(plan, &document, flags.out.as_deref()), history_text(&report).as_deref())?;
+        out.finish_one(&programs::stored_report(plan, &document, flags.out.as_deref()), history.as_deref())?;
     }
     if let Some(path) = &flags.record {
         write_schedule(flags, plan, &report, path)?;
@@ -146,8 +147,8 @@ fn run_many(
     }
     let run = |index: u64| {
         let seed = first_seed + index;
-        let report = run_seed(flags, plan, seed, ReportDetail::Metrics)?;
-        let mut history = history_text(&report).filter(|_| out.is_some());
+        let mut report = run_seed(flags, plan, seed, ReportDetail::Metrics)?;
+        let mut history = take_history(&mut report).filter(|_| out.is_some());
         // Threads may run past the first failure, and those seeds must leave no file.
         if let Some(out) = out.as_ref().filter(|_| !flags.fail_fast) {
             history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
@@ -246,7 +247,13 @@ fn planted_hint(plan: &Plan, verdict: VerdictStatus) -> String {
 }
 
 /// Formats the history of client operations, if there were any.
-fn history_text(report: &RunReport<'_>) -> Option<String> {
+fn take_history(report: &mut RunReport<'_>) -> Option<String> {
+    // The operations of a program's own workload fit no model of histories.
+    if let Some(entries) = report.evidence.get(quorate_program::HISTORY).filter(|_| report.plan.is_hosted()) {
+        let lines: String = entries.as_array().into_iter().flatten().map(|entry| format!("{entry}\n")).collect();
+        report.evidence = serde_json::Value::Null;
+        return Some(lines).filter(|lines| !lines.is_empty());
+    }
     report.history.as_ref().filter(|history| !history.operations.is_empty()).map(write::text)
 }
 

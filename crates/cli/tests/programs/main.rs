@@ -7,6 +7,7 @@
 mod common;
 mod machines;
 mod node;
+mod own;
 mod pictures;
 mod servers;
 
@@ -31,6 +32,9 @@ fn main() {
     }
     if arguments.get(1).is_some_and(|first| first == "--server") {
         return servers::run(&arguments[2], &arguments[3..]);
+    }
+    if arguments.get(1).is_some_and(|first| first == "--own") {
+        return own::run(&arguments[2]);
     }
     macro_rules! trials {
         ($($test:ident),* $(,)?) => { vec![$(trial(stringify!($test), $test)),*] };
@@ -74,6 +78,7 @@ fn main() {
         a_story_leaves_out_handshakes,
         wrong_roles_and_files_are_refused,
     ];
+    let trials = trials.into_iter().chain(own::TESTS.map(|(name, test)| trial(name, test))).collect();
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }
 

@@ -19,7 +19,7 @@ pub(crate) fn run(arguments: &[&str]) {
     }
 }
 
-fn receive() -> Value {
+pub(crate) fn receive() -> Value {
     let mut line = String::new();
     if io::stdin().read_line(&mut line).unwrap() == 0 {
         std::process::exit(0);
@@ -27,12 +27,12 @@ fn receive() -> Value {
     serde_json::from_str(&line).unwrap()
 }
 
-fn send(source: &Value, destination: &Value, body: Value) {
+pub(crate) fn send(source: &Value, destination: &Value, body: Value) {
     io::stdout().write_all(format!("{}\n", json!({ "src": source, "dest": destination, "body": body })).as_bytes()).unwrap();
 }
 
 /// `body` gets the type of a successful reply, unless it has one.
-fn reply(request: &Value, mut body: Value) {
+pub(crate) fn reply(request: &Value, mut body: Value) {
     if body["type"].is_null() {
         body["type"] = format!("{}_ok", kind(request)).into();
     }
@@ -40,7 +40,7 @@ fn reply(request: &Value, mut body: Value) {
     send(&request["dest"], &request["src"], body);
 }
 
-fn kind(message: &Value) -> &str {
+pub(crate) fn kind(message: &Value) -> &str {
     message["body"]["type"].as_str().unwrap()
 }
 

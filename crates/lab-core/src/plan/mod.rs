@@ -180,10 +180,17 @@ impl Plan {
         quorate_harness::hosted::is_hosted(&self.protocol)
     }
 
+    /// Whether an operation of the program names a state that must converge.
+    pub(crate) fn has_probes(&self) -> bool {
+        let names_state = |name| self.options.get(&format!("operation.{name}.converges")).is_some();
+        self.is_hosted() && self.options.table_names(quorate_harness::hosted::OPERATION).any(names_state)
+    }
+
     /// Whether nodes are read repeatedly apart from the updates, as measuring a program's convergence needs.
     pub(crate) fn has_repeated_reads(&self) -> bool {
         let planned_reads = self.asks.iter().filter(|entry| entry.ask.access() == Access::Read);
         planned_reads.map(|entry| u64::from(entry.count)).sum::<u64>() > 1
+            || self.has_probes()
             || self.populations.iter().any(|entry| entry.population.mix.updates == 0)
     }
 

@@ -3,6 +3,7 @@
 use super::latency::random_duration_json;
 use super::{JsonTable, nodes_json};
 use crate::plan::PopulationEntry;
+use crate::schedule::bodies::body_of;
 use crate::text::schema::words::{REPLICA_CHOICES, keyword_for};
 use crate::units::{Rate, format_rate};
 use quorate_engine::id::NodeSet;
@@ -14,7 +15,7 @@ use quorate_engine::workload::{
 };
 use serde_json::{Value, json};
 
-pub(super) fn population_json(entry: &PopulationEntry, settings: &Settings) -> Value {
+pub(super) fn population_json(entry: &PopulationEntry, settings: &Settings, bodies: &[Value]) -> Value {
     let population = &entry.population;
     let table = JsonTable::default()
         .with_some("name", entry.name.as_deref())
@@ -22,7 +23,9 @@ pub(super) fn population_json(entry: &PopulationEntry, settings: &Settings) -> V
         .with("count", population.clients)
         .with("homes", nodes_json(&population.homes));
     let table = match &population.load_model {
-        LoadModel::Listed { operations } => table.with("sends", operations.iter().map(listed_operation_json).collect::<Vec<_>>()),
+        LoadModel::Listed { operations } => {
+            table.with("sends", operations.iter().map(|listed| listed_operation_json(listed, bodies)).collect::<Vec<_>>())
+        }
         load_model => with_generator_keys(table, population, load_model)
             .with_some("one-at-a-time", settings.one_at_a_time.contains(&population.number).then_some(true)),
     };
@@ -52,13 +55,14 @@ fn with_generator_keys(table: JsonTable, population: &Population, load_model: &L
         .with("ask", keyword_for(REPLICA_CHOICES, population.replica_choice))
 }
 
-fn listed_operation_json(listed: &ListedOperation) -> Value {
+fn listed_operation_json(listed: &ListedOperation, bodies: &[Value]) -> Value {
     let table =
         JsonTable::default().with("at", format_duration(listed.at.0)).with("client", listed.client).with("to", listed.to.0);
     let first_node = |nodes: &NodeSet| nodes.iter().next().map(|node| node.0);
+    let body_or = |key: u32| body_of(&listed.operation, bodies).cloned().unwrap_or(key.into());
     let table = match &listed.operation {
-        ClientOperation::Read { key } => table.with("read", *key),
-        ClientOperation::Update { key, .. } => table.with("update", *key),
+        ClientOperation::Read { key } => table.with("read", body_or(*key)),
+        ClientOperation::Update { key, .. } => table.with("update", body_or(*key)),
         ClientOperation::Remove { key, .. } => table.with("remove", *key),
         ClientOperation::CompareAndSet { key, .. } => table.with("cas", *key),
         ClientOperation::Acquire { key, .. } => table.with("lock", *key),

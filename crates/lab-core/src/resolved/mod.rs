@@ -11,6 +11,7 @@ mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
 use crate::plan::{OperationEntry, Plan, SCHEMA};
+use crate::schedule::bodies::body_of;
 use crate::text::explore::{bounds_of, explore_json};
 use crate::text::schema::words::{STOP_CONDITIONS, TIE_BREAKS, keyword_for};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
@@ -22,6 +23,7 @@ use quorate_engine::meter::WindowMargins;
 use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, HostGroup, OverflowPolicy, Settings, Wander};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::{AdminCommand, TextEdit};
+use quorate_harness::hosted::{self, BODIES};
 use quorate_harness::options::{self, OptionValue};
 use quorate_harness::registry::ClientOperation;
 use serde_json::{Map, Value, json};
@@ -99,7 +101,7 @@ impl Plan {
         for path in self.options.table_paths() {
             *nested_entry(&mut options, path) = json!({});
         }
-        for (name, value) in self.options.iter_all() {
+        for (name, value) in self.options.iter_all().filter(|(name, _)| *name != BODIES) {
             let entry = if self.options.is_in_table(name) { nested_entry(&mut options, name) } else { &mut options[name] };
             *entry = option_value(name, value);
         }
@@ -255,8 +257,9 @@ fn items_and_nodes_json(mut items: Vec<Value>, set: &NodeSet) -> Value {
 }
 
 fn workload_json(plan: &Plan) -> JsonTable {
+    let bodies = hosted::bodies(&plan.options);
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
-        plan.asks.iter().filter(|entry| is_kind(&entry.ask)).map(operation_json).collect::<Vec<Value>>()
+        plan.asks.iter().filter(|entry| is_kind(&entry.ask)).map(|entry| operation_json(entry, &bodies)).collect::<Vec<Value>>()
     };
     let value_size = Some(plan.links.settings().value_size).filter(|size| !size.is_default());
     JsonTable::default()
@@ -271,17 +274,22 @@ fn workload_json(plan: &Plan) -> JsonTable {
         .with_items("changes", entries_of_kind(|operation| matches!(operation, ClientOperation::Administer(_))))
         .with_some("trace", plan.trace.as_ref().map(|entry| entry.written.as_str()))
         .with_some("contacts", plan.links.settings().contacts.as_ref().map(nodes_json))
-        .with_items("clients", plan.populations.iter().map(|entry| clients::population_json(entry, plan.links.settings())))
+        .with_items(
+            "clients",
+            plan.populations.iter().map(|entry| clients::population_json(entry, plan.links.settings(), &bodies)),
+        )
 }
 
 /// Serializes an entry of `[workload]`. Most of the keys depend on the kind of operation.
-fn operation_json(entry: &OperationEntry) -> Value {
+fn operation_json(entry: &OperationEntry, bodies: &[Value]) -> Value {
     let table = JsonTable::default()
         .with("at", format_duration(entry.at.0))
         .with("from", nodes_json(&entry.from))
         .with("count", entry.count)
         .with_some("every", entry.every.map(format_duration));
+    let body = body_of(&entry.ask, bodies);
     let table = match &entry.ask {
+        _ if body.is_some() => table.with_some("body", body.cloned()),
         ClientOperation::Update { key, amount } | ClientOperation::Remove { key, amount } => {
             table.with("key", *key).with("amount", *amount)
         }

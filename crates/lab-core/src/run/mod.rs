@@ -322,11 +322,16 @@ pub fn simulate(plan: &Plan, seed: u64) -> Result<Outcome, RunFailure> {
 /// # Errors
 /// Like [`run_seed`].
 pub fn record_seed(plan: &Plan, seed: u64) -> Result<(Outcome, Record), RunFailure> {
+    record_with_evidence(plan, seed).map(|(outcome, record, _)| (outcome, record))
+}
+
+/// Like [`record_seed`], with the protocol's section of the report.
+pub(crate) fn record_with_evidence(plan: &Plan, seed: u64) -> Result<(Outcome, Record, serde_json::Value), RunFailure> {
     let setup = Setup { records: true, ..plan.setup(seed) };
     let report = run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &plan.options_of(seed))))?;
     let mut outcome = report.outcome;
     let record = outcome.record.take().expect("recording is enabled in the setup");
-    Ok((outcome, *record))
+    Ok((outcome, *record, report.evidence))
 }
 
 /// Lets the protocol validate the plan's options and operations. Protocols validate at startup, so a 1 ns run per combination of

@@ -49,9 +49,15 @@ pub(crate) fn is_too_short(verdict: &Verdict) -> bool {
     status_of(verdict) == Status::TooShort
 }
 
-/// If a metric describes the replicas' agreement at the end, but they were still converging because clients sent until then,
-/// returns the reason why a bound on the metric is undecided.
+/// The checks of a program whose violation ends the run.
+const PROGRAM_CONDUCT: [&str; 5] = ["well-formed", "initialises", "keeps-running", "yields", "no-flood"];
+
+/// Returns the reason why a missed bound is undecided: a program has ended the run, or the metric describes the replicas' agreement
+/// at the end, but they were still converging because clients sent until then.
 pub(crate) fn premature_metric_reason<'r>(metric: &str, run: &'r impl RunResults) -> Option<&'r str> {
+    if PROGRAM_CONDUCT.iter().any(|check| matches!(run.check(check), Some(Verdict::Violation(_)))) {
+        return Some("not judged, because the run ended early");
+    }
     let describes_end = metric.starts_with("convergence.") || ["messages.to_convergence", "updates.lost"].contains(&metric);
     let verdict = describes_end.then(|| run.check(CONVERGES.name)).flatten().filter(|verdict| is_too_short(verdict))?;
     // Stored runs keep only the verdict, so the remedy has to tell whether clients were still sending.

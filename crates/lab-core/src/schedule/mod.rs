@@ -1,18 +1,20 @@
 //! Converts a run to a schedule: a scenario that lists every random decision explicitly. Each fault, operation and message fate
 //! (delay, loss, duplication) is a separate entry, which can be removed or edited without affecting the others.
 
+pub(crate) mod bodies;
 mod faults;
 
 pub(crate) use faults::is_of_machine;
 
 use crate::plan::{Plan, PopulationEntry, Schedule};
-use crate::run::{RunFailure, WindowedRun, record_seed};
+use crate::run::{RunFailure, WindowedRun, record_with_evidence};
 use crate::text::sends::mix_of_operations;
 use crate::text::{Errors, Files, Source, parse_with};
 use quorate_engine::meter::WindowMargins;
 use quorate_engine::random::Probability;
 use quorate_engine::time::Time;
 use quorate_engine::workload::{KeyDistribution, ListedOperation, LoadModel, Population, ReplicaChoice};
+use quorate_harness::hosted::BODIES;
 use quorate_harness::registry::Registry;
 use serde_json::Value;
 use std::sync::Arc;
@@ -31,13 +33,20 @@ pub enum ScheduleScope {
 /// # Errors
 /// Fails if the original run cannot finish.
 pub fn write_out(plan: &Plan, seed: u64, scope: ScheduleScope) -> Result<Plan, RunFailure> {
-    let (outcome, record) = record_seed(plan, seed)?;
+    let (outcome, record, evidence) = record_with_evidence(plan, seed)?;
+    let (mut bodies, sent) = (bodies::Bodies::of(plan), &evidence[BODIES]);
     let mut operations = vec![Vec::new(); plan.populations.len()];
     let drawn_populations = plan.included_population_indices(seed);
-    for (population, operation) in record.operations {
+    // Generated operations are numbered after the planned ones.
+    for (number, (population, mut operation)) in (plan.workload.len()..).zip(record.operations) {
+        bodies.assign(&mut operation.operation, &sent[number]);
         operations[drawn_populations[population as usize]].push(operation);
     }
     let mut explicit_plan = Plan { seed, options: plan.options_of(seed), drawn: Vec::new(), nemesis: None, ..plan.clone() };
+    if !sent.is_null() {
+        bodies.assign_planned(&mut explicit_plan, sent);
+        bodies.store(&mut explicit_plan);
+    }
     explicit_plan.populations =
         plan.populations.iter().zip(operations).map(|(entry, sent)| with_listed_operations(plan, entry, sent)).collect();
     // Keep populations that this seed did not draw, but disable them: removing one could renumber the others.

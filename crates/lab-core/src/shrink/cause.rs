@@ -71,6 +71,10 @@ impl Cause {
         Ok((cause, start))
     }
 
+    pub(super) fn has_lasting_faults(&self) -> bool {
+        self.lasting_faults > 0
+    }
+
     /// The plan as the JSON scenario that will be written.
     pub(super) fn scenario(&self, plan: &Plan) -> Value {
         scenario_with_expressions(plan, &self.written)
@@ -167,7 +171,7 @@ fn worst_check(report: &RunReport<'_>) -> VerdictStatus {
 }
 
 /// Counts the faults that have no duration, and that no later entry ends.
-fn count_lasting_faults(faults: &[FaultEntry]) -> usize {
+pub(super) fn count_lasting_faults(faults: &[FaultEntry]) -> usize {
     let is_lasting = |entry: &&FaultEntry| {
         let FaultAction::Single(fault) = &entry.action else { return false };
         let Some(end) = ending_fault(fault).filter(|_| entry.duration.is_none()) else { return false };

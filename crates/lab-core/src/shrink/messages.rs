@@ -40,6 +40,10 @@ impl Shrinker<'_> {
                     best = Some(self.plan.clone());
                 }
             }
+            // A program's runs are too slow for the search.
+            if original.is_hosted() {
+                break;
+            }
             next_seed = self.find_seed(&original, (search * SEEDS_PER_SEARCH)..(search + 1) * SEEDS_PER_SEARCH);
         }
         self.plan = best.unwrap_or(original);

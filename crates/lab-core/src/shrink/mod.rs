@@ -17,6 +17,7 @@ mod failure;
 mod guess;
 mod messages;
 mod nodes;
+mod programs;
 mod reduction;
 mod sample;
 mod simplify;
@@ -46,9 +47,6 @@ pub const RUNS_MAX: u64 = 20_000;
 
 /// A limit that suits runs of real programs, which take tenths of a second each.
 pub const HOSTED_RUNS_MAX: u64 = 1_000;
-
-/// How many seeds to try for a candidate of a real program, once its own seed removes nothing more.
-const HOSTED_SEEDS: u64 = 4;
 
 /// How many times to search random excerpts of the run for a smaller failure.
 const SAMPLING_ROUNDS: u64 = 3;
@@ -121,11 +119,20 @@ impl Shrunk {
 }
 
 fn count_operations(plan: &Plan) -> usize {
+    plan.workload.len() + count_listed(plan)
+}
+
+/// An entry of planned operations counts once.
+fn count_entries(plan: &Plan) -> usize {
+    plan.asks.len() + count_listed(plan)
+}
+
+fn count_listed(plan: &Plan) -> usize {
     let listed = plan.populations.iter().map(|entry| match &entry.population.load_model {
         LoadModel::Listed { operations } => operations.len(),
         _ => 0,
     });
-    plan.workload.len() + listed.sum::<usize>()
+    listed.sum()
 }
 
 /// Returns the property that failed first: the earliest timed violation, or else the first failed check, or else the first failed
@@ -204,18 +211,10 @@ fn search(
     // The recorded digest is that of the original run.
     unrecorded.schedule.digest = None;
     let mut shrinker = Shrinker::new(unrecorded, cause, runs_max, find_first, on_progress);
-    shrinker.cut_to_violation();
     if start.is_hosted() {
-        shrinker.reduce(1);
-        shrinker.reduce(HOSTED_SEEDS);
-        if !cause.failure.is_bound {
-            shrinker.script_message_fates(1);
-        }
-        while shrinker.simplify(1) {
-            shrinker.reduce(1);
-        }
-        return shrinker.finish();
+        return shrinker.shrink_program();
     }
+    shrinker.cut_to_violation();
     // Start with few seeds per candidate, because most entries are irrelevant and easy to remove.
     let mut seed_count = if cause.failure.is_bound { SEEDS_FOR_BOUND } else { 8 };
     shrinker.reduce(seed_count);
@@ -271,13 +270,14 @@ impl Shrinker<'_> {
     }
 
     fn remove_operations(&mut self, seed_count: u64) -> bool {
-        self.remove_items(seed_count, count_operations, |plan, range| {
+        let keeps_reads = self.needs_frequent_reads();
+        self.remove_items(seed_count, count_entries, |plan, range| {
             let mut index = 0;
             let mut is_kept = || {
                 index += 1;
                 !range.contains(&(index - 1))
             };
-            plan.asks.retain(|_| is_kept());
+            plan.asks.retain(|entry| is_kept() || keeps_reads && programs::is_read(entry));
             for entry in &mut plan.populations {
                 if let LoadModel::Listed { operations } = &mut entry.population.load_model {
                     operations.retain(|_| is_kept());
@@ -291,6 +291,9 @@ impl Shrinker<'_> {
     fn thin_workload(&mut self, seed_count: u64) -> bool {
         let mut has_changed = false;
         for index in 0..self.plan.asks.len() {
+            if self.needs_frequent_reads() && programs::is_read(&self.plan.asks[index]) {
+                continue;
+            }
             // The checks of programs judge the last reads.
             has_changed |= self.plan.is_hosted()
                 && self.try_change(seed_count, |plan| {

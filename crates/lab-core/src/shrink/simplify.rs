@@ -13,6 +13,7 @@ use quorate_engine::setup::Link;
 use quorate_engine::time::{MILLISECOND, Nanos, Time};
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::{ClientOperation, ListedOperation, LoadModel, Population};
+use quorate_harness::hosted::BODIES;
 use std::sync::Arc;
 
 /// If a bound needs more times than this, they are not rounded one by one.
@@ -112,7 +113,8 @@ impl Shrinker<'_> {
             });
         }
         has_changed |= self.try_change(seed_count, merge_clients);
-        has_changed |= self.try_change(seed_count, renumber_keys);
+        // In a program's scenario, a key may stand for a body.
+        has_changed |= self.plan.options.get(BODIES).is_none() && self.try_change(seed_count, renumber_keys);
         for step in [100 * MILLISECOND, 10 * MILLISECOND, MILLISECOND] {
             let round = |nanos: Nanos| (nanos + step / 2) / step * step;
             has_changed |= self.try_change(seed_count, |plan| for_each_time(plan, |_, time| *time = round(*time)));

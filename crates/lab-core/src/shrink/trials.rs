@@ -91,6 +91,12 @@ impl<'a> Shrinker<'a> {
         true
     }
 
+    /// Like [`Shrinker::try_change`] with the current seed, for a last step that is due even if the budget is spent.
+    pub(super) fn try_last_change(&mut self, change: impl FnOnce(&mut Plan)) -> bool {
+        self.runs_max = self.runs_max.max(self.runs + 1);
+        self.try_change(1, change)
+    }
+
     /// Returns the first of `seeds` with which the property fails.
     pub(super) fn find_seed(&mut self, plan: &Plan, seeds: Range<u64>) -> Option<u64> {
         let count = (seeds.end - seeds.start).min(self.runs_max.saturating_sub(self.runs));

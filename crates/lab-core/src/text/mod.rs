@@ -41,6 +41,7 @@ mod nemesis;
 mod network;
 mod nodes;
 mod overrides;
+pub(crate) mod own_requests;
 mod parameters;
 mod prices;
 mod protocol;
@@ -161,7 +162,8 @@ pub fn parse_with_warnings(
     files: &Files,
 ) -> Result<(Plan, Vec<String>), Errors> {
     let root = parse_tree(source, overrides)?;
-    let context = ValueContext { parameters: &Parameters::default(), files, registry, warnings: &RefCell::default() };
+    let context =
+        ValueContext { parameters: &Parameters::default(), files, registry, warnings: &RefCell::default(), bodies: &[] };
     let mut problems = Problems::default();
     check_keys::check_keys(&SpannedValue::root(&root, context), schema::SCENARIO, &mut problems);
     if !problems.list.is_empty() {
@@ -231,6 +233,10 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
 /// Warns of a bound on the convergence of a program whose nodes are not read repeatedly after the updates.
 fn sparse_reads(plan: &Plan, expectation: &Expectation) -> Option<String> {
     let is_convergence = expectation.claim.metric().is_some_and(|metric| metric.name.starts_with("convergence."));
+    let is_own = plan.is_hosted() && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
+    if is_own && is_convergence && !plan.has_probes() {
+        return Some("nothing says on what the nodes must agree; add converges = \"FIELD\" to the table of a read".to_string());
+    }
     (plan.is_hosted() && is_convergence && !plan.has_repeated_reads()).then(|| {
         "a program's convergence is seen only by reads; let [workload.reads] start with the last update, and repeat: count = 101, \
          every = \"100ms\""
@@ -253,6 +259,7 @@ fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue<'_>
         files: &Files::default(),
         registry: &Registry::new(),
         warnings: &RefCell::default(),
+        bodies: &[],
     };
     visit(&SpannedValue::root(root, context))
 }

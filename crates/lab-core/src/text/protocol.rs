@@ -49,6 +49,7 @@ fn parse_options(protocol: &'static Protocol, options: Option<SpannedValue<'_>>,
     let mut choice = ProtocolChoice { protocol, options: Values::defaults(protocol.options), random_options: Vec::new() };
     if let Some(options) = options {
         parse_table(&options, protocol.options, "", &mut choice, problems);
+        super::own_requests::choose_workload(&options, &mut choice);
     }
     ProtocolChoice { protocol: with_own_checks(protocol, &choice.options), ..choice }
 }

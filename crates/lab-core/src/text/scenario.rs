@@ -41,7 +41,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let parse_nodes = || root.require("nodes")?.integer(1..=u64::MAX);
     let nodes = problems.record((!layout::is_automatic(root)).then(parse_nodes).transpose());
     let ci = parse_ci(root.get("ci"), problems);
-    let protocol = protocol::parse_protocol(root, problems);
+    let mut protocol = protocol::parse_protocol(root, problems);
+    let bodies = super::own_requests::collect_bodies(root, protocol.as_mut(), problems);
     let implied_roles = protocol.as_ref().and_then(|choice| layout::implied_roles(root, choice));
     let nodes = nodes.and_then(|written| problems.record(layout::node_count(root, written, implied_roles.as_ref())));
     let nodes =
@@ -71,8 +72,10 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
     let client_rtt = network.client_latency.as_ref().map_or(0, |latency| (2.0 * latency.distribution().mean()) as Nanos);
-    let Workload { planned_operations, editing_session, populations, contacts } =
-        parse_workload(root.get("workload"), &cluster, default_contacts, duration, client_rtt, problems);
+    let section = root.get("workload").map(|section| section.with_bodies(&bodies));
+    let Workload { planned_operations, editing_session, mut populations, contacts } =
+        parse_workload(section, &cluster, default_contacts, duration, client_rtt, problems);
+    protocol.iter().for_each(|choice| super::own_requests::weigh_operations(root, choice, &mut populations));
     settings.contacts = contacts;
     settings.one_at_a_time =
         root.get("workload").map(|section| parse_one_at_a_time(&section, &populations, problems)).unwrap_or_default();

@@ -39,10 +39,11 @@ fn parse_listed_operation(
         return Err(value.problem(format!("needs exactly one operation; write one of {}", OPERATION_KEYS.join(", "))));
     };
     let key = || operand.integer(0..=u32::MAX);
+    let key_or_body = || if operand.is_table() { super::own_requests::parse_body(operand) } else { key() };
     let node = || operand.integer(0..=node_count - 1).map(NodeId);
     let operation = match *name {
-        "read" => ClientOperation::Read { key: key()? },
-        "update" => ClientOperation::Update { key: key()?, amount: 1 },
+        "read" => ClientOperation::Read { key: key_or_body()? },
+        "update" => ClientOperation::Update { key: key_or_body()?, amount: 1 },
         "remove" => ClientOperation::Remove { key: key()?, amount: 1 },
         "cas" => ClientOperation::CompareAndSet { key: key()?, expected: None },
         "lock" => ClientOperation::Acquire { key: key()?, owner: 0 },

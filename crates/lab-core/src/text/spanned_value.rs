@@ -29,6 +29,8 @@ pub(crate) struct ValueContext<'a> {
     pub(crate) registry: &'a Registry,
     /// Collects the warnings about included files.
     pub(crate) warnings: &'a RefCell<Vec<String>>,
+    /// Within `[workload]`, the JSON of all bodies of requests that it spells out, in order.
+    pub(crate) bodies: &'a [String],
 }
 
 impl<'a> SpannedValue<'a> {
@@ -95,6 +97,10 @@ impl<'a> SpannedValue<'a> {
     pub(crate) fn pair(&self, example: &str) -> ParseResult<[SpannedValue<'a>; 2]> {
         let items = self.list().and_then(|items| <[SpannedValue<'a>; 2]>::try_from(items).ok());
         items.ok_or_else(|| self.problem(format!("expected a list of two values, such as {example}")))
+    }
+
+    pub(crate) fn with_bodies(self, bodies: &'a [String]) -> SpannedValue<'a> {
+        SpannedValue { context: ValueContext { bodies, ..self.context }, ..self }
     }
 
     pub(crate) fn is_table(&self) -> bool {

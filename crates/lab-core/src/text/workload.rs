@@ -221,6 +221,12 @@ fn parse_interval(
 }
 
 fn parse_key(value: &SpannedValue<'_>) -> ParseResult<u32> {
+    if let Some(body) = value.get("body") {
+        return match value.get("key").or_else(|| value.get("amount")) {
+            Some(other) => Err(other.problem("has no effect beside body; remove it")),
+            None => super::own_requests::parse_body(&body),
+        };
+    }
     Ok(value.optional("key", |key| key.integer(0..=u32::MAX))?.unwrap_or(0))
 }
 

@@ -6,11 +6,10 @@ use quorate_check::history::{Answer, Call, Model, Operation};
 use quorate_engine::OpId;
 use quorate_engine::Time;
 use quorate_engine::convergence::ConvergenceOutcome;
-use quorate_engine::time::Nanos;
 
 impl Run<'_> {
     /// Returns `None` unless the reads show the state of every live node after the last update.
-    pub(crate) fn convergence(&self, round: Nanos) -> Option<ConvergenceOutcome> {
+    pub(crate) fn convergence(&self) -> Option<ConvergenceOutcome> {
         let last_update = self.last_update().filter(|_| matches!(self.history.model, Model::Broadcast | Model::Counter))?;
         let mut latest: Vec<Option<(&Answer, Time)>> = vec![None; self.is_up.len()];
         let mut is_read_late = vec![false; self.is_up.len()];
@@ -29,19 +28,30 @@ impl Run<'_> {
         }
         let missing = states.iter().map(|state| self.count_missing(state)).max()?;
         let since = finals.iter().map(|(_, since)| *since).max().filter(|_| states.len() == 1 && missing == 0);
+        Some(ConvergenceOutcome { missing, ..self.convergence_since(since, last_update, finals.len(), states.len()) })
+    }
+
+    /// `since` is `None` if the live nodes have not agreed.
+    pub(crate) fn convergence_since(
+        &self,
+        since: Option<Time>,
+        last_update: Time,
+        live: usize,
+        states: usize,
+    ) -> ConvergenceOutcome {
         let after = |start: Time| since.map(|since| since.0.saturating_sub(start.0));
-        Some(ConvergenceOutcome {
+        ConvergenceOutcome {
             replicated: true,
             since,
             last_update: Some(last_update),
             time: after(last_update),
             after_heal: self.outcome.convergence.last_heal.and_then(after),
-            rounds: after(last_update).map(|time| time.div_ceil(round)),
-            live: finals.len() as u32,
-            states: states.len() as u32,
-            missing,
+            rounds: after(last_update).map(|time| time.div_ceil(self.setup.round)),
+            live: live as u32,
+            states: states as u32,
+            missing: 0,
             ..self.outcome.convergence.clone()
-        })
+        }
     }
 
     /// The number of acknowledged updates that a state lacks. A counter shows only whether it lacks any.

@@ -7,6 +7,7 @@ mod stability;
 
 use crate::cluster::State;
 use crate::options::Options;
+use crate::own::CONVERGES;
 use crate::workloads::{Request, Response, Tally};
 pub(crate) use evidence::format_time;
 use quorate_check::Verdict;
@@ -37,7 +38,8 @@ const ISOLATION: CheckInfo = CheckInfo::new("isolation", "for transactions: the 
 const LOG: CheckInfo =
     CheckInfo::new("log", "for kafka: no acknowledged message is lost, and consumers neither skip nor go back");
 
-pub(crate) const CHECKS: [CheckInfo; 8] = [SUCCEEDS, ECHO, UNIQUE, NOTHING_LOST, FINAL_READS, LINEARIZABLE, ISOLATION, LOG];
+pub(crate) const CHECKS: [CheckInfo; 9] =
+    [SUCCEEDS, ECHO, UNIQUE, NOTHING_LOST, FINAL_READS, LINEARIZABLE, ISOLATION, LOG, CONVERGES];
 
 const SERVER_MESSAGES: MetricInfo = MetricInfo::count(
     "per_op.server_messages",
@@ -68,7 +70,7 @@ pub(crate) struct Run<'a> {
 }
 
 /// The check of a workload.
-fn check_of(workload: &str) -> CheckInfo {
+pub(crate) fn check_of(workload: &str) -> CheckInfo {
     match workload {
         "echo" => ECHO,
         "unique-ids" => UNIQUE,
@@ -126,7 +128,8 @@ impl Run<'_> {
 
     /// `client_messages` is the number of requests and replies.
     pub(crate) fn metrics(&self, client_messages: u64) -> Vec<(&'static str, f64)> {
-        let (servers, operations) = (self.outcome.ledger.between_replicas().sent, self.history.operations.len());
+        let operations = self.outcome.operations.iter().filter(|operation| operation.invoked().is_some()).count();
+        let servers = self.outcome.ledger.between_replicas().sent;
         let per_operation = [(SERVER_MESSAGES.name, servers), (ALL_MESSAGES.name, servers + client_messages)];
         let per_operation = per_operation.into_iter().filter(|_| operations > 0);
         per_operation
@@ -186,6 +189,9 @@ impl Run<'_> {
         let has_no_excuse = self.is_faultless && self.has_failed_early();
         if tally.attempts >= ATTEMPTS_FOR_VIOLATION || has_no_excuse {
             Verdict::Violation(evidence)
+        } else if self.options.operations.has_listed() && (!self.is_faultless || tally.last_error.is_some()) {
+            // A short list, as shrinking writes it, may have only the request that a right program has to refuse.
+            Verdict::NotJudged(evidence)
         } else {
             Verdict::Unknown(evidence)
         }

@@ -2,7 +2,7 @@
 
 use super::{Handler, Stop};
 use crate::envelope::{Address, Envelope, excerpt, field_value, input_line};
-use crate::events::{NodeFact, Packet, Route, WELL_FORMED};
+use crate::events::{NodeFact, NodeTimer, Packet, Route, WELL_FORMED};
 use crate::logging::{Logging, log};
 use crate::services::Service;
 use crate::topology;
@@ -43,6 +43,21 @@ impl Handler<'_, '_> {
         let message_id = self.state.clients.register(operation, request, self.ctx.node());
         self.life.held.push(Input::from_client(client, body, message_id));
         self.release_input();
+    }
+
+    /// Asks for the state that must converge, if there is any, and arms the timer for the next time.
+    pub(super) fn probe(&mut self) {
+        let (options, client) = (&self.shared.options, self.probe_client());
+        for (index, probe) in options.operations.probes.iter().enumerate() {
+            let message_id = self.state.probing.ask(index);
+            self.write(&Input::from_client(client, probe.body.clone(), message_id));
+            self.ctx.set_timer(NodeTimer::Probe, options.probe_interval);
+        }
+    }
+
+    /// The client after those that send `init`.
+    fn probe_client(&self) -> u32 {
+        self.state.clients.setup_client(self.ctx.node()) + self.shared.options.node_names.len() as u32
     }
 
     pub(super) fn receive(&mut self, packet: Packet) {
@@ -131,6 +146,12 @@ impl Handler<'_, '_> {
     /// Handles a message to a client. The error follows the node's name.
     fn answer(&mut self, client: u32, envelope: &Envelope<'_>) -> Result<(), String> {
         let in_reply_to = field_value(&envelope.fields, "in_reply_to").as_u64();
+        let probes = &self.shared.options.operations.probes;
+        if !probes.is_empty() && client == self.probe_client() {
+            let facts = self.state.probing.read_reply(probes, self.ctx.node(), in_reply_to, envelope);
+            facts.into_iter().for_each(|fact| self.ctx.fact(fact));
+            return Ok(());
+        }
         let setup = self.life.awaited.filter(|_| client == self.state.clients.setup_client(self.ctx.node()));
         if let Some((kind, _)) = setup.filter(|(_, message_id)| Some(*message_id) == in_reply_to) {
             return self.finish_setup_request(kind, envelope);
@@ -147,6 +168,9 @@ impl Handler<'_, '_> {
                 false => Ok(()),
             };
         };
+        if field_value(&envelope.fields, "type") == "error" {
+            self.state.clients.errors.insert(operation, envelope.body.into());
+        }
         match self.state.clients.read_reply(&request, envelope)? {
             Reply::Answer(response) => {
                 let is_update = !request.is_read() && response != Response::Mismatch;
@@ -175,6 +199,8 @@ impl Handler<'_, '_> {
         if kind == "init" && options.workload == "broadcast" {
             let neighbours = topology::suggest(options.topology, &options.node_names);
             self.send_setup_request("topology", json!({ "type": "topology", "topology": neighbours }));
+        } else {
+            self.probe();
         }
         self.release_input();
         Ok(())

@@ -26,7 +26,7 @@ pub(crate) fn history_adapter(workload: &str) -> HistoryAdapter<Node> {
         }
         _ => (Model::Log, log_answer),
     };
-    HistoryAdapter { model, is_in_history: |request| !request.body.is_null(), call, answer }
+    HistoryAdapter { model, is_in_history: |request| !request.body.is_null() && !request.is_own, call, answer }
 }
 
 /// Histories have only scalars, so other values become texts. A mark keeps them apart from strings.

@@ -8,11 +8,13 @@ mod tallies;
 use crate::envelope::{Envelope, field_value};
 use crate::node::Node;
 use crate::options::Options;
+use crate::own::{Draws, Operations};
 pub(crate) use history::history_adapter;
 pub(crate) use kafka::{Consumers, Polled};
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel};
 use quorate_engine::{ClientStep, NodeId, OpId, Sink, Wire};
+use quorate_harness::hosted::FIRST_BODY_KEY;
 use quorate_harness::registry::Job;
 pub(crate) use replies::check_reply;
 use serde_json::{Value, json};
@@ -28,6 +30,8 @@ pub(crate) struct Request {
     pub(crate) client: u32,
     /// Without `msg_id`.
     pub(crate) body: Value,
+    /// Whether the scenario defines the request, and no built-in workload.
+    pub(crate) is_own: bool,
     /// For a read of `kafka`.
     pub(crate) poll: Option<kafka::Poll>,
 }
@@ -134,13 +138,14 @@ pub(crate) fn request(workload: &str, number: u64, operation: &ClientOperation) 
         "txn-list-append" | "txn-rw-register" => "reads, updates and transactions",
         _ => "reads and updates",
     };
-    let request = Request { operation: operation.clone(), number, client: 0, body: Value::Null, poll: None };
+    let request = Request { operation: operation.clone(), number, client: 0, body: Value::Null, is_own: false, poll: None };
     is_supported.then_some(request).ok_or_else(|| format!("the workload {workload} has only {supported}"))
 }
 
 /// The key and the value that a client of `lin-kv` has learned, for its next compare-and-set.
 pub(crate) fn observed_value(request: &Request, response: &Response) -> Option<(u32, u64)> {
     match (&request.operation, response) {
+        _ if request.is_own => None,
         (ClientOperation::Read { key }, _) => Some((*key, response.field("value").as_u64()?)),
         (ClientOperation::Update { key, .. }, _) => Some((*key, request.body["value"].as_u64()?)),
         (ClientOperation::CompareAndSet { key, .. }, Response::Body(_)) => Some((*key, request.body["to"].as_u64()?)),
@@ -161,6 +166,9 @@ pub(crate) struct Clients {
     /// The number of requests and replies so far, including those of the set-up.
     pub(crate) message_count: u64,
     pub(crate) tallies: Tallies,
+    /// The last error that a node has replied to each operation.
+    pub(crate) errors: ChunkMap<OpId, Rc<str>>,
+    draws: Draws,
     update_count: u64,
     keys: Keys,
     pub(crate) consumers: Consumers,
@@ -196,7 +204,7 @@ fn stride(job: &Job<'_>) -> u64 {
     fn highest(operation: &ClientOperation) -> u32 {
         match operation {
             ClientOperation::Read { key } | ClientOperation::Update { key, .. } | ClientOperation::CompareAndSet { key, .. } => {
-                *key
+                Some(*key).filter(|key| *key < FIRST_BODY_KEY).unwrap_or(0)
             }
             ClientOperation::Transaction(parts) => parts.iter().map(highest).max().unwrap_or(0),
             _ => 0,
@@ -221,6 +229,8 @@ impl Clients {
             open: ChunkMap::new(),
             message_count: 0,
             tallies: Tallies::default(),
+            errors: ChunkMap::new(),
+            draws: Draws::new(job.setup.seed),
             update_count: 0,
             keys: Keys { write_counts: ChunkMap::new(), writes_per_key_max: options.writes_per_key_max, stride: stride(job) },
             consumers: Consumers::default(),
@@ -255,8 +265,17 @@ impl Clients {
         self.open.remove(&(client, message_id))
     }
 
-    pub(crate) fn prepare(&mut self, client: u32, request: &mut Request) {
+    pub(crate) fn prepare(&mut self, own: &Operations, client: u32, request: &mut Request) {
         use ClientOperation::{CompareAndSet, Read, Remove, Transaction, Update};
+        self.draws.start_request(client);
+        if let Some((body, is_own)) = own.body(&request.operation, request.number < self.planned_count, &mut self.draws) {
+            self.update_count += u64::from(!is_own && !request.is_read());
+            (request.client, request.body, request.is_own) = (client, body, is_own);
+            return;
+        }
+        while !request.is_read() && own.lists_element(self.update_count) {
+            self.update_count += 1;
+        }
         let (number, is_planned, value) = (request.number, request.number < self.planned_count, self.update_count);
         self.update_count += u64::from(!request.is_read());
         let in_turn = |deltas: &[i64]| deltas[value as usize % deltas.len()];
@@ -315,7 +334,10 @@ impl Clients {
         // A client of the engine goes on waiting if only a later round is refused.
         let is_first_round = request.poll.as_ref().is_none_or(|poll| !poll.has_begun);
         let field = replies::result_field(self.workload, request.kind());
-        let error = check_reply(request.kind(), field.map(|field| (field, &request.body)), envelope)?;
+        let error = match request.is_own && field_value(&envelope.fields, "type") != "error" {
+            true => None,
+            false => check_reply(request.kind(), field.map(|field| (field, &request.body)), envelope)?,
+        };
         let reply = match (error, self.workload, request.kind()) {
             (None, ..) => Reply::Answer(Response::Body(envelope.body.into())),
             (Some((20, _)), "lin-kv", "read") => Reply::Answer(Response::Absent),
@@ -327,6 +349,10 @@ impl Clients {
     }
 
     pub(crate) fn next_step(&mut self, request: &Request, response: &Response) -> ClientStep<Node> {
-        if self.workload == "kafka" { self.consumers.next_step(request, response) } else { ClientStep::Answer(response.clone()) }
+        if self.workload == "kafka" && !request.is_own {
+            self.consumers.next_step(request, response)
+        } else {
+            ClientStep::Answer(response.clone())
+        }
     }
 }

@@ -68,6 +68,8 @@ func (n *node) handle(src string, body request) object {
 		return object{"type": "broadcast_ok"}
 	case "read":
 		return object{"type": "read_ok", "messages": n.values}
+	case "has": // No part of the workload: scenario.toml declares this operation.
+		return object{"type": "has_ok", "found": slices.Contains(n.values, body.Message)}
 	case "gossip":
 		for _, value := range body.Messages {
 			n.learn(value, src)

@@ -48,6 +48,8 @@ function handle(src, body) {
       return { type: "broadcast_ok" };
     case "read":
       return { type: "read_ok", messages: [...values] };
+    case "has": // No part of the workload: scenario.toml declares this operation.
+      return { type: "has_ok", found: values.has(body.message) };
     case "gossip":
       for (const value of body.messages) learn(value, src);
       return { type: "gossip_ok", messages: body.messages };

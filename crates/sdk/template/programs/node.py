@@ -47,6 +47,8 @@ class Node:
             return {"type": "broadcast_ok"}
         if kind == "read":
             return {"type": "read_ok", "messages": sorted(self.values)}
+        if kind == "has":  # No part of the workload: scenario.toml declares this operation.
+            return {"type": "has_ok", "found": body["message"] in self.values}
         if kind == "gossip":
             for value in body["messages"]:
                 self.learn(value, src)

@@ -54,6 +54,8 @@ impl Node {
                 json!({"type": "broadcast_ok"})
             }
             "read" => json!({"type": "read_ok", "messages": self.values}),
+            // No part of the workload: scenario.toml declares this operation.
+            "has" => json!({"type": "has_ok", "found": self.values.contains(&from_value(body["message"].take())?)}),
             "gossip" => {
                 let values: Vec<i64> = from_value(body["messages"].take())?;
                 for &value in &values {

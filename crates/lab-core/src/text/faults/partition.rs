@@ -165,6 +165,7 @@ mod tests {
             files,
             registry: &quorate_harness::registry::Registry::new(),
             warnings: &Default::default(),
+            bodies: &[],
         };
         parse_partition(
             &SpannedValue::root(&document, context),

@@ -125,6 +125,8 @@ types! {
     TRUE = plain("true", Flag);
     TEXT = plain("text", Text);
     NAME = plain("a-z, 0-9 and -", ValueType::Name);
+    BODY = plain("{ type = \"reserve\", seats = 2 }", Any);
+    KEY_OR_BODY = plain("whole number, or { type = \"reserve\", seats = 2 }", Any);
     VALUE_PER_COLUMN = plain("one value, or a list of one for each column", Any);
     TEXT_PER_COLUMN = plain("one text, or a list of one for each column", Any);
 

@@ -9,7 +9,7 @@ pub(super) const WORKLOAD: &[Key] = &[
     key("edits", types::table("[workload.edits]"), "Edits of a replicated text.").table_or_tables(EDITS),
     key("moves", types::table("[workload.moves]"), "Moves of nodes in a replicated tree.").table_or_tables(MOVES),
     key("reads", types::table("[workload.reads]"), "Reads of the replicated state.").table_or_tables(READS),
-    key("clears", types::table("[workload.clears]"), "Operations that delete everything under a key.").table_or_tables(READS),
+    key("clears", types::table("[workload.clears]"), "Operations that delete everything under a key.").table_or_tables(CLEARS),
     key("transactions", types::table("[[workload.transactions]]"),
         "Atomic reads and updates of several registers.").table_or_tables(TRANSACTIONS),
     key("changes", types::table("[workload.changes]"),
@@ -25,7 +25,9 @@ pub(super) const WORKLOAD: &[Key] = &[
 ];
 
 const UPDATES: &[Key] =
-    &[AT, FROM, COUNT, EVERY, KEY, key("amount", types::INTEGER, "Amount to add to a counter. Default: 1."), TIMEOUT];
+    &[AT, FROM, COUNT, EVERY, KEY, key("amount", types::INTEGER, "Amount to add to a counter. Default: 1."), BODY, TIMEOUT];
+
+const BODY: Key = key("body", types::BODY, "For a program: the request itself, instead of one that its workload builds or draws.");
 
 const REMOVES: &[Key] =
     &[AT, FROM, COUNT, EVERY, KEY, key("amount", types::INTEGER, "Amount to subtract from a counter. Default: 1."), TIMEOUT];
@@ -46,7 +48,8 @@ const MOVES: &[Key] = &[
 ];
 
 /// `[workload.clears]` has the same keys as `[workload.reads]`.
-const READS: &[Key] = &[AT, FROM, COUNT, EVERY, KEY, TIMEOUT];
+const READS: &[Key] = &[AT, FROM, COUNT, EVERY, KEY, BODY, TIMEOUT];
+const CLEARS: &[Key] = &[AT, FROM, COUNT, EVERY, KEY, TIMEOUT];
 
 const TRANSACTIONS: &[Key] = &[
     AT, FROM, COUNT, EVERY, KEY,
@@ -111,8 +114,8 @@ const SENDS: &[Key] = &[
     key("at", types::DURATION, "Time of the operation.").required(),
     key("client", types::INTEGER, "Index of the client that sends the operation, counted from 0. Default: 0."),
     key("to", types::NODE, "Replica to contact first.").required(),
-    key("read", types::INTEGER, "Key to read."),
-    key("update", types::INTEGER, "Key to update."),
+    key("read", types::KEY_OR_BODY, "Key to read. For a program, also the request itself."),
+    key("update", types::KEY_OR_BODY, "Key to update. For a program, also the request itself."),
     key("remove", types::INTEGER, "Key to remove, if the protocol supports it."),
     key("cas", types::INTEGER, "Key to compare-and-set: written only if it holds the value that the client last saw."),
     key("transaction", types::table("[{ read = 0 }, { update = 1 }]"), "Reads and updates that take effect atomically.").tables(ACCESSES),

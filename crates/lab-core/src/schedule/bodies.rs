@@ -1,0 +1,54 @@
+//! Spells out the requests that a program's clients have drawn, so that each keeps its values when others are removed.
+
+use crate::plan::Plan;
+use quorate_engine::workload::ClientOperation;
+use quorate_harness::hosted::{self, BODIES, FIRST_BODY_KEY};
+use quorate_harness::options::OptionValue;
+use serde_json::Value;
+
+/// The body that an operation's key stands for. `bodies` is the result of [`hosted::bodies`].
+pub(crate) fn body_of<'b>(operation: &ClientOperation, bodies: &'b [Value]) -> Option<&'b Value> {
+    let (ClientOperation::Read { key } | ClientOperation::Update { key, .. }) = operation else { return None };
+    bodies.get(key.checked_sub(FIRST_BODY_KEY)? as usize)
+}
+
+/// Adds bodies to those of a plan. The plan must be rebuilt afterwards.
+pub(crate) struct Bodies(Vec<Value>);
+
+impl Bodies {
+    pub(crate) fn of(plan: &Plan) -> Bodies {
+        Bodies(hosted::bodies(&plan.options))
+    }
+
+    /// Gives the operation this body, unless it is null.
+    pub(crate) fn assign(&mut self, operation: &mut ClientOperation, body: &Value) {
+        if body.is_null() {
+            return;
+        }
+        let (key, is_read) = (FIRST_BODY_KEY + self.0.len() as u32, matches!(operation, ClientOperation::Read { .. }));
+        *operation = if is_read { ClientOperation::Read { key } } else { ClientOperation::Update { key, amount: 1 } };
+        self.0.push(body.clone());
+    }
+
+    /// Gives each entry of the plan that stands for one update its body. `sent` has the body of each operation of the run.
+    pub(super) fn assign_planned(&mut self, plan: &mut Plan, sent: &Value) {
+        let mut is_taken = vec![false; plan.workload.len()];
+        for entry in plan.asks.iter_mut().filter(|entry| matches!(entry.ask, ClientOperation::Update { .. })) {
+            let is_single = entry.count == 1 && entry.from.len() == 1;
+            let is_its = |number: &usize| {
+                let planned = &plan.workload[*number];
+                !is_taken[*number] && planned.at == entry.at && planned.ask == entry.ask && entry.from.contains(planned.to)
+            };
+            if let Some(number) = (0..plan.workload.len()).find(is_its).filter(|_| is_single) {
+                is_taken[number] = true;
+                self.assign(&mut entry.ask, &sent[number]);
+            }
+        }
+    }
+
+    pub(crate) fn store(self, plan: &mut Plan) {
+        if !self.0.is_empty() {
+            plan.options.set_value(BODIES, OptionValue::Data(self.0.into()));
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! Shrinks the run of a real program. Its runs are slow, so the passes try few seeds. The result is to serve as a regression test, so
+//! it gets back what the checks need in order to hold once the program is mended: an end of the faults, time, and final reads.
+
+use super::cut::round_up;
+use super::failure::run;
+use super::{Shrinker, Shrunk, count_entries};
+use crate::expect::Claim;
+use crate::plan::{FaultAction, OperationEntry, Plan};
+use crate::schedule::bodies::{Bodies, body_of};
+use crate::schedule::parse_json_scenario;
+use crate::text::ending_fault;
+use quorate_engine::id::NodeSet;
+use quorate_engine::time::{MILLISECOND, Nanos, SECOND, Time};
+use quorate_engine::workload::{ClientOperation, ListedOperation, LoadModel};
+use quorate_harness::hosted::{self, CHECK, OPERATION, WORKLOAD};
+use quorate_harness::options::OptionValue;
+use serde_json::Value;
+
+/// How many seeds to try for a candidate, once its own seed removes nothing more.
+const SEEDS: u64 = 4;
+
+/// With more operations, merging them would cost many runs and leave the result long.
+const MERGED_OPERATIONS_MAX: usize = 40;
+
+const WORKLOADS_WITH_FINAL_READS: [&str; 5] = ["broadcast", "g-set", "g-counter", "pn-counter", "kafka"];
+
+pub(super) fn is_read(entry: &OperationEntry) -> bool {
+    matches!(entry.ask, ClientOperation::Read { .. })
+}
+
+impl Shrinker<'_> {
+    pub(super) fn shrink_program(mut self) -> Shrunk {
+        let start = self.plan.clone();
+        self.remove_other_checks();
+        self.cut_to_violation();
+        self.reduce(1);
+        self.reduce(SEEDS);
+        while self.merge_operations() {
+            self.reduce(SEEDS);
+        }
+        if !self.cause.failure.is_bound {
+            self.script_message_fates(1);
+        }
+        while self.simplify(1) {
+            self.reduce(1);
+        }
+        self.restore_ending(&start);
+        self.finish()
+    }
+
+    /// The bound, if the failure is one on the time that reads take to agree.
+    fn bound_on_reads(&self) -> Option<Nanos> {
+        let expectation = self.plan.expectations.iter().find(|expectation| expectation.name == self.cause.failure.property)?;
+        let Claim::Compare(comparison) = &expectation.claim else { return None };
+        let is_convergence = &*expectation.claim.metric()?.name == "convergence.time";
+        (is_convergence && self.plan.is_hosted() && !self.plan.has_probes())
+            .then_some((comparison.bound * SECOND as f64) as Nanos)
+    }
+
+    /// Whether fewer reads would make a right program miss the bound too.
+    pub(super) fn needs_frequent_reads(&self) -> bool {
+        self.bound_on_reads().is_some()
+    }
+
+    /// The other checks of the scenario were written for a whole run, and they take time.
+    fn remove_other_checks(&mut self) {
+        let (property, is_bound) = (self.cause.failure.property.clone(), self.cause.failure.is_bound);
+        let edit = |plan: &mut Plan, change: &dyn Fn(&mut Value)| {
+            let mut scenario = plan.to_json();
+            change(&mut scenario["protocol"][plan.protocol.name]);
+            *plan = parse_json_scenario(plan, &scenario).unwrap_or_else(|_| plan.clone());
+        };
+        let remove_checks = |options: &mut Value| {
+            options
+                .get_mut(CHECK)
+                .and_then(Value::as_object_mut)
+                .into_iter()
+                .for_each(|all| all.retain(|name, _| *name == property));
+        };
+        let remove_probes = |options: &mut Value| {
+            let operations =
+                options.get_mut(OPERATION).and_then(Value::as_object_mut).into_iter().flat_map(|all| all.values_mut());
+            for operation in operations.filter_map(Value::as_object_mut) {
+                if operation.shift_remove("converges").is_some() {
+                    operation.insert("read-only".to_string(), true.into());
+                }
+            }
+            options.as_object_mut().into_iter().for_each(|all| drop(all.shift_remove("probe-every")));
+        };
+        self.try_change(1, |plan| edit(plan, &remove_checks));
+        if !is_bound {
+            self.try_change(1, |plan| edit(plan, &remove_probes));
+        }
+    }
+
+    /// Tries to replace two requests to a node by one that asks for as much as both. Returns whether any were merged.
+    fn merge_operations(&mut self) -> bool {
+        if count_entries(&self.plan) > MERGED_OPERATIONS_MAX {
+            return false;
+        }
+        let mut has_changed = false;
+        let mut index = 0;
+        while let Some(candidate) = merges(&self.plan).into_iter().nth(index) {
+            if self.try_change(SEEDS, |plan| *plan = candidate) {
+                has_changed = true;
+            } else {
+                index += 1;
+            }
+        }
+        has_changed
+    }
+
+    /// `start` is the plan before shrinking.
+    fn restore_ending(&mut self, start: &Plan) {
+        let Ok(report) = run(&self.plan, self.plan.seed) else { return };
+        let convergence = report.outcome.convergence.clone();
+        let near_bound = self.bound_on_reads().zip(convergence.last_update).map(|(bound, last_update)| {
+            // The read has to be answered within the bound.
+            let slowest =
+                report.outcome.operations.iter().filter_map(|done| Some(done.completed()?.since(done.invoked()?))).max();
+            last_update + bound.saturating_sub(round_up(2 * slowest.unwrap_or(0)).max(bound / 100))
+        });
+        // The measured time must not get worse, so the read that first saw the agreement stays.
+        let agreeing_read =
+            report.outcome.operations.iter().find(|read| near_bound.is_some() && read.completed() == convergence.since);
+        let agreeing_read = agreeing_read.filter(|_| convergence.since.is_some()).and_then(|read| read.invoked());
+        let ends_faults = !self.cause.has_lasting_faults();
+        let restore = |plan: &mut Plan, replaces_reads: bool| {
+            if ends_faults {
+                end_faults(plan);
+            }
+            let calm_since = calm_since(plan);
+            plan.duration = plan.duration.max(calm_since + start.duration.saturating_sub(self::calm_since(start)));
+            let Some(template) = start.asks.iter().rfind(|entry| is_read(entry) && has_final_reads(start)) else { return };
+            let from = plan.links.settings().contacts.clone().unwrap_or_else(|| NodeSet::range(0, plan.nodes));
+            let read_at = |at: Time| OperationEntry { at, from: from.clone(), count: 1, every: None, ..template.clone() };
+            let settled_at = Time((calm_since + plan.options.duration("settle")).next_multiple_of(100 * MILLISECOND));
+            let last_read = plan.asks.iter().filter(|entry| is_read(entry) && entry.count == 1).map(|entry| entry.at).max();
+            let last_read = last_read.unwrap_or(settled_at).max(settled_at);
+            if replaces_reads {
+                plan.asks.retain(|entry| !is_read(entry) || near_bound.is_none() && entry.at < settled_at);
+                plan.asks.extend(near_bound.into_iter().chain(agreeing_read.filter(|at| *at < last_read)).map(read_at));
+            }
+            plan.asks.push(read_at(last_read));
+            plan.duration = plan.duration.max(last_read.0 + template.timeout.unwrap_or(SECOND).min(SECOND));
+        };
+        let candidates = [true, false].map(|replaces_reads| {
+            let mut plan = self.plan.clone();
+            restore(&mut plan, replaces_reads);
+            plan
+        });
+        _ = candidates.into_iter().any(|candidate| candidate == self.plan || self.try_last_change(|plan| *plan = candidate));
+    }
+}
+
+fn has_final_reads(plan: &Plan) -> bool {
+    WORKLOADS_WITH_FINAL_READS.contains(&plan.options.choice(WORKLOAD))
+}
+
+fn listed(plan: &Plan) -> impl Iterator<Item = (usize, &[ListedOperation])> {
+    plan.populations.iter().enumerate().filter_map(|(index, entry)| match &entry.population.load_model {
+        LoadModel::Listed { operations } => Some((index, &operations[..])),
+        _ => None,
+    })
+}
+
+/// The time of the last update, or of the end of the last fault.
+fn calm_since(plan: &Plan) -> Nanos {
+    let updates = plan.asks.iter().filter(|entry| !is_read(entry));
+    let planned = updates.map(|entry| entry.at.0 + entry.every.unwrap_or(0) * u64::from(entry.count - 1));
+    let sent = plan.populations.iter().filter_map(|entry| match &entry.population.load_model {
+        LoadModel::Listed { operations } => operations.last().map(|last| last.at.0),
+        _ => Some(entry.population.until.0),
+    });
+    let faults = plan.faults.iter().map(|entry| entry.earliest_start() + entry.duration.unwrap_or(0));
+    planned.chain(sent).chain(faults).chain(plan.nemesis.iter().map(|nemesis| nemesis.until.0)).max().unwrap_or(0)
+}
+
+/// Lets the faults that shrinking has left without an end stop where the run now does.
+fn end_faults(plan: &mut Plan) {
+    if super::cause::count_lasting_faults(&plan.faults) == 0 {
+        return;
+    }
+    for entry in plan.faults.iter_mut().filter(|entry| entry.duration.is_none()) {
+        if matches!(&entry.action, FaultAction::Single(fault) if ending_fault(fault).is_some()) {
+            entry.duration = Some(plan.duration - entry.earliest_start());
+        }
+    }
+}
+
+/// The plans in which an operation has taken over the amount of its node's next or previous one of the same type.
+fn merges(plan: &Plan) -> Vec<Plan> {
+    let (bodies, mut plans) = (hosted::bodies(&plan.options), Vec::new());
+    for (population, operations) in listed(plan) {
+        let body = |index: usize| body_of(&operations[index].operation, &bodies);
+        let is_alike = |first: usize, second: usize| {
+            operations[first].to == operations[second].to
+                && body(first).zip(body(second)).is_some_and(|(first, second)| first["type"] == second["type"])
+        };
+        let pairs = (0..operations.len())
+            .filter_map(|first| Some((first, (first + 1..operations.len()).find(|next| is_alike(first, *next))?)));
+        for (kept, removed) in pairs.flat_map(|(first, second)| [(first, second), (second, first)]) {
+            for merged in body(kept).zip(body(removed)).into_iter().flat_map(|(kept, removed)| sums(plan, kept, removed)) {
+                let (mut plan, mut all) = (plan.clone(), Bodies::of(plan));
+                if let LoadModel::Listed { operations } = &mut plan.populations[population].population.load_model {
+                    all.assign(&mut operations[kept].operation, &merged);
+                    operations.remove(removed);
+                }
+                all.store(&mut plan);
+                plans.push(plan);
+            }
+        }
+    }
+    plans
+}
+
+/// For each field that is drawn from a range of integers: `kept` with the sum of both values, or with the range's highest.
+fn sums(plan: &Plan, kept: &Value, removed: &Value) -> Vec<Value> {
+    let declared = |name: &str| match plan.options.get(&format!("{OPERATION}.{name}.body")) {
+        Some(OptionValue::Data(Value::Object(fields))) if kept["type"] == *fields.get("type").unwrap_or(&name.into()) => {
+            Some(fields)
+        }
+        _ => None,
+    };
+    let with_sum = |(field, template): (String, Value)| {
+        let (own, low, high) = (kept[&field].as_i64()?, template["range"][0].as_i64()?, template["range"][1].as_i64()?);
+        let sum = own.saturating_add(removed[&field].as_i64()?).min(high).max(low);
+        let mut merged = kept.clone();
+        merged[field] = sum.into();
+        (sum != own).then_some(merged)
+    };
+    plan.options.table_names(OPERATION).filter_map(declared).flatten().filter_map(with_sum).collect()
+}

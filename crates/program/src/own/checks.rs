@@ -1,0 +1,81 @@
+//! The tables `check.NAME`: checks of the scenario's own.
+
+use super::expression::{Expression, Failure};
+use super::operations::Operations;
+use super::{checker, history};
+use crate::cluster::Shared;
+use crate::judge::Run;
+use crate::options::FIELDS;
+use crate::run::CHECKS;
+use quorate_engine::OpId;
+use quorate_harness::hosted::{CHECK, COMMAND};
+use quorate_harness::judge::Finding;
+use quorate_harness::options::OptionError;
+use quorate_harness::registry::Job;
+use serde_json::Value;
+
+const EXPRESSION: &str = "expression";
+
+/// The keys of which a table has exactly one.
+const FORMS: [&str; 3] = [EXPRESSION, COMMAND, "client"];
+
+/// A check that judges the history after the run.
+pub(crate) struct OwnCheck {
+    pub(crate) name: &'static str,
+    form: Form,
+}
+
+enum Form {
+    Expression(Expression),
+    Command(Vec<String>),
+}
+
+impl OwnCheck {
+    pub(crate) fn all_of_job(job: &Job<'_>, operations: &Operations) -> Result<Vec<OwnCheck>, OptionError> {
+        let checks = job.options.table_names(CHECK).map(|name| OwnCheck::of_table(job, name, operations).transpose());
+        checks.flatten().collect()
+    }
+
+    /// `None` for a check that runs as a client.
+    fn of_table(job: &Job<'_>, name: &'static str, operations: &Operations) -> Result<Option<OwnCheck>, OptionError> {
+        let (table, values) = (format!("{CHECK}.{name}"), job.options.of_table(FIELDS, CHECK, name));
+        let error = |option: &str, message: String| OptionError::at(&format!("{table}.{option}"), message);
+        if CHECKS.iter().any(|check| check.name == name) || name == "answered" {
+            return Err(OptionError::at(&table, format!("{name} is a built-in check; choose another name")));
+        }
+        let given: Vec<&str> = FORMS.into_iter().filter(|form| job.options.get(&format!("{table}.{form}")).is_some()).collect();
+        let form = match given[..] {
+            [EXPRESSION] => Expression::parse(&values.text(EXPRESSION), Some(&operations.kinds()))
+                .map(Form::Expression)
+                .map_err(|problem| error(EXPRESSION, problem))?,
+            [COMMAND] if values.words(COMMAND).first().is_none_or(String::is_empty) => {
+                return Err(error(COMMAND, "no program is named; write command = [\"python3\", \"check.py\"]".to_string()));
+            }
+            [COMMAND] => Form::Command(values.words(COMMAND)),
+            [_] => return Ok(None),
+            _ => return Err(OptionError::at(&table, "a check needs exactly one of expression, command and client".to_string())),
+        };
+        Ok(Some(OwnCheck { name, form }))
+    }
+
+    /// `entries` is the result of [`history::entries`].
+    pub(crate) fn judge(&self, shared: &Shared, run: &Run<'_>, entries: &[Value]) -> Result<Finding, OptionError> {
+        let expression = match &self.form {
+            Form::Expression(expression) => expression,
+            Form::Command(words) => {
+                let finding = checker::run(shared, self.name, words, entries)?;
+                return Ok(finding.with_cases(entries.iter().filter(|entry| entry["outcome"] != history::UNKNOWN).count()));
+            }
+        };
+        Ok(match expression.judge(entries) {
+            Ok(0) => Finding::nothing_seen("no operation that the expression names has succeeded"),
+            Ok(cases) => Finding::default().with_cases(cases),
+            Err(Failure::Empty(reason)) => Finding::nothing_seen(reason),
+            Err(Failure::Invalid(reason)) => Finding::undecided(reason),
+            Err(Failure::False(evidence, ids)) => {
+                let operations = ids.into_iter().map(|id| OpId(id as u32));
+                operations.fold(Finding::violated(evidence), |finding, id| finding.about(id).on(run.outcome.responder(id)))
+            }
+        })
+    }
+}

@@ -1,0 +1,181 @@
+//! Measures the convergence of the state that an operation's `converges` names. Each node is asked at fixed intervals, directly on its
+//! standard input. These probes are no operations of clients: they count in no metric, and shrinking cannot remove them.
+
+use super::expression::Failure;
+use super::history::reply_fields;
+use super::operations::Probe;
+use crate::envelope::{Envelope, excerpt};
+use crate::events::NodeFact;
+use crate::judge::{Run, format_time};
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::convergence::ConvergenceOutcome;
+use quorate_engine::outcome::OperationStatus;
+use quorate_engine::time::{MILLISECOND, format_duration};
+use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_harness::judge::{Finding, Status};
+use quorate_harness::registry::CheckInfo;
+use serde_json::Value;
+
+pub(crate) const CONVERGES: CheckInfo =
+    CheckInfo::new("converges", "for an operation with `converges`: in the end, all live nodes reply with the same value");
+
+/// Maelstrom's error for a key without a value, which is a state like any other.
+const KEY_DOES_NOT_EXIST: i64 = 20;
+
+/// The answer to a probe.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Sample {
+    probe: usize,
+    /// The number of the state among all that the run has seen.
+    state: usize,
+}
+
+#[derive(Default)]
+pub(crate) struct Probing {
+    last_message_id: u64,
+    /// The probes without a reply, by `msg_id`.
+    open: ChunkMap<u64, usize>,
+    /// The number of each state, by its JSON with sorted keys.
+    numbers: ChunkMap<String, usize>,
+    latest: ChunkMap<(NodeId, usize), usize>,
+    last_errors: ChunkMap<NodeId, String>,
+    /// Why the first reply without a state has none.
+    problem: Option<String>,
+}
+
+impl Probing {
+    /// Returns the `msg_id` of the request.
+    pub(crate) fn ask(&mut self, probe: usize) -> u64 {
+        self.last_message_id += 1;
+        self.open.insert(self.last_message_id, probe);
+        self.last_message_id
+    }
+
+    /// The facts that follow from a message to the client of the probes.
+    pub(crate) fn read_reply(&mut self, probes: &[Probe], node: NodeId, id: Option<u64>, reply: &Envelope<'_>) -> Vec<NodeFact> {
+        let Some(probe) = id.and_then(|id| self.open.remove(&id)) else { return Vec::new() };
+        let reply = reply_fields(reply.body);
+        let state = match probes[probe].state.value_in(&reply) {
+            _ if reply["type"] == "error" && reply["code"] == KEY_DOES_NOT_EXIST => Value::Null,
+            _ if reply["type"] == "error" => {
+                self.last_errors.insert(node, excerpt(&reply.to_string()));
+                return Vec::new();
+            }
+            Ok(mut state) => {
+                state.sort_all_objects();
+                state
+            }
+            Err(Failure::Empty(_)) => Value::Null,
+            Err(Failure::Invalid(problem) | Failure::False(problem, _)) => {
+                self.problem.get_or_insert(problem);
+                return Vec::new();
+            }
+        };
+        let (text, next) = (state.to_string(), self.numbers.len());
+        let note = NodeFact::Noted(format!("now has {} = {}", describe(&probes[probe]), excerpt(&text)));
+        let state = *self.numbers.entry(text).or_insert(next);
+        let is_change = self.latest.insert((node, probe), state).is_some_and(|earlier| earlier != state);
+        [NodeFact::Probed(Sample { probe, state })].into_iter().chain(is_change.then_some(note)).collect()
+    }
+
+    fn text_of(&self, state: usize) -> String {
+        self.numbers.iter().find(|(_, number)| **number == state).map(|(text, _)| excerpt(text)).unwrap_or_default()
+    }
+}
+
+/// Such as `sold`, or `value of {"type":"get","key":3}` if the request has fields.
+fn describe(probe: &Probe) -> String {
+    let has_fields = probe.body.as_object().is_some_and(|fields| fields.len() > 1);
+    if has_fields { format!("{} of {}", probe.state.text(), probe.body) } else { probe.state.text().to_string() }
+}
+
+/// A node's last answer to one probe.
+#[derive(Clone, Copy)]
+struct Latest {
+    state: usize,
+    /// From this time on, all answers were the same.
+    since: Time,
+    at: Time,
+}
+
+impl Run<'_> {
+    /// The start of the last update that may have taken effect.
+    fn last_possible_update(&self) -> Option<Time> {
+        let updates = self.calls.iter().zip(&self.outcome.operations).filter(|((request, _), _)| !request.is_read());
+        updates
+            .filter(|(_, outcome)| outcome.status != OperationStatus::Refused)
+            .filter_map(|(_, outcome)| outcome.invoked())
+            .max()
+    }
+
+    /// The check `converges`, and the measurement if the nodes' states are known.
+    pub(crate) fn judge_probes(&self, facts: &[(Time, NodeId, NodeFact)]) -> (Finding, Option<ConvergenceOutcome>) {
+        let (probes, probing) = (&self.options.operations.probes, &self.state.probing);
+        if let Some(problem) = &probing.problem {
+            return (Finding::undecided(problem), None);
+        }
+        let Some(last_update) = self.last_possible_update() else {
+            return (Finding::nothing_seen("no update took effect"), None);
+        };
+        let latest = latest_answers(facts);
+        let contacts = self.setup.settings().contacts.clone().unwrap_or_else(|| NodeSet::range(0, self.setup.nodes));
+        let live: Vec<NodeId> = contacts.iter().filter(|node| self.is_up[node.index()]).collect();
+        if live.is_empty() {
+            return (Finding::nothing_seen("no node is up at the end"), None);
+        }
+        let name = |node: NodeId| &self.options.node_names[node.index()];
+        // An answer from before a crash says nothing about the restarted node.
+        let calm_since = self.outcome.faults().calm_since().max(last_update);
+        let answers_of = |node: &NodeId| {
+            let answer = |probe| latest.get(&(*node, probe)).copied().filter(|answer| answer.at > calm_since);
+            (0..probes.len()).map(answer).collect::<Option<Vec<Latest>>>().ok_or(*node)
+        };
+        let answers = match live.iter().map(answers_of).collect::<Result<Vec<_>, _>>() {
+            Ok(answers) => answers,
+            Err(node) => {
+                let error = probing.last_errors.get(&node).map(|error| format!("; its last error was {error}"));
+                let (kind, error) = (probes[0].body["type"].as_str().unwrap_or_default(), error.unwrap_or_default());
+                let evidence = format!("{} answered no {kind} after {}{error}", name(node), format_time(calm_since));
+                return (self.unless_too_short(evidence, calm_since).on(node), None);
+            }
+        };
+        let differs = |probe: &usize| answers.iter().any(|own| own[*probe].state != answers[0][*probe].state);
+        let disagreement = (0..probes.len()).find(differs);
+        let finding = disagreement.map_or_else(Finding::default, |probe| {
+            let state_at =
+                |(node, own): (&NodeId, &Vec<Latest>)| format!("{} at {}", probing.text_of(own[probe].state), name(*node));
+            let states: Vec<String> = live.iter().zip(&answers).map(state_at).collect();
+            self.unless_too_short(format!("{} is {}", describe(&probes[probe]), states.join(", ")), calm_since)
+        });
+        let mut states: Vec<Vec<usize>> = answers.iter().map(|own| own.iter().map(|answer| answer.state).collect()).collect();
+        states.sort_unstable();
+        states.dedup();
+        let since = answers.iter().flatten().map(|answer| answer.since).max().filter(|_| disagreement.is_none());
+        let measured = self.convergence_since(since, last_update, live.len(), states.len());
+        (finding.with_cases(live.len()), Some(measured))
+    }
+
+    fn unless_too_short(&self, evidence: String, calm_since: Time) -> Finding {
+        let settled_at = calm_since + self.options.settle;
+        if settled_at <= self.outcome.ended {
+            return Finding::stalled(evidence);
+        }
+        let (needed, settle) = (settled_at.0.next_multiple_of(100 * MILLISECOND), self.options.settle);
+        let remedy = format!(
+            "nodes have {} (settle) to agree; end workload.clients and the faults earlier, or raise duration to {}",
+            format_duration(settle),
+            format_duration(needed)
+        );
+        Finding::stalled(evidence).because(Status::TooShort, remedy)
+    }
+}
+
+fn latest_answers(facts: &[(Time, NodeId, NodeFact)]) -> ChunkMap<(NodeId, usize), Latest> {
+    let mut latest: ChunkMap<(NodeId, usize), Latest> = ChunkMap::new();
+    for (at, node, fact) in facts {
+        let NodeFact::Probed(Sample { probe, state }) = *fact else { continue };
+        let since = latest.get(&(*node, probe)).filter(|earlier| earlier.state == state).map_or(*at, |earlier| earlier.since);
+        latest.insert((*node, probe), Latest { state, since, at: *at });
+    }
+    latest
+}
