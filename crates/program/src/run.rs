@@ -209,7 +209,6 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         true => (run.checks(), run.metrics(state.clients.message_count), run.convergence()),
         false => (unjudged_checks(options.workload), Vec::new(), None),
     };
-    let checks = checks.into_iter().filter(|(check, _)| options.workload != OWN || check.name != judge::check_of(OWN).name);
     let own::Judgement { findings, convergence: probed, evidence } =
         own::judge(job, shared, &run, &facts).map_err(JobError::Options)?;
     let convergence = if options.operations.probes.is_empty() { convergence } else { probed };

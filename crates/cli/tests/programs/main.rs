@@ -187,7 +187,7 @@ fn a_lost_message_is_found_shrunk_and_explained() {
     assert_says(
         &folder.line("run bugs/small.toml --allow-programs"),
         1,
-        &["acknowledged 0 at", "but the final read of n", "lacks it"],
+        &["n0 acknowledged", "but the final read of n", "lacks it"],
     );
     assert_says(&folder.line("why bugs/small.toml --allow-programs --seeds 2"), 0, &["holds 0 fail"]);
 }

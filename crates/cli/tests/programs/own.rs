@@ -108,8 +108,8 @@ duration = "8s"
 nodes = 3
 protocol.program = { command = ["./node", "--own", "right"], workload = "g-counter", settle = "4s" }
 workload.clients = [{ count = 3, rate = "20/s", until = "3s", timeout = "1s" }]
-workload.updates = { at = "3s", from = 0 }
-workload.reads = { at = "3s", from = "all", count = 41, every = "100ms" }
+workload.updates = { at = "3.5s", from = 0 }
+workload.reads = { at = "3.5s", from = "all", count = 41, every = "100ms" }
 expect.agreement = "convergence.time <= 1s"
 "#;
 
@@ -146,7 +146,8 @@ fn an_own_check_fails_shrinks_and_holds_once_mended() {
     let scenario = TICKETS.replace("nodes = 3", "nodes = 3\nnetwork.duplication = 0.5");
     check(&with(&scenario, "right").line("run s.toml --allow-programs --seeds 10"), 0, &[]);
     let folder = with(&scenario, "twice");
-    let failed = folder.line("run s.toml --allow-programs --seeds 10 --junit junit.xml");
+    let failed = folder.line("run s.toml --allow-programs --seeds 10");
+    check(&folder.line("check s.toml --allow-programs --seeds 10 --junit junit.xml"), 1, &[]);
     assert_says(&failed, 1, &["never-oversold is violated", "sum(reserve.request.seats) <= 30 is false"]);
     assert_contains(&folder.read("junit.xml"), &["never-oversold", "<failure"]);
     let shrunk = folder.line("shrink s.toml --allow-programs --seeds 10 --out small.toml --format json").json();
@@ -163,14 +164,14 @@ fn a_command_judges_the_history() {
     check(&with(&judged(command), "right").line("run s.toml --allow-programs"), 0, &[]);
     let report = with(&judged(command), "twice").line("run s.toml --allow-programs --full");
     assert_says(&report, 1, &["judged", "seats are sold"]);
-    let undecided = with(&judged(r#"["sh", "-c", "echo too few; exit 3"]"#), "right");
+    let undecided = with(&judged(r#"["/bin/sh", "-c", "echo too few; exit 3"]"#), "right");
     assert_says(&undecided.line("run s.toml --allow-programs"), 3, &["too few"]);
     assert_says(
         &with(&judged(r#"["./missing"]"#), "right").line("run s.toml --allow-programs"),
         2,
         &["there is no file missing"],
     );
-    let marking = with(&judged(r#"["sh", "-c", "echo > \"$0\"", "./s.toml"]"#), "right");
+    let marking = with(&judged(r#"["/bin/sh", "-c", "echo > \"$0\"", "./s.toml"]"#), "right");
     check(&marking.line("show s.toml"), 0, &[]);
     check(&marking.line("run s.toml"), 2, &[]);
     assert_contains(&marking.read("s.toml"), &["tickets"]);
@@ -192,13 +193,12 @@ fn a_named_field_converges_or_not() {
     assert_says(&silent.line("run s.toml --allow-programs"), 1, &["sold is 2 at n0, 0 at n1, 0 at n2"]);
     assert_says(&silent.line("run s.toml --allow-programs --set duration=2s"), 3, &["raise duration to 5s"]);
     let misspelled = with(&one_update.replace("\"sold\"", "\"sould\""), "right").line("run s.toml --allow-programs");
-    assert_ne!(misspelled.status, 0);
-    assert_contains(&misspelled.stdout, &["sould"]);
+    assert_says(&misspelled, 3, &["has no field sould"]);
 }
 
 fn a_crash_is_one_failure_and_its_shrunk_run_has_final_reads() {
     let folder = with(COUNTER, "crash");
-    let report = folder.line("run s.toml --allow-programs --junit junit.xml");
+    let report = folder.line("check s.toml --allow-programs --seeds 1 --junit junit.xml");
     assert_says(&report, 1, &["keeps-running"]);
     assert_contains(&folder.read("junit.xml"), &["not judged, because the run ended early"]);
     check(&folder.line("shrink s.toml --allow-programs --out small.toml"), 0, &[]);

@@ -53,7 +53,9 @@ impl MultiRunReport<'_> {
                     format!(" [{}, {}]", format_value(low, unit), format_value(high, unit))
                 });
                 let remarks: String = verdict.remarks.iter().map(|remark| format!("; {remark}")).collect();
-                let value = verdict.value.map(|value| format!("{}{interval}{remarks}", format_value(value, unit)));
+                // The reason why a missing value decides nothing is in `observed`.
+                let value = verdict.value.filter(|value| value.is_finite() || verdict.standing != VerdictStatus::Undecided);
+                let value = value.map(|value| format!("{}{interval}{remarks}", format_value(value, unit)));
                 value.unwrap_or_else(|| verdict.observed.clone())
             }
         };

@@ -59,7 +59,12 @@ pub(crate) fn premature_metric_reason<'r>(metric: &str, run: &'r impl RunResults
         return Some("not judged, because the run ended early");
     }
     let describes_end = metric.starts_with("convergence.") || ["messages.to_convergence", "updates.lost"].contains(&metric);
-    let verdict = describes_end.then(|| run.check(CONVERGES.name)).flatten().filter(|verdict| is_too_short(verdict))?;
+    let verdict = describes_end.then(|| run.check(CONVERGES.name)).flatten()?;
+    let is_of_program = run.check(PROGRAM_CONDUCT[0]).is_some();
+    if is_of_program && matches!(verdict, Verdict::Unknown(_)) {
+        return verdict.evidence().lines().next();
+    }
+    let verdict = Some(verdict).filter(|verdict| is_too_short(verdict))?;
     // Stored runs keep only the verdict, so the remedy has to tell whether clients were still sending.
     verdict.evidence().lines().next().filter(|remedy| remedy.contains(CLIENTS_KEY))
 }

@@ -19,6 +19,7 @@ mod messages;
 mod nodes;
 mod programs;
 mod reduction;
+mod requests;
 mod sample;
 mod simplify;
 mod trials;
@@ -270,14 +271,13 @@ impl Shrinker<'_> {
     }
 
     fn remove_operations(&mut self, seed_count: u64) -> bool {
-        let keeps_reads = self.needs_frequent_reads();
         self.remove_items(seed_count, count_entries, |plan, range| {
             let mut index = 0;
             let mut is_kept = || {
                 index += 1;
                 !range.contains(&(index - 1))
             };
-            plan.asks.retain(|entry| is_kept() || keeps_reads && programs::is_read(entry));
+            plan.asks.retain(|_| is_kept());
             for entry in &mut plan.populations {
                 if let LoadModel::Listed { operations } = &mut entry.population.load_model {
                     operations.retain(|_| is_kept());
@@ -291,9 +291,6 @@ impl Shrinker<'_> {
     fn thin_workload(&mut self, seed_count: u64) -> bool {
         let mut has_changed = false;
         for index in 0..self.plan.asks.len() {
-            if self.needs_frequent_reads() && programs::is_read(&self.plan.asks[index]) {
-                continue;
-            }
             // The checks of programs judge the last reads.
             has_changed |= self.plan.is_hosted()
                 && self.try_change(seed_count, |plan| {

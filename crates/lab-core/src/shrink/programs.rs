@@ -3,47 +3,45 @@
 
 use super::cut::round_up;
 use super::failure::run;
-use super::{Shrinker, Shrunk, count_entries};
+use super::{Shrinker, Shrunk};
 use crate::expect::Claim;
 use crate::plan::{FaultAction, OperationEntry, Plan};
-use crate::schedule::bodies::{Bodies, body_of};
 use crate::schedule::parse_json_scenario;
 use crate::text::ending_fault;
 use quorate_engine::id::NodeSet;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, Time};
 use quorate_engine::workload::{ClientOperation, ListedOperation, LoadModel};
-use quorate_harness::hosted::{self, CHECK, OPERATION, WORKLOAD};
-use quorate_harness::options::OptionValue;
+use quorate_harness::hosted::{CHECK, OPERATION, WORKLOAD};
 use serde_json::Value;
 
 /// How many seeds to try for a candidate, once its own seed removes nothing more.
 const SEEDS: u64 = 4;
 
-/// With more operations, merging them would cost many runs and leave the result long.
-const MERGED_OPERATIONS_MAX: usize = 40;
-
 const WORKLOADS_WITH_FINAL_READS: [&str; 5] = ["broadcast", "g-set", "g-counter", "pn-counter", "kafka"];
 
-pub(super) fn is_read(entry: &OperationEntry) -> bool {
+fn is_read(entry: &OperationEntry) -> bool {
     matches!(entry.ask, ClientOperation::Read { .. })
 }
 
 impl Shrinker<'_> {
     pub(super) fn shrink_program(mut self) -> Shrunk {
         let start = self.plan.clone();
+        // Otherwise later reads would make a right program miss the bound too.
+        self.read_gap_max = self.bound_on_reads().map(|_| read_gap(&start));
         self.remove_other_checks();
         self.cut_to_violation();
         self.reduce(1);
         self.reduce(SEEDS);
-        while self.merge_operations() {
+        while self.merge_operations(SEEDS) || self.vary_operations() {
             self.reduce(SEEDS);
         }
         if !self.cause.failure.is_bound {
             self.script_message_fates(1);
         }
-        while self.simplify(1) {
+        while self.merge_operations(1) | self.simplify(1) {
             self.reduce(1);
         }
+        self.read_gap_max = None;
         self.restore_ending(&start);
         self.finish()
     }
@@ -55,11 +53,6 @@ impl Shrinker<'_> {
         let is_convergence = &*expectation.claim.metric()?.name == "convergence.time";
         (is_convergence && self.plan.is_hosted() && !self.plan.has_probes())
             .then_some((comparison.bound * SECOND as f64) as Nanos)
-    }
-
-    /// Whether fewer reads would make a right program miss the bound too.
-    pub(super) fn needs_frequent_reads(&self) -> bool {
-        self.bound_on_reads().is_some()
     }
 
     /// The other checks of the scenario were written for a whole run, and they take time.
@@ -77,6 +70,7 @@ impl Shrinker<'_> {
                 .into_iter()
                 .for_each(|all| all.retain(|name, _| *name == property));
         };
+        let keeps_settle = has_final_reads(&self.plan);
         let remove_probes = |options: &mut Value| {
             let operations =
                 options.get_mut(OPERATION).and_then(Value::as_object_mut).into_iter().flat_map(|all| all.values_mut());
@@ -85,29 +79,13 @@ impl Shrinker<'_> {
                     operation.insert("read-only".to_string(), true.into());
                 }
             }
-            options.as_object_mut().into_iter().for_each(|all| drop(all.shift_remove("probe-every")));
+            let is_idle = |option: &str| option == "probe-every" || option == "settle" && !keeps_settle;
+            options.as_object_mut().into_iter().for_each(|all| all.retain(|option, _| !is_idle(option)));
         };
         self.try_change(1, |plan| edit(plan, &remove_checks));
-        if !is_bound {
+        if !is_bound && self.plan.has_probes() {
             self.try_change(1, |plan| edit(plan, &remove_probes));
         }
-    }
-
-    /// Tries to replace two requests to a node by one that asks for as much as both. Returns whether any were merged.
-    fn merge_operations(&mut self) -> bool {
-        if count_entries(&self.plan) > MERGED_OPERATIONS_MAX {
-            return false;
-        }
-        let mut has_changed = false;
-        let mut index = 0;
-        while let Some(candidate) = merges(&self.plan).into_iter().nth(index) {
-            if self.try_change(SEEDS, |plan| *plan = candidate) {
-                has_changed = true;
-            } else {
-                index += 1;
-            }
-        }
-        has_changed
     }
 
     /// `start` is the plan before shrinking.
@@ -130,7 +108,7 @@ impl Shrinker<'_> {
                 end_faults(plan);
             }
             let calm_since = calm_since(plan);
-            plan.duration = plan.duration.max(calm_since + start.duration.saturating_sub(self::calm_since(start)));
+            plan.duration = plan.duration.max(round_up(calm_since + start.duration.saturating_sub(self::calm_since(start))));
             let Some(template) = start.asks.iter().rfind(|entry| is_read(entry) && has_final_reads(start)) else { return };
             let from = plan.links.settings().contacts.clone().unwrap_or_else(|| NodeSet::range(0, plan.nodes));
             let read_at = |at: Time| OperationEntry { at, from: from.clone(), count: 1, every: None, ..template.clone() };
@@ -157,23 +135,22 @@ fn has_final_reads(plan: &Plan) -> bool {
     WORKLOADS_WITH_FINAL_READS.contains(&plan.options.choice(WORKLOAD))
 }
 
-fn listed(plan: &Plan) -> impl Iterator<Item = (usize, &[ListedOperation])> {
-    plan.populations.iter().enumerate().filter_map(|(index, entry)| match &entry.population.load_model {
-        LoadModel::Listed { operations } => Some((index, &operations[..])),
-        _ => None,
-    })
+/// The time of the last update, at the latest.
+fn last_update(plan: &Plan) -> Nanos {
+    let updates = plan.asks.iter().filter(|entry| !is_read(entry));
+    let planned = updates.map(|entry| entry.at.0 + entry.every.unwrap_or(0) * u64::from(entry.count - 1));
+    let is_update = |listed: &&ListedOperation| !matches!(listed.operation, ClientOperation::Read { .. });
+    let sent = plan.populations.iter().filter_map(|entry| match &entry.population.load_model {
+        LoadModel::Listed { operations } => operations.iter().rfind(is_update).map(|last| last.at.0),
+        _ => Some(entry.population.until.0),
+    });
+    planned.chain(sent).max().unwrap_or(0)
 }
 
 /// The time of the last update, or of the end of the last fault.
 fn calm_since(plan: &Plan) -> Nanos {
-    let updates = plan.asks.iter().filter(|entry| !is_read(entry));
-    let planned = updates.map(|entry| entry.at.0 + entry.every.unwrap_or(0) * u64::from(entry.count - 1));
-    let sent = plan.populations.iter().filter_map(|entry| match &entry.population.load_model {
-        LoadModel::Listed { operations } => operations.last().map(|last| last.at.0),
-        _ => Some(entry.population.until.0),
-    });
     let faults = plan.faults.iter().map(|entry| entry.earliest_start() + entry.duration.unwrap_or(0));
-    planned.chain(sent).chain(faults).chain(plan.nemesis.iter().map(|nemesis| nemesis.until.0)).max().unwrap_or(0)
+    faults.chain(plan.nemesis.iter().map(|nemesis| nemesis.until.0)).fold(last_update(plan), Nanos::max)
 }
 
 /// Lets the faults that shrinking has left without an end stop where the run now does.
@@ -188,46 +165,8 @@ fn end_faults(plan: &mut Plan) {
     }
 }
 
-/// The plans in which an operation has taken over the amount of its node's next or previous one of the same type.
-fn merges(plan: &Plan) -> Vec<Plan> {
-    let (bodies, mut plans) = (hosted::bodies(&plan.options), Vec::new());
-    for (population, operations) in listed(plan) {
-        let body = |index: usize| body_of(&operations[index].operation, &bodies);
-        let is_alike = |first: usize, second: usize| {
-            operations[first].to == operations[second].to
-                && body(first).zip(body(second)).is_some_and(|(first, second)| first["type"] == second["type"])
-        };
-        let pairs = (0..operations.len())
-            .filter_map(|first| Some((first, (first + 1..operations.len()).find(|next| is_alike(first, *next))?)));
-        for (kept, removed) in pairs.flat_map(|(first, second)| [(first, second), (second, first)]) {
-            for merged in body(kept).zip(body(removed)).into_iter().flat_map(|(kept, removed)| sums(plan, kept, removed)) {
-                let (mut plan, mut all) = (plan.clone(), Bodies::of(plan));
-                if let LoadModel::Listed { operations } = &mut plan.populations[population].population.load_model {
-                    all.assign(&mut operations[kept].operation, &merged);
-                    operations.remove(removed);
-                }
-                all.store(&mut plan);
-                plans.push(plan);
-            }
-        }
-    }
-    plans
-}
-
-/// For each field that is drawn from a range of integers: `kept` with the sum of both values, or with the range's highest.
-fn sums(plan: &Plan, kept: &Value, removed: &Value) -> Vec<Value> {
-    let declared = |name: &str| match plan.options.get(&format!("{OPERATION}.{name}.body")) {
-        Some(OptionValue::Data(Value::Object(fields))) if kept["type"] == *fields.get("type").unwrap_or(&name.into()) => {
-            Some(fields)
-        }
-        _ => None,
-    };
-    let with_sum = |(field, template): (String, Value)| {
-        let (own, low, high) = (kept[&field].as_i64()?, template["range"][0].as_i64()?, template["range"][1].as_i64()?);
-        let sum = own.saturating_add(removed[&field].as_i64()?).min(high).max(low);
-        let mut merged = kept.clone();
-        merged[field] = sum.into();
-        (sum != own).then_some(merged)
-    };
-    plan.options.table_names(OPERATION).filter_map(declared).flatten().filter_map(with_sum).collect()
+/// The time from the last update to the first planned read. Reads cannot show an agreement within it.
+pub(super) fn read_gap(plan: &Plan) -> Nanos {
+    let first_read = plan.asks.iter().filter(|entry| is_read(entry)).map(|entry| entry.at.0).min();
+    first_read.map_or(Nanos::MAX, |at| at.saturating_sub(last_update(plan)))
 }

@@ -50,18 +50,22 @@ impl Shrinker<'_> {
 }
 
 /// A sequential random number generator on top of the engine's counter-based streams.
-struct Rng {
+pub(super) struct Rng {
     key: StreamKey,
     count: u32,
 }
 
 impl Rng {
-    fn below(&mut self, bound: u64) -> u64 {
+    pub(super) fn new(seed: u64) -> Rng {
+        Rng { key: RandomStreams::from_seed(seed).stream(Purpose::Nemesis), count: 0 }
+    }
+
+    pub(super) fn below(&mut self, bound: u64) -> u64 {
         self.count += 1;
         Draw(self.key.draw(0, self.count)).below(bound.max(1))
     }
 
-    fn coin_flip(&mut self) -> bool {
+    pub(super) fn coin_flip(&mut self) -> bool {
         self.below(2) == 0
     }
 }
@@ -70,7 +74,7 @@ impl OriginalRun<'_> {
     /// Draws excerpt number `index`, with `fault_count` consecutive faults and possibly fewer nodes. Half of the excerpts have
     /// fault-free links with constant latency, perfect clocks and zero-latency disks.
     fn excerpt(&self, fault_count: usize, index: u64) -> Plan {
-        let mut rng = Rng { key: RandomStreams::from_seed(index).stream(Purpose::Nemesis), count: 0 };
+        let mut rng = Rng::new(index);
         let mut plan = Plan { seed: index, ..self.plan.clone() };
         for (name, values) in &self.scenario.drawn {
             let selector = &values[rng.below(values.len() as u64) as usize];

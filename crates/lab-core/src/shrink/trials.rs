@@ -23,6 +23,8 @@ pub fn find_in_order(count: u64, predicate: &(dyn Fn(u64) -> bool + Sync)) -> Op
 pub(super) struct Shrinker<'a> {
     pub(super) plan: Plan,
     pub(super) cause: &'a Cause,
+    /// If set, the planned reads must begin at most this long after the last update.
+    pub(super) read_gap_max: Option<u64>,
     /// Number of runs used so far.
     runs: u64,
     runs_max: u64,
@@ -40,7 +42,16 @@ impl<'a> Shrinker<'a> {
         find_first: &'a FindFirst<'a>,
         on_progress: &'a dyn Fn(&Shrunk),
     ) -> Shrinker<'a> {
-        let shrinker = Shrinker { plan, cause, runs: 0, runs_max, find_first, on_progress, already_tried: ChunkSet::new() };
+        let shrinker = Shrinker {
+            plan,
+            cause,
+            read_gap_max: None,
+            runs: 0,
+            runs_max,
+            find_first,
+            on_progress,
+            already_tried: ChunkSet::new(),
+        };
         on_progress(&shrinker.to_shrunk());
         shrinker
     }
@@ -74,6 +85,9 @@ impl<'a> Shrinker<'a> {
         // A change may make the scenario invalid, for example by leaving a restart without its crash.
         let Ok(candidate) = rebuild(&candidate) else { return false };
         if candidate == self.plan || !self.cause.admits(&candidate) {
+            return false;
+        }
+        if self.read_gap_max.is_some_and(|gap| super::programs::read_gap(&candidate) > gap) {
             return false;
         }
         let seed_count = seed_count.min(self.runs_max.saturating_sub(self.runs));

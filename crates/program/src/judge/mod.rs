@@ -7,7 +7,7 @@ mod stability;
 
 use crate::cluster::State;
 use crate::options::Options;
-use crate::own::CONVERGES;
+use crate::own::{CONVERGES, OWN};
 use crate::workloads::{Request, Response, Tally};
 pub(crate) use evidence::format_time;
 use quorate_check::Verdict;
@@ -70,8 +70,9 @@ pub(crate) struct Run<'a> {
 }
 
 /// The check of a workload.
-pub(crate) fn check_of(workload: &str) -> CheckInfo {
-    match workload {
+fn check_of(workload: &str) -> Option<CheckInfo> {
+    Some(match workload {
+        OWN => return None,
         "echo" => ECHO,
         "unique-ids" => UNIQUE,
         "broadcast" | "g-set" => NOTHING_LOST,
@@ -79,12 +80,12 @@ pub(crate) fn check_of(workload: &str) -> CheckInfo {
         "lin-kv" => LINEARIZABLE,
         "kafka" => LOG,
         _ => ISOLATION,
-    }
+    })
 }
 
 /// The checks of a run that the program's misconduct has ended.
-pub(crate) fn unjudged_checks(workload: &str) -> [(CheckInfo, Finding); 2] {
-    [SUCCEEDS, check_of(workload)].map(|check| (check, Finding::not_judged("the run ended early")))
+pub(crate) fn unjudged_checks(workload: &str) -> Vec<(CheckInfo, Finding)> {
+    [SUCCEEDS].into_iter().chain(check_of(workload)).map(|check| (check, Finding::not_judged("the run ended early"))).collect()
 }
 
 /// What the checks of a workload judge.
@@ -109,9 +110,8 @@ fn run_check(check: &HistoryCheck, history: &History) -> Judgement {
 }
 
 impl Run<'_> {
-    pub(crate) fn checks(&self) -> [(CheckInfo, Finding); 2] {
-        let name = check_of(self.options.workload).name;
-        let verdict = match find_check(name) {
+    pub(crate) fn checks(&self) -> Vec<(CheckInfo, Finding)> {
+        let judge = |name: &str| match find_check(name) {
             None => self.judge_isolation(),
             Some(check) if name == LOG.name => self.judge_logs(check),
             Some(check) if [NOTHING_LOST.name, FINAL_READS.name].contains(&name) => self.judge_final_reads(check),
@@ -123,7 +123,8 @@ impl Run<'_> {
         } else {
             Verdict::NotJudged("a node is not ready".into())
         };
-        [(SUCCEEDS, successes.into_finding()), (check_of(self.options.workload), verdict)]
+        let of_workload = check_of(self.options.workload).map(|check| (check, judge(check.name)));
+        [(SUCCEEDS, successes.into_finding())].into_iter().chain(of_workload).collect()
     }
 
     /// `client_messages` is the number of requests and replies.

@@ -162,7 +162,7 @@ impl Run<'_> {
         }
         let (needed, settle) = (settled_at.0.next_multiple_of(100 * MILLISECOND), self.options.settle);
         let remedy = format!(
-            "nodes have {} (settle) to agree; end workload.clients and the faults earlier, or raise duration to {}",
+            "nodes have {} (settle) to agree; end the updates and the faults earlier, or raise duration to {}",
             format_duration(settle),
             format_duration(needed)
         );
