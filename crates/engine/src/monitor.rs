@@ -7,6 +7,7 @@
 use crate::actor::Actor;
 use crate::id::NodeId;
 use crate::time::Time;
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
 
@@ -20,6 +21,9 @@ pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
 
     /// Whether the engine calls [`Monitor::message_sent`].
     const SEES_MESSAGES: bool = false;
+
+    /// Called before the run, with the values that actors read with [`crate::Context::added_option`].
+    fn start(&mut self, _added_options: &BTreeMap<&'static str, u64>) {}
 
     /// Checks a fact that `node` has just announced.
     ///

@@ -48,8 +48,8 @@ impl<A: Actor> Checker<ErasedActor> for TypedChecker<A> {
     }
 
     fn check_reply(&self, protocol: &ErasedProtocol, reply: &Reply<'_, ErasedActor>) -> Result<(), String> {
-        let Reply { from, operation, request, response, invoked_at } = *reply;
-        let reply = Reply { from, operation, request: request.get(), response: response.get(), invoked_at };
+        let Reply { from, operation, request, response, added_options, invoked_at } = *reply;
+        let reply = Reply { from, operation, request: request.get(), response: response.get(), added_options, invoked_at };
         self.0.check_reply(&protocol.typed::<A>().options, &reply)
     }
 

@@ -7,6 +7,7 @@ use crate::actor::Actor;
 use crate::id::NodeId;
 use crate::monitor::{Monitor, PropertyViolation};
 use crate::time::Time;
+use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
@@ -56,6 +57,10 @@ impl Monitor<ErasedActor> for ErasedMonitor {
     /// Unused: reports read the properties from the protocol's own monitor, which is unwrapped after the run.
     const PROPERTIES: &'static [&'static str] = &[];
 
+    fn start(&mut self, added_options: &BTreeMap<&'static str, u64>) {
+        self.make_mut().on_start(added_options);
+    }
+
     fn fact_at(
         &mut self,
         protocol: &ErasedProtocol,
@@ -84,6 +89,8 @@ trait MonitorObject: Comparable {
     fn deep_clone(&self) -> ErasedMonitor {
         ErasedMonitor::default()
     }
+
+    fn on_start(&mut self, _added_options: &BTreeMap<&'static str, u64>) {}
 
     fn on_fact(
         &mut self,
@@ -116,6 +123,10 @@ impl<A: Actor> Hash for TypedMonitor<A> {
 impl<A: Actor> MonitorObject for TypedMonitor<A> {
     fn deep_clone(&self) -> ErasedMonitor {
         ErasedMonitor::wrap::<A>(self.0.clone())
+    }
+
+    fn on_start(&mut self, added_options: &BTreeMap<&'static str, u64>) {
+        self.0.start(added_options);
     }
 
     fn on_fact(

@@ -108,8 +108,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let request = &self.operations.exchanges[operation.index()].0;
             let invoked_at = self.operations.outcomes[operation.index()].invoked().unwrap_or(self.now);
             let (property, ref checker) = self.actions.checkers.0[position];
-            let Err(reason) = checker.check_reply(&self.options, &Reply { from, operation, request, response, invoked_at })
-            else {
+            let added_options = &self.setup.settings().added_options;
+            let reply = Reply { from, operation, request, response, added_options, invoked_at };
+            let Err(reason) = checker.check_reply(&self.options, &reply) else {
                 continue;
             };
             let (request, response) = (abbreviate(request), abbreviate(response));

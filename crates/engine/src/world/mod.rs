@@ -43,7 +43,7 @@ use crate::id::{NodeId, NodeSet};
 use crate::leaders::LeaderTracker;
 use crate::ledger::{CLIENT_KINDS, LinkClass, Observer};
 use crate::meter::Meter;
-use crate::monitor::Violation;
+use crate::monitor::{Monitor, Violation};
 use crate::network::Links;
 use crate::observations::Observations;
 use crate::outcome::{DigestMismatch, FaultRecord, RunError};
@@ -277,6 +277,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let active_script = ActiveScript::new(setup);
         let signatures = Signatures::new(A::signature_costs(options), Meter::new(&setup.settings().metered_periods));
         let (populations, clients) = populations::build_populations(setup, &workload.planned, &streams, &ranks);
+        let mut monitor = A::new_monitor(options);
+        monitor.start(&setup.settings().added_options);
         World {
             now: Time::ZERO,
             nodes: (0..setup.nodes).map(new_node).collect(),
@@ -294,7 +296,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             observer: O::new(kinds, &setup.network.classes),
             recorder: Recorder::new(None),
             convergence: Convergence::new(setup.nodes, setup.round, A::update_guarantee(options)),
-            monitor: A::new_monitor(options),
+            monitor,
             actions: Actions::new(options),
             violations: Vec::new(),
             facts: Vec::new(),
