@@ -1,19 +1,23 @@
-//! The conditions and presets of a protocol's options, which [`Field`] has no room for.
+//! The conditions, presets and warnings of a protocol's options, which [`Field`] has no room for.
 
 use super::conditions::{Condition, Scope};
-use super::{Field, OptionValue, Options, Values, fields_of_table};
+use super::{Field, OptionError, OptionValue, Options, Values, fields_of_table};
 use crate::hosted::intern;
 use crate::registry::Job;
 
 /// The values that a preset gives to the other options of its table. The argument has the options of that table, with defaults.
 pub type Preset = fn(&Values) -> Vec<(&'static str, OptionValue)>;
 
-/// When each option of a protocol applies, and what its presets set.
+/// Finds a value that can be run, but that breaks a guarantee or that the real system refuses.
+pub type Caution = fn(&Job<'_>) -> Option<OptionError>;
+
+/// When each option of a protocol applies, what its presets set, and which values get a warning.
 #[derive(Clone, Default, Debug)]
 pub struct OptionRules {
     /// By [`Field::name`].
     conditions: Vec<(&'static str, Condition)>,
     presets: Vec<(&'static str, Preset)>,
+    cautions: Vec<Caution>,
 }
 
 /// An option whose condition is not met.
@@ -50,6 +54,16 @@ impl OptionRules {
     /// Declares that an option selects a preset.
     pub fn add_preset(&mut self, option: &'static str, preset: Preset) {
         self.presets.push((option, preset));
+    }
+
+    /// Declares values that get a warning. The warning names an option, and appears only if the scenario sets that option.
+    pub fn add_caution(&mut self, caution: Caution) {
+        self.cautions.push(caution);
+    }
+
+    /// The tests for values that get a warning.
+    pub fn cautions(&self) -> &[Caution] {
+        &self.cautions
     }
 
     /// The condition of an option, by its [`Field::name`].

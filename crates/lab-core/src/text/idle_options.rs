@@ -1,4 +1,4 @@
-//! Warns about the options that a scenario sets although they cannot have an effect.
+//! Warns about the options that a scenario sets although they cannot have an effect, or although the protocol advises against them.
 
 use super::error::{Origin, line_column};
 use super::spanned_value::SpannedValue;
@@ -6,7 +6,8 @@ use super::{Override, Source, parse_tree, with_empty_context};
 use crate::describe::option_text;
 use crate::plan::Plan;
 use crate::report::escape::one_line;
-use quorate_harness::options::IdleOption;
+use quorate_engine::setup::Setup;
+use quorate_harness::options::{Caution, IdleOption};
 
 /// Begins the names of the scenarios that are embedded in the command.
 #[doc(hidden)]
@@ -18,9 +19,7 @@ pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) ->
     let (Ok(root), rules) = (parse_tree(source, overrides), plan.protocol.extension().options) else { return Vec::new() };
     with_empty_context(&root, |root| {
         let Some(section) = root.get("protocol").and_then(|section| section.get(plan.protocol.name)) else { return Vec::new() };
-        // A seed may leave out some populations.
-        let mut setup = plan.setup(plan.seed);
-        setup.populations = plan.populations.iter().map(|entry| entry.population.clone()).collect();
+        let setup = setup_with_all_populations(plan);
         let idle_in =
             |combination| rules.idle_options(plan.protocol.options, &plan.job(&setup, &plan.options_of_combination(combination)));
         let mut idle = idle_in(0);
@@ -30,17 +29,46 @@ pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) ->
             idle.retain(|option| others.iter().any(|other| other.path == option.path));
         }
         let warning = |IdleOption { path, needs, .. }: &IdleOption| {
-            let place = find(&section, path)?.problem("");
-            if place.origin == Origin::File && source.name.starts_with(BUILT_IN_PREFIX) {
+            if find(&section, path)?.problem("").origin == Origin::File && source.name.starts_with(BUILT_IN_PREFIX) {
                 return None;
             }
-            let span = place.span.filter(|_| place.origin == Origin::File);
-            let line = span.map_or(String::new(), |span| format!(":{}", line_column(source.bytes, span.start).0));
-            let key = format!("protocol.{}.{path}", plan.protocol.name);
-            Some((*path, format!("{}{line}: warning: {}: this has no effect without {needs}", source.name, one_line(&key))))
+            Some((*path, format_warning(plan, source, &section, path, &format!("this has no effect without {needs}"))?))
         };
         idle.iter().filter_map(warning).collect()
     })
+}
+
+/// Returns a warning for each caution of the protocol that applies to any seed.
+pub fn risky_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
+    let rules = plan.protocol.extension().options;
+    if rules.cautions().is_empty() {
+        return Vec::new();
+    }
+    let setup = setup_with_all_populations(plan);
+    let find_risk = |caution: &Caution| {
+        let mut combinations = 0..plan.option_combinations();
+        let risk = combinations.find_map(|combination| caution(&plan.job(&setup, &plan.options_of_combination(combination))))?;
+        with_empty_context(&parse_tree(source, overrides).ok()?, |root| {
+            format_warning(plan, source, &root.get("protocol")?.get(plan.protocol.name)?, risk.field, &risk.message)
+        })
+    };
+    rules.cautions().iter().filter_map(find_risk).collect()
+}
+
+/// A seed may leave out some populations.
+fn setup_with_all_populations(plan: &Plan) -> Setup {
+    let mut setup = plan.setup(plan.seed);
+    setup.populations = plan.populations.iter().map(|entry| entry.population.clone()).collect();
+    setup
+}
+
+/// `None` unless the scenario or an override sets the option.
+fn format_warning(plan: &Plan, source: &Source<'_>, section: &SpannedValue<'_>, path: &str, message: &str) -> Option<String> {
+    let place = find(section, path)?.problem("");
+    let span = place.span.filter(|_| place.origin == Origin::File);
+    let line = span.map_or(String::new(), |span| format!(":{}", line_column(source.bytes, span.start).0));
+    let key = format!("protocol.{}.{path}", plan.protocol.name);
+    Some(format!("{}{line}: warning: {}: {message}", source.name, one_line(&key)))
 }
 
 fn find<'a>(section: &SpannedValue<'a>, path: &str) -> Option<SpannedValue<'a>> {

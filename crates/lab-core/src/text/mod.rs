@@ -70,7 +70,7 @@ pub use editing_session::{EditingSession, SessionTransaction};
 pub use error::{Errors, Origin, Problem, line_column};
 pub use files::{Files, INCLUDED_BYTES_MAX, PathBase, RequiredFile};
 pub(crate) use hosts::{IMMEDIATE, SERVICE_BY_KIND};
-pub use idle_options::{BUILT_IN_PREFIX, idle_options};
+pub use idle_options::{BUILT_IN_PREFIX, idle_options, risky_options};
 pub use matrix::BuiltInMatrix;
 pub(crate) use prices::parse_price_file;
 pub(crate) use protocol::{CHOICE_KEY, RIGHT_VARIANT};
@@ -212,7 +212,8 @@ fn problem_at_path(root: &SpannedValue<'_>, path: &str, message: &str) -> Option
     Some(value.problem(format!("{missing_key_prefix}{message}")))
 }
 
-/// Warns about expectations that can never fail, nodes without any link, and settings without effect. Each warning is one line.
+/// Warns about expectations that can never fail, nodes without any link, risky options, and settings without effect. Each warning
+/// is one line.
 pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
     let warning = |section: &str, key: &str, message: String| {
         let line = line_of(source, overrides, section, key).map_or(String::new(), |line| format!(":{line}"));
@@ -224,7 +225,8 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
     });
     let unlinked = plan.network.unlinked_warning(plan.nodes).map(|message| warning("network", "topology", message));
     let idle = idle_options(plan, source, overrides).into_iter().map(|(_, warning)| warning);
-    never_failing.chain(unlinked).chain(idle).chain(unused_settings(plan, source, overrides, &[])).collect()
+    let risky = risky_options(plan, source, overrides);
+    never_failing.chain(unlinked).chain(idle).chain(risky).chain(unused_settings(plan, source, overrides, &[])).collect()
 }
 
 /// Warns of a bound on the convergence of a program whose nodes are not read repeatedly after the updates.

@@ -35,7 +35,7 @@ use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::RunFailure;
 use quorate_lab::sweep::{Axis, Manifest, Shard, Sweep, format_ranges, grid, settings};
-use quorate_lab::text::{Origin, Override, idle_options, unused_settings};
+use quorate_lab::text::{Origin, Override, idle_options, risky_options, unused_settings};
 use rayon::prelude::*;
 use resume::Earlier;
 use std::ops::Range;
@@ -226,6 +226,10 @@ fn warn_about_unused_settings(texts: &SourceTexts, fixed: &[Override], axes: &[A
                 printed.push(warning);
             }
         }
+    }
+    for (point, plan) in plans.iter().enumerate() {
+        let overrides = [fixed, &varied_overrides(axes, point as u64)].concat();
+        crate::scenario_file::warn_once(&risky_options(plan, &texts.source(), &overrides));
     }
 }
 
