@@ -65,6 +65,23 @@ fn a_complete_search_says_what_it_covered() {
 }
 
 #[test]
+fn paxos_disagrees_exactly_if_its_quorums_need_not_intersect() {
+    let folder = TestFolder::with("in.toml", PAXOS);
+    for (phase_1, phase_2) in [(1, 1), (2, 1), (1, 2), (3, 1)] {
+        let [first, second] =
+            [(1, phase_1), (2, phase_2)].map(|(phase, size)| format!("protocol.paxos.phase-{phase}-quorum={size}"));
+        let (output, is_unsafe) = (explore(&folder, &["--set", &first, "--set", &second]), phase_1 + phase_2 <= 3);
+        assert_eq!(output.stderr.contains("need not intersect"), is_unsafe, "{}", output.stderr);
+        check(&output, is_unsafe.into(), &[]);
+        assert_contains(&output.stdout, &["agreement"]);
+    }
+    let log = ["--set", "protocol={multi-paxos={quorum=1}}", "--set", "explore.final-states=true"];
+    let output = explore(&folder, &log);
+    check(&output, 1, &[]);
+    assert_contains(&output.stdout, &["agreement is violated on a path"]);
+}
+
+#[test]
 fn a_search_that_is_cut_short_is_undecided() {
     let folder = TestFolder::with("in.toml", RAFT);
     for (flag, value, reason) in [("--states", "50", "limit of states"), ("--time-limit", "1ns", "The time is up")] {

@@ -4,6 +4,7 @@ mod elections;
 mod histories;
 mod leader_changes;
 mod lost_promises;
+mod quorums;
 
 use quorate_harness::options::Value;
 use quorate_testkit::{Suite, family_tests};

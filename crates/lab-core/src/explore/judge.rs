@@ -10,6 +10,7 @@ use quorate_engine::Violation;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::explore::{Coverage, Judgement, Supervisor, Timetable};
 use quorate_harness::judge::Status;
+use quorate_harness::run::CONVERGES;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(super) struct Judge {
@@ -71,8 +72,12 @@ impl Judge {
         }
         let plan = plans::for_path(&self.plan, timetable, self.continuation);
         let run = run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics)?;
-        if let Some(check) = run.checks.iter().find(|check| matches!(check.verdict, Verdict::Violation(_))) {
-            return self.confirm(timetable, check.name);
+        let mut violated = run.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
+        if let Some(first) = violated.next() {
+            // Replicas that end apart are only the result of a violation that a monitor saw on the way.
+            let is_monitored = |name| run.outcome.violations.iter().any(|violation| violation.broken.property == name);
+            let cause = violated.find(|check| first.name == CONVERGES.name && is_monitored(check.name));
+            return self.confirm(timetable, cause.unwrap_or(first).name);
         }
         let crashes_last = self.continuation == Continuation::WithoutRestarts;
         let blocked = if crashes_last { blocking::find(&run, &timetable.down)? } else { None };

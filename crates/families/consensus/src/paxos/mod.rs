@@ -8,6 +8,7 @@
 //! | one instance (§2) | [`single`]: one instance per key |
 //! | a sequence of instances (§3) | [`multi`]: one instance per log slot |
 //! | safety requirements (§2.1) | [`monitor`] |
+//! | "a majority of acceptors" (§2.2) | module `quorums`: a majority, unless options set the size for a phase |
 //! | stable storage (§2.5) | log records; a node replies only after its records are durable |
 //!
 //! A node that has lost any durable record stops participating permanently, because it may have forgotten a promise for any
@@ -19,9 +20,5 @@ pub mod durable;
 pub mod monitor;
 pub mod multi;
 pub mod options;
+mod quorums;
 pub mod single;
-
-/// Whether `count` acceptors form a majority.
-fn is_majority(count: usize, acceptor_count: u32) -> bool {
-    count > acceptor_count as usize / 2
-}

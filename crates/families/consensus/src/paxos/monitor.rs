@@ -2,7 +2,7 @@
 //! after every protocol step. An instance is a key in single-decree Paxos and a log slot in Multi-Paxos.
 
 use super::ballot::Ballot;
-use super::is_majority;
+use super::quorums::Quorums;
 use crate::{CheckResult, ensure};
 use quorate_derive::Fact;
 use quorate_engine::NodeId;
@@ -43,6 +43,7 @@ pub const ONE_VALUE_PER_BALLOT: &str = "one-value-per-ballot";
 /// Checks agreement, validity and the two ballot invariants against the steps reported so far.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ConsensusMonitor {
+    pub(super) quorums: Quorums,
     /// Digests of the values that clients have requested.
     requested_values: ChunkSet<u64>,
     /// The latest promised ballot per (acceptor, scope).
@@ -100,7 +101,7 @@ impl ConsensusMonitor {
         ensure(VALIDITY, is_requested, || format!("{node} proposes a value in instance {instance} that no client submitted"))
     }
 
-    /// Records an acceptance. If a majority has accepted the proposal, checks that no other value was chosen.
+    /// Records an acceptance. If a quorum has accepted the proposal, checks that no other value was chosen.
     fn check_accepted(&mut self, acceptor_count: u32, node: NodeId, instance: u64, ballot: Ballot, value: Digest) -> CheckResult {
         let Instance { proposed, accepted, chosen } = self.instances.entry(instance).or_default();
         let proposal = (ballot, value);
@@ -108,11 +109,13 @@ impl ConsensusMonitor {
             accepted.insert(index, (proposal, node));
         }
         let first = accepted.partition_point(|(other, _)| *other < proposal);
-        if !is_majority(accepted[first..].partition_point(|(other, _)| *other == proposal), acceptor_count) {
+        let quorum = self.quorums.phase_2(acceptor_count);
+        if accepted[first..].partition_point(|(other, _)| *other == proposal) < quorum {
             return Ok(());
         }
         ensure(AGREEMENT, *chosen.get_or_insert(value) == value, || {
-            format!("a majority accepts a value in instance {instance} and ballot {ballot}, but a different value was chosen")
+            let acceptors = if quorum > acceptor_count as usize / 2 { "a majority" } else { "a quorum" };
+            format!("{acceptors} accepts a value in instance {instance} and ballot {ballot}, but a different value was chosen")
         })?;
         ensure(VALIDITY, proposed.contains_key(&ballot), || {
             format!("a value was chosen in instance {instance} and ballot {ballot} without being proposed")

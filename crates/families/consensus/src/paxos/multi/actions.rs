@@ -4,6 +4,7 @@ use super::message::{Batch, HeartbeatResponse, Message, Record, Slot};
 use super::options::{Options, ReadMode};
 use super::server::MultiPaxos;
 use crate::paxos::durable::DurableBallots;
+use crate::paxos::quorums::Quorums;
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim, PromiseResult, Reply, require_durable};
 
@@ -74,7 +75,10 @@ impl LeaderActions<MultiPaxos> for Claims {
             _ if reply.request.may_change_state() => None,
             ReadMode::Log => None,
             ReadMode::Lease => Some(LeaderClaim::LatestLeader),
-            ReadMode::ReadIndex => Some(LeaderClaim::ConfirmedBy(options.nodes / 2)),
+            ReadMode::ReadIndex => {
+                let quorum = Quorums::of_added_options(reply.added_options).phase_2(options.nodes);
+                Some(LeaderClaim::ConfirmedBy(quorum as u32 - 1))
+            }
         }
     }
 }

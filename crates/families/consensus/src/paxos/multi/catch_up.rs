@@ -38,7 +38,7 @@ impl MultiPaxos {
     ) {
         // Ignore the response after winning an election. A higher ballot may have chosen these values in place of this server's
         // proposals. If this server announced the higher commit index, its followers would apply those losing proposals.
-        if matches!(self.role, Role::Leader(_) | Role::Candidate(Candidate { has_majority: true, .. })) {
+        if matches!(self.role, Role::Leader(_) | Role::Candidate(Candidate { has_quorum: true, .. })) {
             return;
         }
         let old_commit_index = self.commit_index;

@@ -9,7 +9,6 @@ use super::monitor::{Fact, WHOLE_LOG};
 use super::options::ReadMode;
 use super::server::{AfterSync, Candidate, Ctx, MultiPaxos, Role};
 use crate::paxos::ballot::Ballot;
-use crate::paxos::is_majority;
 use crate::paxos::monitor::ProtocolStep;
 use quorate_engine::NodeId;
 
@@ -20,7 +19,7 @@ impl MultiPaxos {
         }
         self.restart_election_timer(ctx);
         if let Role::Candidate(candidate) = &self.role
-            && !candidate.has_majority
+            && !candidate.has_quorum
             && self.journal.is_durable()
         {
             ctx.broadcast(Message::Prepare(candidate.ballot, self.commit_index + 1));
@@ -45,7 +44,7 @@ impl MultiPaxos {
         if self.candidate_in(ballot).is_some() {
             ctx.fact(Fact::Candidate(ballot));
             ctx.broadcast(Message::Prepare(ballot, self.commit_index + 1));
-            self.promise_locally_if_majority(ctx);
+            self.promise_locally_if_quorum(ctx);
         }
     }
 
@@ -85,20 +84,20 @@ impl MultiPaxos {
         let Some(candidate) = self.candidate_in(ballot) else { return };
         candidate.promises.insert(from);
         candidate.merge_accepted(accepted);
-        self.promise_locally_if_majority(ctx);
+        self.promise_locally_if_quorum(ctx);
     }
 
-    /// Adds the local acceptor's promise if it completes a majority. The server becomes leader once this promise is durable.
-    fn promise_locally_if_majority(&mut self, ctx: Ctx<'_, '_>) {
+    /// Adds the local acceptor's promise if it completes a quorum. The server becomes leader once this promise is durable.
+    fn promise_locally_if_quorum(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Candidate(candidate) = &mut self.role else { return };
-        if candidate.has_majority || !is_majority(candidate.promises.len() + 1, ctx.nodes()) {
+        if candidate.has_quorum || candidate.promises.len() + 1 < self.quorums.phase_1(ctx.nodes()) {
             return;
         }
         let ballot = candidate.ballot;
         if !self.acceptor.prepare(ballot) {
             return self.become_follower(ctx, None);
         }
-        candidate.has_majority = true;
+        candidate.has_quorum = true;
         self.log_acceptor_state(ctx, Record::Promised(ballot));
         self.when_durable(ctx, AfterSync::BecomeLeader(ballot));
     }
@@ -107,7 +106,7 @@ impl MultiPaxos {
     pub(super) fn become_leader(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot) {
         let now = self.time_if_proposals_expire(ctx);
         let own_proposals = self.acceptor.accepted_in_range(self.commit_index + 1.., now).collect();
-        let Some(candidate) = self.candidate_in(ballot).filter(|candidate| candidate.has_majority) else { return };
+        let Some(candidate) = self.candidate_in(ballot).filter(|candidate| candidate.has_quorum) else { return };
         candidate.merge_accepted(own_proposals);
         let prior_proposals = std::mem::take(&mut candidate.highest_proposals);
         ctx.fact(Fact::Step(ProtocolStep::Promised { scope: WHOLE_LOG, ballot }));

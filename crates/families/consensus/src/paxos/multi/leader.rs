@@ -19,7 +19,7 @@ pub(super) struct Leader {
     pub(super) inherited_upto: Slot,
     /// For each slot that is proposed but not yet chosen: the value, and the acceptors that have accepted the value.
     pub(super) in_flight_proposals: ChunkMap<Slot, (Value, ChunkSet<NodeId>)>,
-    /// The leader's own acceptances are durable up to this slot. A majority of the followers can choose later slots without the
+    /// The leader's own acceptances are durable up to this slot. A quorum of followers can choose later slots without the
     /// leader.
     pub(super) durable_upto: Slot,
     /// Detects that the leader's own disk has stopped completing writes.
@@ -83,12 +83,12 @@ impl Leader {
         }
     }
 
-    /// The latest heartbeat round that a majority, counting the leader, has acknowledged.
-    pub(super) fn confirmed_round(&self) -> u64 {
+    /// The latest heartbeat round that `quorum` servers, counting the leader, have acknowledged.
+    pub(super) fn confirmed_round(&self, quorum: usize) -> u64 {
         let mut rounds: Vec<u64> =
             self.followers.values().map(|follower| follower.acked_round).chain([self.reads.latest_round()]).collect();
         rounds.sort_unstable_by(|a, b| b.cmp(a));
-        rounds[rounds.len() / 2]
+        rounds[quorum - 1]
     }
 
     /// Called after a periodic heartbeat. Returns the ranges of slots to propose to `server` again. Unless they are few, it must
@@ -156,13 +156,13 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_including_the_leader_confirms_a_round() {
+    fn a_quorum_including_the_leader_confirms_a_round() {
         let mut leader = leader_with_six_proposals();
         (1..=4).for_each(|_| _ = leader.reads.begin_round(None));
-        assert_eq!(leader.confirmed_round(), 0);
+        assert_eq!(leader.confirmed_round(3), 0);
         for (follower, round) in [(1, 2), (2, 3)] {
             leader.followers.get_mut(&NodeId(follower)).expect("the node is a follower").acked_round = round;
         }
-        assert_eq!(leader.confirmed_round(), 2);
+        assert_eq!([1, 2, 3, 4].map(|quorum| leader.confirmed_round(quorum)), [4, 3, 2, 0]);
     }
 }

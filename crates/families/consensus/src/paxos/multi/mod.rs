@@ -28,6 +28,7 @@ pub mod server;
 
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
+use crate::paxos::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
 use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
 use options::Options;
 use quorate::history::HistoryAdapter;
@@ -79,8 +80,8 @@ impl Declaration for MultiPaxos {
         (Cases::Facts(&["candidate"]), &["ballot-monotone"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 4 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL, QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM];
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -92,11 +93,13 @@ impl Declaration for MultiPaxos {
         "paxos/leader-swarm.toml",
         "paxos/once-swarm.toml",
         "paxos/lost-disk-swarm.toml",
+        "paxos/multi-flexible-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, above("snapshot-every", 0));
+        quorums::declare_rules(rules);
     }
 
     fn request(options: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {

@@ -6,10 +6,12 @@ use super::options::Options;
 use super::server::MultiPaxos;
 use crate::paxos::ballot::Ballot;
 use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY};
+use crate::paxos::quorums::Quorums;
 use crate::{CheckResult, ensure};
 use quorate_derive::Fact;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Monitor, NodeId};
+use std::collections::BTreeMap;
 
 /// The `scope` of every [`ProtocolStep`]: a Multi-Paxos promise covers all slots.
 pub(super) const WHOLE_LOG: u64 = 0;
@@ -62,6 +64,10 @@ pub struct Invariants {
 impl Monitor<MultiPaxos> for Invariants {
     const PROPERTIES: &'static [&'static str] =
         &[AGREEMENT, VALIDITY, PROMISE_MONOTONE, ONE_VALUE_PER_BALLOT, STATE_MACHINE_SAFETY, BALLOT_MONOTONE];
+
+    fn start(&mut self, added_options: &BTreeMap<&'static str, u64>) {
+        self.consensus.quorums = Quorums::of_added_options(added_options);
+    }
 
     fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> CheckResult {
         match *fact {

@@ -7,7 +7,6 @@ use super::monitor::Fact;
 use super::options::ReadMode;
 use super::server::{Ctx, MultiPaxos, Role};
 use crate::paxos::ballot::Ballot;
-use crate::paxos::is_majority;
 use crate::paxos::monitor::ProtocolStep;
 use crate::reads::lease_duration_ns;
 use quorate::machine::{Command, Request};
@@ -69,9 +68,9 @@ impl MultiPaxos {
         self.handle_accept(ctx, self.me, batch);
     }
 
-    /// Records an acceptance of `count` slots, and applies the values that a majority has now accepted (§2.1).
+    /// Records an acceptance of `count` slots, and applies the values that a quorum has now accepted (§2.1).
     pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, first: Slot, count: u32) {
-        let (me, commit_index) = (self.me, self.commit_index);
+        let (me, commit_index, quorum) = (self.me, self.commit_index, self.quorums.phase_2(ctx.nodes()));
         let Some(leader) = self.leader_in(ballot) else { return };
         leader.heard_from.insert(from);
         if from == me {
@@ -80,8 +79,8 @@ impl MultiPaxos {
         for (_, (_, acceptors)) in leader.in_flight_proposals.range_mut(first..first + Slot::from(count)) {
             acceptors.insert(from);
         }
-        let has_majority = |(_, acceptors): &(Value, ChunkSet<NodeId>)| is_majority(acceptors.len(), ctx.nodes());
-        let is_chosen = |slot: &Slot| leader.in_flight_proposals.get(slot).is_some_and(has_majority);
+        let has_quorum = |(_, acceptors): &(Value, ChunkSet<NodeId>)| acceptors.len() >= quorum;
+        let is_chosen = |slot: &Slot| leader.in_flight_proposals.get(slot).is_some_and(has_quorum);
         if let Some(last_chosen) = (commit_index + 1..).take_while(is_chosen).last() {
             self.apply_while(ctx, |slot, _| slot <= last_chosen);
             self.log_commit_and_compact(ctx);
@@ -144,7 +143,8 @@ impl MultiPaxos {
     fn answer_ready_reads(&mut self, ctx: Ctx<'_, '_>) {
         let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.monotonic_clock());
         let Role::Leader(leader) = &mut self.role else { return };
-        let confirmed_round = leader.confirmed_round();
+        // A quorum of phase 2 includes a server whose promise any successor needs.
+        let confirmed_round = leader.confirmed_round(self.quorums.phase_2(ctx.nodes()));
         let lease_ns = || lease_duration_ns(ctx.options().election_min, ctx.options().drift_ppm);
         let has_lease = now.is_some_and(|now| leader.reads.has_lease(confirmed_round, now, lease_ns()));
         while let Some((operation, request)) = leader.reads.pop_ready(self.commit_index, confirmed_round, has_lease) {
@@ -153,17 +153,19 @@ impl MultiPaxos {
     }
 
     /// The periodic quorum check. The leader steps down in two cases:
-    /// - With `check_quorum`, no majority has responded for an election timeout. If the leader stayed, the followers that still
+    /// - With `check_quorum`, no quorum of phase 2 has responded for an election timeout. If the leader stayed, the followers that still
     ///   hear from it would keep rejecting other candidates.
-    /// - The leader's disk is hung, and the followers are choosing values on their own, so they can also elect a new leader.
+    /// - The leader's disk is hung, and the followers are choosing values on their own, and are enough to elect a new leader.
     pub(super) fn handle_quorum_check(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
         ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
         let responder_count = std::mem::take(&mut leader.heard_from).into_iter().filter(|server| *server != self.me).count();
-        let has_lost_quorum = ctx.options().check_quorum && !is_majority(responder_count + 1, ctx.nodes());
+        let (phase_1, phase_2) = (self.quorums.phase_1(ctx.nodes()), self.quorums.phase_2(ctx.nodes()));
+        let has_lost_quorum = ctx.options().check_quorum && responder_count + 1 < phase_2;
+        let is_replaceable = self.commit_index > leader.durable_upto && responder_count.max(phase_2) >= phase_1;
         leader.stall_detector.check(&self.journal);
         let checks_per_timeout = 1;
-        if has_lost_quorum || (leader.stall_detector.is_hung(checks_per_timeout) && self.commit_index > leader.durable_upto) {
+        if has_lost_quorum || (leader.stall_detector.is_hung(checks_per_timeout) && is_replaceable) {
             self.become_follower(ctx, None);
         }
     }

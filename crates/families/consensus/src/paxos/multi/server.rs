@@ -10,6 +10,7 @@ use crate::paxos::acceptor::{Acceptor, NO_TIMESTAMP};
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::{Digest, ProtocolStep};
 use crate::paxos::options::Mistake;
+use crate::paxos::quorums::Quorums;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Machine, Request, Response};
@@ -24,6 +25,7 @@ pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, MultiPaxos>;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct MultiPaxos {
     pub(super) me: NodeId,
+    pub(super) quorums: Quorums,
     /// One acceptor for all slots after the snapshot. Changes are logged, but may not be durable yet.
     pub(super) acceptor: Acceptor<Slot, Value>,
     /// The highest ballot round that this server has used or seen.
@@ -74,8 +76,8 @@ pub(super) struct Candidate {
     pub(super) promises: ChunkSet<NodeId>,
     /// The highest-ballot proposal reported for each slot.
     pub(super) highest_proposals: ChunkMap<Slot, Proposal<Value>>,
-    /// Whether `promises` and the local acceptor together form a majority.
-    pub(super) has_majority: bool,
+    /// Whether `promises` and the local acceptor together form a quorum of phase 1.
+    pub(super) has_quorum: bool,
 }
 
 /// An action deferred until the log is durable.
@@ -83,7 +85,7 @@ pub(super) struct Candidate {
 pub(super) enum AfterSync {
     /// Send `Prepare`, once the ballot is on disk, so that a restart cannot reuse the ballot.
     SendPrepare(Ballot),
-    /// Become leader, once the local promise that completes the majority is durable.
+    /// Become leader, once the local promise that completes the quorum is durable.
     BecomeLeader(Ballot),
     /// Send a promise to a candidate.
     SendPromise(NodeId, Ballot, Proposals),
@@ -118,6 +120,7 @@ impl Actor for MultiPaxos {
     fn new(node: NodeId, _: u32, options: &Options) -> MultiPaxos {
         MultiPaxos {
             me: node,
+            quorums: Quorums::default(),
             acceptor: Acceptor::default(),
             highest_round: 0,
             snapshot: None,
@@ -140,6 +143,7 @@ impl Actor for MultiPaxos {
     }
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
+        self.quorums = Quorums::of_actor(ctx);
         self.journal = Journal::recovered(records.len());
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {

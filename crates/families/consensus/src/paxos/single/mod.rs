@@ -21,11 +21,13 @@ mod proposer;
 mod report;
 
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
+use super::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
 use node::Paxos;
 use options::Options;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN};
 use quorate::machine::Request;
+use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::{RunView, unsupported_message};
 use quorate_harness::declaration::Declaration;
@@ -56,10 +58,14 @@ impl Declaration for Paxos {
         (Cases::Facts(&["decided"]), &["agreement", "validity"]),
         (Cases::Facts(&["began"]), &["promise-monotone", "one-value-per-ballot"]),
     ];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 3 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/dueling.toml",
         "paxos/swarm.toml",
+        "paxos/flexible.toml",
+        "paxos/flexible-swarm.toml",
         "museum/paxos-accept-no-promise.toml",
         "museum/paxos-acceptor-amnesia.toml",
         "museum/paxos-ballot-reuse.toml",
@@ -67,6 +73,11 @@ impl Declaration for Paxos {
         "course/number.toml",
         "course/duel.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        quorums::declare_rules(rules);
+    }
 
     /// An update becomes a compare-and-set that succeeds only if the key is unset. Every update proposes a distinct value.
     fn request(_: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {

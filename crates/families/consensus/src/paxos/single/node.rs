@@ -7,6 +7,7 @@ use crate::paxos::acceptor::{Acceptor, NO_TIMESTAMP};
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY};
 use crate::paxos::options::Mistake;
+use crate::paxos::quorums::Quorums;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
@@ -14,7 +15,7 @@ use quorate_derive::Fact;
 use quorate_engine::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{Actor, Context, Monitor, NodeId, OpId, PropertyViolation, StateSummary, Wire};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
 
@@ -22,6 +23,7 @@ pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Paxos {
     pub(super) me: NodeId,
+    pub(super) quorums: Quorums,
     /// One acceptor per key. Each runs one Paxos instance, whose id is `()`. Changes are logged, but may not be durable yet.
     pub(super) acceptors: ChunkMap<u32, Acceptor<(), Command>>,
     /// The active proposers, by key.
@@ -81,6 +83,10 @@ pub enum Fact {
 impl Monitor<Paxos> for ConsensusMonitor {
     const PROPERTIES: &'static [&'static str] = &[AGREEMENT, VALIDITY, PROMISE_MONOTONE, ONE_VALUE_PER_BALLOT];
 
+    fn start(&mut self, added_options: &BTreeMap<&'static str, u64>) {
+        self.quorums = Quorums::of_added_options(added_options);
+    }
+
     fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Step(step) => self.check_step(options.nodes, node, step),
@@ -112,6 +118,7 @@ impl Actor for Paxos {
     fn new(node: NodeId, _: u32, _: &Options) -> Paxos {
         Paxos {
             me: node,
+            quorums: Quorums::default(),
             acceptors: ChunkMap::new(),
             proposers: ChunkMap::new(),
             waiting_clients: ChunkMap::new(),
@@ -128,6 +135,7 @@ impl Actor for Paxos {
     }
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
+        self.quorums = Quorums::of_actor(ctx);
         self.journal = Journal::recovered(records.len());
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {

@@ -1,6 +1,7 @@
 //! Options of single-decree Paxos. Users see the doc comments as help texts.
 
 use crate::paxos::options::{Mistake, check_min_max};
+use crate::paxos::quorums;
 use quorate::options::OptionError;
 use quorate::registry::Job;
 use quorate_derive::Options;
@@ -39,9 +40,10 @@ pub struct Options {
 }
 
 impl Options {
-    /// Fills in `nodes`, and checks that no minimum exceeds its maximum.
+    /// Fills in `nodes`, and rejects options that contradict each other.
     fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.nodes = job.setup.nodes;
+        quorums::check_sizes(job)?;
         check_min_max::<Options>(job, "retry-min", "retry-max")?;
         check_min_max::<Options>(job, "backoff-min", "backoff-max")
     }

@@ -4,7 +4,6 @@
 use super::message::{LastAccepted, Message, PROPOSERS_MAX, Record, Timer};
 use super::node::{AfterSync, Ctx, Fact, Paxos};
 use crate::paxos::ballot::{Ballot, Proposal};
-use crate::paxos::is_majority;
 use crate::paxos::monitor::ProtocolStep;
 use quorate::machine::{Command, Response};
 use quorate_engine::collections::ChunkSet;
@@ -80,7 +79,7 @@ impl Paxos {
         proposer.phase = Phase::Preparing(ChunkSet::from([self.me]), own_proposal);
         ctx.fact(Fact::Step(ProtocolStep::Promised { scope: key.into(), ballot }));
         ctx.broadcast(Message::Prepare(key, ballot));
-        self.propose_if_majority_promised(ctx, key);
+        self.propose_if_quorum_promised(ctx, key);
     }
 
     pub(super) fn handle_promise(&mut self, ctx: Ctx<'_, '_>, from: NodeId, key: u32, ballot: Ballot, accepted: LastAccepted) {
@@ -90,16 +89,16 @@ impl Paxos {
         if let Some(accepted) = accepted {
             Proposal::keep_higher(highest, accepted);
         }
-        self.propose_if_majority_promised(ctx, key);
+        self.propose_if_quorum_promised(ctx, key);
     }
 
-    /// Starts phase 2a if a majority has promised. The proposal has "a value v, where v is the value of the highest-numbered
+    /// Starts phase 2a if a quorum has promised. The proposal has "a value v, where v is the value of the highest-numbered
     /// proposal among the responses, or is any value if the responses reported no proposals".
-    fn propose_if_majority_promised(&mut self, ctx: Ctx<'_, '_>, key: u32) {
+    fn propose_if_quorum_promised(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         let options = ctx.options();
         let Some(proposer) = self.proposers.get_mut(&key) else { return };
         let Phase::Preparing(promises, highest) = &mut proposer.phase else { return };
-        if !is_majority(promises.len(), ctx.nodes()) {
+        if promises.len() < self.quorums.phase_1(ctx.nodes()) {
             return;
         }
         let accepted = highest.take().map(|proposal| proposal.value);
@@ -119,7 +118,7 @@ impl Paxos {
     }
 
     /// Returns "no value" to the reads that arrived before the ballot started, and starts a new ballot for later requests. The
-    /// answer is safe: a majority had accepted nothing and rejects lower ballots, so no value was chosen before this ballot.
+    /// answer is safe: a quorum had accepted nothing and rejects lower ballots, so no value was chosen before this ballot.
     fn answer_reads_with_no_value(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         let Some(proposer) = self.proposers.get(&key) else { return };
         let waiting_clients = self.waiting_clients.entry(key).or_default();
@@ -134,12 +133,12 @@ impl Paxos {
         }
     }
 
-    /// Counts an acceptance. Once a majority has accepted, announces the chosen value as the distinguished learner (§2.3).
+    /// Counts an acceptance. Once a quorum has accepted, announces the chosen value as the distinguished learner (§2.3).
     pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, key: u32, ballot: Ballot) {
         let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
         let Phase::Accepting(value, acceptors) = &mut proposer.phase else { return };
         acceptors.insert(from);
-        if is_majority(acceptors.len(), ctx.nodes()) {
+        if acceptors.len() >= self.quorums.phase_2(ctx.nodes()) {
             let value = value.clone();
             ctx.fact(Fact::Decided { key });
             ctx.broadcast(Message::Chosen(key, value.clone()));
