@@ -79,6 +79,17 @@ fn level_2_coalesces_the_misses_of_different_servers() {
 }
 
 #[test]
+fn without_leases_a_read_that_joins_an_overtaken_fetch_does_not_repair_the_entry() {
+    let slow_answer = LinkFault { id: 0, from: 0, to: 2, during_ms: 101..110 }.delay_messages(500 * MILLISECOND);
+    let read = |at_ms| read_at(at_ms, ToNode(2), Key(1));
+    let workload = [read(100), write_at(200, ToNode(3), Key(1)), read(300), read(3_000)];
+    for (leases, stale_count) in [(true, 0.0), (false, 2.0)] {
+        let report = run(&[("leases", Flag(leases))], &slow_answer, &workload);
+        assert_eq!(metric(&report, "store.stale_reads"), stale_count / 3.0);
+    }
+}
+
+#[test]
 fn a_miss_bypasses_a_crashed_level_2() {
     assert_eq!(latencies_ms(&run(&[("l2-nodes", Integer(1))], &[crash_at(10, 1)], &reads(0, &[1]))), [1_004]);
 }

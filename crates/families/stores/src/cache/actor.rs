@@ -1,6 +1,5 @@
 //! A node of `cache`: its state, and the dispatch of events to its parts.
 
-use super::Mistake;
 use super::expiry::Times;
 use super::message::Msg;
 use super::monitor::{FetchMonitor, OnDisk};
@@ -80,7 +79,7 @@ impl Actor for CacheNode {
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
 
     fn new(_: NodeId, _: u32, options: &Settings) -> CacheNode {
-        let checks_leases = options.leases && !options.has(Mistake::StaleSet);
+        let checks_leases = options.checks_leases();
         CacheNode {
             front: Level::new(options.capacity, options.eviction, checks_leases),
             shared: SharedCache::new(Level::new(options.l2_capacity, options.l2_eviction, checks_leases)),

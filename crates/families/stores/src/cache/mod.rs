@@ -71,6 +71,7 @@ impl Declaration for CacheNode {
         "museum/cache-stale-set.toml",
         "museum/cache-stampede.toml",
         "museum/cache-delete-on-error.toml",
+        "museum/cache-joined-load.toml",
     ];
 
     fn counts_values(_: &options::Settings) -> bool {

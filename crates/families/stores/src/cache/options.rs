@@ -47,7 +47,8 @@ pub(super) struct Settings {
     /// How the database tells all caches of a write.
     #[option(default = Invalidation::Reliable)]
     pub invalidation: Invalidation,
-    /// Whether a cache refuses a fetched value that an invalidation has overtaken.
+    /// Whether a cache refuses a fetched value that an invalidation has overtaken, and fetches again for the reads that began after
+    /// that invalidation.
     #[option(default = true)]
     pub leases: bool,
     /// Whether a miss waits for a fetch of its key that is under way: at the same server or, with level 2, at any.
@@ -129,6 +130,10 @@ pub(super) enum Invalidation {
 impl Settings {
     pub(super) fn has(&self, mistake: Mistake) -> bool {
         self.mistake == Some(mistake)
+    }
+
+    pub(super) fn checks_leases(&self) -> bool {
+        self.leases && !self.has(Mistake::StaleSet)
     }
 
     pub(super) fn coalesces(&self) -> bool {

@@ -42,7 +42,9 @@ impl CacheNode {
     fn await_fetch(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32) {
         let id = self.fetch(ctx, key, Purpose::Fetch);
         if let Some(task) = self.tasks.get_mut(&id) {
-            task.readers.push(Reader { operation, arrived_at: expiry::now(ctx), version_min: task.invalidated_version });
+            // Without leases, a cache cannot tell that an invalidation has overtaken the fetch.
+            let version_min = if ctx.options().checks_leases() { task.invalidated_version } else { 0 };
+            task.readers.push(Reader { operation, arrived_at: expiry::now(ctx), version_min });
         }
     }
 

@@ -86,7 +86,8 @@ impl TaoNode {
     fn await_fetch(&mut self, ctx: &mut Ctx<'_>, caller: Caller, key: u32, version_min: u32) {
         let tier = caller.served_by();
         if let Some(call) = self.fetches.get(&(tier, key)).and_then(|id| self.calls.get_mut(id)) {
-            return call.readers.push((caller, version_min.max(call.invalidated_version)));
+            let invalidated_version = if ctx.options().has(Mistake::StaleFill) { 0 } else { call.invalidated_version };
+            return call.readers.push((caller, version_min.max(invalidated_version)));
         }
         let id = self.start_call(ctx, tier, key, Purpose::Read { version_min }, vec![(caller, version_min)]);
         self.fetches.insert((tier, key), id);
