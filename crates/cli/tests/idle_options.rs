@@ -117,3 +117,29 @@ fn every_option_with_a_condition_gets_a_warning_without_it() {
     }
     assert!(missed.is_empty() && count > 300, "{count} options have a condition; no warning for:\n{}", missed.join("\n"));
 }
+
+#[test]
+fn a_risky_value_gets_a_warning() {
+    let registry = quorate::builtin();
+    for (protocol, options, mix, expected) in [
+        ("quorum-store", "read-level = 'any'", "reads = 1", Some("read-level: Cassandra allows ANY only for writes")),
+        ("quorum-store", "read-level = { any = ['one', 'any'] }", "reads = 1", Some("read-level: Cassandra allows")),
+        ("quorum-store", "write-level = 'any'", "updates = 1", None),
+        ("quorum-store", "write-level = 'serial'", "updates = 1", Some("write-level: Cassandra refuses SERIAL")),
+        ("quorum-store", "write-level = 'serial'", "cas = 1", Some("write-level: Cassandra refuses SERIAL")),
+        ("quorum-store", "write-level = 'serial'", "updates = 1, cas = 1", None),
+        ("paxos", "quorum = 2", "updates = 1", Some("quorum: quorums of 2 in phase 1 and 2 in phase 2 need not intersect")),
+        ("paxos", "quorum = 2, phase-1-quorum = 4", "updates = 1", None),
+        ("multi-paxos", "phase-2-quorum = 2", "updates = 1", Some("phase-2-quorum: quorums of 3 in phase 1 and 2 in")),
+    ] {
+        let clients = format!("workload.clients = [{{ think = '1s', mix = {{ {mix} }} }}]");
+        let text =
+            format!("schema = 1\nname = 's'\nduration = '1s'\nnodes = 5\n{clients}\nprotocol.{protocol} = {{ {options} }}");
+        let source = Source { name: "s.toml".to_string(), bytes: text.as_bytes() };
+        let plan = parse_with(&registry, &source, &[], &Files::default()).unwrap_or_else(|_| panic!("{options} is refused"));
+        let found = warnings(&plan, &source, &[]);
+        assert_eq!(found.len(), usize::from(expected.is_some()), "{options}: {found:?}");
+        let beginning = format!("s.toml:6: warning: protocol.{protocol}.{}", expected.unwrap_or_default());
+        assert!(found.iter().all(|warning| warning.starts_with(&beginning)), "{options}: {found:?}");
+    }
+}

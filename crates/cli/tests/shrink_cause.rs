@@ -209,12 +209,25 @@ const OLD_HINT: &str = r#"schema = 1
 name = "old-hint"
 duration = "120s"
 nodes = 4
+variant = "delivers-expired-hints"
 protocol.quorum-store = { coordinators = 1, gc-grace = "20s" }
 faults = [{ at = "1s", for = "4s", crash = 2 }, { at = "4s", for = "60s", crash = 3 }]
 workload.updates = { at = "2s", from = 3 }
 workload.removes = { at = "10s", from = 0 }
 workload.reads = { at = "100s", from = 1 }
 expect.stays-deleted = "fresh-reads"
+"#;
+
+/// An invalidation overtakes the answer to a miss.
+const STALE_FILL: &str = r#"schema = 1
+name = "stale-fill"
+duration = "4s"
+nodes = 3
+protocol.cache.leases = false
+network.delay-by-kind = { rows = "500ms" }
+workload.updates = { at = "1100ms", from = 2 }
+workload.reads = { at = "1s", from = 1, count = 3, every = "1s" }
+expect.fresh = "stays-invalidated"
 "#;
 
 /// Only the restart of the seed nodes is necessary, but a smaller cluster misses the bound with the other crash too.
@@ -246,12 +259,20 @@ app = { replicas = 4, workers = 50, service-time = { exponential = { mean = "50m
 
 #[test]
 fn an_option_that_cures_a_violation_is_guessed() {
-    let folder = TestFolder::with("large.toml", OLD_HINT);
+    let folder = TestFolder::with("large.toml", STALE_FILL);
     assert_contains(&folder.shrink("").stdout, &["  Control      guessed: "]);
-    let cure = "protocol.quorum-store.hinted-handoff=false";
+    let cure = "protocol.cache.leases=true";
     assert_contains(&folder.read("small.toml"), &[cure]);
     check(&folder.run(&["run", "small.toml"]), 1, &[]);
     check(&folder.run(&["run", "small.toml", "--set", cure]), 0, &[]);
+}
+
+#[test]
+fn an_old_hint_stays_the_cause_of_a_value_that_returns() {
+    let folder = TestFolder::with("large.toml", OLD_HINT);
+    assert_contains(&folder.shrink("").stdout, &["  Control      variant=right\n"]);
+    check(&folder.run(&["run", "small.toml"]), 1, &[]);
+    check(&folder.run(&["run", "small.toml", "--set", "protocol.quorum-store.hinted-handoff=false"]), 0, &[]);
 }
 
 #[test]

@@ -16,6 +16,10 @@ pub(crate) fn several_regions() -> Condition {
 
 /// Whether the scenario schedules an operation of a kind, or has clients whose mix gives that kind a weight.
 pub(crate) fn has_operation(scope: &Scope<'_>, is_kind: fn(&ClientOperation) -> bool, weight: fn(&OperationMix) -> u32) -> bool {
-    scope.job.workload.iter().any(|operation| is_kind(&operation.ask))
-        || scope.job.setup.populations.iter().any(|population| weight(&population.mix) > 0)
+    job_has_operation(scope.job, is_kind, weight)
+}
+
+pub(crate) fn job_has_operation(job: &Job<'_>, is_kind: fn(&ClientOperation) -> bool, weight: fn(&OperationMix) -> u32) -> bool {
+    job.workload.iter().any(|operation| is_kind(&operation.ask))
+        || job.setup.populations.iter().any(|population| weight(&population.mix) > 0)
 }

@@ -14,7 +14,7 @@ const SUITE: Suite = Suite {
     // The clocks of the worlds differ, so the quorum store promises all its checks only with hybrid timestamps.
     options: &[("versioning", Value::Choice("hybrid")), ("strong-keys", Value::Integer(1))],
     options_for_two_nodes: &[("replication-factor", Value::Integer(2))],
-    conditional_checks: &["linearizable", "global-reads", "counted-once", "read-your-writes"],
+    conditional_checks: &["linearizable", "global-reads", "counted-once", "read-your-writes", "serial-reads-settle"],
     ..Suite::of(&quorate_stores::FAMILY)
 };
 

@@ -69,6 +69,56 @@ fn weak_options_show_their_anomaly_and_strong_ones_do_not() {
 }
 
 #[test]
+fn a_hint_is_delivered_only_within_the_grace_period() {
+    let no_removal = "workload.removes=[] workload.reads=[] expect={}";
+    let copies = |changes: &str| metric(&example("-old-hint", &format!("{no_removal} {changes}")), "convergence.coverage");
+    assert!(copies("") < 1.0 && copies(".gc-grace=2s") == 1.0);
+    // The hint leaves in time, and expires on its way.
+    let slow_link = "faults[1]={at='50ms',degrade={from=3,to=2,delay='750ms'}} .interval=100ms";
+    for changes in ["", slow_link, ".sloppy-quorum=true"] {
+        let judge = |variant| verdict(&example("-old-hint", &format!("{changes} variant={variant}")), 1, "fresh-reads");
+        assert_eq!(
+            [judge("right").name(), judge("delivers-expired-hints").name()],
+            [Verdict::Ok.name(), "violation"],
+            "{changes}"
+        );
+    }
+}
+
+#[test]
+fn a_write_that_only_an_expired_hint_held_is_lost_without_a_broken_promise() {
+    let outage = "faults=[{at='5ms',for='800ms',crash='0..3'}] .write-level=any workload.removes=[] expect={}";
+    let verdict = verdict(&example("-old-hint", outage), 1, "nothing-lost");
+    assert!(unpromised_violation(&verdict).is_some_and(|text| text.contains("dropped after gc-grace")), "{verdict:?}");
+}
+
+#[test]
+fn until_a_compaction_only_the_quorums_with_the_old_replica_return_a_removed_value() {
+    let reads = "duration=2s .gc-grace=100ms expect={} workload.reads=[{at='800ms',from=2},{at='1200ms',from=0}]";
+    let faults = "faults=[{at='50ms',for='400ms',crash=2},{at='1100ms',crash=2}]";
+    for (delay, stale_share) in [("0s", 1.0), ("10s", 0.5)] {
+        let plan = example("-tombstones", &format!("{reads} {faults} .compaction-delay={delay}"));
+        assert_eq!(metric(&plan, "store.stale_reads"), stale_share, "{delay}");
+        assert!(unpromised_violation(&verdict(&plan, 1, "fresh-reads")).is_some(), "{delay}");
+    }
+}
+
+#[test]
+fn a_serial_read_settles_a_write_that_timed_out() {
+    let sends = "workload.clients[0].sends";
+    let serial_write = format!(".write-level=serial {sends}[0]={{at='10ms',client=0,to=0,update=0}}");
+    for changes in ["", &serial_write] {
+        let judge = |variant, check| verdict(&example("-serial-read", &format!("{changes} variant={variant}")), 1, check);
+        assert_eq!(judge("right", "serial-reads-settle"), Verdict::Ok, "{changes}");
+        assert_eq!(judge("reads-without-proposal", "serial-reads-settle").name(), "violation", "{changes}");
+        assert_eq!(judge("reads-without-proposal", "linearizable"), Verdict::Ok, "{changes}");
+    }
+    // The client gives up, but its coordinator goes on, and succeeds after the first read.
+    let patient = example("-serial-read", ".write-request-timeout=2s .silent-after=50ms .contention-backoff=1ms duration=1s");
+    assert_ne!(verdict(&patient, 1, "serial-reads-settle").name(), "violation");
+}
+
+#[test]
 fn a_lucky_run_does_not_count_as_a_pass() {
     let plan = example("", ".write-level=one expect={}");
     assert_eq!(verdict(&plan, 1, "fresh-reads"), Verdict::NotJudged("held, but not promised because R + W <= N".to_string()));

@@ -26,7 +26,7 @@ impl DurableState<Node> for OnDisk {
             Record::Row(_, row) | Record::Hint(_, _, row) => highest.timestamp = highest.timestamp.max(row.timestamp()),
             Record::Promised(_, ballot) => highest.promised = highest.promised.max(Some(*ballot)),
             Record::Accepted(_, proposal) => highest.accepted = highest.accepted.max(Some(proposal.ballot)),
-            Record::Purged(_) | Record::HintDelivered(..) => {}
+            Record::Purged(_) | Record::HintDelivered(..) | Record::HintExpired(..) => {}
         }
     }
 

@@ -5,6 +5,7 @@ use super::actor::Node;
 use super::key_history::{KeyHistory, NEVER};
 use super::options::{Settings, Versioning};
 use super::promises::{Excuse, Excuses};
+use super::serial_reads::{self, SERIAL_READS_SETTLE};
 use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN, judge_linearizable, without_promise};
 use quorate::prelude::*;
 use quorate_check::history::History;
@@ -20,14 +21,14 @@ pub(super) const NOTHING_LOST: CheckInfo = CheckInfo::new(
 pub(super) const FRESH_READS: CheckInfo =
     CheckInfo::new("fresh-reads", "no read returns a value older than a write that was acknowledged before the read began");
 
-pub(super) const CHECKS: &[CheckInfo] = &[CONVERGES, WRITTEN, NOTHING_LOST, FRESH_READS, LINEARIZABLE];
+pub(super) const CHECKS: &[CheckInfo] = &[CONVERGES, WRITTEN, NOTHING_LOST, FRESH_READS, LINEARIZABLE, SERIAL_READS_SETTLE];
 
 pub(super) fn judge(
     run: &RunView<'_, Node>,
     outcome: &Outcome,
     keys: &[KeyHistory<'_>],
     history: &History,
-) -> [(CheckInfo, Finding); 5] {
+) -> [(CheckInfo, Finding); 6] {
     let excuses = Excuses::of_run(run, outcome, keys);
     let find = |find_violation: &dyn Fn(&KeyHistory<'_>) -> Option<String>| {
         keys.iter().find_map(|key| Some(format!("key {}: {}", key.key, find_violation(key)?)))
@@ -52,6 +53,7 @@ pub(super) fn judge(
         (NOTHING_LOST, nothing_lost),
         (FRESH_READS, limit(find(&|key| find_stale_read(run.options, key)).into_finding(), excuses.fresh_reads)),
         (LINEARIZABLE, skipped.unwrap_or_else(|| judge_linearizable(history))),
+        (SERIAL_READS_SETTLE, serial_reads::judge(run, keys, excuses.serial_reads_settle)),
     ]
 }
 
@@ -62,7 +64,7 @@ pub(super) fn may_hide_writes(run: &RunView<'_, Node>, key: &KeyHistory<'_>) -> 
     down_count >= options.write_quorum().size(placement) || options.counts_hints() && run.replicas.iter().any(Option::is_none)
 }
 
-fn describe(values: &[Option<u64>]) -> String {
+pub(super) fn describe(values: &[Option<u64>]) -> String {
     quorate_engine::trace::list_briefly(values.iter().map(|value| value.map_or("nothing".to_string(), |value| value.to_string())))
 }
 

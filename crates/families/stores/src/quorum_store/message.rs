@@ -96,7 +96,7 @@ pub(super) enum Message {
     Handoff {
         rows: ChunkMap<u32, Row>,
     },
-    /// The key, timestamp and hash of each hint that the replica has stored.
+    /// The key, timestamp and hash of each hint that the replica has stored. An expired hint gets no timestamp.
     #[kind(recovery)]
     HandoffAck {
         receipts: Vec<(u32, Option<i64>, u64)>,
@@ -126,13 +126,14 @@ pub(super) enum Record {
     HintDelivered(NodeId, u32),
     Promised(u32, Ballot),
     Accepted(u32, Rc<Proposal>),
+    HintExpired(NodeId, u32),
 }
 
 impl Record {
     pub(super) fn key(&self) -> u32 {
         match *self {
             Record::Row(key, _) | Record::Purged(key) | Record::Promised(key, _) | Record::Accepted(key, _) => key,
-            Record::Hint(_, key, _) | Record::HintDelivered(_, key) => key,
+            Record::Hint(_, key, _) | Record::HintDelivered(_, key) | Record::HintExpired(_, key) => key,
         }
     }
 }
@@ -166,4 +167,10 @@ pub(super) enum Fact {
     #[fact(monitor_only)]
     #[story(skip)]
     Counted { operation: OpId, replica: NodeId },
+    /// The node has dropped a hint that is older than gc-grace.
+    #[story("dropped an expired hint for key {key}")]
+    HintExpired { key: u32 },
+    /// The node has left a tombstone out of an answer or a repair, because it is older than gc-grace.
+    #[story("withheld the expired tombstone of key {key}")]
+    Withheld { key: u32 },
 }

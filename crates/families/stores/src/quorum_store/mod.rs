@@ -9,7 +9,7 @@
 //! | strict and sloppy quorums, timeouts, read repair | `round` |
 //! | compare-and-set ("lightweight transactions") | `paxos` |
 //! | the log, tombstones; hinted handoff, anti-entropy | `replica`; `repair` |
-//! | what the options guarantee, and the checks | `promises`, `checks` |
+//! | what the options guarantee, and the checks | `promises`, `checks`, `serial_reads` |
 
 mod actions;
 mod actor;
@@ -29,11 +29,13 @@ mod repair;
 mod replica;
 mod round;
 mod row;
+mod serial_reads;
 
 use actor::Node;
 use object::{Registers, Request};
 pub(crate) use options::Mistake;
 use options::{Settings, Versioning};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 
 /// The registry entry of `quorum-store`.
@@ -66,9 +68,11 @@ impl Declaration for Node {
         "stores/quorum-store-skew.toml",
         "stores/quorum-store-siblings.toml",
         "stores/quorum-store-tombstones.toml",
+        "stores/quorum-store-old-hint.toml",
         "stores/quorum-store-timeout.toml",
         "stores/quorum-store-regions.toml",
         "stores/quorum-store-cas.toml",
+        "stores/quorum-store-serial-read.toml",
         "stores/quorum-store-cas-load.toml",
         "stores/quorum-store-staleness.toml",
         "stores/quorum-store-swarm.toml",
@@ -78,7 +82,14 @@ impl Declaration for Node {
         "museum/quorum-rw-le-n.toml",
         "museum/abd-no-writeback.toml",
         "museum/sloppy-quorum.toml",
+        "museum/tombstone-past-grace.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.add_caution(options::find_read_at_any);
+        rules.add_caution(options::find_serial_write_level);
+    }
 
     fn fault_model(options: &Settings, _: u32) -> FaultModel {
         let model = FaultModel::CRASH_RECOVERY;

@@ -20,6 +20,8 @@ pub(super) struct OperationTraffic {
     /// When each replica acknowledged the write.
     pub acks: Vec<(NodeId, Time)>,
     pub reads: Vec<ReplicaRead>,
+    /// When a coordinator last sent a proposal of Paxos.
+    pub proposed_at: Option<Time>,
 }
 
 /// A replica's answer to a read.
@@ -60,6 +62,7 @@ impl Monitor<Node> for Traffic {
     fn message_sent(&mut self, at: Time, from: NodeId, _: NodeId, message: &Message) {
         match message {
             Message::Write { value, round, cause: Cause::Write, .. } => self.entry(round.operation).timestamp = value.timestamp(),
+            Message::Propose { round, .. } => self.entry(round.operation).proposed_at = Some(at),
             Message::Ack { round, .. } => self.entry(round.operation).acks.push((from, at)),
             Message::Data { value, round, .. } => {
                 let traffic = self.entry(round.operation);

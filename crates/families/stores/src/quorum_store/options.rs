@@ -4,7 +4,7 @@ use super::checks::{FRESH_READS, NOTHING_LOST};
 use super::level::{Level, Quorum};
 use super::object::Request;
 use super::placement::{Placement, Strategy};
-use crate::conditions::{has_operation, several_regions};
+use crate::conditions::{has_operation, job_has_operation, several_regions};
 use crate::regions::find_regions;
 use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN};
 use quorate::options::conditions::{Condition, custom, is, is_any};
@@ -59,9 +59,13 @@ pub(super) struct Settings {
     /// Whether replicas compare hashes of the keys that they share, and exchange the ranges that differ.
     #[option(default = true)]
     pub anti_entropy: bool,
-    /// The age at which a tombstone, the record of a removal, is purged.
-    #[option(default = "240h", range = "1ms"..="8760h", when = forgets_versions())]
+    /// The age at which a tombstone, the record of a removal, is purged, and at which a hint is dropped.
+    #[option(default = "240h", range = "1ms"..="8760h", when = forgets_versions().or(is_on("hinted-handoff")))]
     pub gc_grace: Nanos,
+    /// How long a tombstone stays after gc-grace, until a compaction purges it. Meanwhile it hides older values at its replica,
+    /// but neither reads nor repairs carry it to others.
+    #[option(default = "0s", range = "0s"..="8760h", when = has_removes())]
+    pub compaction_delay: Nanos,
     /// How often a node delivers hints, starts anti-entropy and purges tombstones.
     #[option(default = "1s")]
     pub interval: Nanos,
@@ -164,6 +168,10 @@ pub(crate) enum Mistake {
     #[variant(caught_by = LINEARIZABLE.name)]
     #[exempt(worlds = "needs compare-and-set", search = "needs compare-and-set")]
     ComparesTwice,
+    /// A hint is delivered although it is older than gc-grace, so a value can return after its tombstone was purged.
+    #[variant(caught_by = FRESH_READS.name)]
+    #[exempt(worlds = "needs a removal", search = "needs a removal")]
+    DeliversExpiredHints,
 }
 
 impl Settings {
@@ -242,9 +250,11 @@ fn has_spare_nodes() -> Condition {
 }
 
 fn has_cas() -> Condition {
-    custom("compare-and-set in the workload", |scope| {
-        has_operation(scope, |operation| matches!(operation, ClientOperation::CompareAndSet { .. }), |mix| mix.cas)
-    })
+    custom("compare-and-set in the workload", |scope| has_operation(scope, is_cas, |mix| mix.cas))
+}
+
+fn is_cas(operation: &ClientOperation) -> bool {
+    matches!(operation, ClientOperation::CompareAndSet { .. })
 }
 
 fn runs_paxos() -> Condition {
@@ -254,8 +264,28 @@ fn runs_paxos() -> Condition {
 
 /// Replicas purge old tombstones. With version vectors, a coordinator also forgets its old writes.
 fn forgets_versions() -> Condition {
-    let has_removes = custom("removes in the workload", |scope| {
+    has_removes().or(is_any("versioning", &["version-vector", "dotted"]))
+}
+
+fn has_removes() -> Condition {
+    custom("removes in the workload", |scope| {
         has_operation(scope, |operation| matches!(operation, ClientOperation::Remove { .. }), |mix| mix.removes)
-    });
-    has_removes.or(is_any("versioning", &["version-vector", "dotted"]))
+    })
+}
+
+pub(super) fn find_read_at_any(job: &Job<'_>) -> Option<OptionError> {
+    let message = "Cassandra allows ANY only for writes; these reads wait for one replica, so write \"one\"";
+    (job.options.choice("read-level") == "any").then(|| OptionError { field: "read-level", message: message.to_string() })
+}
+
+/// Beside compare-and-set, a serial level has a purpose: it keeps the other writes from bypassing Paxos.
+pub(super) fn find_serial_write_level(job: &Job<'_>) -> Option<OptionError> {
+    let is_plain =
+        |operation: &ClientOperation| matches!(operation, ClientOperation::Update { .. } | ClientOperation::Remove { .. });
+    let is_mixed =
+        job_has_operation(job, is_cas, |mix| mix.cas) && job_has_operation(job, is_plain, |mix| mix.updates.max(mix.removes));
+    let message = "Cassandra refuses SERIAL and LOCAL_SERIAL as the level of a write; here every write runs as a lightweight \
+        transaction, which in Cassandra needs a condition";
+    (matches!(job.options.choice("write-level"), "serial" | "local-serial") && !is_mixed)
+        .then(|| OptionError { field: "write-level", message: message.to_string() })
 }

@@ -2,6 +2,7 @@
 
 use super::actor::Node;
 use super::key_history::{Access, KeyHistory};
+use super::level::Quorum;
 use super::message::Fact;
 use super::options::{ReadRepair, Versioning};
 use quorate::prelude::*;
@@ -17,19 +18,22 @@ pub(super) struct Excuses {
     pub nothing_lost: Excuse,
     pub fresh_reads: Excuse,
     pub linearizable: Excuse,
+    pub serial_reads_settle: Excuse,
 }
 
 impl Excuses {
     pub(super) fn of_run(run: &RunView<'_, Node>, outcome: &Outcome, keys: &[KeyHistory<'_>]) -> Excuses {
         let run = Circumstances { run, outcome, keys };
         let disjoint_quorums = run.disjoint_quorums();
-        let nothing_lost = run.lost_disk().or(run.expired_tombstone()).or(run.misordered_writes(disjoint_quorums));
+        let nothing_lost =
+            run.lost_disk().or(run.expired_tombstone()).or(run.expired_hint()).or(run.misordered_writes(disjoint_quorums));
         let fresh_reads = disjoint_quorums.or(nothing_lost);
         Excuses {
-            converges: (!run.run.options.anti_entropy).then_some("anti-entropy is off"),
+            converges: (!run.run.options.anti_entropy).then_some("anti-entropy is off").or(run.withheld_tombstone()),
             nothing_lost,
             fresh_reads,
             linearizable: fresh_reads.or_else(|| run.non_atomic_operations()),
+            serial_reads_settle: run.regional_paxos().or(nothing_lost),
         }
     }
 }
@@ -57,6 +61,10 @@ impl Circumstances<'_> {
         self.outcome.faults().changes().iter().any(|(_, fault)| is_meant(fault))
     }
 
+    fn had_fact(&self, is_meant: fn(&Fact) -> bool) -> bool {
+        self.run.facts.iter().any(|(_, _, fact)| is_meant(fact))
+    }
+
     fn clocks_differ(&self) -> bool {
         let mut groups = self.run.job.setup.clocks.iter();
         groups.any(|group| {
@@ -71,24 +79,40 @@ impl Circumstances<'_> {
 
     fn expired_tombstone(&self) -> Excuse {
         let may_expire = self.run.options.gc_grace <= self.outcome.ended.0 || self.clocks_differ();
-        let has_purged = self.run.facts.iter().any(|(_, _, fact)| matches!(fact, Fact::Purged { .. }));
-        (may_expire && has_purged).then_some("a tombstone was purged after gc-grace")
+        let has_purged = self.had_fact(|fact| matches!(fact, Fact::Purged { .. }));
+        (may_expire && has_purged).then_some("a tombstone was purged after gc-grace").or(self.withheld_tombstone())
+    }
+
+    fn withheld_tombstone(&self) -> Excuse {
+        self.had_fact(|fact| matches!(fact, Fact::Withheld { .. })).then_some("a tombstone was withheld after gc-grace")
+    }
+
+    fn expired_hint(&self) -> Excuse {
+        (self.run.options.counts_hints() && self.had_fact(|fact| matches!(fact, Fact::HintExpired { .. })))
+            .then_some("hints count towards W, and one was dropped after gc-grace")
+    }
+
+    fn serial_quorums(&self) -> impl Iterator<Item = Quorum> {
+        self.reads().chain(self.writes()).filter_map(|access| self.run.options.serial_quorum(access.request))
+    }
+
+    fn regional_paxos(&self) -> Excuse {
+        let placement = &self.run.options.placement;
+        self.serial_quorums().any(|quorum| !quorum.overlaps(quorum, placement)).then_some("each region runs its own Paxos")
     }
 
     fn disjoint_quorums(&self) -> Excuse {
         let (options, placement) = (self.run.options, &self.run.options.placement);
-        let accesses = || self.reads().chain(self.writes());
-        let serial_quorums = || accesses().filter_map(|access| options.serial_quorum(access.request));
-        if serial_quorums().any(|quorum| !quorum.overlaps(quorum, placement)) {
-            Some("each region runs its own Paxos")
-        } else if !accesses().any(|access| self.is_plain(access)) {
+        if let Some(reason) = self.regional_paxos() {
+            Some(reason)
+        } else if !self.reads().chain(self.writes()).any(|access| self.is_plain(access)) {
             None
         } else if options.counts_hints() {
             Some("hints count towards W")
         } else if !options.reads_meet_writes() {
             Some("R + W <= N")
         } else {
-            let may_miss = serial_quorums().any(|quorum| !quorum.overlaps(options.write_quorum(), placement));
+            let may_miss = self.serial_quorums().any(|quorum| !quorum.overlaps(options.write_quorum(), placement));
             may_miss.then_some("the majority of Paxos need not include any of W replicas")
         }
     }

@@ -5,7 +5,7 @@
 
 use super::actor::Ctx;
 use super::message::{Fact, Message, Record};
-use super::replica::{Replica, is_past_grace};
+use super::replica::{Replica, is_expired_hint, is_past_grace, withhold_if_expired};
 use super::row::Row;
 use quorate::prelude::*;
 
@@ -29,8 +29,9 @@ impl HashTree {
 }
 
 impl Replica {
-    pub(super) fn start_repairs(&self, ctx: &mut Ctx<'_>) {
-        self.hints.keys().for_each(|replica| self.send_hints(ctx, *replica));
+    pub(super) fn start_repairs(&mut self, ctx: &mut Ctx<'_>) {
+        let replicas: Vec<NodeId> = self.hints.keys().copied().collect();
+        replicas.into_iter().for_each(|replica| self.send_hints(ctx, replica));
         self.trees.iter().for_each(|(peer, tree)| ctx.send(*peer, Message::RootHash { digest: tree.root }));
     }
 
@@ -39,6 +40,9 @@ impl Replica {
     }
 
     pub(super) fn store_hint(&mut self, ctx: &mut Ctx<'_>, replica: NodeId, key: u32, row: &Row) {
+        if self.hint(replica, key).is_some_and(|old| is_expired_hint(ctx, old)) {
+            self.drop_hint(ctx, replica, key);
+        }
         let old = self.hint(replica, key).cloned().unwrap_or_default();
         let merged = old.merge(row, ctx.options().versioning);
         if merged != old {
@@ -47,17 +51,41 @@ impl Replica {
         }
     }
 
-    fn send_hints(&self, ctx: &mut Ctx<'_>, replica: NodeId) {
-        let batch = self.hints[&replica].iter().take(HINTS_PER_MESSAGE_MAX);
-        let rows: ChunkMap<u32, Row> = batch.map(|(key, row)| (*key, row.clone())).collect();
+    fn drop_hint(&mut self, ctx: &mut Ctx<'_>, replica: NodeId, key: u32) {
+        self.log(ctx, Record::HintExpired(replica, key));
+        ctx.fact(Fact::HintExpired { key });
+    }
+
+    /// Sends the next batch, and drops the expired hints on the way.
+    fn send_hints(&mut self, ctx: &mut Ctx<'_>, replica: NodeId) {
+        let (mut rows, mut expired_keys) = (ChunkMap::new(), Vec::new());
+        for (key, row) in &self.hints[&replica] {
+            if is_expired_hint(ctx, row) {
+                expired_keys.push(*key);
+            } else if rows.len() < HINTS_PER_MESSAGE_MAX {
+                rows.insert(*key, row.clone());
+            } else {
+                break;
+            }
+        }
+        expired_keys.into_iter().for_each(|key| self.drop_hint(ctx, replica, key));
         if !rows.is_empty() {
             ctx.send(replica, Message::Handoff { rows });
         }
     }
 
     pub(super) fn handle_handoff(&mut self, ctx: &mut Ctx<'_>, from: NodeId, rows: &ChunkMap<u32, Row>) {
-        rows.iter().for_each(|(key, row)| self.store(ctx, *key, row));
-        let receipts = rows.iter().map(|(key, row)| (*key, row.timestamp(), row.wire_digest())).collect();
+        let mut receipts = Vec::new();
+        for (key, row) in rows {
+            // A hint can expire on its way, or by the receiver's clock alone.
+            let is_expired = is_expired_hint(ctx, row);
+            if is_expired {
+                ctx.fact(Fact::HintExpired { key: *key });
+            } else {
+                self.store(ctx, *key, row);
+            }
+            receipts.push((*key, row.timestamp().filter(|_| !is_expired), row.wire_digest()));
+        }
         self.send_when_durable(ctx, from, Message::HandoffAck { receipts });
     }
 
@@ -86,8 +114,10 @@ impl Replica {
         let Some(tree) = self.trees.get(&from) else { return };
         let differing = tree.ranges.iter().filter(|(first, digest)| digests.get(first) != Some(digest));
         let candidates = differing.flat_map(|(first, _)| self.rows.range(*first..=first + (KEYS_PER_RANGE - 1)));
-        let shared = candidates.filter(|(key, _)| ctx.options().placement.replicas(**key).contains(&from));
-        let rows: ChunkMap<u32, Row> = shared.map(|(key, row)| (*key, row.clone())).collect();
+        let placement = &ctx.options().placement;
+        let shared = candidates.filter(|(key, _)| placement.replicas(**key).contains(&from));
+        let rows: ChunkMap<u32, Row> =
+            shared.filter(|(key, row)| !withhold_if_expired(ctx, **key, row)).map(|(key, row)| (*key, row.clone())).collect();
         if !rows.is_empty() {
             ctx.send(from, Message::Repair { rows });
         }

@@ -61,8 +61,12 @@ impl Replica {
     pub(super) fn handle_read(&mut self, ctx: &mut Ctx<'_>, from: NodeId, key: u32, round: RoundId) {
         let options = ctx.options();
         let mut value = self.row(key);
+        if withhold_if_expired(ctx, key, &value) {
+            value = Row::default();
+        }
         if options.sloppy_quorum && !options.placement.replicas(key).contains(&ctx.node()) {
-            value = self.hints_for(key).fold(value, |row, hint| row.merge(hint, options.versioning));
+            let hints = self.hints_for(key).filter(|hint| !is_expired_hint(ctx, hint));
+            value = hints.fold(value, |row, hint| row.merge(hint, options.versioning));
         }
         let data = Message::Data { value, key, round };
         if self.unsynced_keys.contains(&key) { self.send_when_durable(ctx, from, data) } else { ctx.send(from, data) }
@@ -84,7 +88,7 @@ impl Replica {
 
     pub(super) fn purge_tombstones(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(&(removed_at, key)) = self.tombstones.first()
-            && is_past_grace(ctx, removed_at)
+            && is_past_grace(ctx, removed_at + ctx.options().compaction_delay.cast_signed())
         {
             self.log(ctx, Record::Purged(key));
             ctx.fact(Fact::Purged { key });
@@ -126,7 +130,9 @@ impl Replica {
                 self.replace_row(ctx, key, None);
             }
             Record::Hint(replica, key, row) => _ = self.hints.entry(replica).or_default().insert(key, row),
-            Record::HintDelivered(replica, key) => _ = self.hints.entry(replica).or_default().remove(&key),
+            Record::HintDelivered(replica, key) | Record::HintExpired(replica, key) => {
+                _ = self.hints.entry(replica).or_default().remove(&key)
+            }
             Record::Promised(key, ballot) => self.acceptors.entry(key).or_default().promised = Some(ballot),
             Record::Accepted(key, proposal) => {
                 self.acceptors.insert(key, Acceptor { promised: Some(proposal.ballot), accepted: Some(proposal) });
@@ -169,6 +175,21 @@ impl Replica {
 
 pub(super) fn is_past_grace(ctx: &mut Ctx<'_>, timestamp: i64) -> bool {
     ctx.wall_clock() - timestamp >= ctx.options().gc_grace.cast_signed()
+}
+
+/// A hint's age is that of its write, because a tombstone that is newer than the write may be purged from then on.
+pub(super) fn is_expired_hint(ctx: &mut Ctx<'_>, hint: &Row) -> bool {
+    !ctx.options().has(Mistake::DeliversExpiredHints) && hint.timestamp().is_some_and(|timestamp| is_past_grace(ctx, timestamp))
+}
+
+/// Whether the row is a tombstone that only waits for its compaction, and so must not leave the replica.
+pub(super) fn withhold_if_expired(ctx: &mut Ctx<'_>, key: u32, row: &Row) -> bool {
+    let is_expired =
+        ctx.options().compaction_delay > 0 && row.removed_at().is_some_and(|removed_at| is_past_grace(ctx, removed_at));
+    if is_expired {
+        ctx.fact(Fact::Withheld { key });
+    }
+    is_expired
 }
 
 /// Tells the engine which writes a replica has gained and replaced. The operation alone identifies a write.
