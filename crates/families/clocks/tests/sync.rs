@@ -104,10 +104,49 @@ fn a_false_bound_names_the_broken_assumption() {
 }
 
 #[test]
-fn contradictory_options_are_refused() {
-    for (option, field) in [(("servers", Integer(2)), "servers"), (("minpoll", Integer(11)), "maxpoll")] {
-        let (setup, options) = (with_offsets(&[0, 0], 1), SUITE.options_with("clock-sync", &[option]));
-        let result = (SUITE.protocol_named("clock-sync").run)(&job(&setup, &options, &[]));
-        assert!(matches!(result, Err(JobError::Options(error)) if error.field == field), "{field}");
+fn servers_without_a_client_are_refused() {
+    let (setup, options) = (with_offsets(&[0, 0], 1), SUITE.options_with("clock-sync", &[("servers", Integer(2))]));
+    let result = (SUITE.protocol_named("clock-sync").run)(&job(&setup, &options, &[]));
+    assert!(matches!(result, Err(JobError::Options(error)) if error.field == "servers"));
+}
+
+#[test]
+fn minpoll_raises_maxpoll() {
+    assert_eq!(sent_count(&run(&[("minpoll", Integer(11))], &with_offsets(&[0, 0], 20 * 2_048 - 1)), "ask-time"), 20);
+}
+
+/// The client's clock jumps long after the servers have crashed, so only the remaining ones can correct it.
+#[test]
+fn a_client_follows_the_reachable_servers_if_they_are_minsources() {
+    let cases = (1..=5).flat_map(|servers| (1..=servers).map(move |reachable| (servers, reachable)));
+    for ((servers, reachable), (crash_ms, minsources)) in
+        cases.flat_map(|case| [(0, 1), (0, 2), (100_000, 1), (100_000, 2)].map(|more| (case, more)))
+    {
+        let mut faults: Vec<_> = (reachable..servers).map(|server| crash_at(crash_ms, server)).collect();
+        faults.push(fault_at(900_000, Fault::ClockJump(single_node(servers), 500 * MS)));
+        let options = [("servers", Integer(servers.into())), ("minsources", Integer(minsources.into())), ("maxpoll", Integer(6))];
+        let report = run(&options, &Setup { faults, ..with_offsets(&vec![0; servers as usize + 1], 1_000) });
+        assert_no_violation(&report);
+        assert_ms(&report, "clock.error_final", if reachable >= minsources { 0.0 } else { 500.0 });
+    }
+}
+
+#[test]
+fn a_client_that_reaches_only_a_wrong_server_follows_it_without_a_bound() {
+    let setup = Setup { faults: vec![crash_at(0, 1), crash_at(0, 2)], ..with_offsets(&[300, 0, 0, 0], 10) };
+    let report = run(&[("servers", Integer(3))], &setup);
+    assert_ms(&report, "clock.error_final", 300.0);
+    let verdict = verdict(&report, "error-bounded");
+    assert!(verdict.starts_with("not-judged") && verdict.contains("states no bound"), "{verdict}");
+}
+
+/// The poll at 128 s makes the third adjustment, and finds the jump.
+#[test]
+fn only_the_first_adjustments_may_step() {
+    for (limit, steps) in [(0, 1.0), (2, 0.0), (3, 1.0)] {
+        let faults = vec![fault_at(100_000, Fault::ClockJump(single_node(1), -1_000 * MS))];
+        let report = run(&[("step-limit", Integer(limit))], &Setup { faults, ..with_offsets(&[0, 0], 130) });
+        assert_passed(&report, limit);
+        assert_eq!(metric(&report, "clock.steps"), steps, "{limit}");
     }
 }

@@ -53,7 +53,10 @@ pub(super) fn check(run: &RunView<'_, Node>, outcome: &Outcome) -> Finding {
     if run.options.algorithm == Algorithm::AllPairs {
         Finding::not_judged("nodes that average over all pairs state no bound")
     } else if claims(run).next().is_none() {
-        Finding::undecided("no poll succeeded: the run ended first, answers were lost or late, or no majority agreed")
+        if run.facts.iter().any(|(.., fact)| matches!(fact, Fact::Stepped { .. } | Fact::Slewing { .. })) {
+            return Finding::not_judged("a client that reaches fewer than half of its servers follows them, but states no bound");
+        }
+        Finding::undecided("no poll succeeded: the run ended first, answers were lost or late, or too few servers agreed")
     } else if let Some(Claim { at, node, error, bound, .. }) = claims(run).find(|claim| claim.error > claim.bound) {
         let evidence = format!("at {at} on {node}: {node} states an error of at most {bound:?}, but is off by {error:?}");
         Finding::violated(evidence).at(at).on(node).unless(broken_assumption(run, outcome, at))

@@ -2,7 +2,7 @@
 
 use super::actor::Ctx;
 use super::message::{Fact, Reading, Timer};
-use super::options::{Adjust, Mistake, Settings};
+use super::options::Mistake;
 use crate::estimate::Estimate;
 use crate::ns::{MILLION, Ns};
 
@@ -20,6 +20,7 @@ pub(super) struct Discipline {
     frequency_ppt: i64,
     /// The node's knowledge of the right time, from which its error bound follows.
     reference: Option<Estimate>,
+    adjustment_count: u32,
 }
 
 impl Discipline {
@@ -59,14 +60,16 @@ impl Discipline {
         let Reading { time, wall, monotonic, .. } = self.sample(ctx);
         let by = target - time;
         (self.adjusted, self.frequency_ppt) = (monotonic, frequency_ppt);
-        if by != Ns::ZERO && must_step(ctx.options(), by) {
+        self.adjustment_count += 1;
+        let settings = ctx.options();
+        if by != Ns::ZERO && (settings.allows_step(by, self.adjustment_count) || settings.mistake == Some(Mistake::AlwaysSteps)) {
             (self.correction, self.slew) = (target - wall, Ns::ZERO);
             ctx.fact(Fact::Stepped { by });
             self.sample(ctx);
         } else {
             (self.correction, self.slew) = (time - wall, by);
             ctx.fact(Fact::Slewing { by });
-            ctx.set_timer(Timer::SlewOver, by.scale(MILLION, ctx.options().maxslewrate.into()).0.unsigned_abs() + 1);
+            ctx.set_timer(Timer::SlewOver, by.scale(MILLION, settings.maxslewrate.into()).0.unsigned_abs() + 1);
         }
         by
     }
@@ -79,14 +82,5 @@ impl Discipline {
 
     pub(super) fn is_slewing(&self) -> bool {
         self.slew != Ns::ZERO
-    }
-}
-
-fn must_step(settings: &Settings, offset: Ns) -> bool {
-    match settings.adjust {
-        _ if settings.mistake == Some(Mistake::AlwaysSteps) => true,
-        Adjust::SlewOrStep => offset.abs() > Ns::of(settings.step_threshold),
-        Adjust::Slew => false,
-        Adjust::Step => true,
     }
 }

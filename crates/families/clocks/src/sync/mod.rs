@@ -4,7 +4,7 @@
 //! | algorithm | who polls whom | the new time |
 //! |---|---|---|
 //! | Cristian | each client polls the servers | the answer with the smallest error bound |
-//! | NTP | the same | a weighted mean of the servers that agree with a majority; the rate is corrected too |
+//! | NTP | the same | a weighted mean of the servers that agree with a majority of the reachable ones; the rate is corrected too |
 //! | Berkeley | node 0 polls all, and sends each its adjustment | the mean of the clocks that agree |
 //! | all pairs | each node polls all | the same |
 
@@ -54,6 +54,7 @@ impl Declaration for Node {
         "clocks/sync-swarm.toml",
         "course/watch.toml",
         "museum/wall-clock-duration.toml",
+        "museum/chrony-step-limit.toml",
     ];
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

@@ -2,7 +2,7 @@
 
 use super::actor::Node;
 use super::message::{Fact, Message, Reading};
-use super::options::{Adjust, Algorithm, Settings};
+use super::options::{Algorithm, Settings};
 use crate::estimate::ROUNDING;
 use crate::ns::{MILLION, Ns};
 use quorate::prelude::*;
@@ -17,19 +17,23 @@ pub(super) const NO_NEGATIVE_DURATION: CheckInfo = CheckInfo::new("no-negative-d
 pub(crate) struct ClockMonitor {
     /// The last reading of each node since its start.
     readings: ChunkMap<NodeId, Reading>,
+    /// The adjustments of each node since its start.
+    adjustment_counts: ChunkMap<NodeId, u32>,
     /// The pairs of nodes between which a message was sent, with the lower node first.
     pub links: ChunkSet<(NodeId, NodeId)>,
 }
 
-fn check_slew(settings: &Settings, node: NodeId, before: Reading, after: Reading) -> Result<(), PropertyViolation> {
+fn check_slew(
+    settings: &Settings,
+    node: NodeId,
+    before: Reading,
+    after: Reading,
+    adjustment: u32,
+) -> Result<(), PropertyViolation> {
     let (change, elapsed) = ((after.time - after.wall) - (before.time - before.wall), after.monotonic - before.monotonic);
     let rate_ppm = settings.maxslewrate + if settings.algorithm == Algorithm::Ntp { settings.drift_ppm } else { 0 };
-    let may_step = match settings.adjust {
-        Adjust::SlewOrStep => change.abs() > Ns::of(settings.step_threshold),
-        Adjust::Slew => false,
-        Adjust::Step => true,
-    };
-    if (may_step && elapsed == Ns::ZERO) || change.abs() <= elapsed.scale(rate_ppm.into(), MILLION) + ROUNDING {
+    let is_allowed_step = elapsed == Ns::ZERO && settings.allows_step(change, adjustment);
+    if is_allowed_step || change.abs() <= elapsed.scale(rate_ppm.into(), MILLION) + ROUNDING {
         return Ok(());
     }
     let evidence = format!("{node} moves its clock by {change:?} within {elapsed:?}, but may only slew it by {rate_ppm} ppm");
@@ -44,10 +48,16 @@ impl Monitor<Node> for ClockMonitor {
         match *fact {
             Fact::Started => {
                 self.readings.remove(&node);
+                self.adjustment_counts.remove(&node);
+                Ok(())
+            }
+            Fact::Stepped { .. } | Fact::Slewing { .. } => {
+                *self.adjustment_counts.entry(node).or_default() += 1;
                 Ok(())
             }
             Fact::Read(after) => {
-                self.readings.insert(node, after).map_or(Ok(()), |before| check_slew(settings, node, before, after))
+                let adjustment = self.adjustment_counts.get(&node).copied().unwrap_or(0);
+                self.readings.insert(node, after).map_or(Ok(()), |before| check_slew(settings, node, before, after, adjustment))
             }
             Fact::Measured { source, round_trip } if round_trip < Ns::ZERO => {
                 let evidence = format!("{node} measures a round trip of {round_trip:?} to {source}");

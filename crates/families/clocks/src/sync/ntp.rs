@@ -27,7 +27,7 @@ const CALM_POLLS: u32 = 8;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Ntp {
     poll_count: u64,
-    /// The recent samples of each server, with the numbers of their polls.
+    /// The recent samples of each server, with the numbers of their polls. A server without any is unreachable.
     filters: ChunkMap<NodeId, Vec<(u64, Estimate)>>,
     /// The recent combined estimates, oldest first.
     trend: VecDeque<Estimate>,
@@ -48,6 +48,15 @@ struct Candidate {
     jitter: Ns,
 }
 
+/// The largest group of servers that agree.
+struct Selection {
+    survivors: Vec<Candidate>,
+    /// The clock's new time must be in this interval.
+    interval: Interval,
+    /// Whether `interval` contains the true time even if a minority of all servers, reachable or not, is wrong.
+    is_bound: bool,
+}
+
 impl Ntp {
     /// Ends a poll. The clock keeps its course if no server has answered, or if no majority agrees.
     pub(super) fn update(&mut self, ctx: &mut Ctx<'_>, clock: &mut Discipline, samples: &ChunkMap<NodeId, Sample>) {
@@ -55,11 +64,13 @@ impl Ntp {
         self.shift_filters(settings, samples);
         let candidates = self.filters.iter().filter_map(|(source, filter)| Candidate::of(settings, now, *source, filter));
         let selection = if samples.is_empty() { None } else { select(ctx, candidates.collect()) };
-        let Some((interval, survivors)) = selection else { return self.adapt_poll(settings, false) };
+        let Some(Selection { interval, is_bound, survivors }) = selection else { return self.adapt_poll(settings, false) };
         let combined = combine(&survivors);
         let frequency_ppt = self.estimate_frequency(settings, combined);
         let target = now + combined.offset() + (now - combined.taken).scale(frequency_ppt, TRILLION);
-        clock.set_reference(ctx, Estimate { taken: now, remote: interval }, None);
+        if is_bound {
+            clock.set_reference(ctx, Estimate { taken: now, remote: interval }, None);
+        }
         let offset = clock.steer(ctx, target.clamp(interval.earliest(), interval.latest()), frequency_ppt);
         let jitter = survivors.iter().map(|survivor| survivor.jitter).fold(JITTER_MIN, Ns::max);
         self.adapt_poll(settings, offset.abs() <= jitter.scale(POLL_GATE, 1));
@@ -108,23 +119,26 @@ impl Candidate {
     }
 }
 
-/// Returns an interval for the true time, and the largest group of servers that agree, if that is a majority of all servers.
-fn select(ctx: &mut Ctx<'_>, candidates: Vec<Candidate>) -> Option<(Interval, Vec<Candidate>)> {
+/// As in chrony, the survivors must be a majority of the reachable servers, and at least `minsources`.
+fn select(ctx: &mut Ctx<'_>, candidates: Vec<Candidate>) -> Option<Selection> {
     let settings = ctx.options();
     if settings.mistake == Some(Mistake::NoSelection) {
-        return candidates
-            .into_iter()
-            .min_by_key(|candidate| candidate.distance)
-            .map(|nearest| (nearest.interval, vec![nearest]));
+        return candidates.into_iter().min_by_key(|candidate| candidate.distance).map(|nearest| Selection {
+            interval: nearest.interval,
+            is_bound: true,
+            survivors: vec![nearest],
+        });
     }
     let intervals: Vec<Interval> = candidates.iter().map(|candidate| candidate.interval).collect();
-    let (common, _) = best_intersection(&intervals).filter(|(_, count)| 2 * count > settings.servers as usize)?;
+    let is_enough = |count: usize| 2 * count > intervals.len() && count >= settings.minsources as usize;
+    let (common, _) = best_intersection(&intervals).filter(|(_, count)| is_enough(*count))?;
     let (survivors, falsetickers): (Vec<_>, _) = candidates.into_iter().partition(|one| one.interval.contains(common.time));
     falsetickers.iter().for_each(|falseticker| ctx.fact(Fact::Discarded { source: falseticker.source }));
-    match settings.mistake {
-        Some(Mistake::TrustsIntersection) => Some((common, survivors)),
-        _ => Some((tolerant_intersection(&intervals, settings.falsetickers_max())?, survivors)),
-    }
+    let bound = match settings.mistake {
+        Some(Mistake::TrustsIntersection) => Some(common),
+        _ => tolerant_intersection(&intervals, settings.falsetickers_max()),
+    };
+    Some(Selection { survivors, interval: bound.unwrap_or(common), is_bound: bound.is_some() })
 }
 
 /// The mean of the survivors' best samples, each weighted by the inverse of its distance.

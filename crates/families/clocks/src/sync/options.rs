@@ -3,11 +3,12 @@
 use super::bound::ERROR_BOUNDED;
 use super::monitor::{NO_NEGATIVE_DURATION, SLEW_LIMITED};
 use crate::assumptions::all_have_bounds;
+use crate::ns::Ns;
 use quorate::options::conditions::{Condition, above, custom, is_any, is_not};
 use quorate::prelude::*;
 
 /// Each node keeps an estimate of every other.
-const ALL_PAIRS_NODES_MAX: u32 = 2_000;
+const ALL_PAIRS_NODES_MAX: u32 = 2_048;
 
 /// The node that polls in the Berkeley algorithm.
 pub(super) const COORDINATOR: NodeId = NodeId(0);
@@ -21,13 +22,17 @@ pub(crate) struct Settings {
     /// For Cristian and NTP: the first this many nodes are time servers, which never adjust their clocks.
     #[option(default = 1, range = 1..=100, when = has_servers())]
     pub servers: u32,
+    /// NTP adjusts the clock only if at least this many servers agree, and these are a majority of the reachable ones: those that
+    /// have answered one of the last eight polls.
+    #[option(default = 1, range = 1..=100, when = is("algorithm", "ntp"))]
+    pub minsources: u32,
     /// The bound that a server states for its own error, unless clocks.bound gives it one.
     #[option(default = "0s", range = "0s"..="1h", when = has_servers().and(lacks_bounds()))]
     pub server_error: Nanos,
     /// The time between two polls, as a power of two: 6 is 64 s. Only NTP ever waits longer.
     #[option(default = 6, range = 0..=17)]
     pub minpoll: u32,
-    /// The longest time between two polls of NTP, as a power of two: 10 is 1,024 s.
+    /// The longest time between two polls of NTP, as a power of two: 10 is 1,024 s. A value below minpoll counts as minpoll.
     #[option(default = 10, range = 0..=17, when = is("algorithm", "ntp"))]
     pub maxpoll: u32,
     /// The number of successive round trips to each source in a poll. The shortest one counts.
@@ -42,6 +47,10 @@ pub(crate) struct Settings {
     /// The largest offset that "slew-or-step" slews.
     #[option(default = "128ms", when = is("adjust", "slew-or-step"))]
     pub step_threshold: Nanos,
+    /// "slew-or-step" steps only in this many adjustments after a node's start, or with 0 in all. Chrony's `makestep 1 3` is a
+    /// step-threshold of 1s and a step-limit of 3.
+    #[option(default = 0, range = 0..=1_048_576, when = is("adjust", "slew-or-step"))]
+    pub step_limit: u32,
     /// The speed of slewing in parts per million. The default is that of ntpd; chrony has 83333.
     #[option(default = 500, range = 1..=500_000, when = is_not("adjust", "step"))]
     pub maxslewrate: u32,
@@ -124,6 +133,16 @@ impl Settings {
         self.has_servers() && node.0 < self.servers
     }
 
+    /// Whether the options let a node remove `offset` by a step. `adjustment` counts from 1 at the node's start.
+    pub(super) fn allows_step(&self, offset: Ns, adjustment: u32) -> bool {
+        let is_early = self.step_limit == 0 || adjustment <= self.step_limit;
+        match self.adjust {
+            Adjust::SlewOrStep => is_early && offset.abs() > Ns::of(self.step_threshold),
+            Adjust::Slew => false,
+            Adjust::Step => true,
+        }
+    }
+
     /// The number of servers that may exceed their bound without making a client's bound false.
     pub(super) fn falsetickers_max(&self) -> usize {
         if self.algorithm == Algorithm::Ntp { (self.servers as usize - 1) / 2 } else { 0 }
@@ -144,11 +163,10 @@ fn uses_error_bounds() -> Condition {
 }
 
 fn validate(settings: &mut Settings, job: &Job<'_>) -> Result<(), OptionError> {
-    let (Settings { algorithm, servers, minpoll, maxpoll, .. }, nodes) = (&*settings, job.setup.nodes);
+    settings.maxpoll = settings.maxpoll.max(settings.minpoll);
+    let (Settings { algorithm, servers, .. }, nodes) = (&*settings, job.setup.nodes);
     let (field, message) = if settings.has_servers() && *servers >= nodes {
         ("servers", format!("servers = {servers} leaves no node to synchronise; write at least nodes = {}", servers + 1))
-    } else if *algorithm == Algorithm::Ntp && minpoll > maxpoll {
-        ("maxpoll", format!("maxpoll = {maxpoll} is below minpoll; write at least {minpoll}"))
     } else if *algorithm == Algorithm::AllPairs && nodes > ALL_PAIRS_NODES_MAX {
         ("algorithm", format!("\"all-pairs\" allows at most {ALL_PAIRS_NODES_MAX} nodes; use fewer, or write \"berkeley\""))
     } else if settings.server_error > 0 && all_have_bounds(job.setup, *servers) {
