@@ -3,6 +3,7 @@
 mod conflict_resolution;
 mod obligations;
 mod outbox;
+mod resending;
 mod saga;
 mod speculation;
 mod workflow;

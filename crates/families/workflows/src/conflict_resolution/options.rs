@@ -14,13 +14,13 @@ pub(crate) struct Settings {
     #[option(default = 1, range = 1..=10_000)]
     pub shards: u32,
     /// The most items in a document. An addition to a full document also removes the oldest.
-    #[option(default = 32, range = 1..=100_000)]
+    #[option(default = 32, range = 1..=131_072)]
     pub items_max: u32,
     /// The time from reading a document to writing its new version.
     #[option(default = "1ms", range = "0s"..="1h")]
     pub edit_time: Nanos,
     /// The nodes below this number submit edits in schema 2, and the others in schema 1.
-    #[option(default = 0, range = 0..=1_000_000)]
+    #[option(default = 0, range = 0..=1_048_576)]
     pub upgraded_nodes: u32,
     /// What happens to an edit whose schema is older than the document's.
     #[option(default = OldSchema::Migrate, when = two_schemas())]
@@ -31,9 +31,12 @@ pub(crate) struct Settings {
     /// The assumed time that the operator takes for a decision.
     #[option(default = "500ms", when = escalations())]
     pub operator_delay: RandomDuration,
-    /// How long a node waits for an answer before it sends a message again. The wait doubles up to three times.
+    /// How long a node waits for an answer before it sends a message again.
     #[option(default = "400ms")]
     pub resend: Nanos,
+    /// How often that wait doubles while a message stays unanswered.
+    #[option(default = 3, range = 0..=20)]
+    pub resend_doublings: u32,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
     #[option(computed)]

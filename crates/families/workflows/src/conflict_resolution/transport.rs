@@ -3,9 +3,9 @@
 use super::Ctx;
 use super::message::{Case, Message, Timer};
 use super::object::Response;
+use crate::backoff::Backoff;
 use quorate::deadlines::TimerQueue;
 use quorate::prelude::*;
-use quorate::retransmission::Backoff;
 
 /// A newer message replaces an unanswered one with the same topic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -58,6 +58,6 @@ impl Transport {
             Topic::Request(_) => ctx.send(*to, message.clone()),
             _ => self.outbox.send(ctx, *to, message.clone()),
         }
-        self.resends.set(ctx, topic, backoff.next_wait(ctx.options().resend));
+        self.resends.set(ctx, topic, backoff.next_wait(ctx.options().resend, ctx.options().resend_doublings));
     }
 }

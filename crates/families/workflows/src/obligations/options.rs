@@ -15,6 +15,9 @@ pub(crate) struct Settings {
     /// How long the registry waits for a confirmation, from the due time on, before it tries the next worker.
     #[option(default = "500ms")]
     pub visibility_timeout: Nanos,
+    /// How often that wait doubles once an obligation is escalated, for the work and for the escalation.
+    #[option(default = 3, range = 0..=20)]
+    pub resend_doublings: u32,
     /// Whether the recipient recognises work that it has already received.
     #[option(default = true)]
     pub idempotent_recipient: bool,

@@ -5,10 +5,10 @@ use super::history::{Entry, Event, History};
 use super::message::{Fact, Id, Message, Record, Timer};
 use super::object::Response;
 use super::options::Mistake;
+use crate::backoff::Backoff;
 use crate::clock_time::ClockTime;
 use quorate::deadlines::TimerQueue;
 use quorate::prelude::*;
-use quorate::retransmission::Backoff;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Registry {
@@ -103,7 +103,7 @@ impl Registry {
         let date = ClockTime(ctx.wall_clock()).plus(wait);
         self.outbox.send(ctx, worker, Message::Assign { id, wait: ClockTime::of(wait), date });
         let timeout = match open.deadline {
-            None => open.backoff.next_wait(options.visibility_timeout),
+            None => open.backoff.next_wait(options.visibility_timeout, options.resend_doublings),
             Some(_) if options.mistake == Some(Mistake::TimerRedelivered) => options.visibility_timeout,
             Some(_) => wait.saturating_add(options.visibility_timeout),
         };
@@ -133,9 +133,9 @@ impl Registry {
             ctx.fact(Fact::Escalated { id });
             self.log(ctx, id, Event::Escalated);
         }
-        self.outbox.send(ctx, ctx.options().recipient(), Message::Escalate { id });
-        let wait = self.unreceived_escalations.entry(id).or_default().next_wait(ctx.options().visibility_timeout);
-        self.escalations.set(ctx, id, wait);
+        let (options, backoff) = (ctx.options(), self.unreceived_escalations.entry(id).or_default());
+        self.outbox.send(ctx, options.recipient(), Message::Escalate { id });
+        self.escalations.set(ctx, id, backoff.next_wait(options.visibility_timeout, options.resend_doublings));
     }
 
     pub(super) fn handle_escalation_received(&mut self, ctx: &mut Ctx<'_>, id: Id) {

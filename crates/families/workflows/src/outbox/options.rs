@@ -16,13 +16,13 @@ pub(super) struct Settings {
     #[option(default = "100ms")]
     pub batch_window: Nanos,
     /// The largest number of events that are fetched for a consumer, and marked together once it has acknowledged them all.
-    #[option(default = 100, range = 1..=1_000_000)]
+    #[option(default = 100, range = 1..=1_048_576)]
     pub batch_size: u32,
     /// The largest number of events in one request to a consumer.
-    #[option(default = 100, range = 1..=1_000_000, when = above("batch-size", 1))]
+    #[option(default = 100, range = 1..=1_048_576, when = above("batch-size", 1))]
     pub request_size: u32,
     /// The number of unacknowledged requests to a consumer. With more than 1, events may arrive out of order.
-    #[option(default = 1, range = 1..=1_000_000, when = split_batches())]
+    #[option(default = 1, range = 1..=1_048_576, when = split_batches())]
     pub max_in_flight: u32,
     /// Whether a consumer drops an event whose idempotency key it has logged.
     #[option(default = true)]

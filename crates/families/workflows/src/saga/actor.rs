@@ -6,6 +6,7 @@ use super::progress::{Outcome, Phase, Progress, Verb};
 use super::promises::OnDisk;
 use super::steps::{Completed, Steps};
 use super::store::Store;
+use crate::backoff::Backoff;
 use crate::service::{Deadline, Disks, Runtime};
 use quorate::prelude::*;
 use std::collections::VecDeque;
@@ -30,6 +31,7 @@ pub(super) struct SagaNode {
 struct Task {
     progress: Progress,
     sent_count: u32,
+    backoff: Backoff,
 }
 
 impl Actor for SagaNode {
@@ -195,7 +197,8 @@ impl SagaNode {
     }
 
     fn add_task(&mut self, progress: &Progress, phase: Phase) -> TaskId {
-        self.tasks.insert((progress.saga, phase), Task { progress: Progress { phase, ..progress.clone() }, sent_count: 0 });
+        let task = Task { progress: Progress { phase, ..progress.clone() }, sent_count: 0, backoff: Backoff::default() };
+        self.tasks.insert((progress.saga, phase), task);
         (progress.saga, phase)
     }
 
@@ -209,6 +212,7 @@ impl SagaNode {
         let task = self.tasks.get_mut(&id).expect("only open tasks are sent");
         let (to, is_retry) = (task.progress.next_node(options), task.sent_count > 0);
         task.sent_count += 1;
+        let wait = task.backoff.next_wait(options.resend, options.resend_doublings);
         let message = match task.progress.command() {
             Some((verb, target)) if options.coordination == Coordination::Orchestration || verb == Verb::Unlock => {
                 Msg::Command { verb, target, is_retry }
@@ -216,7 +220,7 @@ impl SagaNode {
             _ => Msg::Event { progress: task.progress.clone(), is_retry },
         };
         self.send(ctx, to, message);
-        self.runtime.set_timer(ctx, id, options.resend);
+        self.runtime.set_timer(ctx, id, wait);
     }
 
     fn send(&mut self, ctx: &Ctx<'_>, to: NodeId, message: Msg) {

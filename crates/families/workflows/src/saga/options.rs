@@ -11,7 +11,7 @@ pub(super) struct Settings {
     pub coordination: Coordination,
     /// The number N of nodes that store keys, or 0 for all. Key k is on node k modulo N. The other nodes are orchestrators.
     /// Without them, and in a choreography, the service of a saga's first step answers its client.
-    #[option(default = 0, range = 0..=1_000_000)]
+    #[option(default = 0, range = 0..=1_048_576)]
     pub services: u32,
     /// The type of value under each key.
     #[option(default = Content::Bank)]
@@ -29,9 +29,12 @@ pub(super) struct Settings {
     /// How long a node waits for an answer before it repeats a command or an event.
     #[option(default = "250ms")]
     pub resend: Nanos,
+    /// How often that wait doubles while a message stays unanswered.
+    #[option(default = 0, range = 0..=20)]
+    pub resend_doublings: u32,
     /// How often an orchestrator sends a step before it gives up and compensates, or 0 for no limit. It never gives up on a
     /// compensation, nor on a credit, which may already be spent. A choreography never gives up.
-    #[option(default = 4, range = 0..=1_000_000, when = is("coordination", "orchestration"))]
+    #[option(default = 4, range = 0..=1_048_576, when = is("coordination", "orchestration"))]
     pub step_attempts: u32,
     #[option(computed, default = 0)]
     pub orchestrator_count: u32,

@@ -23,9 +23,12 @@ pub(crate) struct Settings {
     /// The time after which the store passes a lock on, if its holder has not committed.
     #[option(default = "500ms")]
     pub lock_timeout: Nanos,
-    /// How long a worker waits for the store before it asks again. The wait doubles up to three times.
+    /// How long a worker waits for the store before it asks again.
     #[option(default = "400ms")]
     pub resend: Nanos,
+    /// How often that wait doubles while a message stays unanswered.
+    #[option(default = 3, range = 0..=20)]
+    pub resend_doublings: u32,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }

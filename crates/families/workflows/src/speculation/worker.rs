@@ -4,10 +4,10 @@ use super::message::{Fact, Message, Timer, Versioned, Write};
 use super::options::Mistake;
 use super::predictor::Predictor;
 use super::{Ctx, STORE};
+use crate::backoff::Backoff;
 use quorate::deadlines::TimerQueue;
 use quorate::machine::Response;
 use quorate::prelude::*;
-use quorate::retransmission::Backoff;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Worker {
@@ -144,7 +144,7 @@ impl Worker {
 
     fn ask(&mut self, ctx: &mut Ctx<'_>, operation: OpId, message: Message, mut backoff: Backoff) {
         ctx.send(STORE, message);
-        self.resends.set(ctx, operation, backoff.next_wait(ctx.options().resend));
+        self.resends.set(ctx, operation, backoff.next_wait(ctx.options().resend, ctx.options().resend_doublings));
         self.unanswered.insert(operation, (message, backoff));
     }
 

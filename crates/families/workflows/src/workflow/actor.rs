@@ -50,7 +50,7 @@ impl Actor for WorkflowNode {
                 Record::Charged { workflow, step } => _ = self.provider.charged.insert((workflow, step)),
             }
         }
-        if ctx.restarts() > 0 && ctx.options().workers().contains(&ctx.node().0) {
+        if ctx.restarts() > 0 && ctx.options().report_restarts && ctx.options().workers().contains(&ctx.node().0) {
             ctx.send(SERVER, Msg::Restarted);
         }
         self.server.resume(ctx, &mut self.io);
@@ -82,6 +82,8 @@ impl Actor for WorkflowNode {
             Msg::Restarted => server.handle_restart(ctx, io, from),
             Msg::Ping => ctx.send(from, Msg::Pong),
             Msg::Pong => {}
+            Msg::Heartbeat(attempt) => server.handle_heartbeat(ctx, io, from, attempt),
+            Msg::AttemptUnknown(attempt) => worker.abandon(io, attempt),
         }
         io.flush(ctx);
     }
@@ -91,7 +93,8 @@ impl Actor for WorkflowNode {
             match timer {
                 TimerId::Workflow(workflow) => self.server.handle_timer(ctx, &mut self.io, workflow),
                 TimerId::StepDone(attempt, step) => worker::charge(ctx, attempt, step),
-                TimerId::CheckpointDone(attempt) => ctx.send(SERVER, Msg::ActivityResult { attempt, is_ok: true }),
+                TimerId::CheckpointDone(attempt) => worker::send_result(ctx, &mut self.io, attempt, true),
+                TimerId::Heartbeat(attempt) => worker::send_heartbeat(ctx, &mut self.io, attempt),
             }
         }
         self.io.flush(ctx);

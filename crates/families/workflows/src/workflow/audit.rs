@@ -11,7 +11,7 @@ use quorate_engine::time::format_duration;
 pub(super) struct Workflow {
     pub execution: Execution,
     pub status: Option<Status>,
-    /// The attempts of the latest activity that reached the start-to-close timeout.
+    /// The attempts of the latest activity that reached the start-to-close or the schedule-to-close timeout.
     timeout_count: u32,
     checkpoint_count: u32,
     wake_count: u32,
@@ -52,10 +52,11 @@ impl Audit {
             self.false_entry = workflow.find_false_entry(options, event, is_charged).map(describe);
         }
         if self.broken_wait.is_none() {
-            self.broken_wait = workflow.find_broken_wait(options, change, waited).map(describe);
+            self.broken_wait = workflow.find_broken_wait(options, change, at).map(describe);
         }
         let has_attempt_failed = matches!(change, Change::AttemptFailed | Change::Event(HistoryEvent::ActivityFailed));
-        workflow.timeout_count += u32::from(has_attempt_failed && waited >= options.start_to_close_timeout);
+        let is_overdue = matches!(workflow.execution.state, State::Running(_)) && at >= workflow.execution.deadline(options);
+        workflow.timeout_count += u32::from(has_attempt_failed && is_overdue);
         match change {
             Change::AttemptStarted(_) => self.attempt_count += 1,
             Change::Event(HistoryEvent::Command(Command::ScheduleActivity(_))) => {
@@ -88,6 +89,7 @@ impl Workflow {
         let is_due = match event {
             HistoryEvent::Started { .. } => history.is_empty(),
             HistoryEvent::Command(command) => *state == State::AwaitingCommand && self.allows(options, command),
+            HistoryEvent::ActivityFailed if *state == State::Scheduled => options.schedule_to_close_timeout > 0,
             HistoryEvent::ActivityCompleted | HistoryEvent::ActivityFailed => matches!(state, State::Running(_)),
             HistoryEvent::TimerFired => *state == State::Sleeping,
             HistoryEvent::CancelSignal(_) => true,
@@ -113,12 +115,16 @@ impl Workflow {
         }
     }
 
-    fn find_broken_wait(&self, options: &Settings, change: Change, waited: Nanos) -> Option<String> {
+    fn find_broken_wait(&self, options: &Settings, change: Change, at: Nanos) -> Option<String> {
         let (count, limit) = (self.execution.attempt_count, options.maximum_attempts);
         let is_exhausted = limit > 0 && count >= limit;
+        let has_time = at.saturating_add(options.backoff(count)) < self.execution.expiry(options);
+        let waited = at.saturating_sub(self.execution.since);
         let (action, wait) = match change {
             Change::AttemptStarted(_) if is_exhausted => return Some(format!("makes more than {limit} attempts")),
-            Change::Event(HistoryEvent::ActivityFailed) if !is_exhausted => return Some(format!("gives up at attempt {count}")),
+            Change::Event(HistoryEvent::ActivityFailed) if !is_exhausted && has_time => {
+                return Some(format!("gives up at attempt {count}"));
+            }
             Change::AttemptStarted(_) => ("retries", options.backoff(count)),
             Change::Event(HistoryEvent::TimerFired) => ("wakes", options.sleep),
             _ => return None,

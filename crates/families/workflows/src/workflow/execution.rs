@@ -25,6 +25,10 @@ pub(super) struct Execution {
     /// The latest activity, and the number of its attempts that have begun.
     pub activity: u32,
     pub attempt_count: u32,
+    /// When the latest activity was scheduled.
+    pub scheduled_at: Nanos,
+    /// The time of the last heartbeat, or of the server's restart. Not logged.
+    pub heard_at: Nanos,
     /// The worker of the latest workflow task, and the number of events in its cache. Not logged.
     pub decider: Option<(NodeId, u32)>,
 }
@@ -41,7 +45,7 @@ impl Execution {
             }
             Change::AttemptFailed => State::Scheduled,
             Change::Event(HistoryEvent::Command(Command::ScheduleActivity(activity))) => {
-                (self.activity, self.attempt_count) = (activity, 0);
+                (self.activity, self.attempt_count, self.scheduled_at) = (activity, 0, at);
                 State::Scheduled
             }
             Change::Event(HistoryEvent::Command(Command::StartTimer)) => State::Sleeping,
@@ -52,13 +56,38 @@ impl Execution {
         self.since = at;
     }
 
-    /// When the server stops waiting in this state.
+    /// When the latest activity reaches its schedule-to-close timeout.
+    pub(super) fn expiry(&self, options: &Settings) -> Nanos {
+        match options.schedule_to_close_timeout {
+            0 => Nanos::MAX,
+            timeout => self.scheduled_at.saturating_add(timeout),
+        }
+    }
+
+    /// Whether the retry policy allows another attempt after one that fails at `now`.
+    pub(super) fn may_retry(&self, options: &Settings, now: Nanos) -> bool {
+        let has_attempts = options.maximum_attempts == 0 || self.attempt_count < options.maximum_attempts;
+        has_attempts && now.saturating_add(options.backoff(self.attempt_count)) < self.expiry(options)
+    }
+
+    /// When the running attempt fails for lack of a heartbeat.
+    pub(super) fn heartbeat_deadline(&self, options: &Settings) -> Nanos {
+        match self.state {
+            State::Running(_) if options.heartbeat_timeout > 0 => {
+                self.since.max(self.heard_at).saturating_add(options.heartbeat_timeout)
+            }
+            _ => Nanos::MAX,
+        }
+    }
+
+    /// When the server stops waiting in this state, even if heartbeats arrive.
     pub(super) fn deadline(&self, options: &Settings) -> Nanos {
-        self.since.saturating_add(match self.state {
-            State::AwaitingCommand => options.workflow_task_timeout,
-            State::Scheduled => options.backoff(self.attempt_count),
-            State::Running(_) => options.start_to_close_timeout,
-            State::Sleeping => options.sleep,
-        })
+        let after = |wait| self.since.saturating_add(wait);
+        match self.state {
+            State::AwaitingCommand => after(options.workflow_task_timeout),
+            State::Scheduled => after(options.backoff(self.attempt_count)),
+            State::Running(_) => after(options.start_to_close_timeout).min(self.expiry(options)),
+            State::Sleeping => after(options.sleep),
+        }
     }
 }

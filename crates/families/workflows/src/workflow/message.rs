@@ -65,6 +65,10 @@ pub(super) enum Msg {
     Ping,
     #[kind(heartbeat)]
     Pong,
+    #[kind(heartbeat)]
+    Heartbeat(Attempt),
+    /// Answers the heartbeat of an attempt that the server no longer waits for.
+    AttemptUnknown(Attempt),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
@@ -95,6 +99,7 @@ pub(super) enum TimerId {
     Workflow(OpId),
     StepDone(Attempt, u32),
     CheckpointDone(Attempt),
+    Heartbeat(Attempt),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]

@@ -2,26 +2,28 @@
 
 use quorate::options::conditions::{Condition, above, custom, is_zero};
 use quorate::prelude::*;
-use quorate_engine::time::format_duration;
+use quorate_engine::time::{MILLISECOND, SECOND, format_duration};
 use std::ops::Range;
 
 pub(super) const SERVER: NodeId = NodeId(0);
 /// The default `maximum-interval`, in initial intervals.
 const INTERVALS_MAX: u64 = 100;
+/// The default `MaxHeartbeatThrottleInterval` of Temporal's Go SDK.
+const HEARTBEAT_INTERVAL_MAX: Nanos = 60 * SECOND;
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = complete)]
 pub(super) struct Settings {
     /// The number of steps of a workflow. An update starts a workflow, a remove cancels the newest open one of its key, and a read
     /// counts the completed ones of its key.
-    #[option(default = 3, range = 1..=100_000)]
+    #[option(default = 3, range = 1..=131_072)]
     pub steps: u32,
     /// How long a step works before it charges the provider.
     #[option(default = "10ms")]
     pub step_time: RandomDuration,
     /// The number of steps in an activity, whose result is a checkpoint. A retry repeats the whole activity. With 0, all steps
     /// form one activity, which takes no checkpoint-time.
-    #[option(default = 1, range = 0..=100_000, when = above("steps", 1).or(above("checkpoint-time", 0)))]
+    #[option(default = 1, range = 0..=131_072, when = above("steps", 1).or(above("checkpoint-time", 0)))]
     pub checkpoint_every: u32,
     /// How long a worker takes to produce a checkpoint, before the server writes it.
     #[option(default = "0s", range = "0s"..="1000h", when = above("checkpoint-every", 0))]
@@ -35,14 +37,24 @@ pub(super) struct Settings {
     /// Whether the provider recognises a repeated charge by its workflow and step.
     #[option(default = true)]
     pub idempotency_keys: bool,
-    /// How long the server waits for one attempt of an activity. It must cover all steps of the activity.
+    /// How long the server waits for one attempt of an activity. A slower attempt goes on working, but its result is ignored.
     #[option(default = "1s", range = "100us"..="10000h")]
     pub start_to_close_timeout: Nanos,
+    /// The time after which an activity fails its workflow, counted over all attempts and waits, or 0s for no limit.
+    #[option(default = "0s", range = "0s"..="10000h")]
+    pub schedule_to_close_timeout: Nanos,
+    /// An attempt fails if its worker sends no heartbeat for this long. A worker whose heartbeat the server rejects abandons the
+    /// attempt. With 0s there are no heartbeats.
+    #[option(default = "0s", range = "0s"..="10000h")]
+    pub heartbeat_timeout: Nanos,
+    /// Whether a restarted worker tells the server, which then fails the worker's tasks at once. Temporal waits for their timeouts.
+    #[option(default = true)]
+    pub report_restarts: bool,
     /// How long the server waits for a workflow's next command before it asks another worker.
     #[option(default = "1s")]
     pub workflow_task_timeout: Nanos,
     /// The wait before the first retry of an activity.
-    #[option(default = "1s", when = attempts_above(1))]
+    #[option(default = "1s", range = "100us"..="1000h", when = attempts_above(1))]
     pub initial_interval: Nanos,
     /// The factor by which the wait grows with each retry.
     #[option(default = 2.0, range = 1.0..=1000.0, when = attempts_above(2).and(room_to_grow()))]
@@ -51,7 +63,7 @@ pub(super) struct Settings {
     #[option(default = "0s", range = "0s"..="1000h", when = attempts_above(2).and(above("backoff-coefficient", 1)))]
     pub maximum_interval: Nanos,
     /// The number of attempts after which an activity fails its workflow, or 0 for no limit.
-    #[option(default = 0, range = 0..=1_000_000)]
+    #[option(default = 0, range = 0..=1_048_576)]
     pub maximum_attempts: u32,
     /// Whether a worker keeps a workflow's state between its tasks. If false, each task replays the whole history.
     #[option(default = true)]
@@ -112,6 +124,11 @@ impl Settings {
         if self.checkpoint_every == 0 { self.steps } else { self.checkpoint_every }
     }
 
+    /// Temporal's Go SDK sends a heartbeat after 80 % of the timeout.
+    pub(super) fn heartbeat_interval(&self) -> Nanos {
+        (self.heartbeat_timeout / 5 * 4).min(HEARTBEAT_INTERVAL_MAX)
+    }
+
     /// The wait before the next attempt of an activity.
     pub(super) fn backoff(&self, failure_count: u32) -> Nanos {
         let Some(exponent) = failure_count.checked_sub(1) else { return 0 };
@@ -145,11 +162,12 @@ fn complete(settings: &mut Settings, job: &Job<'_>) -> Result<(), OptionError> {
         let message = format!("it is below initial-interval; write at least \"{}\"", format_duration(settings.initial_interval));
         return Err(OptionError { field: "maximum-interval", message });
     }
-    let step_time_min = if let Distribution::Constant { ns } = settings.step_time.distribution() { *ns } else { 0 };
-    let work = step_time_min.saturating_mul(settings.steps_of(0).len() as u64).saturating_add(settings.checkpoint_time);
-    if settings.start_to_close_timeout <= work {
-        let message = format!("every attempt would time out; write more than an activity's {}", format_duration(work));
-        return Err(OptionError { field: "start-to-close-timeout", message });
+    if (1..MILLISECOND).contains(&settings.heartbeat_timeout) {
+        let message = "the timeout is too short; write at least 1ms, or 0s for no heartbeats".to_string();
+        return Err(OptionError { field: "heartbeat-timeout", message });
+    }
+    if settings.schedule_to_close_timeout > 0 {
+        settings.start_to_close_timeout = settings.start_to_close_timeout.min(settings.schedule_to_close_timeout);
     }
     Ok(())
 }

@@ -21,7 +21,7 @@ const REPLAY_MATCHES: CheckInfo =
     CheckInfo::new("replay-matches", "a worker that replays a history issues the recorded commands");
 const WAITS_KEPT: CheckInfo = CheckInfo::new(
     "waits-kept",
-    "no sleep or backoff ends early on the server's clock, and an activity fails after exactly maximum-attempts",
+    "no sleep or backoff ends early on the server's clock, and an activity fails after exactly maximum-attempts, or when no retry fits into schedule-to-close-timeout",
 );
 const WORKFLOWS_CLOSE: CheckInfo =
     CheckInfo::new("workflows-close", "every workflow that has started completes, fails or is cancelled");

@@ -42,6 +42,7 @@ impl Server {
     }
 
     pub(super) fn resume(&mut self, ctx: &mut Ctx<'_>, io: &mut Io) {
+        self.open.values_mut().for_each(|execution| execution.heard_at = ctx.monotonic_clock());
         for (workflow, state) in Vec::from_iter(self.open.iter().map(|(workflow, execution)| (*workflow, execution.state))) {
             match ctx.options().mistake {
                 Some(Mistake::VolatileTimer) if state == State::Sleeping => {}
@@ -114,6 +115,18 @@ impl Server {
         }
     }
 
+    pub(super) fn handle_heartbeat(&mut self, ctx: &mut Ctx<'_>, io: &mut Io, worker: NodeId, attempt: Attempt) {
+        let is_running = |execution: &&mut Execution| {
+            (execution.state, execution.activity, execution.attempt_count)
+                == (State::Running(worker), attempt.activity, attempt.number)
+        };
+        let Some(execution) = self.open.get_mut(&attempt.workflow).filter(is_running) else {
+            return io.send(worker, Msg::AttemptUnknown(attempt));
+        };
+        execution.heard_at = ctx.monotonic_clock();
+        self.proceed(ctx, io, attempt.workflow);
+    }
+
     /// Treats the tasks of a restarted worker as timed out.
     pub(super) fn handle_restart(&mut self, ctx: &mut Ctx<'_>, io: &mut Io, worker: NodeId) {
         let lost = self.open.iter().filter(|(_, execution)| awaited_worker(execution) == Some(worker));
@@ -144,6 +157,10 @@ impl Server {
     }
 
     fn start_attempt(&mut self, ctx: &mut Ctx<'_>, io: &mut Io, workflow: OpId) {
+        // The server may have been down or paused during the backoff.
+        if ctx.monotonic_clock() >= self.open[&workflow].expiry(ctx.options()) {
+            return self.commit(ctx, io, workflow, Change::Event(HistoryEvent::ActivityFailed));
+        }
         let worker = self.pool.choose(io, ctx.options());
         self.commit(ctx, io, workflow, Change::AttemptStarted(worker));
         let Execution { activity, attempt_count: number, .. } = self.open[&workflow];
@@ -152,7 +169,7 @@ impl Server {
 
     fn fail_attempt(&mut self, ctx: &mut Ctx<'_>, io: &mut Io, workflow: OpId) {
         let number = self.open[&workflow].attempt_count;
-        let is_last = number == ctx.options().maximum_attempts;
+        let is_last = !self.open[&workflow].may_retry(ctx.options(), ctx.monotonic_clock());
         self.commit(ctx, io, workflow, if is_last { Change::Event(HistoryEvent::ActivityFailed) } else { Change::AttemptFailed });
         io.fact(Event::AttemptFailed { number });
     }
@@ -177,7 +194,7 @@ impl Server {
                 io.set_timer(ctx, timer, options.workflow_task_timeout);
             }
             State::Scheduled if execution.attempt_count == 0 => self.start_attempt(ctx, io, workflow),
-            _ => io.set_deadline(timer, execution.deadline(options)),
+            _ => io.set_deadline(timer, execution.deadline(options).min(execution.heartbeat_deadline(options))),
         }
     }
 }

@@ -48,7 +48,18 @@ impl Worker {
     pub(super) fn handle_activity_task(&mut self, ctx: &mut Ctx<'_>, io: &mut Io, attempt: Attempt) {
         if !self.current_steps.contains_key(&attempt) {
             self.begin_step(ctx, io, attempt, ctx.options().steps_of(attempt.activity).start);
+            if ctx.options().heartbeat_timeout > 0 {
+                send_heartbeat(ctx, io, attempt);
+            }
         }
+    }
+
+    pub(super) fn abandon(&mut self, io: &mut Io, attempt: Attempt) {
+        if let Some(step) = self.current_steps.remove(&attempt) {
+            io.cancel_timer(TimerId::StepDone(attempt, step));
+        }
+        io.cancel_timer(TimerId::CheckpointDone(attempt));
+        io.cancel_timer(TimerId::Heartbeat(attempt));
     }
 
     pub(super) fn handle_charge_result(&mut self, ctx: &mut Ctx<'_>, io: &mut Io, attempt: Attempt, step: u32, is_ok: bool) {
@@ -62,7 +73,7 @@ impl Worker {
         } else if is_ok && options.checkpoint_time > 0 {
             io.set_timer(ctx, TimerId::CheckpointDone(attempt), options.checkpoint_time);
         } else {
-            ctx.send(SERVER, Msg::ActivityResult { attempt, is_ok });
+            send_result(ctx, io, attempt, is_ok);
         }
     }
 
@@ -71,6 +82,16 @@ impl Worker {
         let work = ctx.draw(&ctx.options().step_time);
         io.set_timer(ctx, TimerId::StepDone(attempt, step), work);
     }
+}
+
+pub(super) fn send_heartbeat(ctx: &mut Ctx<'_>, io: &mut Io, attempt: Attempt) {
+    ctx.send(SERVER, Msg::Heartbeat(attempt));
+    io.set_timer(ctx, TimerId::Heartbeat(attempt), ctx.options().heartbeat_interval());
+}
+
+pub(super) fn send_result(ctx: &mut Ctx<'_>, io: &mut Io, attempt: Attempt, is_ok: bool) {
+    io.cancel_timer(TimerId::Heartbeat(attempt));
+    ctx.send(SERVER, Msg::ActivityResult { attempt, is_ok });
 }
 
 pub(super) fn charge(ctx: &mut Ctx<'_>, attempt: Attempt, step: u32) {

@@ -1,0 +1,18 @@
+//! The backoff behind the option `resend-doublings`. Unlike that of the harness, its limit is not a constant.
+
+use quorate::prelude::*;
+
+/// The wait between the copies of one message.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
+pub(crate) struct Backoff {
+    doublings: u32,
+}
+
+impl Backoff {
+    /// Returns `first` at the first call, then twice as much, and so on.
+    pub(crate) fn next_wait(&mut self, first: Nanos, doublings_max: u32) -> Nanos {
+        let wait = first.saturating_mul(1 << self.doublings);
+        self.doublings = doublings_max.min(self.doublings + 1);
+        wait
+    }
+}
