@@ -90,15 +90,28 @@ fn lifeguard_spares_the_peers_of_a_member_that_hears_late() {
 }
 
 #[test]
-fn contradictory_options_are_refused() {
-    for (protocol, field, duration) in [
-        ("heartbeat-detector", "timeout", SECOND),
-        ("swim", "probe-timeout", SECOND),
-        ("swim-wan", "probe-timeout", 5 * SECOND),
-        ("swim", "gossip-interval", MILLISECOND / 2),
-    ] {
-        let options = SUITE.options_with(protocol, &[(field, Value::Duration(duration))]);
-        let error = (SUITE.protocol_named(protocol).run)(&job(&setup_with_faults(3, Vec::new()), &options, &[])).err();
-        assert!(matches!(error, Some(JobError::Options(error)) if error.field == field), "{protocol}: {field}");
+fn a_tiny_interval_is_refused() {
+    let options = SUITE.options_with("swim", &[("gossip-interval", Value::Duration(MILLISECOND / 2))]);
+    let error = (SUITE.protocol_named("swim").run)(&job(&setup_with_faults(3, Vec::new()), &options, &[])).err();
+    assert!(matches!(error, Some(JobError::Options(error)) if error.field == "gossip-interval"));
+}
+
+#[test]
+fn a_timeout_below_the_interval_convicts_each_peer_after_each_heartbeat() {
+    let report = run_minute("heartbeat-detector", &[("timeout", Value::Duration(SECOND / 2))], 1, &[]);
+    assert_no_violation(&report);
+    let per_pair = metric(&report, "detection.false_convictions") / f64::from(NODE_COUNT * (NODE_COUNT - 1));
+    assert!((59.0..=61.0).contains(&per_pair), "{per_pair}");
+    assert!(verdict(&report, "accuracy").contains("the timeout can expire between two heartbeats"));
+}
+
+#[test]
+fn a_probe_timeout_beyond_the_period_leaves_no_time_to_probe_around_a_cut_link() {
+    let faults = LinkFault { id: 0, from: 0, to: 1, during_ms: 0..30_000 }.drop_messages();
+    for (timeout_ms, has_suspicions) in [(500, false), (1_000, true), (20_000, true)] {
+        let report = run_minute("swim", &[("probe-timeout", Value::Duration(timeout_ms * MILLISECOND))], 1, &faults);
+        assert_no_violation(&report);
+        assert_eq!(metric(&report, "detection.false_suspicions") > 0.0, has_suspicions, "{timeout_ms} ms");
+        assert!(sent_count(&report, "ping-req") > 0, "{timeout_ms} ms");
     }
 }

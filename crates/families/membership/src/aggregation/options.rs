@@ -30,14 +30,14 @@ pub(crate) struct Options {
     #[option(default = "200ms")]
     pub(super) interval: Nanos,
     /// With "tree": the children of a node in each of the trees within a zone, among zones, and among regions.
-    #[option(default = 4, range = 1..=1_000_000, when = is("method", "tree"))]
+    #[option(default = 4, range = 1..=1_048_576, when = is("method", "tree"))]
     branching: u32,
     /// With "tree": the rounds of silence after which a node gives up on its parent or a child.
     #[option(default = 5, range = 2..=1_000, when = is("method", "tree"))]
     pub(super) silent_rounds: u32,
     /// With gossip: the rounds after which the nodes publish their estimates, and start again from their current values.
     /// Raise it if many peers are dead or slow: an epoch that ends too soon is inaccurate.
-    #[option(default = 50, range = 2..=1_000_000, when = is_not("method", "tree"))]
+    #[option(default = 50, range = 2..=1_048_576, when = is_not("method", "tree"))]
     pub(super) epoch_rounds: u32,
     /// With gossip: how long a node waits for an acknowledgement before it repeats its message.
     #[option(default = "100ms", when = is_not("method", "tree"))]

@@ -9,7 +9,7 @@ pub(crate) struct Options {
     #[option(default = "200ms", range = "1ms"..="1h")]
     pub(super) interval: Nanos,
     /// The number of plans that a writer's cleanup keeps, counting back from its own.
-    #[option(default = 2, range = 1..=1_000_000)]
+    #[option(default = 2, range = 1..=1_048_576)]
     pub(super) plans_kept: u32,
     /// Time from the end of a key rotation to the start of the next, or 0 for no rotations.
     #[option(default = "10s", range = "0ns"..="8760h")]

@@ -12,6 +12,9 @@ const DRIFT_TOLERATED: f64 = 0.01;
 
 /// A reason why a message may have missed the `latency_limit` outside the disturbed periods.
 pub(super) fn find_lateness(setup: &Setup, outcome: &Outcome, latency_limit: Nanos) -> Option<String> {
+    if latency_limit == 0 {
+        return Some("the timeout can expire between two heartbeats".to_string());
+    }
     if !setup.hosts.is_empty() || setup.network.links.iter().any(|link| link.bandwidth.is_some()) {
         return Some("messages can wait in queues".to_string());
     }

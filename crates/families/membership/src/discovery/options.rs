@@ -4,7 +4,6 @@ use super::report::{DEAD_EXPIRE, LIVE_LISTED};
 use crate::kademlia;
 use crate::rpc::RpcOptions;
 use quorate::prelude::*;
-use quorate_engine::time::format_duration;
 
 const PROVIDER: &str = "provider";
 const REGISTRY: &str = "registry";
@@ -18,7 +17,7 @@ pub(crate) struct Options {
     pub(super) mechanism: Mechanism,
     /// The number of services. Nodes with the role "provider", or else all, run one instance each. The service of a node or key is
     /// its number modulo this number.
-    #[option(default = 1, range = 1..=1_000_000)]
+    #[option(default = 1, range = 1..=1_048_576)]
     pub(super) services: u32,
     /// The time between two announcements of an instance.
     #[option(default = "5s", when = is_not("mechanism", "broadcast"))]
@@ -80,12 +79,6 @@ pub(crate) enum Mistake {
 
 impl Options {
     fn finalize(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
-        if self.ttl <= self.interval && self.mechanism != Mechanism::Broadcast {
-            let interval = format_duration(self.interval);
-            let message =
-                format!("live instances would expire between two announcements; write more than the interval of {interval}");
-            return Err(OptionError { field: "ttl", message });
-        }
         let roles = &job.setup.settings().roles;
         self.providers = roles.get(PROVIDER).cloned().unwrap_or_else(|| NodeSet::range(0, job.setup.nodes));
         self.registries = roles.get(REGISTRY).cloned().unwrap_or_else(|| NodeSet::one(NodeId(0)));

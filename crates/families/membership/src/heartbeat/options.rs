@@ -23,7 +23,7 @@ pub(crate) struct Options {
     #[option(default = 8.0, range = 0.5..=100.0, when = uses_phi())]
     phi_convict_threshold: f64,
     /// For phi: the number of recent gaps between heartbeats from which their distribution is estimated.
-    #[option(default = 1_000, range = 1..=100_000, when = uses_phi())]
+    #[option(default = 1_000, range = 1..=131_072, when = uses_phi())]
     pub(super) sample_size: u32,
     /// For phi: a gap of more than this many intervals counts as an outage, and stays out of the estimate.
     #[option(default = 2, range = 2..=1_000, when = uses_phi())]
@@ -101,12 +101,8 @@ impl Options {
     fn finalize(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.threshold_deviations = normal_quantile(self.phi_convict_threshold);
         self.founders = founders(job.setup);
-        let interval = format_duration(self.interval);
-        if self.detector == Rule::Timeout && self.timeout <= self.interval {
-            let message = format!("the timeout would expire between two heartbeats; write more than the interval of {interval}");
-            return Err(OptionError { field: "timeout", message });
-        }
         if self.detector == Rule::Slowness && self.slow_threshold > self.interval {
+            let interval = format_duration(self.interval);
             let message = format!("a check ends when the next one begins; write at most the interval of {interval}");
             return Err(OptionError { field: "slow-threshold", message });
         }

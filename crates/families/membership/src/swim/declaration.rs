@@ -101,6 +101,7 @@ impl Declaration for Member {
         "membership/swim-swarm.toml",
         "museum/swim-no-suspicion.toml",
         "museum/swim-ping-wrong-node.toml",
+        "museum/memberlist-no-rejoin.toml",
     ];
 
     fn report(run: &RunView<'_, Member>, report: &mut Report) {

@@ -5,7 +5,7 @@ use crate::detection::{COMPLETENESS, VIEWS_CONVERGE, founders};
 use quorate::options::conditions::{Condition, above, custom, is, is_on};
 use quorate::options::{Default as FieldDefault, join_fields};
 use quorate::prelude::*;
-use quorate_engine::time::{MILLISECOND, SECOND, format_duration};
+use quorate_engine::time::{MILLISECOND, SECOND};
 
 /// Beyond this number of members, each doubling adds one `push-pull-interval` between two exchanges.
 const PUSH_PULL_SCALE_THRESHOLD: u32 = 32;
@@ -16,7 +16,7 @@ pub(crate) struct Settings {
     /// Time between two probes of a member: the protocol period.
     #[option(default = "1s", range = "1ms"..="1h")]
     pub(super) probe_interval: Nanos,
-    /// How long a member waits for an ack before it asks others to probe.
+    /// How long a member waits for an ack before it asks others to probe. If the period ends first, their help comes too late.
     #[option(default = "500ms", range = "1us"..="1h")]
     pub(super) probe_timeout: Nanos,
     /// The number of members that are asked to probe indirectly.
@@ -144,11 +144,6 @@ fn awaits_confirmations() -> Condition {
 
 impl Settings {
     fn finalize(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
-        if self.probe_timeout >= self.probe_interval {
-            let interval = format_duration(self.probe_interval);
-            let message = format!("no time remains for indirect probes; write less than the probe-interval of {interval}");
-            return Err(OptionError { field: "probe-timeout", message });
-        }
         let intervals = [
             ("gossip-interval", self.gossip_interval),
             ("push-pull-interval", self.push_pull_interval),

@@ -14,6 +14,7 @@ struct Probe {
     /// The claim to make if the probe fails.
     suspicion: Claim,
     periods_left: u32,
+    has_timed_out: bool,
     /// `None` unless other members were asked to help.
     nacks_missing: Option<u32>,
 }
@@ -57,6 +58,11 @@ impl Prober {
 impl Member {
     pub(super) fn begin_period(&mut self, ctx: &mut Ctx<'_>) {
         ctx.set_timer(Timer::Probe, ctx.options().probe_interval);
+        // As in memberlist, the end of a probe cuts a longer timeout short. The helpers are still asked, and their nacks are missed.
+        let is_timeout_long = ctx.options().probe_timeout >= ctx.options().probe_interval;
+        if is_timeout_long && self.prober.pending.is_some_and(|probe| probe.periods_left == 0 && !probe.has_timed_out) {
+            self.probe_indirectly(ctx);
+        }
         if let Some(probe) = self.prober.pending.take_if(|probe| probe.periods_left == 0) {
             self.fail_probe(ctx, probe);
         }
@@ -73,7 +79,8 @@ impl Member {
         if entry.status == Status::Suspect && ctx.options().lifeguard && !news.contains(&suspicion) {
             news.push(suspicion);
         }
-        self.prober.pending = Some(Probe { number, suspicion, periods_left: self.prober.health_penalty, nacks_missing: None });
+        let periods_left = self.prober.health_penalty;
+        self.prober.pending = Some(Probe { number, suspicion, periods_left, has_timed_out: false, nacks_missing: None });
         ctx.set_timer(Timer::ProbeTimeout, ctx.options().probe_timeout);
         ctx.send(target.address, Message::Ping { news, target, number });
     }
@@ -94,6 +101,7 @@ impl Member {
         let (options, target, number) = (ctx.options(), probe.suspicion.member, probe.number);
         let helpers =
             self.list.sample(ctx, options.indirect_checks, |member, entry| member != target && entry.status == Status::Alive);
+        probe.has_timed_out = true;
         probe.nacks_missing = (!helpers.is_empty()).then_some(helpers.len() as u32);
         for helper in helpers {
             ctx.send(helper, Message::PingReq { target, news: self.take_news(ctx), number });
