@@ -65,6 +65,25 @@ fn each_attack_of_a_log_is_exposed_exactly_with_its_defence() {
     }
 }
 
+/// One entry in four is forged, and the first update comes after seven audits of eight spot checks each.
+#[test]
+fn a_log_that_evades_a_spot_check_is_exposed_or_no_longer_heard() {
+    for (cover_up, exposed) in [("none", 1.0), ("omit", 1.0), ("swap", 1.0), ("deny", 0.0)] {
+        let options = [
+            ("attack", Choice("tamper")),
+            ("initial-entries", Integer(40)),
+            ("tamper-every", Integer(4)),
+            ("spot-checks", Integer(8)),
+            ("cover-up", Choice(cover_up)),
+        ];
+        let report = run("transparency-log", &options, 3, Vec::new(), &writes(&[1, 2]));
+        assert_no_violation(&report);
+        assert_eq!(metric(&report, "transparency.exposed"), exposed, "{cover_up}");
+        assert_eq!(metric(&report, "transparency.ignored") > 0.0, cover_up == "deny", "{cover_up}");
+        assert!(!statuses(&report).contains(&OperationStatus::Ok), "{cover_up}");
+    }
+}
+
 #[test]
 fn a_key_is_recovered_from_exactly_the_sets_of_k_holders() {
     let workload = [write_at(10, ToNode(0), Key(0)), read_at(200, ToNode(0), Key(0))];

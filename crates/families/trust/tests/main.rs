@@ -17,13 +17,16 @@ const SUITE: Suite = Suite {
         ("skips-inclusion-proof", &[("attack", Choice("omit"))]),
         ("forgets-head", &[("attack", Choice("rewrite")), ("attack-after", Integer(30))]),
         ("compares-equal-sizes", &[("attack", Choice("split-view"))]),
+        ("ignores-missing-proof", &[("attack", Choice("tamper")), ("spot-checks", Integer(8)), ("cover-up", Choice("omit"))]),
+        ("counts-proofs", &[("attack", Choice("tamper")), ("spot-checks", Integer(8)), ("cover-up", Choice("swap"))]),
+        ("redraws-spot-checks", &[("attack", Choice("tamper")), ("spot-checks", Integer(1)), ("cover-up", Choice("deny"))]),
         ("nonzero-coefficients", &[("key-bytes", Integer(512))]),
         ("no-pretrust", &[("attackers", Integer(3))]),
         ("trusts-any-beacon", &[("attackers", Integer(2)), ("attack", Choice("eclipse")), ("contacts", Integer(2))]),
         ("ignores-constraints", &[("cheat", Choice("exceed-supply"))]),
         ("ignores-range-proof", &[("cheat", Choice("negative-share"))]),
     ],
-    conditional_checks: &["no-signalling", "wins-bounded"],
+    conditional_checks: &["no-signalling", "wins-bounded", "spot-checks-answered"],
     complete_variation,
     ..Suite::of(&quorate_trust::FAMILY)
 };

@@ -30,13 +30,13 @@ pub(crate) struct Settings {
     #[option(default = true, when = above("read-only", 0))]
     pub(super) authorize: bool,
     /// The number of endpoints that may only read. They are the first nodes.
-    #[option(default = 0, range = 0..=1_000_000)]
+    #[option(default = 0, range = 0..=1_048_576)]
     pub(super) read_only: u32,
     /// An initiator closes a channel after one to two such periods in which it has waited and heard nothing.
     #[option(default = "500ms")]
     pub(super) timeout: Nanos,
     /// The size of a signature, including any certificates that travel with it.
-    #[option(default = 64, range = 0..=100_000)]
+    #[option(default = 64, range = 0..=131_072)]
     pub(super) signature_bytes: u32,
     /// The processor time to sign a handshake.
     #[option(default = "0s", range = "0s"..="1s")]

@@ -11,13 +11,13 @@ pub(super) const INITIAL_POINTS: u64 = 1_000_000;
 #[options(finalize = finalize)]
 pub(crate) struct Settings {
     /// The number of pre-trusted peers, which are the first nodes. With 0, every identity has the same pre-trust.
-    #[option(default = 2, range = 0..=1_000_000)]
+    #[option(default = 2, range = 0..=1_048_576)]
     pub(super) pre_trusted: u32,
     /// The share of all trust that returns to the pre-trusted peers in each iteration: EigenTrust's a.
     #[option(default = 0.15, range = 0.01..=1.0)]
     pub(super) pre_trust_weight: f64,
     /// The number of the attacker's identities. They are the last nodes, and rate only each other.
-    #[option(default = 0, range = 0..=1_000_000)]
+    #[option(default = 0, range = 0..=1_048_576)]
     pub(super) attackers: u32,
     /// What else the attacker's identities do.
     #[option(default = Attack::Collude, when = above("attackers", 0))]

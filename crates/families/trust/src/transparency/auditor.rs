@@ -15,6 +15,8 @@ pub(crate) struct Auditor {
     unconfirmed: ChunkSet<Entry>,
     /// The latest head of each peer, until the log has proved that it extends that head.
     gossiped: ChunkMap<NodeId, Signed<Head>>,
+    /// The indexes of the spot checks that the log has not answered yet.
+    spot_checks: Vec<u64>,
     /// Only a query with the trusted head can advance it, so an auditor waits for each answer until the next audit.
     is_waiting: bool,
     pub(super) outbox: Outbox<Message, Response>,
@@ -25,7 +27,8 @@ fn is_from_log<T: Clone + 'static>(ctx: &mut Ctx<'_>, signed: &Signed<T>) -> boo
 }
 
 /// An old head counts only with the log's signature. Otherwise an auditor could frame the log with an invented one.
-fn find_flaw(ctx: &mut Ctx<'_>, Proofs { head, extends, includes }: &Proofs) -> Option<Flaw> {
+fn find_flaw(ctx: &mut Ctx<'_>, proofs: &Proofs) -> Option<Flaw> {
+    let Proofs { head, extends, includes, .. } = proofs;
     if !ctx.options().verify_proofs {
         return None;
     }
@@ -33,8 +36,23 @@ fn find_flaw(ctx: &mut Ctx<'_>, Proofs { head, extends, includes }: &Proofs) -> 
         return Some(Flaw::InconsistentHeads);
     }
     let is_checked = ctx.options().mistake != Some(Mistake::SkipsInclusionProof);
-    (is_checked && includes.iter().any(|(entry, index, proof)| !head.includes(entry, *index, proof)))
-        .then_some(Flaw::EntryNotIncluded)
+    if is_checked && includes.iter().any(|(entry, index, proof)| !head.includes(entry, *index, proof)) {
+        return Some(Flaw::EntryNotIncluded);
+    }
+    lacks_spot_check(ctx.options().mistake, proofs).then_some(Flaw::SpotCheckUnanswered)
+}
+
+/// An index beyond the head does not count. Otherwise an auditor could frame the log by asking for one.
+fn lacks_spot_check(mistake: Option<Mistake>, Proofs { head, includes, spot_checks, .. }: &Proofs) -> bool {
+    let mut owed = spot_checks.iter().filter(|index| **index < head.size);
+    match mistake {
+        Some(Mistake::IgnoresMissingProof) => false,
+        Some(Mistake::CountsProofs) => includes.len() < owed.count(),
+        _ => {
+            let served: ChunkSet<u64> = includes.iter().map(|(_, index, _)| *index).collect();
+            owed.any(|index| !served.contains(index))
+        }
+    }
 }
 
 impl Auditor {
@@ -51,7 +69,7 @@ impl Auditor {
         if ctx.restarts() > 0 {
             ctx.fact(Fact::Restarted);
         }
-        self.query(ctx, Vec::new());
+        self.query(ctx);
         ctx.set_timer_within(Audit, settings.interval / 2, settings.interval);
     }
 
@@ -70,25 +88,29 @@ impl Auditor {
         self.trusted.as_ref().map_or(0, |head| head.size)
     }
 
-    fn query(&mut self, ctx: &mut Ctx<'_>, spot_checks: Vec<u64>) {
+    fn query(&mut self, ctx: &mut Ctx<'_>) {
         if self.evidence.is_none() {
             let entries = self.unconfirmed.iter().take(BATCH_SIZE_MAX).copied().collect();
             let heads = self.trusted.iter().chain(self.gossiped.values()).cloned().collect();
-            ctx.send(LOG, Message::Query(Query { entries, heads, spot_checks }));
+            ctx.send(LOG, Message::Query(Query { entries, heads, spot_checks: self.spot_checks.clone() }));
             self.is_waiting = true;
         }
     }
 
     fn query_if_needed(&mut self, ctx: &mut Ctx<'_>) {
         if !(self.is_waiting || self.unconfirmed.is_empty() && self.gossiped.is_empty()) {
-            self.query(ctx, Vec::new());
+            self.query(ctx);
         }
     }
 
     pub(super) fn audit(&mut self, ctx: &mut Ctx<'_>) {
         let (settings, size) = (ctx.options(), self.trusted_size());
-        let spot_checks = (0..settings.spot_checks).filter(|_| size > 0).map(|_| ctx.choose(size)).collect();
-        self.query(ctx, spot_checks);
+        let is_due = self.spot_checks.is_empty() || settings.mistake == Some(Mistake::RedrawsSpotChecks);
+        if is_due && settings.spot_checks > 0 && size > 0 {
+            self.spot_checks = (0..settings.spot_checks).map(|_| ctx.choose(size)).collect();
+            ctx.fact(Fact::Sampled { indexes: self.spot_checks.clone() });
+        }
+        self.query(ctx);
         let news = self.evidence.clone().map(Message::Evidence).or_else(|| self.trusted.clone().map(Message::Gossip));
         if let Some(message) = news.filter(|_| settings.gossip && ctx.nodes() > 2) {
             // The first of the other nodes is the log.
@@ -106,7 +128,7 @@ impl Auditor {
         }
     }
 
-    /// Keeps an answer of the log as evidence if one of its proofs is false.
+    /// Keeps an answer of the log as evidence if one of its proofs is false or missing.
     pub(super) fn examine(&mut self, ctx: &mut Ctx<'_>, proofs: &Signed<Proofs>) {
         if self.evidence.is_none()
             && let Some(flaw) = find_flaw(ctx, proofs)
@@ -125,6 +147,14 @@ impl Auditor {
         let is_current = self.evidence.is_none() && self.trusted.as_ref().is_none_or(is_extended);
         if !is_current || !is_from_log(ctx, &proofs.head) {
             return;
+        }
+        if !self.spot_checks.is_empty() {
+            // A late answer to an older query looks the same as a denial, so neither is evidence.
+            if proofs.spot_checks != self.spot_checks && ctx.options().verify_proofs {
+                return ctx.fact(Fact::Ignored);
+            }
+            self.spot_checks.clear();
+            ctx.fact(Fact::SpotChecked { served: proofs.includes.iter().map(|(_, index, _)| *index).collect() });
         }
         let head = *proofs.head;
         if self.trusted.replace(proofs.head.clone()).as_ref() != Some(&proofs.head) {

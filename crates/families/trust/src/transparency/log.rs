@@ -1,6 +1,6 @@
 //! The log's operator, and its attacks.
 
-use super::options::{Attack, Settings};
+use super::options::{Attack, CoverUp, Settings};
 use super::tree::Tree;
 use super::{Ctx, Entry, Fact, LOG, Message, Mistake, Proofs, Query, Record};
 use crate::requests::Response;
@@ -112,15 +112,23 @@ impl Log {
     fn prove(&self, ctx: &mut Ctx<'_>, auditor: NodeId, query: Query) -> Proofs {
         let (settings, View { tree, indexes }) = (ctx.options(), &self.views[self.view_index(auditor)]);
         let submitted = query.entries.iter().map(|entry| (*entry, indexes.get(entry).copied().unwrap_or(0)));
+        let is_forged = |index: u64| settings.attack == Attack::Tamper && index.is_multiple_of(settings.tamper_every);
         let sampled = query.spot_checks.iter().filter_map(|&index| {
             let entry = *tree.leaves().get(index as usize)?;
-            let is_forged = settings.attack == Attack::Tamper && index % settings.tamper_every == 0;
-            Some((if is_forged { falsify(entry) } else { entry }, index))
+            let next = (index + 1) % tree.leaves().len() as u64;
+            match settings.cover_up {
+                _ if !is_forged(index) => Some((entry, index)),
+                CoverUp::None => Some((falsify(entry), index)),
+                CoverUp::Swap => Some((tree.leaves()[next as usize], next)),
+                CoverUp::Omit | CoverUp::Deny => None,
+            }
         });
+        let is_admitted = |index: &u64| settings.cover_up != CoverUp::Deny || !is_forged(*index);
         Proofs {
             head: ctx.sign(tree.head()),
             includes: submitted.chain(sampled).map(|(entry, index)| (entry, index, tree.prove_inclusion(index))).collect(),
             extends: query.heads.iter().map(|old| (old.clone(), tree.prove_consistency(old.size))).collect(),
+            spot_checks: query.spot_checks.iter().copied().filter(is_admitted).collect(),
         }
     }
 }

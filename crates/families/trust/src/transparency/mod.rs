@@ -5,7 +5,8 @@
 //! entries and extends all those heads, and signs the answer.
 //!
 //! A signed answer with a false proof is evidence that every auditor can verify and the log cannot deny. Auditors pass it on, and
-//! stop using the log.
+//! stop using the log. So is an answer that lists a spot check and lacks its entry. A log can instead deny the spot check, but the
+//! auditor then repeats it, and accepts no answer without it.
 
 mod auditor;
 mod log;
@@ -22,6 +23,7 @@ use log::Log;
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::prelude::*;
+use quorate_engine::wire::Sink;
 use std::fmt;
 use tree::{Head, Proof, Root};
 
@@ -58,12 +60,26 @@ pub(crate) struct Query {
     spot_checks: Vec<u64>,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Wire)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Proofs {
     head: Signed<Head>,
     extends: Vec<(Signed<Head>, Proof)>,
     /// Entries with their indexes.
     includes: Vec<(Entry, u64, Proof)>,
+    /// The spot checks of the query that this answers.
+    spot_checks: Vec<u64>,
+}
+
+/// The spot checks are an optional last field, which costs nothing in an answer without them.
+impl Wire for Proofs {
+    fn encode(&self, sink: &mut impl Sink) {
+        self.head.encode(sink);
+        self.extends.encode(sink);
+        self.includes.encode(sink);
+        if !self.spot_checks.is_empty() {
+            self.spot_checks.encode(sink);
+        }
+    }
 }
 
 impl fmt::Debug for Proofs {
@@ -115,12 +131,23 @@ pub(crate) enum Fact {
     #[fact(monitor_only)]
     #[story(skip)]
     Restarted,
+    #[fact(monitor_only)]
+    #[story(skip)]
+    Sampled { indexes: Vec<u64> },
+    /// An auditor has accepted an answer to its spot checks.
+    #[fact(not_stored)]
+    #[story(skip)]
+    SpotChecked { served: Vec<u64> },
+    /// An auditor has ignored an answer that lacks its open spot checks.
+    #[story("ignored an answer without its spot checks")]
+    Ignored,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Flaw {
     InconsistentHeads,
     EntryNotIncluded,
+    SpotCheckUnanswered,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

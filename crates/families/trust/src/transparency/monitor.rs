@@ -13,6 +13,8 @@ pub(super) const ENTRIES_INCLUDED: CheckInfo =
     CheckInfo::new("entries-included", "an auditor confirms an entry only if it is in the list whose head the auditor trusts");
 pub(super) const ACCUSATIONS_TRUE: CheckInfo =
     CheckInfo::new("accusations-true", "no auditor exposes a log that has not cheated");
+pub(super) const SPOT_CHECKS_ANSWERED: CheckInfo =
+    CheckInfo::new("spot-checks-answered", "an auditor ends an audit only with an entry for each index that it has drawn");
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct LogMonitor {
@@ -20,8 +22,10 @@ pub(crate) struct LogMonitor {
     lists: ChunkMap<Root, (Entry, Root)>,
     trusted: ChunkMap<NodeId, Head>,
     durable: ChunkMap<NodeId, Head>,
+    /// The indexes that each auditor has drawn since its restart or its last complete audit.
+    sampled: ChunkMap<NodeId, ChunkSet<u64>>,
     has_attacked: bool,
-    /// Heads and confirmations that auditors have wrongly accepted.
+    /// Heads, confirmations and answers to spot checks that auditors have wrongly accepted.
     pub(super) deception_count: u64,
 }
 
@@ -42,13 +46,15 @@ impl LogMonitor {
 }
 
 impl Monitor<Node> for LogMonitor {
-    const PROPERTIES: &'static [&'static str] = &[APPEND_ONLY.name, ENTRIES_INCLUDED.name, ACCUSATIONS_TRUE.name];
+    const PROPERTIES: &'static [&'static str] =
+        &[APPEND_ONLY.name, ENTRIES_INCLUDED.name, ACCUSATIONS_TRUE.name, SPOT_CHECKS_ANSWERED.name];
 
     fn fact(&mut self, _: &Settings, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match *fact {
             Fact::Appended { entry, parent, root } => _ = self.lists.insert(root, (entry, parent)),
             Fact::Attacked => self.has_attacked = true,
             Fact::Restarted => {
+                self.sampled.remove(&node);
                 self.trusted.remove(&node);
                 self.trusted.extend(self.durable.get(&node).map(|head| (node, *head)));
             }
@@ -67,6 +73,17 @@ impl Monitor<Node> for LogMonitor {
                     format!("{node} confirmed the entry {entry:?}, which is not at index {index} of {}", describe(head))
                 });
             }
+            Fact::Sampled { ref indexes } => self.sampled.entry(node).or_default().extend(indexes.iter().copied()),
+            Fact::SpotChecked { ref served } => {
+                let mut missing = self.sampled.remove(&node).unwrap_or_default();
+                served.iter().for_each(|index| _ = missing.remove(index));
+                let Some(index) = missing.first() else { return Ok(()) };
+                self.deception_count += 1;
+                return require(false, SPOT_CHECKS_ANSWERED, || {
+                    format!("{node} ends an audit without the entry at index {index}, which it has asked for")
+                });
+            }
+            Fact::Ignored => {}
             Fact::Exposed { .. } => {
                 return require(self.has_attacked, ACCUSATIONS_TRUE, || format!("{node} has evidence against an honest log"));
             }

@@ -1,7 +1,7 @@
 //! The declaration of `transparency-log`, and the checks and metrics of a finished run.
 
 use super::auditor::Auditor;
-use super::monitor::{ACCUSATIONS_TRUE, APPEND_ONLY, ENTRIES_INCLUDED, describe};
+use super::monitor::{ACCUSATIONS_TRUE, APPEND_ONLY, ENTRIES_INCLUDED, SPOT_CHECKS_ANSWERED, describe};
 use super::{Fact, LOG, Node};
 use crate::judging::{NO_LEADER, dishonesty};
 use crate::requests::Requests;
@@ -22,16 +22,22 @@ impl Declaration for Node {
     const SUMMARY: &'static str =
         "an append-only log signs its heads and proves inclusion and consistency; auditors gossip to expose a split view";
     const SOURCE: &'static str = "Laurie, Langley and Kasper, RFC 6962, \"Certificate Transparency\", 2013";
-    const CHECKS: &'static [CheckInfo] = &[APPEND_ONLY, ENTRIES_INCLUDED, ACCUSATIONS_TRUE, SPLIT_EXPOSED];
+    const CHECKS: &'static [CheckInfo] = &[APPEND_ONLY, ENTRIES_INCLUDED, ACCUSATIONS_TRUE, SPLIT_EXPOSED, SPOT_CHECKS_ANSWERED];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["trusted"]), &["append-only", "split-exposed"]),
         (Cases::Facts(&["appended"]), &["entries-included"]),
         (Cases::Facts(&["trusted", "exposed"]), &["accusations-true"]),
+        (Cases::Facts(&["spot-checked"]), &["spot-checks-answered"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
-    const SCENARIOS: &'static [&'static str] =
-        &["trust/log.toml", "trust/log-split-view.toml", "trust/log-spot-checks.toml", "trust/log-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "trust/log.toml",
+        "trust/log-split-view.toml",
+        "trust/log-spot-checks.toml",
+        "trust/log-swarm.toml",
+        "trust/log-cover-up-swarm.toml",
+    ];
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let auditors: Vec<(NodeId, &Auditor)> = run.live().filter_map(as_auditor).collect();
@@ -58,9 +64,11 @@ fn measure(run: &RunView<'_, Node>, auditors: &[(NodeId, &Auditor)]) -> Measurem
     seconds!("transparency.detection_time", exposures().next().and_then(delay));
     /// Time from the start of the log's attack until all running auditors have stopped using it
     seconds!("transparency.response_time", exposures().next_back().filter(|_| exposed().all(|has| has)).and_then(delay));
-    /// Rewritten heads and confirmations of missing entries that auditors accepted
+    /// Rewritten heads, confirmations of missing entries and incomplete answers to spot checks that auditors accepted
     #[harm]
     count!("transparency.deceptions", run.monitor.deception_count);
+    /// Answers that auditors ignored because they lacked the open spot checks: denials, and late answers to older queries
+    count!("transparency.ignored", run.facts.iter().filter(|(.., fact)| *fact == Fact::Ignored).count());
 }
 
 fn as_auditor((node, replica): (u32, &Node)) -> Option<(NodeId, &Auditor)> {
