@@ -23,7 +23,7 @@ use worker::Worker;
 /// The protocol `task-scheduler`.
 pub const TASK_SCHEDULER: Protocol = Protocol::on_shared_engine::<Node>();
 
-const TASKS_PER_JOB_MAX: u64 = 1_000_000;
+const TASKS_PER_JOB_MAX: u64 = 1 << 20;
 
 type Ctx<'a> = Context<'a, Node>;
 

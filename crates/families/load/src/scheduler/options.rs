@@ -11,7 +11,7 @@ pub(super) struct Settings {
     #[option(default = Scheduling::SharedQueue)]
     pub(super) scheduling: Scheduling,
     /// The number of tasks in a job. The amount of a planned update multiplies it.
-    #[option(default = 1, range = 1..=1_000_000)]
+    #[option(default = 1, range = 1..=1_048_576)]
     pub(super) tasks_per_job: u32,
     /// How long a worker needs for a task. Each execution draws anew.
     #[option(default = exponential("10ms"))]
