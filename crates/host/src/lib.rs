@@ -14,7 +14,7 @@ mod supervisor;
 
 use std::ffi::OsString;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
@@ -77,18 +77,24 @@ impl Slice {
     }
 }
 
-/// A system call that has failed because the supervisor lacks it.
+/// A system call or a socket option that has failed because the supervisor lacks it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Lacking {
     /// The file name of the program that made the call.
     pub program: String,
     /// The name of the call.
     pub call: String,
+    /// The name of the error that the program got.
+    pub error: &'static str,
     /// What the user can try.
     pub advice: &'static str,
     /// Whether common runtimes try the call and do without it.
     pub is_optional: bool,
 }
+
+/// The simulated times of the files in a node's folder, which outlast its processes.
+#[derive(Clone, Default, Debug)]
+pub struct FileTimes(#[allow(dead_code, reason = "only the supervisor reads them")] Vec<(PathBuf, [i64; 3])>);
 
 /// The state of a process after a slice.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -125,6 +131,14 @@ pub trait Process {
 
     /// Ends the forced write of a [`Slice::sync`]. The threads that wait for it go on in the next slice.
     fn finish_sync(&mut self, _sync: u64, _has_succeeded: bool) {}
+
+    /// The times of the files in `folder`, for the node's next process.
+    fn file_times(&self, _folder: &Path) -> FileTimes {
+        FileTimes::default()
+    }
+
+    /// Gives the files that still exist the times that they had for an earlier process.
+    fn restore_file_times(&mut self, _times: FileTimes) {}
 
     /// Kills the program. A machine also loses some of its unsynced changes, and says which, in words that follow its name.
     ///

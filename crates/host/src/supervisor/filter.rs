@@ -14,9 +14,6 @@ const HARMLESS: &[c_long] = &[
     SYS_rt_sigprocmask, SYS_rt_sigaction, SYS_rt_sigreturn, SYS_rt_sigpending, SYS_sigaltstack, SYS_signalfd, SYS_signalfd4,
     SYS_lseek, SYS_pread64, SYS_preadv, SYS_access, SYS_faccessat, SYS_faccessat2, SYS_getcwd, SYS_chdir, SYS_fchdir,
     SYS_readlink, SYS_readlinkat, SYS_getdents, SYS_getdents64, SYS_fadvise64, SYS_readahead, SYS_umask,
-    SYS_rmdir, SYS_unlink, SYS_unlinkat, SYS_rename, SYS_renameat, SYS_renameat2, SYS_link, SYS_linkat,
-    SYS_symlink, SYS_symlinkat, SYS_truncate, SYS_ftruncate, SYS_fallocate,
-    SYS_chmod, SYS_fchmod, SYS_fchmodat, SYS_chown, SYS_fchown, SYS_lchown, SYS_fchownat, SYS_utime, SYS_utimes, SYS_utimensat,
     SYS_getxattr, SYS_lgetxattr, SYS_fgetxattr, SYS_listxattr, SYS_llistxattr, SYS_flistxattr,
     SYS_dup, SYS_pipe, SYS_pipe2, SYS_eventfd, SYS_eventfd2, SYS_epoll_create, SYS_epoll_create1, SYS_memfd_create,
     SYS_socketpair, SYS_getsockname, SYS_getpeername, SYS_getsockopt, SYS_setsockopt, SYS_listen,
@@ -26,13 +23,8 @@ const HARMLESS: &[c_long] = &[
     SYS_sched_get_priority_max, SYS_sched_get_priority_min, SYS_pkey_alloc, SYS_pkey_free, SYS_pkey_mprotect,
 ];
 
-/// On a machine, these harmless calls stop too, because they concern its name, its sockets or its disk.
-#[rustfmt::skip]
-const OF_DEVICES: &[c_long] = &[
-    SYS_uname, SYS_getsockname, SYS_getpeername, SYS_getsockopt, SYS_setsockopt, SYS_listen,
-    SYS_rmdir, SYS_unlink, SYS_unlinkat, SYS_rename, SYS_renameat, SYS_renameat2, SYS_link, SYS_linkat,
-    SYS_symlink, SYS_symlinkat, SYS_truncate, SYS_ftruncate, SYS_fallocate,
-];
+/// On a machine, these harmless calls stop too, because they concern its name or its sockets.
+const OF_DEVICES: &[c_long] = &[SYS_uname, SYS_getsockname, SYS_getpeername, SYS_getsockopt, SYS_setsockopt, SYS_listen];
 
 /// These calls stop only if their second argument is in the list.
 const COMMANDS: [(c_long, &[u32]); 2] = [

@@ -3,6 +3,7 @@
 use quorate_collections::{ChunkMap, ChunkSet};
 use std::io;
 use std::os::fd::AsRawFd;
+use std::path::Path;
 use std::rc::Rc;
 
 use libc::*;
@@ -11,6 +12,7 @@ use super::affinity::Binding;
 use super::calls;
 use super::clock::Clock;
 use super::descriptors::Channels;
+use super::file_times::TimeTable;
 use super::files::Files;
 use super::machine::Devices;
 use super::random::Random;
@@ -22,7 +24,7 @@ use super::tracee::{self, Stop, Tracee};
 use super::vdso::Vdso;
 use super::watchdog::Watch;
 use super::{Errno, spawn};
-use crate::{Clocks, Lacking, Launch, Next, Process, Slice};
+use crate::{Clocks, FileTimes, Lacking, Launch, Next, Process, Slice};
 
 const SLICE_NS: u64 = 50_000;
 /// A deadline further away than this, about 70 years, stands for "never".
@@ -79,7 +81,8 @@ impl Node {
         let mut random = Random::new(launch.seed);
         let id = random.within(10_000_000..90_000_000) as Id;
         let (streams, ends) = Streams::new()?;
-        let (vdso, files) = (Vdso::new()?, Files::new());
+        let times = devices.as_ref().map_or_else(|| Rc::new(TimeTable::new().into()), |devices| devices.file_times.clone());
+        let (vdso, files) = (Vdso::new()?, Files::new(times));
         let watch = Watch::new()?;
         let binding = Binding::here();
         let spawn::Spawned { pid, randomized } =
@@ -209,6 +212,7 @@ impl Node {
             for thread in 0..self.threads.len() {
                 if let State::Blocked(Wait::Change(channels), deadline) = self.threads[thread].state
                     && (channels.meets(changed) || changed == Channels::ALL)
+                    && !self.threads[thread].is_suspended
                 {
                     self.threads[thread].state = match calls::handle(self, thread) {
                         Outcome::Execute => State::Calling,
@@ -222,6 +226,9 @@ impl Node {
             }
         }
         for thread in 0..self.threads.len() {
+            if self.threads[thread].is_suspended {
+                continue;
+            }
             if self.threads[thread].signalled {
                 self.interrupt(thread);
             }
@@ -234,7 +241,7 @@ impl Node {
     }
 
     fn next_deadline(&self) -> Option<u64> {
-        let threads = self.threads.iter().filter_map(|thread| match thread.state {
+        let threads = self.threads.iter().filter(|thread| !thread.is_suspended).filter_map(|thread| match thread.state {
             State::Blocked(_, deadline) => Some(self.clock.left(deadline?)),
             State::Calling | State::Returning(_) => Some((thread.stalled_until - self.clock.now) as i64),
         });
@@ -291,6 +298,14 @@ impl Process for Node {
             lacking: std::mem::take(&mut self.lacking),
             ..Slice::empty(self.clock.now, next)
         })
+    }
+
+    fn file_times(&self, folder: &Path) -> FileTimes {
+        self.files.times.borrow().save(folder)
+    }
+
+    fn restore_file_times(&mut self, times: FileTimes) {
+        self.files.times.borrow_mut().restore(times);
     }
 }
 

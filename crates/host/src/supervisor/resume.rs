@@ -39,6 +39,13 @@ impl Node {
             match self.wait_for(thread, matches!(executed, Some(SYS_execve | SYS_execveat)))? {
                 Stop::Signal(SIGSEGV) if self.emulate_instruction(thread) => break None,
                 Stop::Signal(number) => signal = self.deliver(thread, number),
+                Stop::Call if self.answer_at_once(thread) => {
+                    if self.end.is_some() {
+                        break None;
+                    }
+                    signal = 0;
+                    self.enter(thread);
+                }
                 stop => break Some(stop),
             }
         };
@@ -67,10 +74,22 @@ impl Node {
         self.watch.enter(thread.tracee, process, self.clock.now);
     }
 
+    /// Reads the call at which the thread has stopped. Returns whether it is an instant one, which has its result now.
+    fn answer_at_once(&mut self, thread: usize) -> bool {
+        self.threads[thread].registers = self.threads[thread].tracee.registers();
+        if !calls::metadata::is_instant(self.threads[thread].number(), self.devices.is_some()) {
+            return false;
+        }
+        let result = calls::metadata::change(self, thread).unwrap_or_else(|Errno(error)| (-error).into());
+        let stopped = &mut self.threads[thread];
+        stopped.tracee.set_registers(&Registers { rax: result as u64, orig_rax: u64::MAX, ..stopped.registers });
+        stopped.clobbered = false;
+        true
+    }
+
     fn arrive_at_call(&mut self, thread: usize) {
         let has_rivals = self.threads.len() > 1;
         let thread = &mut self.threads[thread];
-        thread.registers = thread.tracee.registers();
         thread.state = State::Calling;
         let writes = matches!(thread.number(), SYS_write | SYS_writev | SYS_pwrite64);
         let mut pause = if writes { 0 } else { Scheduler::spin_pause_ns(thread.spins) };

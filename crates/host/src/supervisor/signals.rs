@@ -16,12 +16,12 @@ pub(super) const SENDER: usize = 4;
 pub(super) const VALUE: usize = 6;
 const CHILD_TIMES: std::ops::Range<usize> = 8..12;
 
-const fn bit(signal: c_int) -> u64 {
+pub(super) const fn bit(signal: c_int) -> u64 {
     1 << (signal - 1)
 }
 
 const IGNORED_BY_DEFAULT: u64 = bit(SIGCHLD) | bit(SIGURG) | bit(SIGWINCH) | bit(SIGCONT);
-const STOPPING: u64 = bit(SIGSTOP) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
+pub(super) const STOPPING: u64 = bit(SIGSTOP) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
 const FIRST_REAL_TIME_SIGNAL: c_int = 32;
 
 pub(super) fn info(signal: c_int, code: c_int, sender: Id, value: u64) -> SignalInfo {
@@ -35,11 +35,13 @@ impl Node {
     /// Sends a signal to one thread of a process, or to the first that does not block it.
     pub(super) fn send(&mut self, process: Id, thread: Option<Id>, info: SignalInfo) {
         let signal = info[NUMBER];
-        let Some(task) = self.tasks.get_mut(&process).filter(|task| !task.zombie && signal != 0) else { return };
-        if signal == SIGSTOP {
-            self.unsupported("stops a process with SIGSTOP");
-            return;
+        if signal != 0 && self.is_stopped_by(process, signal) {
+            return self.stop_or_continue(process, signal);
         }
+        if signal == SIGCONT {
+            self.stop_or_continue(process, signal);
+        }
+        let Some(task) = self.tasks.get_mut(&process).filter(|task| !task.zombie && signal != 0) else { return };
         if signal == SIGKILL {
             tracee::send_signal(task.pid, signal);
             return self.killed.push(process);
@@ -155,7 +157,7 @@ impl Node {
             State::Calling
         } else if self.threads[thread].written > 0 {
             State::Returning(self.threads[thread].written as i64)
-        } else if restartable && self.restarts_calls(thread, signal) {
+        } else if restartable && self.has_action_flag(thread, signal, SA_RESTART) {
             const SYSCALL_INSTRUCTION_SIZE: u64 = 2;
             self.threads[thread].registers.rip -= SYSCALL_INSTRUCTION_SIZE;
             State::Returning(number)
@@ -170,9 +172,9 @@ impl Node {
         }
     }
 
-    fn restarts_calls(&mut self, thread: usize, signal: c_int) -> bool {
+    pub(super) fn has_action_flag(&mut self, thread: usize, signal: c_int, flag: c_int) -> bool {
         let action = self.inject(thread, SYS_rt_sigaction, &[signal as u64, 0, SCRATCH, 8]);
         let action = action.and_then(|_| self.threads[thread].tracee.read::<[u64; 2]>(SCRATCH));
-        action.is_ok_and(|[_, flags]| flags & SA_RESTART as u64 != 0)
+        action.is_ok_and(|[_, flags]| flags & flag as u64 != 0)
     }
 }

@@ -31,6 +31,8 @@ pub(super) struct Sockets {
     pub(super) sets: ChunkMap<(super::task::Id, i32), Vec<u64>>,
     /// Whether the last descriptor of a socket may have gone since the last look.
     pub(super) may_have_closed: bool,
+    /// The levels and names of the options that the program has asked for in vain.
+    pub(super) refused_options: ChunkSet<(i32, i32)>,
 }
 
 impl Sockets {

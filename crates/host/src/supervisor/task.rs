@@ -2,7 +2,7 @@
 
 use quorate_collections::ChunkMap;
 
-use libc::{c_long, pid_t};
+use libc::{c_int, c_long, pid_t};
 
 use super::calls::Timer;
 use super::clock::Deadline;
@@ -70,6 +70,10 @@ pub(super) struct Thread {
     pub(super) spins: u64,
     /// Whether a signal may be pending that nobody has looked at.
     pub(super) signalled: bool,
+    /// Whether a signal has stopped its process. Until SIGCONT, it does not run, and no wait of it ends.
+    pub(super) is_suspended: bool,
+    /// Whether the deadline of its blocked call has passed, so that the call takes what there is.
+    pub(super) is_overdue: bool,
     /// The bytes that a blocked call has moved so far.
     pub(super) written: u64,
     /// The descriptor of a named pipe whose `open` still waits for a writer.
@@ -94,6 +98,8 @@ impl Thread {
             stalled_until: 0,
             spins: 0,
             signalled: false,
+            is_suspended: false,
+            is_overdue: false,
             written: 0,
             opening: None,
             clear_address: 0,
@@ -116,7 +122,7 @@ impl Thread {
     }
 
     pub(super) fn is_ready(&self) -> bool {
-        matches!(self.state, State::Calling | State::Returning(_))
+        !self.is_suspended && matches!(self.state, State::Calling | State::Returning(_))
     }
 }
 
@@ -128,6 +134,8 @@ pub(super) struct Task {
     pub(super) group: Id,
     /// Whether it has ended and waits for its parent.
     pub(super) zombie: bool,
+    /// The signal that last stopped or continued it, until its parent has waited for that.
+    pub(super) unreported: Option<c_int>,
     /// A cache.
     pub(super) descriptors: ChunkMap<i32, Descriptor>,
     pub(super) timers: Vec<Timer>,
@@ -137,6 +145,15 @@ pub(super) struct Task {
 
 impl Task {
     pub(super) fn new(pid: pid_t, parent: Id, group: Id) -> Task {
-        Task { pid, parent, group, zombie: false, descriptors: ChunkMap::new(), timers: Vec::new(), signal_infos: Vec::new() }
+        Task {
+            pid,
+            parent,
+            group,
+            zombie: false,
+            unreported: None,
+            descriptors: ChunkMap::new(),
+            timers: Vec::new(),
+            signal_infos: Vec::new(),
+        }
     }
 }

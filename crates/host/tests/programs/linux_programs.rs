@@ -36,6 +36,8 @@ pub(crate) const ALL: &[Named] = named![
     edges,
     lock_and_wait,
     named_pipe,
+    file_times,
+    job_control,
     signal_descriptor,
     trespass,
     daemon,
@@ -241,6 +243,91 @@ fn named_pipe() {
     thread::spawn(|| (sleep(100 * MS), fs::write("pipe", "one").unwrap(), sleep(200 * MS), fs::read("pipe").unwrap()));
     takes(100, || assert_eq!(fs::read("pipe").unwrap(), b"one"));
     takes(200, || fs::write("pipe", "two").unwrap());
+}
+
+/// Names the times that an action changes: those of access, modification and change of `dir/file`, and `d` for its folder's.
+/// The action's time must be the new one.
+fn changed_times(action: &dyn Fn() -> io::Result<()>) -> String {
+    use std::os::unix::fs::MetadataExt;
+    let nanos = |seconds: i64, fraction: i64| seconds * 1_000_000_000 + fraction;
+    let times = || {
+        let (file, folder) = (fs::metadata("dir/file").unwrap(), fs::metadata("dir").unwrap());
+        let (accessed, modified) = (nanos(file.atime(), file.atime_nsec()), nanos(file.mtime(), file.mtime_nsec()));
+        [accessed, modified, nanos(file.ctime(), file.ctime_nsec()), nanos(folder.mtime(), folder.mtime_nsec())]
+    };
+    let before = times();
+    sleep(100 * MS);
+    action().unwrap();
+    let (now, after) = (SystemTime::UNIX_EPOCH.elapsed().unwrap().as_nanos() as i64, times());
+    let changed = (0..4).filter(|&index| before[index] != after[index]);
+    changed.inspect(|&index| assert!((now - after[index]).abs() < 50_000_000)).map(|index| ['a', 'm', 'c', 'd'][index]).collect()
+}
+
+/// Also passes on Linux itself.
+fn file_times() {
+    use std::os::unix::fs::{PermissionsExt, symlink};
+    let succeeds = |result: c_int| if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) };
+    let open = || File::options().write(true).open("dir/file");
+    fs::create_dir("dir").and_then(|()| fs::write("dir/file", "text")).unwrap();
+    let cases: [(&dyn Fn() -> io::Result<()>, &str); 15] = [
+        (&|| fs::read("dir/file").map(drop), "a"),
+        (&|| fs::read("dir/file").map(drop), ""),
+        (&|| open()?.write_all(b"x"), "mc"),
+        (&|| open()?.set_len(2), "mc"),
+        (&|| File::create("dir/file").map(drop), "mc"),
+        (&|| succeeds(unsafe { utimes(c"dir/file".as_ptr(), null_mut()) }), "amc"),
+        (&|| fs::set_permissions("dir/file", fs::Permissions::from_mode(0o600)), "c"),
+        (&|| fs::hard_link("dir/file", "other"), "c"),
+        (&|| fs::rename("other", "dir/other"), "cd"),
+        (&|| fs::remove_file("dir/other"), "cd"),
+        (&|| fs::remove_file("dir/other").or(Ok(())), ""),
+        (&|| fs::write("dir/new", ""), "d"),
+        (&|| symlink("file", "dir/link"), "d"),
+        (&|| fs::create_dir("dir/inner"), "d"),
+        (&|| fs::remove_dir("dir/inner"), "d"),
+    ];
+    for (index, (action, expected)) in cases.into_iter().enumerate() {
+        assert_eq!(changed_times(action), expected, "case {index}");
+    }
+    let (past, accessed) = (SystemTime::now() - 3_600_000 * MS, fs::metadata("dir/file").unwrap().accessed().unwrap());
+    open().unwrap().set_modified(past).unwrap();
+    fs::rename("dir/file", "moved").unwrap();
+    let moved = fs::metadata("moved").unwrap();
+    assert_eq!((moved.modified().unwrap(), moved.accessed().unwrap()), (past, accessed));
+    assert_eq!(unsafe { syscall(SYS_utime, c"dir".as_ptr(), &utimbuf { actime: 1, modtime: 2 }) }, 0);
+    assert_eq!(fs::metadata("dir").unwrap().modified().unwrap(), SystemTime::UNIX_EPOCH + 2000 * MS);
+}
+
+/// Also passes on Linux itself.
+fn job_control() {
+    static CHILD_SIGNALS: AtomicU64 = AtomicU64::new(0);
+    extern "C" fn count(_: c_int) {
+        CHILD_SIGNALS.fetch_add(1, SeqCst);
+    }
+    unsafe { signal(SIGCHLD, count as *const () as usize) };
+    let mut child = myself("echo").stdin(Stdio::piped()).stdout(Stdio::piped()).process_group(0).spawn().unwrap();
+    let (id, mut input, mut output) = (child.id().cast_signed(), child.stdin.take().unwrap(), child.stdout.take().unwrap());
+    let signal_and_wait = |signal, options| {
+        let mut status = 0;
+        assert_eq!(unsafe { [kill(id, signal), waitpid(id, &raw mut status, options)] }, [0, id]);
+        status
+    };
+    sleep(100 * MS);
+    for stop in [SIGSTOP, SIGTSTP] {
+        assert_eq!(signal_and_wait(stop, WUNTRACED), W_STOPCODE(stop));
+        input.write_all(b"\n").unwrap();
+        assert_eq!(unsafe { poll(&mut pollfd { fd: output.as_raw_fd(), events: POLLIN, revents: 0 }, 1, 100) }, 0);
+        assert!(WIFCONTINUED(signal_and_wait(SIGCONT, WCONTINUED)));
+        output.read_exact(&mut [0]).unwrap();
+    }
+    assert_eq!(CHILD_SIGNALS.load(SeqCst), 4);
+    // Only SIGKILL ends a stopped process at once.
+    signal_and_wait(SIGSTOP, WUNTRACED);
+    unsafe { kill(id, SIGTERM) };
+    sleep(100 * MS);
+    assert_eq!(unsafe { waitpid(id, null_mut(), WNOHANG | WUNTRACED) }, 0);
+    child.kill().unwrap();
+    assert_eq!(child.wait().unwrap().signal(), Some(SIGKILL));
 }
 
 /// Takes the address of a TCP listener, the path of a Unix listener and the id of a process.

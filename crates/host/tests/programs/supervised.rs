@@ -25,6 +25,8 @@ pub(crate) const ALL: &[Named] = named![
     a_shell_script_can_launch_the_program,
     a_named_pipe_waits_for_its_other_end,
     a_child_process_can_start_threads,
+    files_have_the_times_of_linux,
+    a_child_stops_and_continues,
     large_input_and_output_pass,
     the_output_of_a_slice_is_bounded,
     each_input_is_an_edge,
@@ -112,6 +114,14 @@ fn a_jump_of_the_wall_clock_leaves_sleeps_alone() {
     driver.run_for(SECOND);
     driver.wall_jump = -3600 * SECOND.cast_signed();
     assert_eq!(driver.finish(), "1735689600\n1735686010\n");
+}
+
+fn files_have_the_times_of_linux() {
+    start("file_times", 0).finish();
+}
+
+fn a_child_stops_and_continues() {
+    (0..4).for_each(|seed| drop(start("job_control", seed).finish()));
 }
 
 fn spinning_is_cheap() {

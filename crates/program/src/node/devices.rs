@@ -55,9 +55,9 @@ impl Handler<'_, '_> {
     }
 }
 
-pub(super) fn describe_lacking(Lacking { program, call, advice, .. }: &Lacking) -> String {
+pub(super) fn describe_lacking(Lacking { program, call, error, advice, .. }: &Lacking) -> String {
     let program = crate::envelope::excerpt(program);
-    format!("{program} made the system call {call}, which is not simulated and failed with ENOSYS; if that matters, {advice}")
+    format!("{program} made the system call {call}, which is not simulated and failed with {error}; if that matters, {advice}")
 }
 
 fn tell_once(lacking: &Lacking) {

@@ -3,7 +3,7 @@
 use libc::*;
 
 use super::machine::{self, View};
-use super::{Answer, SUCCESS, fifo};
+use super::{Answer, SUCCESS, fifo, metadata};
 use crate::supervisor::clock::Base;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::Outcome;
@@ -42,15 +42,22 @@ fn look_up(node: &mut Node, thread: usize, [folder, path]: [u64; 2]) -> Result<s
 fn note_creation(node: &mut Node, thread: usize, place: [u64; 2]) -> Result<(), Errno> {
     let status = look_up(node, thread, place)?;
     node.files.note_creation((status.st_dev, status.st_ino), node.clock.read(Base::Wall));
+    metadata::note_new_name(node, thread, place);
     Ok(())
 }
 
 fn open_real(node: &mut Node, thread: usize, place: [u64; 2], flags: c_int) -> Answer {
-    if flags & O_CREAT == 0 && !node.files.has_fifos {
+    if flags & (O_CREAT | O_TRUNC) == 0 && !node.files.has_fifos {
         return Ok(Outcome::Execute);
     }
     match look_up(node, thread, place) {
         Ok(status) if status.st_mode & S_IFMT == S_IFIFO => fifo::open(node, thread, place, flags),
+        Ok(status) if status.st_mode & S_IFMT == S_IFREG && flags & (O_TRUNC | O_EXCL) == O_TRUNC => {
+            if node.inject(thread, SYS_faccessat, &[place[0], place[1], W_OK as u64]).is_ok() {
+                node.files.times.borrow_mut().note_write((status.st_dev, status.st_ino), node.clock.read(Base::Wall));
+            }
+            Ok(Outcome::Execute)
+        }
         Err(Errno(ENOENT)) if flags & O_CREAT != 0 => {
             let (_, arguments) = node.call(thread);
             let number = node.inject(thread, node.threads[thread].number(), &arguments[..4])?;
@@ -65,7 +72,7 @@ pub(super) fn open(node: &mut Node, thread: usize) -> Answer {
     let (folder, address, flags) = match node.threads[thread].number() {
         SYS_openat => (first, second, third as c_int),
         SYS_open => (AT_FDCWD as u64, first, second as c_int),
-        _ => (AT_FDCWD as u64, first, O_WRONLY | O_CREAT),
+        _ => (AT_FDCWD as u64, first, O_WRONLY | O_CREAT | O_TRUNC),
     };
     let path = visible_path(tracee, address)?;
     node.threads[thread].loads_library |= rdrand::is_library(&path);

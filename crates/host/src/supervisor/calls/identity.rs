@@ -8,7 +8,10 @@ use crate::supervisor::node::Node;
 use crate::supervisor::task::{Id, Outcome, Task, Thread, Wait};
 use crate::supervisor::tracee::SignalInfo;
 use crate::supervisor::vdso::SCRATCH;
-use crate::supervisor::{Errno, signals};
+use crate::supervisor::{Errno, job_control, signals};
+
+/// The status for which `WIFCONTINUED` holds.
+const STATUS_CONTINUED: c_int = 0xffff;
 
 pub(super) fn own_id(node: &mut Node, thread: usize) -> Answer {
     let (_, [address, ..]) = node.call(thread);
@@ -109,10 +112,24 @@ pub(super) fn wait(node: &mut Node, thread: usize) -> Answer {
         _ => return Err(Errno(EINVAL)),
     };
     let (parent, own_group) = (node.threads[thread].process, node.task(thread).group);
+    let is_wanted = |signal: &c_int| options as c_int & if *signal == SIGCONT { WCONTINUED } else { WSTOPPED } != 0;
     loop {
         let children =
             || node.tasks.iter().filter(|&(&id, task)| task.parent == parent && selects(selector, own_group, id, task));
         let Some((&id, &Task { pid, .. })) = children().find(|(_, task)| task.zombie) else {
+            if let Some((id, signal)) = children().find_map(|(&id, task)| Some((id, task.unreported.filter(is_wanted)?))) {
+                time::write_usage(node, thread, usage)?;
+                node.tasks
+                    .entry(id)
+                    .and_modify(|task| task.unreported = Some(signal).filter(|_| options as c_int & WNOWAIT != 0));
+                return match by_id {
+                    true => tracee.write(third, job_control::child_info(id, signal)).and(SUCCESS),
+                    false => {
+                        let status = if signal == SIGCONT { STATUS_CONTINUED } else { W_STOPCODE(signal) };
+                        tracee.write(second, status).map(|()| Outcome::Return(id.into()))
+                    }
+                };
+            }
             return match children().next() {
                 None => Err(Errno(ECHILD)),
                 Some(_) if options as c_int & WNOHANG == 0 => wait_for_change(Channels::CHILDREN),

@@ -69,8 +69,9 @@ pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
             node.note_progress(thread);
             Ok(Outcome::Return(total(&buffers) as i64))
         }
-        Kind::File(_) => {
+        Kind::File(file) => {
             node.note_progress(thread);
+            node.files.times.borrow_mut().note_read(file, node.clock.read(Base::Wall));
             Ok(Outcome::Execute)
         }
         Kind::Signals => read_signals(node, thread, descriptor),
@@ -168,7 +169,10 @@ fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, timeout_opti
 pub(super) fn send_file(node: &mut Node, thread: usize) -> Answer {
     let (_, [target, source, ..]) = node.call(thread);
     match (node.descriptor(thread, target)?.kind, node.descriptor(thread, source)?.kind) {
-        (Kind::File(_), Kind::File(_)) => Ok(Outcome::Execute),
+        (Kind::File(file), Kind::File(_)) => {
+            node.files.times.borrow_mut().note_write(file, node.clock.read(Base::Wall));
+            Ok(Outcome::Execute)
+        }
         _ => Err(Errno(EINVAL)),
     }
 }

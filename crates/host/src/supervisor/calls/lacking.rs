@@ -47,9 +47,41 @@ pub(super) fn refuse(node: &mut Node, thread: usize, number: c_long) -> Answer {
             Some((name, advice)) => (name.to_string(), advice),
             None => (format!("number {number}"), "switch off the feature that needs it"),
         };
-        let program = std::fs::read_link(format!("/proc/{}/exe", node.threads[thread].tracee.0)).unwrap_or_default();
-        let program = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        node.lacking.push(Lacking { program, call, advice, is_optional: OPTIONAL.contains(&number) });
+        let program = program_name(node, thread);
+        node.lacking.push(Lacking { program, call, error: "ENOSYS", advice, is_optional: OPTIONAL.contains(&number) });
     }
     Err(Errno(ENOSYS))
+}
+
+macro_rules! option_names {
+    ($($level:ident: $($name:ident)*,)*) => {
+        fn option_name(key: (c_int, c_int)) -> String {
+            match key {
+                $($(($level, $name) => stringify!($name).to_string(),)*)*
+                (level, name) => format!("option {name} of level {level}"),
+            }
+        }
+    };
+}
+
+option_names! {
+    SOL_SOCKET: SO_PEEK_OFF SO_TIMESTAMP SO_TIMESTAMPNS SO_TIMESTAMPING SO_BINDTODEVICE SO_ATTACH_FILTER SO_DONTROUTE,
+    IPPROTO_IP: IP_PKTINFO IP_RECVTOS IP_FREEBIND IP_TRANSPARENT IP_ADD_MEMBERSHIP IP_MULTICAST_IF,
+    IPPROTO_TCP: TCP_INQ TCP_MD5SIG TCP_ULP TCP_FASTOPEN_CONNECT,
+    IPPROTO_UDP: UDP_CORK UDP_SEGMENT UDP_GRO,
+}
+
+/// Refuses a socket option, which is a level and a name.
+pub(super) fn refuse_option(node: &mut Node, thread: usize, key: (c_int, c_int)) -> Answer {
+    if node.sockets.refused_options.insert(key) {
+        let (program, call) = (program_name(node, thread), format!("setsockopt with {}", option_name(key)));
+        let advice = "switch off the feature that needs it";
+        node.lacking.push(Lacking { program, call, error: "ENOPROTOOPT", advice, is_optional: false });
+    }
+    Err(Errno(ENOPROTOOPT))
+}
+
+fn program_name(node: &Node, thread: usize) -> String {
+    let program = std::fs::read_link(format!("/proc/{}/exe", node.threads[thread].tracee.0)).unwrap_or_default();
+    program.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }

@@ -11,6 +11,7 @@ mod identity;
 mod io;
 mod lacking;
 mod machine;
+pub(super) mod metadata;
 mod poll;
 mod time;
 mod timers;
@@ -102,6 +103,13 @@ pub(super) fn time_out(node: &mut Node, thread: usize, wait: Wait) -> i64 {
         (_, SYS_select | SYS_pselect6) => poll::time_out_select(node, thread),
         (_, SYS_connect) => (-EINPROGRESS).into(),
         (Wait::Change(_), _) if node.threads[thread].written > 0 => node.threads[thread].written as i64,
+        (Wait::Change(_), SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg) if node.devices.is_some() => {
+            // A socket may hold fewer bytes than its low-water mark.
+            node.threads[thread].is_overdue = true;
+            let outcome = handle(node, thread);
+            node.threads[thread].is_overdue = false;
+            if let Outcome::Return(result) = outcome { result } else { (-EAGAIN).into() }
+        }
         (Wait::Change(_), number) if number == SYS_rt_sigtimedwait || !polls(number) => (-EAGAIN).into(),
         _ => 0,
     }

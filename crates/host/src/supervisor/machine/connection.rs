@@ -17,6 +17,8 @@ const SECOND: u64 = 1000 * MILLISECOND;
 pub(in crate::supervisor) const BUFFER_SIZE: usize = 128 << 10;
 const SEGMENT_SIZE: u64 = 1460;
 const ACK_DELAY: u64 = 40 * MILLISECOND;
+/// tcp(7): "there is a 200 millisecond ceiling on the time for which output is corked".
+const CORK_DELAY: u64 = 200 * MILLISECOND;
 const TIMEOUT_MIN: u64 = 200 * MILLISECOND;
 const TIMEOUT_MAX: u64 = 120 * SECOND;
 const HANDSHAKE_RETRIES_MAX: u32 = 6;
@@ -39,13 +41,20 @@ pub(super) enum Phase {
     Aborted,
 }
 
-/// The socket options that make a connection give up earlier. Times are in ns.
+/// The socket options that concern a connection. Times are in ns.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Patience {
+pub(super) struct Tuning {
     /// The silence before the first probe, the time between probes, and their number.
     pub(super) keep_alive: Option<(u64, u64, u32)>,
     /// How long sent data may stay unacknowledged.
     pub(super) user_timeout: Option<u64>,
+    pub(super) handshake_retries: Option<u32>,
+    /// The socket is readable only with so many bytes.
+    pub(super) low_water: usize,
+    /// Whether a partial segment waits for more data.
+    pub(super) is_corked: bool,
+    /// How long a new connection may wait for data before `accept` returns it.
+    pub(super) accept_delay: u64,
 }
 
 pub(super) struct Connection {
@@ -53,9 +62,11 @@ pub(super) struct Connection {
     pub(super) phase: Phase,
     /// Reported once.
     pub(super) error: Option<Errno>,
-    pub(super) patience: Patience,
+    pub(super) tuning: Tuning,
     /// Whether the program has closed its socket.
     is_orphan: bool,
+    /// Until this time, or until data arrives, the listening socket does not offer the connection.
+    hidden_until: Option<u64>,
     /// A packet without payload that has to be sent.
     owed: Option<PacketKind>,
 
@@ -70,6 +81,8 @@ pub(super) struct Connection {
     limit: u64,
     congestion_window: u64,
     slow_start_threshold: u64,
+    /// When a partial segment leaves despite the cork.
+    uncork_at: Option<u64>,
 
     readable: VecDeque<u8>,
     received: u64,
@@ -99,8 +112,9 @@ impl Connection {
             ends,
             phase,
             error: None,
-            patience: Patience::default(),
+            tuning: Tuning::default(),
             is_orphan: false,
+            hidden_until: None,
             owed: None,
             unacknowledged: VecDeque::new(),
             written: 0,
@@ -111,6 +125,7 @@ impl Connection {
             limit: 0,
             congestion_window: 10 * SEGMENT_SIZE,
             slow_start_threshold: u64::MAX,
+            uncork_at: None,
             readable: VecDeque::new(),
             received: 0,
             early: ChunkMap::new(),
@@ -154,6 +169,16 @@ impl Connection {
         self.readable.len()
     }
 
+    /// Whether the handshake is complete, and a listening socket may offer the connection.
+    pub(super) fn is_established(&self) -> bool {
+        self.phase == Phase::Open && self.hidden_until.is_none()
+    }
+
+    /// Whether a blocking read of `size` bytes has to wait for more than there are.
+    pub(super) fn is_below_low_water(&self, size: usize) -> bool {
+        self.phase == Phase::Open && !self.peer_has_ended() && self.readable.len() < self.tuning.low_water.min(size)
+    }
+
     /// The events of `poll`.
     pub(super) fn readiness(&self) -> c_short {
         let when = |condition: bool, events: c_short| if condition { events } else { 0 };
@@ -161,7 +186,7 @@ impl Connection {
             Phase::Connecting | Phase::Accepting => 0,
             Phase::Aborted => POLLIN | POLLOUT | POLLRDHUP | POLLHUP | when(self.error.is_some(), POLLERR),
             Phase::Open => {
-                when(!self.readable.is_empty(), POLLIN)
+                when(self.readable.len() >= self.tuning.low_water.max(1), POLLIN)
                     | when(self.peer_has_ended(), POLLIN | POLLRDHUP | when(self.has_ended, POLLHUP))
                     | when(self.has_ended || self.unacknowledged.len() <= BUFFER_SIZE * 2 / 3, POLLOUT)
             }
@@ -208,6 +233,7 @@ impl Connection {
     fn abort(&mut self, error: Option<c_int>) {
         (self.phase, self.error) = (Phase::Aborted, error.map(Errno));
         (self.owed, self.retransmit_at, self.acknowledge_at) = (None, None, None);
+        (self.uncork_at, self.hidden_until) = (None, None);
     }
 
     pub(super) fn receive(&mut self, packet: Packet, now: u64) {
@@ -221,6 +247,7 @@ impl Connection {
             (_, PacketKind::Syn) => return self.owed = self.owed.or(self.greeting()),
             (Phase::Connecting | Phase::Accepting, _) => {
                 (self.phase, self.owed, self.retransmit_at, self.backoff) = (Phase::Open, None, None, 0);
+                self.hidden_until = Some(now + self.tuning.accept_delay).filter(|until| *until > now);
             }
             (Phase::Open, _) => {}
         }
@@ -253,6 +280,7 @@ impl Connection {
     }
 
     fn take_segment(&mut self, packet: Packet, now: u64) {
+        self.hidden_until = None;
         let is_plain = packet.kind == PacketKind::Data && packet.sequence == self.received && self.early.is_empty();
         if packet.kind == PacketKind::Fin {
             self.peer_end = Some(packet.sequence);
@@ -283,22 +311,24 @@ impl Connection {
         if self.phase != Phase::Open || self.retransmit_at.is_some() || self.end_is_acknowledged() && self.peer_has_ended() {
             return None;
         }
-        let probe = self.patience.keep_alive.map(|(idle, interval, _)| idle + interval * u64::from(self.unanswered));
+        let probe = self.tuning.keep_alive.map(|(idle, interval, _)| idle + interval * u64::from(self.unanswered));
         Some(self.heard_at + if self.is_orphan { ORPHAN_TIMEOUT } else { probe? })
     }
 
     fn user_deadline(&self) -> Option<u64> {
-        self.retransmit_at.and(self.patience.user_timeout).map(|timeout| self.waiting_since + timeout)
+        self.retransmit_at.and(self.tuning.user_timeout).map(|timeout| self.waiting_since + timeout)
     }
 
     /// When [`Connection::expire`] or [`Connection::transmit`] has work, at the latest.
     pub(super) fn deadline(&self) -> Option<u64> {
-        [self.retransmit_at, self.acknowledge_at, self.idle_deadline(), self.user_deadline()].into_iter().flatten().min()
+        let delays = [self.acknowledge_at, self.uncork_at, self.hidden_until];
+        [self.retransmit_at, self.idle_deadline(), self.user_deadline()].into_iter().chain(delays).flatten().min()
     }
 
     /// Acts on the timeouts that have passed.
     pub(super) fn expire(&mut self, now: u64) {
         let is_due = |deadline: Option<u64>| deadline.is_some_and(|deadline| deadline <= now);
+        self.hidden_until.take_if(|until| *until <= now);
         let retries_max = if is_due(self.user_deadline()) {
             0
         } else if is_due(self.retransmit_at) {
@@ -310,10 +340,10 @@ impl Connection {
             } else {
                 self.owed = self.greeting().or(Some(PacketKind::Probe));
             }
-            if self.phase == Phase::Open { RETRIES_MAX } else { HANDSHAKE_RETRIES_MAX }
+            if self.phase == Phase::Open { RETRIES_MAX } else { self.tuning.handshake_retries.unwrap_or(HANDSHAKE_RETRIES_MAX) }
         } else if is_due(self.idle_deadline()) {
             self.owed = Some(PacketKind::Probe);
-            self.patience.keep_alive.filter(|_| !self.is_orphan).map_or(0, |(.., count)| count)
+            self.tuning.keep_alive.filter(|_| !self.is_orphan).map_or(0, |(.., count)| count)
         } else {
             return;
         };
@@ -338,9 +368,10 @@ impl Connection {
     }
 
     fn transmit_stream(&mut self, now: u64, packets: &mut Vec<Packet>) {
-        let end = self.written + u64::from(self.has_ended);
+        let corked = self.corked_size(now);
+        let end = self.written + u64::from(self.has_ended) - corked;
         while self.next < end {
-            let size = self.written.min(self.limit).saturating_sub(self.next).min(SEGMENT_SIZE);
+            let size = (self.written - corked).min(self.limit).saturating_sub(self.next).min(SEGMENT_SIZE);
             if size == 0 && self.next < self.written || self.next + size > self.acknowledged + self.congestion_window {
                 break;
             }
@@ -357,6 +388,14 @@ impl Connection {
         if self.acknowledged < end && self.retransmit_at.is_none() {
             (self.retransmit_at, self.waiting_since) = (Some(now + self.timeout()), now);
         }
+    }
+
+    /// The number of the last written bytes that the cork holds back.
+    fn corked_size(&mut self, now: u64) -> u64 {
+        let partial = self.written.saturating_sub(self.highest) % SEGMENT_SIZE;
+        let is_corked = self.tuning.is_corked && !self.has_ended && partial > 0;
+        self.uncork_at = Some(self.uncork_at.unwrap_or(now + CORK_DELAY)).filter(|at| is_corked && *at > now);
+        if self.uncork_at.is_some() { partial } else { 0 }
     }
 
     fn receive_limit(&self) -> u64 {
@@ -426,9 +465,9 @@ mod tests {
 
     #[test]
     fn a_silent_peer_is_given_up_when_linux_would() {
-        let seconds_until_timeout = |is_open: bool, bytes: &[u8], patience: Patience| {
+        let seconds_until_timeout = |is_open: bool, bytes: &[u8], tuning: Tuning| {
             let (mut end, mut now) = (connection(Phase::Connecting), 0);
-            end.patience = patience;
+            end.tuning = tuning;
             if is_open {
                 end.receive(connection(Phase::Accepting).packet(PacketKind::SynAck), 0);
                 end.write(bytes).unwrap();
@@ -441,14 +480,11 @@ mod tests {
             assert_eq!(end.error, Some(Errno(ETIMEDOUT)));
             Some(now / SECOND)
         };
-        let default = Patience::default();
+        let default = Tuning::default();
         assert_eq!(seconds_until_timeout(false, b"", default), Some(127));
         assert_eq!(seconds_until_timeout(true, b"x", default), Some(924));
         assert_eq!(seconds_until_timeout(true, b"", default), None);
-        assert_eq!(seconds_until_timeout(true, b"x", Patience { user_timeout: Some(5 * SECOND), ..default }), Some(5));
-        assert_eq!(
-            seconds_until_timeout(true, b"", Patience { keep_alive: Some((10 * SECOND, SECOND, 3)), ..default }),
-            Some(13)
-        );
+        assert_eq!(seconds_until_timeout(true, b"x", Tuning { user_timeout: Some(5 * SECOND), ..default }), Some(5));
+        assert_eq!(seconds_until_timeout(true, b"", Tuning { keep_alive: Some((10 * SECOND, SECOND, 3)), ..default }), Some(13));
     }
 }

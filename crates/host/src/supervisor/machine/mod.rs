@@ -11,16 +11,18 @@ pub(super) mod network;
 use quorate_collections::ChunkMap;
 use std::cell::RefCell;
 use std::io;
+use std::path::Path;
 use std::rc::Rc;
 
 pub(super) use self::connection::BUFFER_SIZE;
 use self::disk::{Disk, Scope};
 use self::network::Network;
 use super::descriptors::Channels;
+use super::file_times::TimeTable;
 use super::node::Node;
 use super::random::Random;
 use super::task::{Id, State, Wait};
-use crate::{Clocks, Launch, MachineLaunch, Next, Packet, Process, Slice};
+use crate::{Clocks, FileTimes, Launch, MachineLaunch, Next, Packet, Process, Slice};
 
 /// What the programs of a machine share.
 pub(super) struct Devices {
@@ -29,6 +31,7 @@ pub(super) struct Devices {
     pub(super) hosts: String,
     pub(super) network: RefCell<Network>,
     pub(super) disk: RefCell<Disk>,
+    pub(super) file_times: Rc<RefCell<TimeTable>>,
     /// The forced writes that threads have begun in this slice.
     pub(super) syncs: RefCell<Vec<Sync>>,
 }
@@ -73,6 +76,7 @@ impl Machine {
             hosts: ["127.0.0.1 localhost\n".to_string()].into_iter().chain(hosts).collect(),
             network: Network::new(address, launch.hosts.iter().map(|(_, address)| *address).collect(), random.split()).into(),
             disk: Disk::new(&launch.folder).map_err(|error| (None, error))?.into(),
+            file_times: Rc::new(TimeTable::new().into()),
             syncs: RefCell::default(),
         });
         let mut programs = Vec::new();
@@ -193,6 +197,14 @@ impl Process for Machine {
                 }
             }
         }
+    }
+
+    fn file_times(&self, folder: &Path) -> FileTimes {
+        self.devices.file_times.borrow().save(folder)
+    }
+
+    fn restore_file_times(&mut self, times: FileTimes) {
+        self.devices.file_times.borrow_mut().restore(times);
     }
 
     fn cut_power(mut self: Box<Self>) -> io::Result<Option<String>> {

@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use libc::*;
 
-use super::connection::{BUFFER_SIZE, Connection, Ends, Patience, Phase};
+use super::connection::{BUFFER_SIZE, Connection, Ends, Phase, Tuning};
 use crate::supervisor::Errno;
 use crate::supervisor::random::Random;
 use crate::{Packet, PacketKind};
@@ -60,14 +60,29 @@ impl Socket {
         numbers.take(N).collect::<Vec<_>>().try_into().ok()
     }
 
-    fn patience(&self) -> Patience {
-        let positive = |level, name| self.option::<1, 4>(level, name).map(|[value]| value).filter(|&value| value > 0);
+    fn positive_option(&self, level: c_int, name: c_int) -> Option<u64> {
+        self.option::<1, 4>(level, name).map(|[value]| value).filter(|&value| value > 0)
+    }
+
+    /// Whether the socket may have the same address as others that say so too.
+    fn shares_port(&self) -> bool {
+        let is_set = |name| self.positive_option(SOL_SOCKET, name).is_some();
+        is_set(SO_REUSEPORT) || !self.is_stream() && is_set(SO_REUSEADDR)
+    }
+
+    fn tuning(&self) -> Tuning {
+        let positive = |level, name| self.positive_option(level, name);
         let seconds = |name, default: u64| positive(IPPROTO_TCP, name).unwrap_or(default) * 1_000_000_000;
         let count = positive(IPPROTO_TCP, TCP_KEEPCNT).unwrap_or(9) as u32;
-        Patience {
+        Tuning {
             keep_alive: positive(SOL_SOCKET, SO_KEEPALIVE)
                 .map(|_| (seconds(TCP_KEEPIDLE, 7200), seconds(TCP_KEEPINTVL, 75), count)),
             user_timeout: positive(IPPROTO_TCP, TCP_USER_TIMEOUT).map(|milliseconds| milliseconds * 1_000_000),
+            handshake_retries: positive(IPPROTO_TCP, TCP_SYNCNT).map(|count| count as u32),
+            // Like Linux, this leaves room in the buffer, so that the mark can be reached.
+            low_water: positive(SOL_SOCKET, SO_RCVLOWAT).map_or(0, |size| (size as usize).min(BUFFER_SIZE / 2)),
+            is_corked: positive(IPPROTO_TCP, TCP_CORK).is_some(),
+            accept_delay: if self.is_listening() { seconds(TCP_DEFER_ACCEPT, 0) } else { 0 },
         }
     }
 
@@ -128,12 +143,13 @@ impl Network {
 
     pub(in crate::supervisor) fn set_option(&mut self, id: SocketId, key: (c_int, c_int), value: Vec<u8>) {
         self.socket(id).options.insert(key, value);
-        let patience = self.socket(id).patience();
-        self.connection(id).into_iter().for_each(|connection| connection.patience = patience);
+        let tuning = self.socket(id).tuning();
+        self.connection(id).into_iter().for_each(|connection| connection.tuning = tuning);
     }
 
     pub(in crate::supervisor) fn bind(&mut self, id: SocketId, mut address: SocketAddrV4) -> Result<(), Errno> {
-        let is_stream = self.socket(id).is_stream();
+        let (is_stream, shares_port) = (self.socket(id).is_stream(), self.socket(id).shares_port());
+        let excludes = |other: &Socket| !(matches!(other.used, Use::Stream(_)) || shares_port && other.shares_port());
         if self.socket(id).local != UNBOUND {
             return Err(Errno(EINVAL));
         }
@@ -145,7 +161,7 @@ impl Network {
             let first = self.random.within(EPHEMERAL_PORTS);
             let mut ports = (first..EPHEMERAL_PORTS.end).chain(EPHEMERAL_PORTS.start..first).map(|port| port as u16);
             address.set_port(ports.find(|&port| rivals().all(|other| other.local.port() != port)).ok_or(Errno(EADDRINUSE))?);
-        } else if rivals().any(|other| other.is_bound_to(address) && !matches!(other.used, Use::Stream(_))) {
+        } else if rivals().any(|other| other.is_bound_to(address) && excludes(other)) {
             return Err(Errno(EADDRINUSE));
         }
         self.socket(id).local = address;
@@ -223,7 +239,7 @@ impl Network {
         }
         (socket.used, socket.is_connecting) = (Use::Stream(ends), true);
         let mut connection = Connection::new(ends, Phase::Connecting, now);
-        connection.patience = socket.patience();
+        connection.tuning = socket.tuning();
         self.connections.insert(ends, (id, connection));
         Err(Errno(EINPROGRESS))
     }
@@ -290,6 +306,11 @@ impl Network {
         }
     }
 
+    /// Whether a blocking read of `size` bytes has to wait for more than there are.
+    pub(in crate::supervisor) fn is_below_low_water(&mut self, id: SocketId, size: usize) -> bool {
+        !self.socket(id).has_stopped_reading && self.connection(id).is_ok_and(|connection| connection.is_below_low_water(size))
+    }
+
     /// The events of `poll`.
     pub(in crate::supervisor) fn readiness(&mut self, id: SocketId) -> c_short {
         let events = match &self.socket(id).used {
@@ -316,11 +337,12 @@ impl Network {
         if self.connections.contains_key(&ends) {
             return self.change(ends, |connection| connection.receive(packet, now));
         }
-        let listener = self.sockets.iter().find(|(_, socket)| socket.is_listening() && socket.is_bound_to(ends.local));
-        match (packet.kind, listener) {
-            (PacketKind::Syn, Some((&id, Socket { used: Use::Listening { backlog, established }, .. }))) => {
+        match (packet.kind, self.receiver(&packet, Socket::is_listening).map(|id| (id, &self.sockets[&id]))) {
+            (PacketKind::Syn, Some((id, listener @ Socket { used: Use::Listening { backlog, established }, .. }))) => {
                 if established.len() <= *backlog {
-                    self.connections.insert(ends, (id, Connection::new(ends, Phase::Accepting, now)));
+                    let mut connection = Connection::new(ends, Phase::Accepting, now);
+                    connection.tuning.accept_delay = listener.tuning().accept_delay;
+                    self.connections.insert(ends, (id, connection));
                 }
             }
             (PacketKind::Reset, _) => {}
@@ -328,11 +350,19 @@ impl Network {
         }
     }
 
+    /// The socket that gets a packet. Among those that share a port, the sender's port decides.
+    fn receiver(&self, packet: &Packet, is_eligible: impl Fn(&Socket) -> bool) -> Option<SocketId> {
+        let bound = || self.sockets.iter().filter(|(_, socket)| is_eligible(socket) && socket.is_bound_to(packet.destination));
+        bound().nth(usize::from(packet.source.port()).checked_rem(bound().count())?).map(|(id, _)| *id)
+    }
+
     fn receive_datagram(&mut self, packet: Packet) {
-        let receiver = self.sockets.iter_mut().find(|(_, socket)| !socket.is_stream() && socket.is_bound_to(packet.destination));
-        let Some((&id, Socket { used: Use::Datagrams { peer, queue }, .. })) = receiver else { return };
+        let accepts =
+            |socket: &Socket| matches!(socket.used, Use::Datagrams { peer, .. } if peer.is_none_or(|peer| peer == packet.source));
+        let Some(id) = self.receiver(&packet, accepts) else { return };
+        let Use::Datagrams { queue, .. } = &mut self.socket(id).used else { return };
         let queued: usize = queue.iter().map(|queued| queued.kind.header_size() + queued.payload.len()).sum();
-        if peer.is_none_or(|peer| peer == packet.source) && queued < BUFFER_SIZE {
+        if queued < BUFFER_SIZE {
             queue.push_back(packet);
             self.wake(id);
         }
@@ -341,12 +371,14 @@ impl Network {
     /// Applies an event to a connection, and tells its socket if the program can notice a difference.
     fn change(&mut self, ends: Ends, apply: impl FnOnce(&mut Connection)) {
         let Some((id, connection)) = self.connections.get_mut(&ends) else { return };
-        let (id, phase, before) = (*id, connection.phase, (connection.readiness(), connection.readable_size()));
+        let view = |connection: &Connection| (connection.readiness(), connection.readable_size(), connection.is_established());
+        let is_pending = connection.phase == Phase::Accepting || connection.phase == Phase::Open && !connection.is_established();
+        let (id, before) = (*id, view(connection));
         apply(connection);
-        let is_noticeable = before != (connection.readiness(), connection.readable_size());
-        match (phase, connection.phase, self.sockets.get_mut(&id).map(|socket| &mut socket.used)) {
-            (Phase::Accepting, Phase::Open, Some(Use::Listening { established, .. })) => established.push_back(ends),
-            (Phase::Accepting, Phase::Aborted, _) => return connection.close(false),
+        let is_noticeable = before != view(connection);
+        match self.sockets.get_mut(&id).map(|socket| &mut socket.used) {
+            Some(Use::Listening { established, .. }) if is_pending && connection.is_established() => established.push_back(ends),
+            _ if is_pending && connection.phase == Phase::Aborted => return connection.close(false),
             _ => {}
         }
         if is_noticeable {

@@ -7,6 +7,7 @@ use libc::*;
 
 use super::transfer::Transfer;
 use crate::supervisor::Errno;
+use crate::supervisor::calls::metadata::{self, HERE, Place, link};
 use crate::supervisor::calls::{Answer, SUCCESS, files};
 use crate::supervisor::clock::Base;
 use crate::supervisor::descriptors::Kind;
@@ -17,18 +18,8 @@ use crate::supervisor::node::Node;
 use crate::supervisor::task::{Outcome, Wait};
 use crate::supervisor::tracee::{Tracee, numbers};
 
-const HERE: u64 = AT_FDCWD as u64;
-
-/// The path in `/proc` of a descriptor, or of the working directory.
-fn link(tracee: Tracee, number: u64) -> PathBuf {
-    match number as c_int {
-        AT_FDCWD => format!("/proc/{}/cwd", tracee.0).into(),
-        number => format!("/proc/{}/fd/{number}", tracee.0).into(),
-    }
-}
-
-/// The path of a place, if that is on the disk. A place is the descriptor of a folder and the address of a path.
-fn locate(tracee: Tracee, devices: &Devices, [folder, address]: [u64; 2]) -> Option<PathBuf> {
+/// The path of a place, if that is on the disk.
+fn locate(tracee: Tracee, devices: &Devices, [folder, address]: Place) -> Option<PathBuf> {
     let path = link(tracee, folder).join(tracee.read_path(address).ok()?);
     Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?)).filter(|path| devices.disk.borrow().contains(path))
 }
@@ -60,27 +51,17 @@ pub(super) fn open(node: &mut Node, devices: &Devices, thread: usize) -> Answer 
 }
 
 pub(super) fn change_name(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
-    let (tracee, arguments @ [first, second, third, fourth, flags, _]) = node.call(thread);
-    let call = node.threads[thread].number();
-    let places = match call {
-        SYS_renameat2 if flags as c_uint & !RENAME_NOREPLACE != 0 => return Err(Errno(EINVAL)),
-        SYS_rename => [Some([HERE, first]), Some([HERE, second])],
-        SYS_renameat | SYS_renameat2 => [Some([first, second]), Some([third, fourth])],
-        SYS_unlink | SYS_rmdir => [Some([HERE, first]), None],
-        SYS_unlinkat => [Some([first, second]), None],
-        SYS_mkdir => [None, Some([HERE, first])],
-        SYS_mkdirat => [None, Some([first, second])],
-        SYS_link | SYS_symlink => [None, Some([HERE, second])],
-        SYS_linkat => [None, Some([third, fourth])],
-        _ => [None, Some([second, third])],
-    };
-    let [from, to] = places.map(|place| locate(tracee, devices, place?));
+    let ((tracee, arguments), call) = (node.call(thread), node.threads[thread].number());
+    if call == SYS_renameat2 && arguments[4] as c_uint & !RENAME_NOREPLACE != 0 {
+        return Err(Errno(EINVAL));
+    }
+    let [from, to] = metadata::changed_names(call, arguments).map(|place| locate(tracee, devices, place?));
     let gone = to.as_deref().or(from.as_deref()).and_then(Entry::at);
     // Renaming a file to one of its own names does nothing.
     let [from_id, to_id] = [&from, &to].map(|path| Some(file_id(&path.as_deref().map(Path::symlink_metadata)?.ok()?)));
     match call {
         SYS_mkdir | SYS_mkdirat => drop(files::make(node, thread)?),
-        _ => drop(node.inject(thread, call, &arguments[..5])?),
+        _ => drop(metadata::change(node, thread)?),
     }
     if from_id != to_id || from.is_none() && to.is_some() {
         devices.disk.borrow_mut().after_naming(NameChange { from, to, gone }, node.clock.now);
@@ -100,6 +81,9 @@ pub(super) fn resize(node: &mut Node, devices: &Devices, thread: usize) -> Answe
         }
         _ => return Err(Errno(EOPNOTSUPP)),
     };
+    if let Ok(file) = path.metadata() {
+        devices.file_times.borrow_mut().note_write(file_id(&file), node.clock.read(Base::Wall));
+    }
     let result = devices.disk.borrow_mut().before_resize(&path, size, node.clock.now);
     recorded(node, result).map(|()| Outcome::Execute)
 }

@@ -1,6 +1,7 @@
 //! The calls that reach the network and the disk of a machine.
 
 mod disk;
+mod options;
 pub(super) mod readiness;
 mod sockets;
 mod transfer;

@@ -5,13 +5,13 @@ use std::os::unix::fs::MetadataExt;
 
 use libc::*;
 
-use super::transfer;
+use super::{options, transfer};
 use crate::supervisor::Errno;
 use crate::supervisor::calls::{Answer, SUCCESS};
 use crate::supervisor::clock::SECOND;
 use crate::supervisor::descriptors::Channels;
+use crate::supervisor::machine::Devices;
 use crate::supervisor::machine::network::{Network, SocketId};
-use crate::supervisor::machine::{BUFFER_SIZE, Devices};
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{Outcome, Wait};
 use crate::supervisor::tracee::Tracee;
@@ -103,34 +103,13 @@ pub(super) fn handle(node: &mut Node, devices: &Devices, thread: usize, socket: 
         SYS_getpeername => write_address(tracee, [second, third], Some(network.peer(socket)?)).and(SUCCESS),
         SYS_setsockopt => {
             let value = tracee.read_all(fourth, OPTION_SIZE_MAX.min(fifth as u32 as usize))?;
-            network.set_option(socket, (second as c_int, third as c_int), value);
-            SUCCESS
+            options::set(node, network, thread, socket, (second as c_int, third as c_int), value)
         }
         SYS_getsockopt => {
-            let size = write_cut(tracee, [fourth, fifth], &option(network, socket, (second as c_int, third as c_int))?)?;
+            let size = write_cut(tracee, [fourth, fifth], &options::get(network, socket, (second as c_int, third as c_int))?)?;
             tracee.write(fifth, size).and(SUCCESS)
         }
         SYS_ioctl => tracee.write(third, network.readable_size(socket) as i32).and(SUCCESS),
         _ => Err(Errno(ESPIPE)),
     }
-}
-
-fn option(network: &mut Network, id: SocketId, key: (c_int, c_int)) -> Result<Vec<u8>, Errno> {
-    let socket = network.socket(id);
-    let [kind, protocol] = if socket.is_stream() { [SOCK_STREAM, IPPROTO_TCP] } else { [SOCK_DGRAM, IPPROTO_UDP] };
-    let number = match key {
-        (SOL_SOCKET, SO_ERROR) => network.take_error(id).map_or(0, |Errno(number)| number),
-        (SOL_SOCKET, SO_TYPE) => kind,
-        (SOL_SOCKET, SO_PROTOCOL) => protocol,
-        (SOL_SOCKET, SO_DOMAIN) => AF_INET,
-        (SOL_SOCKET, SO_ACCEPTCONN) => socket.is_listening().into(),
-        (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => BUFFER_SIZE as c_int,
-        (IPPROTO_TCP, TCP_INFO) => return Err(Errno(ENOPROTOOPT)),
-        _ if socket.options.contains_key(&key) => return Ok(socket.options[&key].clone()),
-        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) => return Ok(vec![0; size_of::<timeval>()]),
-        (SOL_SOCKET, SO_LINGER) => return Ok(vec![0; size_of::<linger>()]),
-        (IPPROTO_IP, IP_OPTIONS) => return Ok(Vec::new()),
-        _ => 0,
-    };
-    Ok(number.to_le_bytes().to_vec())
 }

@@ -64,6 +64,9 @@ pub(super) fn receive(node: &mut Node, network: &mut Network, thread: usize, soc
         return Err(Errno(if has(MSG_OOB) { EINVAL } else { EAGAIN }));
     }
     let (room, blocks) = ((transfer.size() - done) as usize, blocks && !has(MSG_DONTWAIT));
+    if blocks && network.is_below_low_water(socket, room) && !node.threads[thread].is_overdue {
+        return wait(node, network, socket, SO_RCVTIMEO);
+    }
     let (bytes, sender) = match network.read(socket, room, has(MSG_PEEK)) {
         Err(Errno(EAGAIN)) if blocks => return wait(node, network, socket, SO_RCVTIMEO),
         Err(_) if done > 0 => return Ok(Outcome::Return(done as i64)),

@@ -1,0 +1,83 @@
+//! The options of simulated sockets. An option has its effect, is a hint, or is refused and named.
+
+use libc::*;
+
+use crate::supervisor::Errno;
+use crate::supervisor::calls::{Answer, SUCCESS, lacking};
+use crate::supervisor::descriptors::Channels;
+use crate::supervisor::machine::BUFFER_SIZE;
+use crate::supervisor::machine::network::{Network, SocketId};
+use crate::supervisor::node::Node;
+
+#[rustfmt::skip]
+const SIMULATED: [(c_int, &[c_int]); 2] = [
+    (SOL_SOCKET, &[SO_RCVTIMEO, SO_SNDTIMEO, SO_RCVLOWAT, SO_KEEPALIVE, SO_LINGER, SO_REUSEADDR, SO_REUSEPORT]),
+    (IPPROTO_TCP, &[TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT, TCP_USER_TIMEOUT, TCP_SYNCNT, TCP_CORK, TCP_DEFER_ACCEPT]),
+];
+
+/// These options only tune speed, or concern something that the simulated network never delivers, such as ICMP.
+#[rustfmt::skip]
+const HINTS: [(c_int, &[c_int]); 5] = [
+    (SOL_SOCKET, &[SO_RCVBUF, SO_SNDBUF, SO_RCVBUFFORCE, SO_SNDBUFFORCE, SO_PRIORITY, SO_MARK, SO_BUSY_POLL]),
+    (SOL_SOCKET, &[SO_BROADCAST, SO_OOBINLINE, SO_DEBUG]),
+    (IPPROTO_TCP, &[TCP_NODELAY, TCP_QUICKACK, TCP_MAXSEG, TCP_CONGESTION, TCP_FASTOPEN, TCP_NOTSENT_LOWAT, TCP_WINDOW_CLAMP, TCP_LINGER2]),
+    (IPPROTO_IP, &[IP_TOS, IP_TTL, IP_MTU_DISCOVER, IP_RECVERR, IP_BIND_ADDRESS_NO_PORT]),
+    (IPPROTO_IP, &[IP_MULTICAST_TTL, IP_MULTICAST_LOOP, IP_MULTICAST_ALL]),
+];
+
+fn is_among(options: &[(c_int, &[c_int])], (level, name): (c_int, c_int)) -> bool {
+    options.iter().any(|(other, names)| *other == level && names.contains(&name))
+}
+
+pub(super) fn set(
+    node: &mut Node,
+    network: &mut Network,
+    thread: usize,
+    id: SocketId,
+    key: (c_int, c_int),
+    value: Vec<u8>,
+) -> Answer {
+    let size_min = match key {
+        // socket(7): "SO_SNDLOWAT is not changeable on Linux (setsockopt(2) fails with the error ENOPROTOOPT)."
+        (SOL_SOCKET, SO_SNDLOWAT | SO_TYPE | SO_ERROR | SO_PROTOCOL | SO_DOMAIN | SO_ACCEPTCONN) => {
+            return Err(Errno(ENOPROTOOPT));
+        }
+        (IPPROTO_IPV6, _) => return Err(Errno(ENOPROTOOPT)),
+        (IPPROTO_TCP, _) if !network.socket(id).is_stream() => return Err(Errno(ENOPROTOOPT)),
+        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) => size_of::<timeval>(),
+        (SOL_SOCKET, SO_LINGER) => size_of::<linger>(),
+        _ if is_among(&SIMULATED, key) => size_of::<c_int>(),
+        // Zero switches an option off, except for this one.
+        _ if is_among(&HINTS, key) || key != (SOL_SOCKET, SO_PEEK_OFF) && value.iter().all(|byte| *byte == 0) => 0,
+        _ => return lacking::refuse_option(node, thread, key),
+    };
+    if value.len() < size_min {
+        return Err(Errno(EINVAL));
+    }
+    network.set_option(id, key, value);
+    if key == (SOL_SOCKET, SO_RCVLOWAT) {
+        node.changed |= Channels::SOCKETS;
+    }
+    SUCCESS
+}
+
+pub(super) fn get(network: &mut Network, id: SocketId, key: (c_int, c_int)) -> Result<Vec<u8>, Errno> {
+    let socket = network.socket(id);
+    let [kind, protocol] = if socket.is_stream() { [SOCK_STREAM, IPPROTO_TCP] } else { [SOCK_DGRAM, IPPROTO_UDP] };
+    let number = match key {
+        (SOL_SOCKET, SO_ERROR) => network.take_error(id).map_or(0, |Errno(number)| number),
+        (SOL_SOCKET, SO_TYPE) => kind,
+        (SOL_SOCKET, SO_PROTOCOL) => protocol,
+        (SOL_SOCKET, SO_DOMAIN) => AF_INET,
+        (SOL_SOCKET, SO_ACCEPTCONN) => socket.is_listening().into(),
+        (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => BUFFER_SIZE as c_int,
+        (IPPROTO_TCP, TCP_INFO) => return Err(Errno(ENOPROTOOPT)),
+        _ if socket.options.contains_key(&key) => return Ok(socket.options[&key].clone()),
+        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) => return Ok(vec![0; size_of::<timeval>()]),
+        (SOL_SOCKET, SO_LINGER) => return Ok(vec![0; size_of::<linger>()]),
+        (SOL_SOCKET, SO_RCVLOWAT | SO_SNDLOWAT) => 1,
+        (IPPROTO_IP, IP_OPTIONS) => return Ok(Vec::new()),
+        _ => 0,
+    };
+    Ok(number.to_le_bytes().to_vec())
+}
