@@ -5,6 +5,7 @@ use crate::folders::Folders;
 use crate::judge::format_time;
 use crate::logging::print_note;
 use crate::node::Life;
+use crate::node::start_up::StartUp;
 use crate::options::{Options, invalid};
 use crate::services::Services;
 use crate::workloads::Clients;
@@ -55,6 +56,9 @@ pub(crate) struct State {
     pub(crate) lives: Vec<Option<Life>>,
     /// What each node's last crash lost, until its restart tells so.
     pub(crate) losses: ChunkMap<NodeId, String>,
+    /// The times of each crashed node's files, until its next process starts.
+    pub(crate) file_times: ChunkMap<NodeId, quorate_host::FileTimes>,
+    pub(crate) start_up: StartUp,
     pub(crate) clients: Clients,
     pub(crate) services: Services,
     pub(crate) kinds: Kinds,
@@ -87,6 +91,8 @@ impl Shared {
             state: RefCell::new(State {
                 lives: (0..setup.nodes).map(|_| None).collect(),
                 losses: ChunkMap::new(),
+                file_times: ChunkMap::new(),
+                start_up: StartUp::default(),
                 clients,
                 services: Services::default(),
                 kinds,

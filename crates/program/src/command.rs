@@ -2,6 +2,8 @@
 
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use std::ffi::OsString;
+use std::fs::File;
+use std::io::Read;
 use std::path::{Path, PathBuf, absolute};
 use std::sync::{Mutex, PoisonError};
 
@@ -41,6 +43,9 @@ const FIXED_VARIABLES: [(&str, &str); 4] =
 
 const CLASS_PATH_FLAGS: [&str; 3] = ["-cp", "-classpath", "--class-path"];
 
+const SHELL: &str = "/bin/sh";
+const OTHER_LANGUAGES: [&str; 14] = ["py", "js", "mjs", "ts", "rb", "pl", "php", "lua", "clj", "exs", "go", "rs", "c", "java"];
+
 /// Larger files are not searched for the names of variables.
 const SEARCHED_BYTES_MAX: u64 = 64 << 20;
 
@@ -60,8 +65,24 @@ impl Command {
                 .map_or_else(|| (&pair[1]).into(), OsString::from)
         };
         let environment = environment(words.iter().filter_map(existing).collect(), variables);
-        Ok(Command { program, arguments: words.windows(2).map(to_argument).collect(), environment })
+        let arguments = words.windows(2).map(to_argument);
+        Ok(match is_bare_shell_script(&program) {
+            true => {
+                Command { program: SHELL.into(), arguments: [program.into()].into_iter().chain(arguments).collect(), environment }
+            }
+            false => Command { program, arguments: arguments.collect(), environment },
+        })
     }
+}
+
+/// Whether the file is text without a `#!` line. The kernel refuses it, and then `execvp` and Java run it with the shell.
+/// A script in another language gets an error instead, which helps more than those of the shell.
+fn is_bare_shell_script(path: &Path) -> bool {
+    const START_SIZE: u64 = 256;
+    let mut start = Vec::new();
+    let is_other = path.extension().is_some_and(|extension| OTHER_LANGUAGES.iter().any(|other| extension == *other));
+    let is_read = cfg!(unix) && File::open(path).and_then(|file| file.take(START_SIZE).read_to_end(&mut start)).is_ok();
+    is_read && !is_other && !start.starts_with(b"#!") && !start.contains(&0)
 }
 
 /// Finds a program in `folder` or, if its name has no slash, on the `PATH`.

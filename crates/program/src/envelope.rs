@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// The fields of a JSON object as written. Parsing them would round integers beyond 64 bits.
 pub(crate) type Fields<'a> = BTreeMap<String, &'a RawValue>;
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Address {
     Node(NodeId),
     Client(u32),
@@ -59,6 +59,12 @@ impl<'a> Envelope<'a> {
 fn find_address(name: &str, node_names: &[String]) -> Option<Address> {
     let node = node_names.iter().position(|other| other == name).map(|index| Address::Node(NodeId(index as u32)));
     node.or_else(|| reserved_address(name))
+}
+
+/// The address that [`Envelope::source`] names.
+pub(crate) fn source_address(source: &str, node_names: &[String]) -> Address {
+    let address = serde_json::from_str::<String>(source).ok().and_then(|name| find_address(&name, node_names));
+    address.expect("the source was checked when the message was sent")
 }
 
 /// The client or service of this name.

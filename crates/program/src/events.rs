@@ -163,7 +163,8 @@ pub(crate) struct ConductMonitor;
 impl Monitor<Node> for ConductMonitor {
     const PROPERTIES: &'static [&'static str] = &CONDUCT;
 
-    fn fact(&mut self, _: &Rc<Shared>, _: NodeId, fact: &NodeFact) -> Result<(), PropertyViolation> {
+    fn fact(&mut self, shared: &Rc<Shared>, node: NodeId, fact: &NodeFact) -> Result<(), PropertyViolation> {
+        shared.state.borrow_mut().start_up.keep(node, fact);
         match fact {
             NodeFact::Broke(violation) => Err(violation.clone()),
             _ => Ok(()),

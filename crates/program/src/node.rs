@@ -3,6 +3,7 @@
 
 mod devices;
 mod messages;
+pub(crate) mod start_up;
 
 use crate::cluster::{Shared, State, machine_error};
 use crate::envelope::excerpt;
@@ -20,12 +21,15 @@ use quorate_harness::hosted::COMMAND;
 use quorate_harness::options::OptionError;
 use quorate_harness::registry::CheckInfo;
 use quorate_host::{Clocks, Lacking, Next, Process, Slice};
+use start_up::Phase;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// Nodes start at different times within this range, as on real machines. Many programs seed their generators from the clock.
 const START_DELAY: (Nanos, Nanos) = (MICROSECOND, MILLISECOND);
-const INIT_TIMEOUT: Nanos = 10 * SECOND;
+pub(crate) const INIT_TIMEOUT: Nanos = 10 * SECOND;
+/// `topology` has at least the time of an ordinary request of Maelstrom, however long `init` took.
+const TOPOLOGY_TIMEOUT: Nanos = 5 * SECOND;
 /// What a process does within this time of an input counts as caused by that input.
 const REACTION_TIME: Nanos = 5 * MILLISECOND;
 
@@ -58,14 +62,27 @@ pub(crate) struct Life {
     wanted_syncs: Vec<u64>,
     open_syncs: VecDeque<Vec<u64>>,
     lacking: Vec<Lacking>,
+    /// The last line that looked like a reply, but named no request of its client.
+    stray_reply: Option<String>,
 }
 
 impl Life {
+    fn is_ready(&self) -> bool {
+        self.process.is_some() && self.awaited.is_none()
+    }
+
     fn setup_remedy(&self, request: &str) -> String {
-        match self.output.unfinished_message() {
-            Some(text) => format!("it wrote {text} without a newline; end each message with one"),
-            None => format!("reply with {request}_ok, and flush standard output after each message"),
+        match (self.output.unfinished_message(), self.stray_remedy()) {
+            (Some(text), _) => format!("it wrote {text} without a newline; end each message with one"),
+            (None, Some(remedy)) => remedy,
+            (None, None) => format!("reply with {request}_ok, and flush standard output after each message"),
         }
+    }
+
+    /// Advice for a node whose replies its clients have ignored.
+    pub(crate) fn stray_remedy(&self) -> Option<String> {
+        let line = self.stray_reply.as_ref()?;
+        Some(format!("it replied to no request with {line}; copy the request's msg_id to in_reply_to, and its src to dest"))
     }
 
     /// If the node has never become ready, says so in words that follow its name.
@@ -107,12 +124,13 @@ struct Handler<'h, 'c> {
 fn handle(ctx: &mut Context<'_, Node>, handle: impl FnOnce(&mut Handler<'_, '_>) -> Result<(), Stop>) {
     let (shared, node, now) = (&**ctx.options(), ctx.node(), ctx.monotonic_clock());
     let state = &mut *shared.state.borrow_mut();
-    let mut life = state.lives[node.index()].take().unwrap_or_default();
+    let mut life = state.lives[node.index()].take().or_else(|| state.start_up.lives.remove(&node)).unwrap_or_default();
     let mut handler = Handler { ctx, shared, state, life: &mut life, now };
     let (property, evidence) = match handle(&mut handler).and_then(|()| handler.advance()) {
         Ok(()) => {
             handler.start_sync();
-            return state.lives[node.index()] = Some(life);
+            state.lives[node.index()] = Some(life);
+            return start_up::end_if_all_are_ready(state, now);
         }
         Err(Stop::Violation(check, words)) => (check.name, format!("{} {words}", shared.name(node))),
         // A violation is the actor's only way to end the run. The error replaces the report.
@@ -138,7 +156,11 @@ impl Actor for Node {
     /// The engine also calls this at a crash, which thus kills the process.
     fn new(node: NodeId, _: u32, shared: &Rc<Shared>) -> Node {
         let state = &mut *shared.state.borrow_mut();
-        match state.lives[node.index()].take().and_then(|life| life.process).map(Process::cut_power) {
+        let process = state.lives[node.index()].take().and_then(|life| life.process);
+        state
+            .file_times
+            .extend(process.as_ref().and_then(|process| Some((node, process.file_times(&shared.folder(node).ok()?)))));
+        match process.map(Process::cut_power) {
             Some(Ok(Some(loss))) => drop(state.losses.insert(node, loss)),
             Some(Err(error)) => drop(state.error.get_or_insert(machine_error(node, &error))),
             _ => {}
@@ -148,6 +170,8 @@ impl Actor for Node {
 
     fn recover(&mut self, ctx: &mut Context<'_, Node>, records: &[()]) {
         handle(ctx, |handler| {
+            let facts = handler.state.start_up.facts.remove(&handler.ctx.node());
+            facts.into_iter().flatten().for_each(|fact| handler.ctx.fact(fact));
             if let Some(loss) = handler.state.losses.remove(&handler.ctx.node()) {
                 handler.ctx.fact(NodeFact::Noted(loss));
             }
@@ -156,19 +180,18 @@ impl Actor for Node {
             if handler.shared.has_wipes && is_erased {
                 if handler.ctx.restarts() > 0 {
                     handler.shared.erase_folder(handler.ctx.node()).map_err(Stop::Error)?;
+                    handler.state.file_times.remove(&handler.ctx.node());
                 }
                 handler.force_record();
             }
-            handler.ctx.set_timer_within(NodeTimer::Wake, START_DELAY.0, START_DELAY.1);
+            let spread = if handler.state.start_up.phase == Phase::Over { 0 } else { handler.shared.options.start_spread };
+            handler.ctx.set_timer_within(NodeTimer::Wake, START_DELAY.0, START_DELAY.1.max(spread));
             Ok(())
         });
     }
 
     fn message(&mut self, ctx: &mut Context<'_, Node>, _: NodeId, packet: Packet) {
-        handle(ctx, |handler| {
-            handler.receive(packet);
-            Ok(())
-        });
+        handle(ctx, |handler| handler.receive(packet));
     }
 
     fn request(&mut self, ctx: &mut Context<'_, Node>, operation: OpId, request: Request) {
@@ -244,6 +267,9 @@ impl Actor for Node {
 impl Handler<'_, '_> {
     fn start(&mut self) -> Result<(), Stop> {
         self.life.process = Some(self.shared.start_process(self.ctx.node(), self.ctx.restarts()).map_err(Stop::Error)?);
+        if let Some((process, times)) = self.life.process.as_mut().zip(self.state.file_times.remove(&self.ctx.node())) {
+            process.restore_file_times(times);
+        }
         if !self.shared.options.has_command(self.ctx.node()) {
             self.life.has_work = true;
             return Ok(());
@@ -261,8 +287,15 @@ impl Handler<'_, '_> {
         self.ctx.set_timer(NodeTimer::InitDeadline, INIT_TIMEOUT);
     }
 
+    fn extend_deadline_for_topology(&mut self) {
+        if (1..self.now + TOPOLOGY_TIMEOUT).contains(&self.life.init_deadline) {
+            self.life.init_deadline = self.now + TOPOLOGY_TIMEOUT;
+            self.ctx.set_timer(NodeTimer::InitDeadline, TOPOLOGY_TIMEOUT);
+        }
+    }
+
     fn check_init(&mut self) -> Result<(), Stop> {
-        let may_wait_for_peer = self.life.has_asked_peer && !self.shared.is_faultless;
+        let may_wait_for_peer = self.life.has_asked_peer && !self.shared.is_faultless && self.state.start_up.phase == Phase::Over;
         let Some((request, _)) = self.life.awaited.filter(|_| !may_wait_for_peer) else { return Ok(()) };
         // The timer is late if the node was paused.
         if self.now > self.life.init_deadline + MICROSECOND {
@@ -275,6 +308,9 @@ impl Handler<'_, '_> {
 
     /// Emits the output of a slice that has ended, runs the process if it has work, and arms the timer for its next step.
     fn advance(&mut self) -> Result<(), Stop> {
+        if self.state.start_up.phase == Phase::Draining {
+            return Ok(());
+        }
         loop {
             if let Some(slice) = self.life.slice.take() {
                 if slice.until > self.now {
@@ -286,7 +322,10 @@ impl Handler<'_, '_> {
             }
             let Some(process) = self.life.process.as_mut().filter(|_| self.life.has_work) else { return Ok(()) };
             self.life.has_work = false;
-            let slice = process.run(Clocks { monotonic: self.now, wall: self.ctx.wall_clock() });
+            let head_start = self.state.start_up.head_start;
+            let clocks =
+                Clocks { monotonic: self.now + head_start, wall: self.ctx.wall_clock().saturating_add_unsigned(head_start) };
+            let slice = process.run(clocks).map(|slice| start_up::earlier_by(slice, head_start));
             self.life.slice = Some(slice.map_err(|error| Stop::Error(machine_error(self.ctx.node(), &error)))?);
         }
     }

@@ -63,6 +63,11 @@ pub(crate) const FIELDS: &[Field] = &[
     duration("settle", 0, 10 * SECOND,
         "A read is final, and must show all acknowledged updates, if it starts this long after the last update and the last fault."),
     Field::words("node-names", "", "What the programs call the nodes, instead of n0, n1 and so on."),
+    Field::integer("first-node-number", 0, 1, 0, "The number in the name of the first node. Without --node-count, Maelstrom begins with n1."),
+    duration("start-spread", 0, 0,
+        "Nodes start at random times within this span, and time 0 is when the last one is ready, as in Maelstrom. With 0, they start within 1 ms after time 0."),
+    Field::flag("like-maelstrom", false,
+        "Whether every echo must succeed, a reply's msg_id must be an integer, consumers of kafka also ask for no key and for several, and services ignore unknown types."),
     duration("compute-limit", 100 * MILLISECOND, 5 * SECOND, "Real processor time that a node may use without reading, writing or waiting."),
     Field::integer("lines-per-second", 1, u32::MAX as u64, 50_000, "Lines that a node may write in one simulated second, to both streams."),
     Field::flag(REAL_TIME, false, "Whether the programs run freely, in real time. Such a run does not repeat."),
@@ -88,6 +93,10 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
     rules.require("consistency-models", is_any(WORKLOAD, &["txn-list-append", "txn-rw-register"]));
     rules.require("max-writes-per-key", is_any(WORKLOAD, &["lin-kv", "txn-list-append", "txn-rw-register", "kafka"]));
     rules.require("settle", is_any(WORKLOAD, &["broadcast", "g-set", "g-counter", "pn-counter", "kafka"]));
+    rules.require(
+        "first-node-number",
+        custom("nodes without node-names", |scope| scope.job.options.words("node-names").is_empty()),
+    );
     rules.require("compute-limit", is_off(REAL_TIME));
     rules.require(MACHINES, custom("a cluster in which no node has a server", |scope| !has_node(scope, Duties::has_server)));
     rules.require("restart-after", custom("a server", |scope| has_node(scope, Duties::has_server)));
@@ -114,6 +123,8 @@ pub(crate) struct Options {
     pub(crate) settle: Nanos,
     /// One name for each node.
     pub(crate) node_names: Vec<String>,
+    pub(crate) start_spread: Nanos,
+    pub(crate) is_like_maelstrom: bool,
     pub(crate) compute_limit: Duration,
     pub(crate) lines_per_second_max: u64,
     pub(crate) is_real_time: bool,
@@ -144,7 +155,9 @@ impl Options {
             isolation_checks: isolation_checks(&values.words("consistency-models"))?,
             writes_per_key_max: values.integer("max-writes-per-key"),
             settle: values.duration("settle"),
-            node_names: node_names(values.words("node-names"), job.setup.nodes)?,
+            node_names: node_names(values.words("node-names"), values.integer("first-node-number"), job.setup.nodes)?,
+            start_spread: values.duration("start-spread"),
+            is_like_maelstrom: values.flag("like-maelstrom"),
             compute_limit: Duration::from_nanos(values.duration("compute-limit")),
             lines_per_second_max: values.integer("lines-per-second"),
             is_real_time: values.flag(REAL_TIME),
@@ -175,9 +188,9 @@ fn isolation_checks(names: &[String]) -> Result<Vec<&'static Check>, OptionError
 }
 
 /// Surplus names are dropped, so that shrinking can remove nodes.
-fn node_names(mut names: Vec<String>, count: u32) -> Result<Vec<String>, OptionError> {
+fn node_names(mut names: Vec<String>, first_number: u64, count: u32) -> Result<Vec<String>, OptionError> {
     if names.is_empty() {
-        return Ok((0..count).map(|node| format!("n{node}")).collect());
+        return Ok((first_number..).take(count as usize).map(|number| format!("n{number}")).collect());
     }
     if names.len() < count as usize {
         return Err(invalid("node-names", format!("{} names are too few for {count} nodes", names.len())));

@@ -102,8 +102,11 @@ fn prepare(job: &Job<'_>, is_traced: bool) -> Result<(Rc<Shared>, Workload<Reque
         )));
     }
     let clients = Clients::new(&options, job);
-    let shared = Shared::new(options, clients, job.setup, is_traced);
-    Ok((Rc::new(shared), workload))
+    let shared = Rc::new(Shared::new(options, clients, job.setup, is_traced));
+    if starts_programs && shared.options.start_spread > 0 {
+        crate::node::start_up::simulate(job.setup, &shared).map_err(JobError::Run)?;
+    }
+    Ok((shared, workload))
 }
 
 /// Refuses what would have no effect on a program, or would make its checks wrong.

@@ -1,7 +1,6 @@
 //! The four services that nodes can send requests to. They never fail, and no partition separates them from a node.
 
-use crate::envelope::{Fields, excerpt, field_value};
-use quorate_engine::NodeId;
+use crate::envelope::{Address, Fields, excerpt, field_value};
 use quorate_engine::collections::ChunkMap;
 use serde_json::{Value, json};
 use std::rc::Rc;
@@ -19,6 +18,11 @@ impl Service {
 
     pub(crate) fn name(self) -> &'static str {
         ["lin-kv", "seq-kv", "lww-kv", "lin-tso"][self as usize]
+    }
+
+    /// Whether the service has a request of this `type`.
+    pub(crate) fn knows(self, kind: &Value) -> bool {
+        if self == Service::LinTso { kind == "ts" } else { matches!(kind.as_str(), Some("read" | "write" | "cas")) }
     }
 
     pub(crate) fn named(name: &str) -> Option<Service> {
@@ -102,7 +106,7 @@ impl Services {
     pub(crate) fn serve(
         &mut self,
         service: Service,
-        sender: NodeId,
+        sender: Address,
         fields: &Fields<'_>,
         choose: &mut dyn FnMut(u64) -> u64,
     ) -> Served {
@@ -145,12 +149,18 @@ struct Sequential {
     versions: ChunkMap<String, Vec<(u64, Json)>>,
     newest_state: u64,
     /// The last state that each sender saw.
-    positions: ChunkMap<NodeId, u64>,
+    positions: ChunkMap<Address, u64>,
 }
 
 impl Sequential {
     /// Tries the request on a random state that the sender may see. Only a request that would change it uses the newest state.
-    fn serve(&mut self, sender: NodeId, key: &str, access: &Access, choose: &mut dyn FnMut(u64) -> u64) -> (Reply, Option<Json>) {
+    fn serve(
+        &mut self,
+        sender: Address,
+        key: &str,
+        access: &Access,
+        choose: &mut dyn FnMut(u64) -> u64,
+    ) -> (Reply, Option<Json>) {
         let (versions, position) = (self.versions.entry(key.to_string()).or_default(), self.positions.entry(sender).or_default());
         let oldest_state = self.newest_state.saturating_sub(RECENT_STATES - 1);
         versions.drain(..versions.iter().rposition(|(state, _)| *state <= oldest_state).unwrap_or(0));
@@ -210,7 +220,12 @@ mod tests {
                 *draws += 1;
                 mix(draws.wrapping_mul(0x9e37_79b9_7f4a_7c15), 0xd1b5_4a32_d192_ed03) % bound
             };
-            let served = self.0.serve(service, NodeId(sender), &serde_json::from_str(&text).unwrap(), &mut choose);
+            let served = self.0.serve(
+                service,
+                Address::Node(quorate_engine::NodeId(sender)),
+                &serde_json::from_str(&text).unwrap(),
+                &mut choose,
+            );
             serde_json::from_str(&served.body).unwrap()
         }
 

@@ -203,7 +203,7 @@ pub(crate) fn locate_failure(path: &Path, sets: &[String], failure: &RunFailure)
     SourceTexts::read(path).ok()?.locate(&overrides(sets).ok()?, failure)
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, CliError> {
+pub(crate) fn read(path: &Path) -> Result<Vec<u8>, CliError> {
     if let Some(text) = test_program::scenario_at(path) {
         return Ok(text.into());
     }

@@ -110,3 +110,13 @@ pub(crate) fn wrong_roles_and_files_are_refused() {
         assert_says(&run(&scenario("echo", rest), flags), 2, &[message]);
     }
 }
+
+pub(crate) fn socket_options_have_their_effect_or_are_named() {
+    let output = run(&scenario("options", ""), "--format json");
+    assert_eq!(report(&output), "false false (2, true) [false, true] [true, true, false] [-1, -1]");
+    assert_says(&output, 1, &["setsockopt with SO_TIMESTAMP, which is not simulated and failed with ENOPROTOOPT"]);
+}
+
+pub(crate) fn the_times_of_files_survive_a_crash() {
+    assert_eq!(outcomes("times", "9s", 1), ["8 7".to_string()].into());
+}

@@ -6,6 +6,7 @@
 #[path = "../common/mod.rs"]
 mod common;
 mod machines;
+mod maelstrom;
 mod node;
 mod pictures;
 mod servers;
@@ -33,7 +34,7 @@ fn main() {
         return servers::run(&arguments[2], &arguments[3..]);
     }
     macro_rules! trials {
-        ($($test:ident),* $(,)?) => { vec![$(trial(stringify!($test), $test)),*] };
+        ($($test:path),* $(,)?) => { vec![$(trial(stringify!($test), $test)),*] };
     }
     let trials = trials![
         every_workload_holds_on_a_linearizable_store,
@@ -73,6 +74,13 @@ fn main() {
         epoll_and_select_see_sockets_beside_pipes,
         a_story_leaves_out_handshakes,
         wrong_roles_and_files_are_refused,
+        machines::socket_options_have_their_effect_or_are_named,
+        machines::the_times_of_files_survive_a_crash,
+        maelstrom::verdicts_are_those_of_maelstrom,
+        maelstrom::scenarios_keep_their_lenient_clients,
+        maelstrom::time_begins_when_all_nodes_are_ready,
+        maelstrom::the_flags_of_maelstrom_are_accepted,
+        maelstrom::a_script_without_an_interpreter_runs_in_the_shell,
     ];
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }
@@ -230,7 +238,7 @@ fn misconduct_names_the_node_the_line_and_the_remedy() {
     let cases: [(&str, &[&str]); 7] = [
         ("print", &["well-formed is violated", "n0 wrote a line", "log to standard error", "The line: got a request"]),
         ("extra-field", &["well-formed is violated", "n0 answered generate with the field \"node\"", "remove it"]),
-        ("no-reply-id", &["well-formed is violated", "copy the request's msg_id to in_reply_to"]),
+        ("no-reply-id", &["succeeds is violated", "copy the request's msg_id to in_reply_to"]),
         ("panic", &["keeps-running is violated", "n0 exited with status 101", "\"generate\"", "| out of ids"]),
         ("spin", &["yields is violated", "n0 computed for 200ms", "must sleep or block", "\"generate\""]),
         ("flood", &["no-flood is violated", "n0 wrote more than 50000 lines", "The last line: waiting"]),
@@ -262,7 +270,8 @@ fn a_node_that_evades_the_checks_does_not_hold() {
     assert_says(&one_node("lin-kv", "NODE_REFUSES=cas"), 1, &["no cas succeeded", "the expected value"]);
     assert_says(&one_node("kafka", "NODE_REFUSES=commit_offsets"), 1, &["no commit_offsets succeeded", "error 22"]);
     assert_says(&one_node("kafka", "NODE_SKIPS=1"), 1, &["returned 999", "no client had committed"]);
-    let never_ready = test(&folder(), "-w echo --node-count 1 --time-limit 1 --rate 0", "misbehave silent");
+    let flags = "-w echo --node-count 1 --time-limit 1 --rate 0 --set protocol.program.start-spread=0s";
+    let never_ready = test(&folder(), flags, "misbehave silent");
     assert_says(&never_ready, 3, &["initialises is undecided", "reply with init_ok"]);
     let one_reader = test(&folder(), &format!("{BROADCAST} --set workload.reads.from=0"), "gossip retries");
     assert_says(&one_reader, 3, &["n1 is up, but got no final read"]);

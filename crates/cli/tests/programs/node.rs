@@ -14,12 +14,13 @@ pub(crate) fn run(arguments: &[&str]) {
         ["store", place] => serve_from(&init, place),
         ["gossip", retries] => gossip(&init, *retries == "retries"),
         ["threads", locking] => count_in_threads(&init, *locking == "locked"),
+        ["quirk", how] => crate::maelstrom::quirky_node(&init, how),
         ["misbehave", how] => misbehave(&init, how),
         other => panic!("there is no node {other:?}"),
     }
 }
 
-fn receive() -> Value {
+pub(crate) fn receive() -> Value {
     let mut line = String::new();
     if io::stdin().read_line(&mut line).unwrap() == 0 {
         std::process::exit(0);
@@ -27,12 +28,12 @@ fn receive() -> Value {
     serde_json::from_str(&line).unwrap()
 }
 
-fn send(source: &Value, destination: &Value, body: Value) {
+pub(crate) fn send(source: &Value, destination: &Value, body: Value) {
     io::stdout().write_all(format!("{}\n", json!({ "src": source, "dest": destination, "body": body })).as_bytes()).unwrap();
 }
 
 /// `body` gets the type of a successful reply, unless it has one.
-fn reply(request: &Value, mut body: Value) {
+pub(crate) fn reply(request: &Value, mut body: Value) {
     if body["type"].is_null() {
         body["type"] = format!("{}_ok", kind(request)).into();
     }
@@ -40,7 +41,7 @@ fn reply(request: &Value, mut body: Value) {
     send(&request["dest"], &request["src"], body);
 }
 
-fn kind(message: &Value) -> &str {
+pub(crate) fn kind(message: &Value) -> &str {
     message["body"]["type"].as_str().unwrap()
 }
 
@@ -52,7 +53,7 @@ fn push(list: &mut Value, item: &Value) -> usize {
 }
 
 /// The sequential specification of all workloads. `workload` tells the kinds of read apart.
-fn apply(workload: &str, state: &mut Value, body: &Value) -> Value {
+pub(crate) fn apply(workload: &str, state: &mut Value, body: &Value) -> Value {
     let key = body["key"].to_string();
     match (body["type"].as_str().unwrap(), workload) {
         ("echo", _) => return json!({ "echo": body["echo"] }),

@@ -19,6 +19,9 @@ pub(crate) fn run(name: &str, arguments: &[String]) {
         "store" => store(),
         #[cfg(target_os = "linux")]
         "map" => map(),
+        #[cfg(target_os = "linux")]
+        "options" => options(),
+        "times" => times(),
         "sync" => sync(),
         "watch" => watch(),
         other => panic!("there is no server {other}"),
@@ -121,6 +124,59 @@ fn multiplex() -> String {
     report += &format!(", both {}, select {}", wait(), count_readable());
     stream.read_exact(&mut [0]).and_then(|()| pipe.read_exact(&mut [0])).unwrap();
     format!("{report} {}", count_readable())
+}
+
+/// Tries socket options on its own loopback address.
+#[cfg(target_os = "linux")]
+#[allow(clippy::undocumented_unsafe_blocks, reason = "each block calls a C function with pointers to local values")]
+fn options() -> String {
+    use libc::*;
+    use std::os::fd::{AsRawFd, RawFd};
+    let set = |socket: RawFd, level, name, value: c_int| unsafe { setsockopt(socket, level, name, (&raw const value).cast(), 4) };
+    let is_readable = |fd: RawFd, timeout_ms| unsafe { poll(&mut pollfd { fd, events: POLLIN, revents: 0 }, 1, timeout_ms) } == 1;
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    set(listener.as_raw_fd(), IPPROTO_TCP, TCP_DEFER_ACCEPT, 5);
+    let mut writer = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let is_offered = is_readable(listener.as_raw_fd(), 100);
+    writer.write_all(b"ab").unwrap();
+    let (mut reader, _) = listener.accept().unwrap();
+    let (writing, reading) = (writer.as_raw_fd(), reader.as_raw_fd());
+
+    set(reading, SOL_SOCKET, SO_RCVLOWAT, 4);
+    reader.set_read_timeout(Some(SECOND / 10)).unwrap();
+    let (is_early, start) = (is_readable(reading, 100), Instant::now());
+    let short = (reader.read(&mut [0; 8]).unwrap(), start.elapsed() >= SECOND / 10);
+
+    set(writing, IPPROTO_TCP, TCP_CORK, 1);
+    writer.write_all(b"abcd").unwrap();
+    let corked = [is_readable(reading, 100), is_readable(reading, 400)];
+
+    let binds = |shares| unsafe {
+        let fd = socket(AF_INET, SOCK_DGRAM, 0);
+        let sin_addr = in_addr { s_addr: INADDR_LOOPBACK.to_be() };
+        let sin_port = listener.local_addr().unwrap().port().to_be();
+        let address = sockaddr_in { sin_family: AF_INET as u16, sin_port, sin_addr, sin_zero: [0; 8] };
+        set(fd, SOL_SOCKET, SO_REUSEPORT, shares);
+        bind(fd, (&raw const address).cast(), size_of_val(&address) as u32) == 0
+    };
+    let refused = [SO_SNDLOWAT, SO_TIMESTAMP].map(|name| set(reading, SOL_SOCKET, name, 1));
+    format!("{is_offered} {is_early} {short:?} {corked:?} {:?} {refused:?}", [1, 1, 0].map(binds))
+}
+
+/// Changes a file and its folder in its first life, and reports their ages in seconds in its second.
+fn times() -> String {
+    let age = |path| Some(fs::metadata(path).ok()?.modified().ok()?.elapsed().ok()?.as_secs_f64().round());
+    if let Some(file_age) = age("file") {
+        return format!("{file_age} {}", age(".").unwrap());
+    }
+    sleep(SECOND);
+    let file = File::create("new").unwrap();
+    sleep(SECOND);
+    file.set_len(1).unwrap();
+    sleep(SECOND);
+    fs::rename("new", "file").and_then(|()| file.sync_all()).unwrap();
+    sleep(1000 * SECOND);
+    unreachable!("the scenario crashes the node")
 }
 
 /// Changes files in its first life, and reports them in its second.

@@ -1,6 +1,7 @@
 //! Checks the history of a finished run, and measures what Maelstrom reports.
 
 mod convergence;
+mod echo;
 mod evidence;
 mod final_reads;
 mod stability;
@@ -111,6 +112,7 @@ impl Run<'_> {
         let name = check_of(self.options.workload).name;
         let verdict = match find_check(name) {
             None => self.judge_isolation(),
+            Some(check) if name == ECHO.name => self.judge(check, self.history).or_else(|| self.judge_failed_echoes()),
             Some(check) if name == LOG.name => self.judge_logs(check),
             Some(check) if [NOTHING_LOST.name, FINAL_READS.name].contains(&name) => self.judge_final_reads(check),
             Some(check) => self.judge(check, self.history),
@@ -174,13 +176,10 @@ impl Run<'_> {
         let Some((kind, tally)) = tallies.iter().filter(is_failing).max_by_key(|(_, tally)| tally.attempts) else {
             return Verdict::Ok;
         };
-        let quote =
-            |node: NodeId| Some(self.state.lives[node.index()].as_ref()?.quote_errors(&self.options.node_names[node.index()]));
-        let reason = match &tally.last_error {
-            Some(error) => format!("the last error was {error}"),
-            None => {
-                format!("reply with {kind}_ok, and flush standard output{}", tally.last_node.and_then(quote).unwrap_or_default())
-            }
+        let reason = match (tally.answer_count, &tally.last_error) {
+            (1.., _) => format!("no {kind}_ok reached its client before the timeout, of {} that nodes wrote", tally.answer_count),
+            (0, Some(error)) => format!("the last error was {error}"),
+            (0, None) => self.silence_remedy(kind, tally.last_node),
         };
         let evidence = format!("no {kind} succeeded, of {} that reached a node; {reason}", tally.attempts);
         let has_no_excuse = self.is_faultless && self.has_failed_early();
@@ -189,6 +188,14 @@ impl Run<'_> {
         } else {
             Verdict::Unknown(evidence)
         }
+    }
+
+    /// Advice for a node that has not answered a request of this kind.
+    fn silence_remedy(&self, kind: &str, node: Option<NodeId>) -> String {
+        let life = node.and_then(|node| Some((self.state.lives[node.index()].as_ref()?, &self.options.node_names[node.index()])));
+        let remedy = life.and_then(|(life, _)| life.stray_remedy());
+        let errors = life.map(|(life, name)| life.quote_errors(name)).unwrap_or_default();
+        remedy.unwrap_or_else(|| format!("reply with {kind}_ok, and flush standard output")) + &errors
     }
 
     /// Whether all operations failed, and the first had a second to succeed.

@@ -1,12 +1,12 @@
 //! Translates between the engine's messages, requests and replies, and the lines that a process reads and writes.
 
 use super::{Handler, Stop};
-use crate::envelope::{Address, Envelope, excerpt, field_value, input_line};
+use crate::envelope::{Address, Envelope, excerpt, field_value, input_line, source_address};
 use crate::events::{NodeFact, Packet, Route, WELL_FORMED};
 use crate::logging::{Logging, log};
 use crate::services::Service;
 use crate::topology;
-use crate::workloads::{Reply, Request, Response, check_reply};
+use crate::workloads::{Reply, Request, Response, check_message_id, check_reply};
 use quorate_engine::{Nanos, OpId};
 use serde_json::{Value, json};
 use std::rc::Rc;
@@ -45,23 +45,25 @@ impl Handler<'_, '_> {
         self.release_input();
     }
 
-    pub(super) fn receive(&mut self, packet: Packet) {
+    pub(super) fn receive(&mut self, packet: Packet) -> Result<(), Stop> {
         if let Some(contents) = packet.contents {
-            return self.receive_from_network(contents);
+            self.receive_from_network(contents);
+            return Ok(());
         }
         if !self.shared.options.has_command(self.ctx.node()) {
-            return;
+            return Ok(());
         }
         if let Route::ToService(service, _) = packet.route {
-            return self.serve(service, &packet.body);
+            return self.serve(service, &packet);
         }
         self.life.held.push(Input { source: packet.source, body: packet.body, is_from_client: false });
         self.release_input();
+        Ok(())
     }
 
     /// Writes the input that the node is ready for. A handler of `init` that runs in a thread of its own must not see a message first.
     fn release_input(&mut self) {
-        let is_ready = self.life.process.is_some() && self.life.awaited.is_none();
+        let is_ready = self.life.is_ready();
         for input in std::mem::take(&mut self.life.held) {
             if is_ready || self.life.has_sent && !input.is_from_client { self.write(&input) } else { self.life.held.push(input) }
         }
@@ -77,20 +79,39 @@ impl Handler<'_, '_> {
         (self.life.has_work, self.life.last_input) = (true, (self.now, line));
     }
 
-    fn serve(&mut self, service: Service, body: &str) {
-        let (node, fields) = (self.ctx.node(), serde_json::from_str(body).expect("the body was parsed when it was sent"));
-        let served = self.state.services.serve(service, node, &fields, &mut |bound| self.ctx.choose(bound));
+    /// The answer goes to the request's `src`, which is a client if the node has forwarded its request.
+    fn serve(&mut self, service: Service, request: &Packet) -> Result<(), Stop> {
+        let fields = serde_json::from_str(&request.body).expect("the body was parsed when it was sent");
+        let (sender, kind) = (source_address(&request.source, &self.shared.options.node_names), field_value(&fields, "type"));
+        if self.shared.options.is_like_maelstrom && !service.knows(&kind) {
+            let kind = excerpt(&kind.to_string());
+            self.ctx.fact(NodeFact::Noted(format!("gets no answer from {}, which has no request {kind}", service.name())));
+            return Ok(());
+        }
+        let served = self.state.services.serve(service, sender, &fields, &mut |bound| self.ctx.choose(bound));
         if let Some(staleness) = served.staleness {
             self.ctx.fact(NodeFact::Noted(format!("gets a stale answer from {}, where {staleness}", service.name())));
         }
+        let source = format!("\"{}\"", service.name());
+        let to = match sender {
+            Address::Node(to) => to,
+            Address::Service(_) => return Ok(()),
+            Address::Client(client) => {
+                let fields = serde_json::from_str(&served.body).expect("a service writes an object");
+                let envelope = Envelope { source: &source, destination: sender, body: &served.body, fields };
+                let words = |problem| format!("forwarded a request of c{client} to {}, which {problem}", service.name());
+                return self.answer(client, &envelope).map_err(|problem| Stop::Violation(WELL_FORMED, words(problem)));
+            }
+        };
         let packet = Packet {
             kind: self.state.kinds.index_of(Some(served.kind)),
-            source: format!("\"{}\"", service.name()).into(),
+            source: source.into(),
             body: served.body.into(),
             route: Route::FromService(service, self.outside_delay(Some(service), true)),
             contents: None,
         };
-        self.ctx.send(node, packet);
+        self.ctx.send(to, packet);
+        Ok(())
     }
 
     /// Draws the delay of a message to or from a service, or to the node itself. If links keep their order, so does this one.
@@ -137,15 +158,13 @@ impl Handler<'_, '_> {
         }
         let Some((operation, request)) = in_reply_to.and_then(|message_id| self.state.clients.take_request(client, message_id))
         else {
-            // Clients ignore second replies and chatter. A reply that names no request is a mistake, though.
+            // Clients ignore second replies and chatter. A reply that names no request may explain why none succeeds, though.
             let is_reply = field_value(&envelope.fields, "type").as_str().is_some_and(|kind| kind.ends_with("_ok"));
             let is_issued = in_reply_to.is_some_and(|message_id| self.state.clients.has_issued(client, message_id));
-            return match is_reply && !is_issued {
-                true => Err(format!(
-                    "replied to no request of c{client}; copy the request's msg_id to in_reply_to, and its src to dest"
-                )),
-                false => Ok(()),
-            };
+            if is_reply && !is_issued {
+                self.life.stray_reply = Some(excerpt(envelope.body));
+            }
+            return Ok(());
         };
         match self.state.clients.read_reply(&request, envelope)? {
             Reply::Answer(response) => {
@@ -169,12 +188,16 @@ impl Handler<'_, '_> {
                 "answered {kind} with {error}; reply with {kind}_ok, or choose the workload that the program implements"
             ));
         }
+        if self.shared.options.is_like_maelstrom && kind != "init" {
+            check_message_id(kind, envelope)?;
+        }
         self.life.awaited = None;
         self.state.clients.message_count += 1;
         let options = &self.shared.options;
         if kind == "init" && options.workload == "broadcast" {
             let neighbours = topology::suggest(options.topology, &options.node_names);
             self.send_setup_request("topology", json!({ "type": "topology", "topology": neighbours }));
+            self.extend_deadline_for_topology();
         }
         self.release_input();
         Ok(())

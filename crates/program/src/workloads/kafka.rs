@@ -11,6 +11,10 @@ use std::fmt;
 
 type Offsets = BTreeMap<String, i64>;
 
+/// Of the reads of a client that varies its keys, one in so many has no key, and one in so many has all that are in use.
+const EMPTY_READ_PERIOD: u64 = 32;
+const WIDE_READ_PERIOD: u64 = 3;
+
 /// A message that a poll returned.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Polled {
@@ -44,6 +48,8 @@ struct Consumer {
     offsets: Offsets,
     /// Whether a read has begun, but has not been answered.
     is_polling: bool,
+    /// The reads of all its sessions.
+    read_count: u64,
 }
 
 #[derive(Default)]
@@ -66,18 +72,26 @@ impl Poll {
 }
 
 impl Consumers {
-    /// Starts a read of one key, as Maelstrom's clients mostly do. The client forgets the keys that are no longer `in_use`.
-    pub(super) fn start_poll(&mut self, client: u32, key: String, in_use: &ChunkSet<String>) -> (Value, Poll) {
+    /// Starts a read of one key, as Maelstrom's clients mostly do. If the client `varies_keys`, it also reads none, as theirs do
+    /// at first, and several. The client forgets the keys that are no longer `in_use`.
+    pub(super) fn start_poll(&mut self, client: u32, key: String, in_use: &ChunkSet<String>, varies_keys: bool) -> (Value, Poll) {
         let consumer = self.by_client.entry(client).or_default();
         if consumer.session == 0 || consumer.is_polling {
             self.session_count += 1;
-            *consumer = Consumer { session: self.session_count, ..Consumer::default() };
+            *consumer = Consumer { session: self.session_count, read_count: consumer.read_count, ..Consumer::default() };
         }
         consumer.is_polling = true;
         consumer.offsets.retain(|key, _| in_use.contains(key));
-        let offset = consumer.offsets.get(&key).copied();
-        let poll = Poll { session: Some(consumer.session), offsets: [(key.clone(), offset)].into(), ..Poll::default() };
-        (if offset.is_none() { json!({ "type": "list_committed_offsets", "keys": [key] }) } else { poll.request() }, poll)
+        let keys: Vec<&String> = match consumer.read_count {
+            count if varies_keys && count.is_multiple_of(EMPTY_READ_PERIOD) => Vec::new(),
+            count if varies_keys && count % WIDE_READ_PERIOD == 1 => in_use.iter().collect(),
+            _ => vec![&key],
+        };
+        consumer.read_count += 1;
+        let offsets = keys.iter().map(|key| ((*key).clone(), consumer.offsets.get(*key).copied())).collect();
+        let poll = Poll { session: Some(consumer.session), offsets, ..Poll::default() };
+        let has_new_key = poll.offsets.values().any(Option::is_none);
+        (if has_new_key { json!({ "type": "list_committed_offsets", "keys": keys }) } else { poll.request() }, poll)
     }
 
     /// Starts a read of the keys `in_use` from their beginning, and of the others from the first message that no poll has returned.
@@ -100,8 +114,9 @@ impl Consumers {
         let body = match request.kind() {
             "list_committed_offsets" => {
                 let committed = response.field("offsets");
-                poll.offsets.iter_mut().for_each(|(key, offset)| *offset = offset.or(committed[key].as_i64()).or(Some(0)));
-                poll.offsets.iter().for_each(|(key, offset)| self.check_listed(key, offset.unwrap_or(0)));
+                for (key, offset) in poll.offsets.iter_mut().filter(|(_, offset)| offset.is_none()) {
+                    self.check_listed(key, *offset.insert(committed[key].as_i64().unwrap_or(0)));
+                }
                 Some(poll.request())
             }
             "poll" => self.add_messages(&mut poll, &response.field("msgs")),

@@ -14,7 +14,7 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel};
 use quorate_engine::{ClientStep, NodeId, OpId, Sink, Wire};
 use quorate_harness::registry::Job;
-pub(crate) use replies::check_reply;
+pub(crate) use replies::{check_message_id, check_reply};
 use serde_json::{Value, json};
 use std::fmt;
 use std::rc::Rc;
@@ -151,6 +151,7 @@ pub(crate) fn observed_value(request: &Request, response: &Response) -> Option<(
 /// The state of all clients of a run.
 pub(crate) struct Clients {
     workload: &'static str,
+    is_like_maelstrom: bool,
     client_count: u32,
     /// Operations with lower numbers are planned, and the others generated.
     planned_count: u64,
@@ -215,6 +216,7 @@ impl Clients {
     pub(crate) fn new(options: &Options, job: &Job<'_>) -> Clients {
         Clients {
             workload: options.workload,
+            is_like_maelstrom: options.is_like_maelstrom,
             client_count: job.setup.clients + job.setup.populations.iter().map(|population| population.clients).sum::<u32>(),
             planned_count: job.workload.len() as u64,
             message_ids: ChunkMap::new(),
@@ -281,7 +283,7 @@ impl Clients {
                 let (body, poll) = if is_planned {
                     self.consumers.start_search(keys)
                 } else {
-                    self.consumers.start_poll(client, name(key), &keys)
+                    self.consumers.start_poll(client, name(key), &keys, self.is_like_maelstrom)
                 };
                 request.poll = Some(poll);
                 body
@@ -316,6 +318,9 @@ impl Clients {
         let is_first_round = request.poll.as_ref().is_none_or(|poll| !poll.has_begun);
         let field = replies::result_field(self.workload, request.kind());
         let error = check_reply(request.kind(), field.map(|field| (field, &request.body)), envelope)?;
+        if self.is_like_maelstrom && error.is_none() {
+            check_message_id(request.kind(), envelope)?;
+        }
         let reply = match (error, self.workload, request.kind()) {
             (None, ..) => Reply::Answer(Response::Body(envelope.body.into())),
             (Some((20, _)), "lin-kv", "read") => Reply::Answer(Response::Absent),
@@ -327,6 +332,7 @@ impl Clients {
     }
 
     pub(crate) fn next_step(&mut self, request: &Request, response: &Response) -> ClientStep<Node> {
+        self.tallies.add_timely_answer(request, response);
         if self.workload == "kafka" { self.consumers.next_step(request, response) } else { ClientStep::Answer(response.clone()) }
     }
 }

@@ -90,13 +90,12 @@ pub(crate) fn check_reply(
     let (fields, kind) = (&envelope.fields, field_value(&envelope.fields, "type"));
     let wrong = |problem: String| Err(format!("answered {request_kind} {problem}"));
     if kind == "error" {
+        let text = field_value(fields, "text").as_str().map(|text| format!(": {}", excerpt(text)));
+        // Maelstrom takes such an error for an indefinite one, like code 0.
         let Some(code) = field_value(fields, "code").as_i64() else {
-            return wrong(
-                "with an error that has no integer \"code\"; add one, such as 11 for temporarily-unavailable".to_string(),
-            );
+            return Ok(Some((0, format!("an error with no integer \"code\"{}", text.unwrap_or_default()))));
         };
         let name = ERRORS.iter().find(|(known, ..)| *known == code).map(|(_, name, _)| format!(" ({name})"));
-        let text = field_value(fields, "text").as_str().map(|text| format!(": {}", excerpt(text)));
         return Ok(Some((code, format!("error {code}{}{}", name.unwrap_or_default(), text.unwrap_or_default()))));
     }
     if kind.as_str().and_then(|kind| kind.strip_suffix("_ok")) != Some(request_kind) {
@@ -116,6 +115,17 @@ pub(crate) fn check_reply(
     match fields.keys().find(|key| !is_known(key) && request_kind != "init") {
         Some(key) => wrong(format!("with the field {:?}, which {request_kind}_ok does not have; remove it", excerpt(key))),
         None => Ok(None),
+    }
+}
+
+/// Maelstrom's schema lets a successful reply omit its own `msg_id`, but accepts only an integer there.
+pub(crate) fn check_message_id(request_kind: &str, envelope: &Envelope<'_>) -> Result<(), String> {
+    let is_integer = |text: &&str| text.trim_start_matches('-').bytes().all(|byte| byte.is_ascii_digit());
+    match envelope.fields.get("msg_id").map(|id| id.get()).filter(|id| !is_integer(id)) {
+        Some(id) => {
+            Err(format!("answered {request_kind} with the \"msg_id\" {}; write an integer, or omit the field", excerpt(id)))
+        }
+        None => Ok(()),
     }
 }
 

@@ -103,7 +103,7 @@ pub(crate) enum Command {
         command also writes the job summary and annotations. More: docs/ci.md")]
     Check(CheckFlags),
     /// Test your own program, in any language, that speaks Maelstrom's protocol. Takes the flags of maelstrom test.
-    #[command(arg = colour_flag("colors"), after_help = "Example: quorate test -w broadcast --bin ./node --time-limit 20 --nemesis partition --show\n\n\
+    #[command(arg = colour_flag("colors"), args_override_self = true, after_help = "Example: quorate test -w broadcast --bin ./node --time-limit 20 --nemesis partition --show\n\n\
         Without --show, the program runs unchanged in simulated time, and a seed repeats its run. This is no sandbox: test only programs that you \
         trust. More: docs/programs.md")]
     Test(Box<TestFlags>),

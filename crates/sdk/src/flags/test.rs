@@ -52,12 +52,52 @@ pub(crate) struct TestFlags {
     /// Likewise log each message that a node receives.
     #[arg(long, help_heading = RUNS)]
     pub(crate) log_net_recv: bool,
+    #[command(flatten)]
+    pub(crate) ignored: JepsenFlags,
     /// The flags of `test` as they were given, for suggested commands.
     #[arg(skip)]
     pub(crate) words: Vec<String>,
 }
 
 const RUNS: &str = "Runs and output";
+
+/// The flags that Maelstrom inherits from Jepsen, and that mean nothing here.
+#[derive(Args)]
+pub(crate) struct JepsenFlags {
+    #[arg(long, hide = true)]
+    no_ssh: bool,
+    #[arg(long, hide = true)]
+    strict_host_key_checking: bool,
+    #[arg(long, hide = true)]
+    leave_db_running: bool,
+    #[arg(long, hide = true)]
+    logging_json: bool,
+    #[arg(long, hide = true)]
+    username: Option<String>,
+    #[arg(long, hide = true)]
+    password: Option<String>,
+    #[arg(long, hide = true)]
+    ssh_private_key: Option<String>,
+}
+
+impl JepsenFlags {
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        const NO_SSH: &str = "all nodes run on this machine";
+        let flags = [
+            ("--no-ssh", self.no_ssh, NO_SSH),
+            ("--strict-host-key-checking", self.strict_host_key_checking, NO_SSH),
+            ("--username", self.username.is_some(), NO_SSH),
+            ("--password", self.password.is_some(), NO_SSH),
+            ("--ssh-private-key", self.ssh_private_key.is_some(), NO_SSH),
+            ("--leave-db-running", self.leave_db_running, "no process outlives the command"),
+            ("--logging-json", self.logging_json, "--format json prints the report as JSON"),
+        ];
+        flags
+            .into_iter()
+            .filter(|(_, is_given, _)| *is_given)
+            .map(|(flag, _, why)| format!("warning: {flag} has no effect; {why}"))
+    }
+}
 
 /// The flags that make up the scenario.
 #[derive(Args, Clone)]
@@ -77,13 +117,16 @@ pub(crate) struct ProgramTest {
     /// What clients ask, and what is checked. Default: lin-kv.
     #[arg(short, long, value_name = "NAME", value_parser = names_of(quorate_program::WORKLOADS), conflicts_with = "challenge")]
     pub(crate) workload: Option<String>,
-    /// Number of nodes. Default: 5.
+    /// Number of nodes, which are n0, n1 and so on. Default: five, which are n1 to n5, as in Maelstrom.
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
     pub(crate) node_count: Option<u32>,
     /// Names of the nodes, instead of n0, n1 and so on. --node-count overrides them.
     #[arg(long, value_name = "NAME,…", value_delimiter = ',', short = 'n', alias = "node")]
     pub(crate) nodes: Vec<String>,
-    /// Simulated seconds during which clients send requests. Default: 60.
+    /// A file with further names of nodes, one per line.
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(crate) nodes_file: Option<PathBuf>,
+    /// Simulated seconds during which clients send requests, from when all nodes are ready. Default: 60.
     #[arg(long, value_name = "SECONDS", value_parser = parse_seconds)]
     pub(crate) time_limit: Option<Nanos>,
     /// Requests per second, of all clients together. Default: 5.

@@ -4,7 +4,7 @@ mod challenges;
 mod scenario;
 
 use crate::command_line::program;
-use crate::flags::{RunFlags, TestFlags};
+use crate::flags::{ProgramTest, RunFlags, TestFlags};
 use crate::output::{CliError, Status, print};
 use crate::run::run_scenario;
 use crate::scenario_file::{self, warn_once};
@@ -44,8 +44,22 @@ pub(crate) fn command_start(subcommand: &str, path: &Path) -> Option<Vec<String>
     Some(words)
 }
 
+/// Puts the names of `--nodes-file` before those of `--nodes`, as Jepsen does.
+fn with_listed_nodes(test: &ProgramTest) -> Result<ProgramTest, CliError> {
+    let Some(path) = &test.nodes_file else { return Ok(test.clone()) };
+    let bytes = scenario_file::read(path)?;
+    let text = String::from_utf8_lossy(&bytes);
+    let listed = text.lines().map(str::trim).filter(|name| !name.is_empty()).map(String::from);
+    let nodes: Vec<String> = listed.chain(test.nodes.iter().cloned()).collect();
+    if nodes.is_empty() {
+        return Err(CliError::Input(format!("--nodes-file: {} is empty; write one name of a node per line", path.display())));
+    }
+    Ok(ProgramTest { nodes, ..test.clone() })
+}
+
 pub(crate) fn test_program(registry: &Registry, flags: &TestFlags) -> Result<Status, CliError> {
-    let (text, warnings) = scenario::scenario_text(&flags.test, flags.seed.filter(|_| flags.show));
+    let (text, mut warnings) = scenario::scenario_text(&with_listed_nodes(&flags.test)?, flags.seed.filter(|_| flags.show));
+    warnings.extend(flags.ignored.warnings());
     warn_once(&warnings);
     let text = &GENERATED.get_or_init(|| Generated { text, words: flags.words.clone() }).text;
     let sets = &flags.test.set;

@@ -2,15 +2,40 @@
 
 use super::challenges;
 use crate::flags::{Concurrency, LatencyKind, NemesisKind, ProgramTest};
+use quorate_check::visible::{is_hidden, one_line};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, format_duration};
 use serde_json::Value;
 
 /// Maelstrom's latency of 0 is that of real pipes and threads: it varies, but keeps the order of messages.
 const PIPE_LATENCY: &str = "latency = { uniform = [\"20us\", \"300us\"] }\nordered = true";
+/// Real processes start far enough apart that their timers are out of phase. The value is an assumption.
+const START_SPREAD: Nanos = 400 * MILLISECOND;
 const TIME_LIMIT: Nanos = 60 * SECOND;
 /// The default of the option `settle`.
 const SETTLE: Nanos = 10 * SECOND;
 const READ_INTERVAL: Nanos = 100 * MILLISECOND;
+
+/// Models of Elle without a check of their own, each with the level that is checked instead. Elle infers no further anomalies
+/// for the first group than those of a consistent view: G1, G-single and lost updates.
+const SUBSTITUTED_MODELS: [(&[&str], &str); 3] = [
+    (
+        &["consistent-view", "PL-2+", "forward-consistent-view", "PL-FCV", "update-serializable", "PL-3U"],
+        "parallel-snapshot-isolation",
+    ),
+    (&["monotonic-view", "PL-2L", "monotonic-snapshot-read", "PL-MSR"], "read-committed"),
+    (&["causal-cerone", "prefix"], "read-atomic"),
+];
+
+fn substitute(model: &str) -> Option<&'static str> {
+    SUBSTITUTED_MODELS.iter().find(|(models, _)| models.contains(&model.trim())).map(|(_, level)| *level)
+}
+
+/// Whether the argument is a flag that a word processor or a broken line has disguised.
+fn is_mistyped_flag(argument: &str) -> bool {
+    let is_dash = |letter| matches!(letter, '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{fe58}' | '\u{fe63}' | '\u{ff0d}');
+    let visible = argument.trim_start_matches(|letter: char| letter.is_whitespace() || is_hidden(letter));
+    visible.starts_with(is_dash) || visible.starts_with('-') && visible != argument
+}
 
 /// A test with its defaults filled in.
 struct Test {
@@ -87,15 +112,20 @@ impl Test {
         let flags = &self.flags;
         let command = [std::slice::from_ref(&flags.bin), &flags.leading_arguments, &flags.arguments].concat();
         let trimmed = |words: &[String]| list(&words.iter().map(|word| word.trim().to_string()).collect::<Vec<_>>());
+        let checked = |model: &String| substitute(model).unwrap_or(model).to_string();
+        let models: Vec<String> = flags.consistency_models.iter().map(checked).collect();
         let options = [
             Some(format!("command = {}", list(&command))),
             Some(format!("workload = \"{}\"", self.workload)),
+            Some("like-maelstrom = true".to_string()),
+            Some(format!("start-spread = {} # time 0 is when the last node is ready", duration(START_SPREAD))),
             (self.settle != SETTLE && self.has_final_reads()).then(|| format!("settle = {}", duration(self.settle))),
             flags.topology.as_ref().filter(|_| self.workload == "broadcast").map(|name| format!("topology = \"{name}\"")),
             (!flags.consistency_models.is_empty() && self.has_transactions())
-                .then(|| format!("consistency-models = {}", trimmed(&flags.consistency_models))),
+                .then(|| format!("consistency-models = {}", trimmed(&models))),
             flags.max_writes_per_key.filter(|_| self.has_keys()).map(|count| format!("max-writes-per-key = {count}")),
             (!flags.nodes.is_empty()).then(|| format!("node-names = {}", trimmed(&flags.nodes))),
+            (flags.nodes.is_empty() && flags.node_count.is_none()).then(|| "first-node-number = 1".to_string()),
             (!flags.env.is_empty()).then(|| format!("environment = {}", list(&flags.env))),
             flags.real_time.then(|| "real-time = true".to_string()),
         ];
@@ -209,10 +239,19 @@ impl Test {
             ("--nemesis-interval", flags.nemesis_interval.is_some() && flags.nemesis.is_empty(), "without --nemesis"),
             ("--nemesis partition", flags.nemesis.contains(&NemesisKind::Partition) && self.node_count == 1, "on a single node"),
         ];
+        let mistyped = flags.arguments.iter().filter(|argument| is_mistyped_flag(argument)).map(|argument| {
+            let remedy = "a flag must begin with two plain hyphens; write --arg before it if it is meant for the program";
+            format!("warning: the argument \"{}\" goes to the program; {remedy}", one_line(argument))
+        });
+        let substituted = flags.consistency_models.iter().filter(|_| self.has_transactions()).filter_map(|model| {
+            Some(format!("warning: {} has no check of its own, so {} is checked instead", model.trim(), substitute(model)?))
+        });
         unused
             .iter()
             .filter(|(_, is_unused, _)| *is_unused)
             .map(|(flag, _, place)| format!("warning: {flag} has no effect {place}"))
+            .chain(mistyped)
+            .chain(substituted)
             .collect()
     }
 }
