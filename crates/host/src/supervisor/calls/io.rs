@@ -96,7 +96,7 @@ fn read_signals(node: &mut Node, thread: usize, descriptor: Descriptor) -> Answe
 }
 
 pub(super) fn write(node: &mut Node, thread: usize) -> Answer {
-    let (tracee, [number, ..]) = node.call(thread);
+    let (tracee, [number, _, count, ..]) = node.call(thread);
     let descriptor = node.descriptor(thread, number)?;
     node.note_progress(thread);
     match descriptor.kind {
@@ -112,6 +112,8 @@ pub(super) fn write(node: &mut Node, thread: usize) -> Answer {
             Ok(Outcome::Return(total(&buffers) as i64))
         }
         Kind::Random => Ok(Outcome::Execute),
+        // The third argument counts bytes or buffers.
+        Kind::File(_) if count == 0 => Ok(Outcome::Execute),
         Kind::File(file) => {
             node.files.note_write(file, node.clock.read(Base::Wall));
             Ok(Outcome::Execute)
@@ -169,8 +171,10 @@ fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, timeout_opti
 pub(super) fn send_file(node: &mut Node, thread: usize) -> Answer {
     let (_, [target, source, ..]) = node.call(thread);
     match (node.descriptor(thread, target)?.kind, node.descriptor(thread, source)?.kind) {
-        (Kind::File(file), Kind::File(_)) => {
-            node.files.times.borrow_mut().note_write(file, node.clock.read(Base::Wall));
+        (Kind::File(target), Kind::File(source)) => {
+            let (mut times, now) = (node.files.times.borrow_mut(), node.clock.read(Base::Wall));
+            times.note_read(source, now);
+            times.note_write(target, now);
             Ok(Outcome::Execute)
         }
         _ => Err(Errno(EINVAL)),

@@ -101,7 +101,9 @@ pub(super) fn write(node: &mut Node, devices: &Devices, thread: usize, file: Fil
     let result = devices.disk.borrow_mut().before_write(&link(tracee, number), offset, size, node.clock.now);
     recorded(node, result)?;
     node.note_progress(thread);
-    node.files.note_write(file, node.clock.read(Base::Wall));
+    if size > 0 {
+        node.files.note_write(file, node.clock.read(Base::Wall));
+    }
     if flags & O_DSYNC == 0 {
         return Ok(Outcome::Execute);
     }
