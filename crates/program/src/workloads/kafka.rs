@@ -114,8 +114,10 @@ impl Consumers {
         let body = match request.kind() {
             "list_committed_offsets" => {
                 let committed = response.field("offsets");
-                for (key, offset) in poll.offsets.iter_mut().filter(|(_, offset)| offset.is_none()) {
-                    self.check_listed(key, *offset.insert(committed[key].as_i64().unwrap_or(0)));
+                for (key, offset) in &mut poll.offsets {
+                    let listed = committed[key].as_i64().unwrap_or(0);
+                    self.check_listed(key, listed);
+                    offset.get_or_insert(listed);
                 }
                 Some(poll.request())
             }
