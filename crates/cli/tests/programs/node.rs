@@ -14,6 +14,7 @@ pub(crate) fn run(arguments: &[&str]) {
         ["store", place] => serve_from(&init, place),
         ["gossip", retries] => gossip(&init, *retries == "retries"),
         ["threads", locking] => count_in_threads(&init, *locking == "locked"),
+        ["quirk", how] => crate::maelstrom::quirky_node(&init, how),
         ["misbehave", how] => misbehave(&init, how),
         other => panic!("there is no node {other:?}"),
     }
@@ -52,7 +53,7 @@ fn push(list: &mut Value, item: &Value) -> usize {
 }
 
 /// The sequential specification of all workloads. `workload` tells the kinds of read apart.
-fn apply(workload: &str, state: &mut Value, body: &Value) -> Value {
+pub(crate) fn apply(workload: &str, state: &mut Value, body: &Value) -> Value {
     let key = body["key"].to_string();
     match (body["type"].as_str().unwrap(), workload) {
         ("echo", _) => return json!({ "echo": body["echo"] }),

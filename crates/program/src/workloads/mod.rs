@@ -16,7 +16,7 @@ use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel};
 use quorate_engine::{ClientStep, NodeId, OpId, Sink, Wire};
 use quorate_harness::hosted::FIRST_BODY_KEY;
 use quorate_harness::registry::Job;
-pub(crate) use replies::check_reply;
+pub(crate) use replies::{check_message_id, check_reply};
 use serde_json::{Value, json};
 use std::fmt;
 use std::rc::Rc;
@@ -156,6 +156,7 @@ pub(crate) fn observed_value(request: &Request, response: &Response) -> Option<(
 /// The state of all clients of a run.
 pub(crate) struct Clients {
     workload: &'static str,
+    is_like_maelstrom: bool,
     client_count: u32,
     /// Operations with lower numbers are planned, and the others generated.
     planned_count: u64,
@@ -223,6 +224,7 @@ impl Clients {
     pub(crate) fn new(options: &Options, job: &Job<'_>) -> Clients {
         Clients {
             workload: options.workload,
+            is_like_maelstrom: options.is_like_maelstrom,
             client_count: job.setup.clients + job.setup.populations.iter().map(|population| population.clients).sum::<u32>(),
             planned_count: job.workload.len() as u64,
             message_ids: ChunkMap::new(),
@@ -300,7 +302,7 @@ impl Clients {
                 let (body, poll) = if is_planned {
                     self.consumers.start_search(keys)
                 } else {
-                    self.consumers.start_poll(client, name(key), &keys)
+                    self.consumers.start_poll(client, name(key), &keys, self.is_like_maelstrom)
                 };
                 request.poll = Some(poll);
                 body
@@ -338,6 +340,9 @@ impl Clients {
             true => None,
             false => check_reply(request.kind(), field.map(|field| (field, &request.body)), envelope)?,
         };
+        if self.is_like_maelstrom && error.is_none() {
+            check_message_id(request.kind(), envelope)?;
+        }
         let reply = match (error, self.workload, request.kind()) {
             (None, ..) => Reply::Answer(Response::Body(envelope.body.into())),
             (Some((20, _)), "lin-kv", "read") => Reply::Answer(Response::Absent),
@@ -349,6 +354,7 @@ impl Clients {
     }
 
     pub(crate) fn next_step(&mut self, request: &Request, response: &Response) -> ClientStep<Node> {
+        self.tallies.add_timely_answer(request, response);
         if self.workload == "kafka" && !request.is_own {
             self.consumers.next_step(request, response)
         } else {
