@@ -9,6 +9,7 @@
 mod ending;
 mod machine;
 mod real_time;
+pub mod records;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_pointer_width = "64")), path = "unsupported.rs")]
 mod supervisor;
 
@@ -68,12 +69,14 @@ pub struct Slice {
     pub sync: Option<u64>,
     /// Events of a machine, in words that follow its name.
     pub notes: Vec<String>,
+    /// What supervised programs have written to [`records::FILE`].
+    pub records: records::Records,
 }
 
 impl Slice {
     fn empty(until: u64, next: Next) -> Slice {
-        let (output, errors, lacking, packets, notes) = Default::default();
-        Slice { output, errors, until, backlog: 0, next, lacking, packets, sync: None, notes }
+        let (output, errors, lacking, packets, notes, records) = Default::default();
+        Slice { output, errors, until, backlog: 0, next, lacking, packets, sync: None, notes, records }
     }
 }
 

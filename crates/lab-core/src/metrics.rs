@@ -139,6 +139,21 @@ pub const LEADERS: &[MetricInfo] = &[
         "Time from the last loss of a leader (by a crash, pause, partition or resignation) until there was a leader again; 0 if no leader was lost"),
 ];
 
+/// The statistics of the values that a real program reports under one name, as in `program.max(queue_length)`.
+pub(crate) const PROGRAM: [MetricInfo; 5] = [
+    Metric::count("program.max", "The largest value that any node has reported"),
+    Metric::count("program.min", "The smallest value that any node has reported"),
+    Metric::count("program.mean", "The mean of all reported values"),
+    Metric::count("program.sum", "The sum of all reported values"),
+    Metric::count("program.count", "The number of reported values"),
+];
+
+/// For one of the metrics [`PROGRAM`], the name under which the program reports its values.
+pub(crate) fn program_part(name: &str) -> Option<&str> {
+    let (metric, part) = name.strip_suffix(')')?.split_once('(')?;
+    PROGRAM.iter().any(|known| known.name == metric).then_some(part)
+}
+
 /// Returns [`LEADERS`] if the protocol reports leaders, otherwise an empty list.
 pub fn leader_metrics(protocol: &Protocol) -> &'static [MetricInfo] {
     if protocol.facts.iter().any(|fact| fact.leads) { LEADERS } else { &[] }
@@ -188,8 +203,13 @@ fn is_common(name: &str) -> bool {
 pub fn unit_of(protocols: impl IntoIterator<Item = &'static Protocol>, name: &str) -> Option<Unit> {
     let protocol_metrics = protocols.into_iter().flat_map(|protocol| protocol.metrics);
     let unfiltered = name.strip_suffix(')').and_then(|name| name.split_once('(')).map_or(name, |(metric, _)| metric);
-    let metric =
-        COMMON.iter().chain(LEADERS).chain(protocol_metrics).find(|metric| metric.name == unfiltered).map(Unit::of_metric);
+    let metric = COMMON
+        .iter()
+        .chain(LEADERS)
+        .chain(&PROGRAM)
+        .chain(protocol_metrics)
+        .find(|metric| metric.name == unfiltered)
+        .map(Unit::of_metric);
     let filtered_count_unit = || match name.split_once('(')?.0 {
         "messages" => Some(Unit::Count),
         "bytes" => Some(Unit::Bytes),
@@ -212,14 +232,14 @@ pub fn is_censored(name: &str) -> bool {
     convergence_metrics.contains(&name) || recovery_metrics.contains(&name)
 }
 
-/// The only metrics that can be negative.
+/// The only metrics that can be negative, apart from those of programs.
 const SIGNED_METRICS: [&str; 2] = ["crdt.missing", "crdt.least_sum"];
 
 /// Returns the range of values that a metric can take.
 pub fn support(name: &str, unit: Unit) -> Support {
     match unit {
         Unit::Ratio => Support::Share,
-        _ if SIGNED_METRICS.contains(&name) => Support::Real,
+        _ if SIGNED_METRICS.contains(&name) || program_part(name).is_some() => Support::Real,
         Unit::Seconds | Unit::Bytes | Unit::Count => Support::NonNegative,
     }
 }

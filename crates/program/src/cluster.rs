@@ -6,6 +6,7 @@ use crate::judge::format_time;
 use crate::logging::print_note;
 use crate::node::Life;
 use crate::options::{Options, invalid};
+use crate::records::Records;
 use crate::services::Services;
 use crate::workloads::Clients;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -36,6 +37,7 @@ pub(crate) struct Shared {
     pub(crate) has_wipes: bool,
     /// The kinds that the engine counts under. The names of most are not known yet.
     pub(crate) kind_slots: &'static [MessageKind],
+    pub(crate) records: Records,
     pub(crate) state: RefCell<State>,
     /// The real time after which to say how far the run is.
     next_progress: Cell<Duration>,
@@ -84,6 +86,7 @@ impl Shared {
                 .iter()
                 .any(|planned| matches!(planned.fault, Fault::Wipe(_) | Fault::Leave(_) | Fault::Join(_))),
             kind_slots: kinds.slots(),
+            records: Records::default(),
             state: RefCell::new(State {
                 lives: (0..setup.nodes).map(|_| None).collect(),
                 losses: ChunkMap::new(),

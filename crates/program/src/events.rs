@@ -137,8 +137,9 @@ impl Fact for NodeFact {
         Some(if matches!(self, NodeFact::Noted(_)) { "{0}" } else { "" })
     }
 
+    /// The report takes the true time of a failed assertion from its note.
     fn is_kept(&self) -> bool {
-        false
+        matches!(self, NodeFact::Noted(_))
     }
 }
 

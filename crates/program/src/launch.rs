@@ -33,7 +33,8 @@ impl Shared {
                 compute_limit: options.compute_limit,
             }))
         };
-        let (client, server) = (launch(&duties.command, seed(0))?, launch(&duties.server, seed(1))?);
+        let (mut client, mut server) = (launch(&duties.command, seed(0))?, launch(&duties.server, seed(1))?);
+        client.iter_mut().chain(&mut server).try_for_each(|launch| self.records.offer(self, node, restarts, launch))?;
         if !folder.exists() {
             self.create_folder(node, &folder)?;
         }

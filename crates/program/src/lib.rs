@@ -19,6 +19,7 @@ mod logging;
 mod node;
 mod options;
 mod output;
+mod records;
 mod roles;
 mod run;
 mod services;

@@ -3,6 +3,7 @@
 
 mod devices;
 mod messages;
+mod records;
 
 use crate::cluster::{Shared, State, machine_error};
 use crate::envelope::excerpt;
@@ -40,6 +41,7 @@ pub(crate) struct Life {
     /// The last slice, until its end has come.
     slice: Option<Slice>,
     output: Output,
+    records: crate::records::Reader,
     /// The request of the set-up that the node has to answer next, with its `msg_id`. `None` once the node is ready.
     awaited: Option<(&'static str, u64)>,
     /// The input that waits until the node is ready.
@@ -288,6 +290,7 @@ impl Handler<'_, '_> {
             self.life.has_work = false;
             let slice = process.run(Clocks { monotonic: self.now, wall: self.ctx.wall_clock() });
             self.life.slice = Some(slice.map_err(|error| Stop::Error(machine_error(self.ctx.node(), &error)))?);
+            self.take_records()?;
         }
     }
 
@@ -316,6 +319,9 @@ impl Handler<'_, '_> {
             }
         }
         for line in messages {
+            if self.life.records.is_notice(&line) {
+                continue;
+            }
             log(Logging::Sends, shared.seed, self.now, name, &line);
             self.emit(&line)?;
         }

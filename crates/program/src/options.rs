@@ -105,6 +105,8 @@ pub(crate) struct Options {
     pub(crate) roles: Roles,
     /// Whether nodes have a simulated network and disk.
     pub(crate) has_machines: bool,
+    /// Whether an earlier attempt at this run has shown that a program writes records.
+    pub(crate) wants_records: bool,
     pub(crate) restart_after: Option<Nanos>,
     pub(crate) folder: String,
     pub(crate) workload: &'static str,
@@ -137,6 +139,7 @@ impl Options {
             duties,
             roles: job.setup.settings().roles.clone(),
             has_machines,
+            wants_records: crate::records::is_wanted(job),
             restart_after: Some(values.duration("restart-after")).filter(|delay| *delay > 0),
             folder: values.text(FOLDER),
             workload: values.choice(WORKLOAD),

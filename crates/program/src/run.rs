@@ -5,6 +5,7 @@ use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, WEL
 use crate::judge::{self, format_time, separate_sessions, unjudged_checks};
 use crate::node::Node;
 use crate::options::{FIELDS, Options, declare_rules, invalid};
+use crate::records::repeat_if_wanted;
 use crate::trace::{add_clocks, describe_operations, rewrite, with_room_for_logs};
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
@@ -44,13 +45,13 @@ pub static PROTOCOLS: [Protocol; 1] = [Protocol {
     facts: NodeFact::KINDS,
     metrics: &judge::METRICS,
     scenarios: &[],
-    run,
+    run: |job| repeat_if_wanted(job, run),
     explore: |_, _| Err(NOT_COPYABLE),
     replay: |job| {
         extension::answer(job, judge::CASES, declare_rules);
         Err(NOT_COPYABLE)
     },
-    trace,
+    trace: |job, selection| repeat_if_wanted(job, |job| trace(job, selection.clone())),
     laws: None,
 }];
 
@@ -221,6 +222,7 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
     let mut report = Report { outcome, checks: Vec::new(), metrics, evidence: serde_json::Value::Null, history };
     report.judge_all(CONDUCT.map(judge_conduct).map(|(name, finding)| (name, finding.with_cases(job.setup.nodes as usize))));
     report.judge_all(checks);
+    shared.records.add_to(&mut report, shared, &facts);
     apply_rules(job, &mut report, &DeclaredChecks { cases: judge::CASES, ..DeclaredChecks::default() });
     Ok(report)
 }

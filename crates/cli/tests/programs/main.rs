@@ -2,6 +2,7 @@
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the nodes are ordinary programs")]
 
+mod assertions;
 #[allow(dead_code, unused_imports, reason = "the helpers serve the other tests too")]
 #[path = "../common/mod.rs"]
 mod common;
@@ -10,6 +11,11 @@ mod node;
 mod pictures;
 mod servers;
 
+use assertions::{
+    a_failed_assertion_has_a_place_and_shrinks, a_program_reports_metrics, malformed_records_are_refused,
+    only_programs_that_want_records_get_the_variable, records_survive_crashes_on_machines_and_in_real_time,
+    some_seed_must_reach_an_assertion,
+};
 use common::{Output, TestFolder, assert_contains, check, collapse_whitespace};
 use libtest_mimic::{Arguments, Trial};
 use machines::{
@@ -57,6 +63,12 @@ fn main() {
         real_time_runs_but_does_not_repeat,
         every_challenge_and_starter_is_a_valid_scenario,
         wrong_input_is_refused,
+        a_failed_assertion_has_a_place_and_shrinks,
+        some_seed_must_reach_an_assertion,
+        records_survive_crashes_on_machines_and_in_real_time,
+        only_programs_that_want_records_get_the_variable,
+        malformed_records_are_refused,
+        a_program_reports_metrics,
         a_story_names_the_dropped_message,
         a_story_counts_periodic_messages,
         a_story_names_stale_answers_and_overlaps,

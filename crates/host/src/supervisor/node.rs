@@ -41,6 +41,7 @@ pub(super) struct Node {
     /// The random bytes that the program gets.
     pub(super) entropy: Random,
     pub(super) streams: Streams,
+    pub(super) records: calls::RecordFiles,
     pub(super) files: Files,
     /// `None` unless the program runs on a machine.
     pub(super) devices: Option<Rc<Devices>>,
@@ -94,6 +95,7 @@ impl Node {
             scheduler: Scheduler::new(random.split()),
             entropy: random.split(),
             streams,
+            records: calls::RecordFiles::default(),
             files,
             devices,
             sockets: Sockets::default(),
@@ -288,6 +290,7 @@ impl Process for Node {
             output: std::mem::take(&mut self.streams.output),
             errors: std::mem::take(&mut self.streams.errors),
             backlog: self.backlog(),
+            records: std::mem::take(&mut self.records.new),
             lacking: std::mem::take(&mut self.lacking),
             ..Slice::empty(self.clock.now, next)
         })

@@ -10,6 +10,7 @@ mod format;
 mod judge;
 mod metric_ref;
 mod parse;
+mod program;
 mod range;
 mod sample_size;
 mod sequential_test;

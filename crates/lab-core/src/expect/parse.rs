@@ -17,11 +17,12 @@
 
 use super::{
     Claim, Comparator, Comparison, ExpressionError, LATENCY, MessageFilter, MetricRef, Scope, Statistic, Subject, WINDOW_LATENCY,
-    bound, range,
+    bound, program, range,
 };
 use crate::arithmetic::{self, Cursor, LENGTH_MAX, NameResolver, Token, TokenKind};
 use crate::metrics::{self, Unit};
 use crate::monitoring::alert_metric;
+use crate::run::assertions::is_assertion;
 use crate::statistics::{LatencyScope, Quantile};
 use crate::text::did_you_mean;
 use crate::units::quoted;
@@ -39,10 +40,11 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
     if name.is_empty() {
         return Err(whole_text_error("the expectation is empty; write the name of a check, or a comparison".to_string()));
     }
-    if let Some(check) = check_names(scope).find(|check| *check == name) {
+    if let Some(check) = find_check(name, scope) {
         return Ok(Claim::Check(check));
     }
-    let tokens = arithmetic::tokenize(text, &|name| is_known(name, scope))?;
+    let tokenize = if hosted::is_hosted(scope.protocol) { program::tokenize } else { arithmetic::tokenize };
+    let tokens = tokenize(text, &|name| is_known(name, scope))?;
     if let [single_token, _end] = &tokens[..] {
         return Err(single_word_error(single_token, scope));
     }
@@ -54,6 +56,12 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
 
 fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
     scope.protocol.checks.iter().chain([&crate::run::ANSWERED]).map(|check| check.name)
+}
+
+/// Only the runs of a program know its assertions, so any message is accepted.
+fn find_check(name: &str, scope: &Scope<'_>) -> Option<&'static str> {
+    let assertion = || (hosted::is_hosted(scope.protocol) && is_assertion(name)).then(|| hosted::intern(name));
+    check_names(scope).find(|check| *check == name).or_else(assertion)
 }
 
 fn find_metric(name: &str, scope: &Scope<'_>) -> Option<&'static MetricInfo> {
@@ -160,7 +168,7 @@ pub(crate) fn parse_over_operations(
 
 fn parse_run_condition(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Result<Claim, ExpressionError> {
     let first_token = cursor.take();
-    if let Some(check) = check_names(scope).find(|check| *check == first_token.text) {
+    if let Some(check) = find_check(first_token.text, scope) {
         return Ok(Claim::Check(check));
     }
     let is_metric = is_metric(first_token.text, scope) || FILTERABLE.contains(&first_token.text);
@@ -223,6 +231,11 @@ pub(crate) fn parse_metric(
     {
         let table = parse_table_name(key, cursor, scope)?;
         return Ok(MetricRef::metric(metric_of_table(metric.name, table), Unit::of_metric(metric)));
+    }
+    if hosted::is_hosted(scope.protocol)
+        && let Some(metric) = program::parse_metric(token, cursor)
+    {
+        return metric;
     }
     if let Some(metric) = alert_metric(token.text).filter(|_| find_metric(token.text, scope).is_none()) {
         return metric.map_err(|message| token.error(message));

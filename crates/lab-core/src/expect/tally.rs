@@ -3,6 +3,7 @@
 
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Claim, EventCounts, Expectation, MetricRef, Statistic, Subject};
+use crate::run::assertions::is_assertion;
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_harness::judge::{Status, status_of};
 use std::borrow::Cow;
@@ -41,8 +42,11 @@ impl<'p> ExpectationTally<'p> {
         let (claim, index) = (&self.expectation.claim, self.runs);
         self.runs += 1;
         self.first_verdict.get_or_insert_with(|| self.expectation.judge_one(run));
-        let saw_nothing =
-            claim.check().and_then(|check| run.check(check)).is_some_and(|verdict| status_of(verdict) == Status::NothingSeen);
+        let saw_nothing = match claim.check() {
+            // A run that does not reach an assertion counts against its rate.
+            Some(check) if is_assertion(check) => matches!(claim, Claim::Check(_)),
+            check => check.and_then(|check| run.check(check)).is_some_and(|verdict| status_of(verdict) == Status::NothingSeen),
+        };
         let occurrences = match claim.judge_run(run) {
             VerdictStatus::Held => None,
             VerdictStatus::Failed => Some(&mut self.failed),
@@ -107,6 +111,9 @@ impl<'p> ExpectationTally<'p> {
         };
         let (standing, observed) = match (&failed.first, &undecided.first) {
             (Some((_, first_run)), _) => describe(VerdictStatus::Failed, failed.count, first_run),
+            (None, Some(_)) if idle.count > 0 && self.expectation.claim.check().is_some_and(is_assertion) => {
+                (VerdictStatus::Failed, format!("none of {runs} runs reaches it"))
+            }
             (None, Some((_, first_run))) => describe(VerdictStatus::Undecided, undecided.count, first_run),
             (None, None) if idle.count == 0 => (VerdictStatus::Held, format!("held in all {runs} runs")),
             (None, None) => {

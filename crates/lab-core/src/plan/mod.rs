@@ -193,6 +193,9 @@ impl Plan {
         if (metric.is_filtered() || metric.is_event_rate()) && !self.slices.contains(metric) {
             self.slices.push(metric.clone());
         }
+        // Sweeps can then plot each of them.
+        let statistics = metric.program_statistics().into_iter().filter(|other| !self.slices.contains(other));
+        self.slices.extend(statistics.collect::<Vec<_>>());
         if metric.is_event_rate() && self.slices.iter().all(|slice| *slice.name != *SIMULATED_TIME) {
             self.slices.push(MetricRef::metric(SIMULATED_TIME, crate::metrics::Unit::Seconds));
         }

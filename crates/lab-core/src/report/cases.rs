@@ -71,6 +71,9 @@ impl MultiRunReport<'_> {
 /// Describes how often a check failed or was undecided, with the first evidence. For a check that always held, gives an upper
 /// confidence bound on its failure rate.
 fn describe_check(check: &CheckSummary, run_count: u64) -> String {
+    if let Some(reach) = check.describe_reach(run_count) {
+        return reach;
+    }
     let judged_runs = run_count - check.not_judged;
     match check.failures_below {
         Some(failure_rate_max) => {

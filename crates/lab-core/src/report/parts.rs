@@ -7,7 +7,7 @@ use super::text::layout::{WIDTH, table};
 use super::text::numbers::{format_count, format_value};
 use crate::metrics::Unit;
 use crate::plan::Plan;
-use crate::run::parts::{REGION_TABLE, find_part_metric, metric_and_part};
+use crate::run::parts::{PROGRAM_TABLE, REGION_TABLE, find_part_metric, metric_and_part};
 use crate::run::{MultiRunReport, RunReport};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_harness::parts::PartTable;
@@ -142,7 +142,7 @@ fn badness(row: &Row<'_>, metric: &MetricInfo, is_high_worse: bool) -> Option<f6
 
 impl<'r> PartTables<'r> {
     fn new(plan: &Plan, values: Vec<(&'r str, f64)>, are_means: bool) -> PartTables<'r> {
-        let declared = plan.protocol.extension().parts.iter().chain([&REGION_TABLE]);
+        let declared = plan.protocol.extension().parts.iter().chain([&PROGRAM_TABLE, &REGION_TABLE]);
         PartTables(declared.filter_map(|declared| Table::new(plan, declared, &values, are_means)).collect())
     }
 

@@ -121,7 +121,7 @@ impl<'p> RunAccumulator<'p> {
             .iter()
             .map(|tally| tally.verdict(|metric| values_of(&metric.name), latencies.clone(), rule))
             .collect();
-        let checks = self.checks.summaries();
+        let checks = self.checks.final_summaries();
         let (verdict, first_failed_seed) =
             overall_verdict(&plan.expectations, |index| first_seed + index as u64, &expectations, &checks);
         let mut summaries = self.metrics.iter().map(|(name, unit, column)| summarise_values(column.iter(store), name, *unit));

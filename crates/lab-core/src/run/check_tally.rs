@@ -1,6 +1,7 @@
 //! Counts how often each check failed, over runs that arrive one at a time.
 
 use super::SeedResult;
+use super::assertions::{fail_unreached, is_assertion};
 use crate::expect::{RunResults, VerdictStatus};
 use quorate_check::Verdict;
 use quorate_harness::judge::{Finding, IntoFinding, Status, status_of};
@@ -10,7 +11,7 @@ use quorate_harness::judge::{Finding, IntoFinding, Status, status_of};
 pub struct CheckSummary {
     /// The name of the check.
     pub name: &'static str,
-    /// Failed if any run failed, otherwise undecided if any run is undecided.
+    /// Failed if any run failed, or if none of several reached this assertion of a program. Otherwise undecided if any run is.
     pub standing: VerdictStatus,
     /// Number of runs with a violation.
     pub failed: u64,
@@ -52,6 +53,7 @@ pub(super) struct CheckTallies {
 
 #[derive(Default)]
 struct CheckTally {
+    held: u64,
     failed: Occurrences,
     undecided: Occurrences,
     not_judged: Occurrences,
@@ -76,7 +78,11 @@ impl CheckTallies {
         }
         for (name, tally) in &mut self.checks {
             let (occurrences, evidence) = match run.check(name) {
-                None | Some(Verdict::Ok) => continue,
+                None => continue,
+                Some(Verdict::Ok) => {
+                    tally.held += 1;
+                    continue;
+                }
                 Some(Verdict::Violation(evidence)) => (&mut tally.failed, evidence),
                 Some(Verdict::Unknown(reason)) => (&mut tally.undecided, reason),
                 Some(verdict @ Verdict::NotJudged(reason)) => {
@@ -94,12 +100,21 @@ impl CheckTallies {
     pub(super) fn summaries(&self) -> Vec<CheckSummary> {
         self.checks.iter().map(|(name, tally)| tally.summary(name, self.runs)).collect()
     }
+
+    /// Like [`CheckTallies::summaries`], for runs that are all there will be: some run must have reached each assertion.
+    pub(super) fn final_summaries(&self) -> Vec<CheckSummary> {
+        let mut summaries = self.summaries();
+        fail_unreached(&mut summaries, self.runs);
+        summaries
+    }
 }
 
 impl CheckTally {
     fn summary(&self, name: &'static str, runs: u64) -> CheckSummary {
-        let CheckTally { failed, undecided, not_judged, first_unpromised_violation } = self;
-        let judged_runs = runs - not_judged.count;
+        let CheckTally { held, failed, undecided, not_judged, first_unpromised_violation } = self;
+        // A program without a catalogue does not report the assertions that it has not reached.
+        let must_be_reached = is_assertion(name) && not_judged.count > 0;
+        let judged_runs = if must_be_reached { held + failed.count } else { runs - not_judged.count };
         let (standing, evidence_run) = match (&failed.first, &undecided.first) {
             (Some(first), _) => (VerdictStatus::Failed, Some(first)),
             (None, Some(first)) => (VerdictStatus::Undecided, Some(first)),
@@ -113,10 +128,11 @@ impl CheckTally {
             standing,
             failed: failed.count,
             undecided: undecided.count,
-            not_judged: not_judged.count,
+            not_judged: runs - judged_runs,
             first_failed_seed: failed.first.as_ref().map(|(seed, _)| *seed),
             evidence: evidence_run.map_or_else(String::new, |(_, evidence)| evidence.clone()),
-            failures_below: (standing == VerdictStatus::Held && judged_runs > 0).then(|| failure_rate_bound(judged_runs)),
+            failures_below: (standing == VerdictStatus::Held && judged_runs > 0)
+                .then(|| failure_rate_bound(if must_be_reached { runs } else { judged_runs })),
         }
     }
 }

@@ -9,6 +9,7 @@
 
 mod accumulator;
 mod answered;
+pub(crate) mod assertions;
 mod caveat;
 mod check_tally;
 mod columns;

@@ -1,6 +1,7 @@
 //! Measures the parts of a run: those that its protocol reports, and its regions.
 
 use super::WindowedRun;
+use crate::metrics::PROGRAM;
 use crate::plan::Plan;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::id::NodeId;
@@ -30,6 +31,15 @@ pub(crate) const REGION_TABLE: PartTable = PartTable::new(&[
     PartColumn::high_is_worse(REGION_METRICS[3].name),
 ]);
 
+/// Each name under which a real program reports values is a row.
+pub(crate) const PROGRAM_TABLE: PartTable = PartTable::new(&[
+    PartColumn::high_is_worse(PROGRAM[0].name),
+    PartColumn::high_is_worse(PROGRAM[1].name),
+    PartColumn::high_is_worse(PROGRAM[2].name),
+    PartColumn::high_is_worse(PROGRAM[3].name),
+    PartColumn::high_is_worse(PROGRAM[4].name),
+]);
+
 /// Splits a name such as `service.wait(db)` into the metric and the part. Returns `None` for other names.
 pub(crate) fn metric_and_part<'n>(plan: &Plan, name: &'n str) -> Option<(&'static MetricInfo, &'n str)> {
     let (metric, part) = name.strip_suffix(')')?.split_once('(')?;
@@ -37,7 +47,7 @@ pub(crate) fn metric_and_part<'n>(plan: &Plan, name: &'n str) -> Option<(&'stati
 }
 
 pub(crate) fn find_part_metric(plan: &Plan, name: &str) -> Option<&'static MetricInfo> {
-    plan.protocol.metrics.iter().chain(&REGION_METRICS).find(|metric| metric.name == name)
+    plan.protocol.metrics.iter().chain(&REGION_METRICS).chain(&PROGRAM).find(|metric| metric.name == name)
 }
 
 /// Whether a protocol's metric follows the measurement window, as `service.window_wait` does.

@@ -19,6 +19,8 @@ pub(crate) struct StoredRuns<'e> {
     metrics: Vec<(&'e str, MetricColumn)>,
     /// `None` unless the latencies are pooled.
     latencies: Option<Column<Latencies>>,
+    /// Whether further runs may follow, so that an assertion which these have not reached is no failure.
+    pub(crate) is_sample: bool,
 }
 
 pub(crate) struct Judgement {
@@ -47,6 +49,7 @@ impl<'e> StoredRuns<'e> {
             store: ColumnStore::new(memory_bytes, file),
             metrics,
             latencies: expectations.iter().any(|expectation| expectation.claim.pools_latencies()).then(Column::new),
+            is_sample: false,
         }
     }
 
@@ -75,7 +78,7 @@ impl<'e> StoredRuns<'e> {
         let judge = |tally: &ExpectationTally<'_>| tally.verdict(values_of, latencies.clone(), StoppingRule::FixedSample);
         let verdicts: Vec<ExpectationVerdict> = store.read(|| self.tallies.iter().map(judge).collect())?;
         let window_latencies = store.read(|| OperationLatencies::of(latencies.map(|run| LatencyScope::Window.select(run))))?;
-        let mut checks = self.checks.summaries();
+        let mut checks = if self.is_sample { self.checks.summaries() } else { self.checks.final_summaries() };
         let (verdict, first_failed_seed) = overall_verdict(expectations, |index| first_seed + index as u64, &verdicts, &checks);
         checks.retain(|check| !has_only_rate_expectations(expectations, check.name));
         Ok(Judgement { verdict, first_failed_seed, expectations: verdicts, checks, window_latencies })

@@ -111,6 +111,7 @@ impl Trial {
 /// Judges consecutive runs as `quorate run --seeds` does.
 pub(super) fn judge(plan: &Plan, runs: &[SeedResult]) -> Judgement {
     let mut stored = StoredRuns::new(&plan.expectations, usize::MAX, Box::new(io::empty()));
+    stored.is_sample = true;
     let added = runs.iter().try_for_each(|run| stored.add_run(run));
     added.and_then(|()| stored.judge(runs.first().map_or(0, |run| run.seed))).expect("results in memory cause no I/O error")
 }

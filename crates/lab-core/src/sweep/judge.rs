@@ -187,7 +187,9 @@ impl<'e> PointJudge<'e> {
         let (count, runs) = (if failed > 0 { failed } else { undecided }, self.run.seed.wrapping_sub(self.first_seed));
         let verdict = ExpectationVerdict {
             standing,
-            observed: format!("{} in {count} of {runs} runs; in the first: {evidence}", standing.name()),
+            observed: check
+                .describe_reach(runs)
+                .unwrap_or_else(|| format!("{} in {count} of {runs} runs; in the first: {evidence}", standing.name())),
             failed,
             undecided,
             first_failed: check.first_failed_seed.map(|seed| (seed - self.first_seed) as usize),

@@ -14,7 +14,7 @@ use crate::supervisor::vdso::SCRATCH;
 
 /// One call moves at most so many bytes, and reports a partial transfer beyond.
 pub(super) const TRANSFER_SIZE_MAX: usize = 32 << 20;
-const OUTPUT_BYTES_PER_NS: u64 = 4;
+pub(super) const OUTPUT_BYTES_PER_NS: u64 = 4;
 
 /// The address and size of each buffer of a call, cut to a total size.
 fn buffers(node: &Node, thread: usize, mut room: usize) -> Result<Vec<(u64, usize)>, Errno> {

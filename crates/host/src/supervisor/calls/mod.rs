@@ -12,11 +12,13 @@ mod io;
 mod lacking;
 mod machine;
 mod poll;
+mod records;
 mod time;
 mod timers;
 
 use libc::*;
 
+pub(super) use self::records::RecordFiles;
 pub(super) use self::timers::Timer;
 use super::Errno;
 use super::descriptors::Channels;
@@ -33,6 +35,9 @@ pub(super) fn handle(node: &mut Node, thread: usize) -> Outcome {
 }
 
 fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
+    if let Some(answer) = records::dispatch(node, thread, number) {
+        return answer;
+    }
     if let Some(answer) = node.devices.clone().and_then(|devices| devices::dispatch(node, &devices, thread, number)) {
         return answer;
     }

@@ -110,6 +110,7 @@ impl Machine {
         if program.is_server { &mut slice.errors } else { &mut slice.output }.extend(own.output);
         slice.errors.extend(own.errors);
         slice.lacking.extend(own.lacking);
+        slice.records.append(own.records);
         slice.until = slice.until.max(own.until);
         program.due = match (own.next, self.restart_after) {
             (Next::Busy, _) => own.until,

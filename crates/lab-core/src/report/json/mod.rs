@@ -101,6 +101,7 @@ fn check_summary_json(check: &CheckSummary) -> Value {
     json!({
         "name": check.name,
         "verdict": match (check.failed, check.undecided) {
+            _ if check.is_unreached() => "violation",
             (0, 0) if check.failures_below.is_none() => "not-judged",
             (0, 0) => "ok",
             (0, _) => "unknown",

@@ -82,6 +82,9 @@ impl MultiRunReport<'_> {
 
     /// Describes how often a check failed, with the evidence of the first failure.
     fn describe_check(&self, check: &CheckSummary) -> String {
+        if let Some(reach) = check.describe_reach(self.seeds) {
+            return reach;
+        }
         let seeds = count_with_noun(self.seeds - check.not_judged, "seed");
         match (check.failures_below, check.first_failed_seed) {
             (Some(max), _) => {

@@ -11,7 +11,7 @@ use crate::report::access::OperationCounts;
 use crate::report::escape::{escape_hidden, one_line};
 use crate::report::parts::PartTables;
 use crate::run::{
-    Caveat, CheckSummary, MarkTally, MultiRunReport, RunReport, Unanswered, premature_metric_reason, status_of_check,
+    Caveat, CheckSummary, MarkTally, MultiRunReport, RunReport, Unanswered, assertions, premature_metric_reason, status_of_check,
 };
 use crate::statistics::Summary;
 use numbers::{count_with_noun, format_count, format_nanos};
@@ -113,11 +113,14 @@ impl RunReport<'_> {
             Some(numbers::format_value(value, unit))
         }));
         // Without any answer, the checks that held are probably not those that the user has in mind.
-        let idle: Vec<&str> =
-            self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check).collect();
+        let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
+        let idle: Vec<&str> = idle.filter(|check| !assertions::is_assertion(check)).collect();
         if counts.ok == 0 && !idle.is_empty() {
             facts.push(("Not judged", format!("for lack of cases: {}", idle.join(", "))));
         }
+        facts.extend(assertions::fact(
+            self.check_results().iter().map(|check| (check.name, check.is_judged.then_some(check.status))),
+        ));
         facts.extend(hosted::facts(self.plan, |name| self.metric(name)));
         facts.extend(self.unanswered().filter(|_| counts.ok + counts.refused > 0).map(latency_fact));
         facts.extend(self.window_facts());
@@ -278,6 +281,9 @@ impl MultiRunReport<'_> {
             let [mean, max] = [summary.mean, summary.max].map(|value| numbers::format_value(value, unit));
             Some(if summary.min == summary.max { mean } else { format!("{mean} (mean; up to {max})") })
         }));
+        facts.extend(assertions::fact(
+            self.check_results().iter().map(|check| (check.name, check.is_judged.then_some(check.status))),
+        ));
         let medians = hosted::facts(self.plan, |name| self.summary_of(name).map(|summary| summary.p50));
         facts.extend(medians.into_iter().map(|(label, sentence)| (label, sentence + " (medians over the runs)")));
         facts.extend(self.operations.as_ref().and(self.unanswered()).map(latency_fact));
@@ -329,8 +335,12 @@ impl MultiRunReport<'_> {
             return Vec::new();
         }
         let mut checks: Vec<_> = self.checks.iter().filter(|check| check.standing == self.verdict).collect();
-        checks.compact_sort_by_key(|check| check.name == "converges");
+        checks.compact_sort_by_key(|check| (check.is_unreached(), check.name == "converges"));
         let finding = |check: &CheckSummary| {
+            if check.is_unreached() {
+                let problem = format!("no run reaches {}", check.name);
+                return Cause { check: Some(check.name), problem, evidence: check.evidence.clone() };
+            }
             let runs = format_count(if self.verdict == VerdictStatus::Failed { check.failed } else { check.undecided });
             let judged_runs = format_count(self.seeds - check.not_judged);
             let problem = format!("{} {} in {runs} of {judged_runs} runs", check.name, describe_status(self.verdict));

@@ -1,0 +1,116 @@
+//! Tests of the assertions and metrics that programs write.
+
+use crate::common::{Output, TestFolder, assert_contains};
+use crate::{RunsLines, assert_says, metric};
+use serde_json::Value;
+
+/// A scenario in which one node gets six requests, 100 ms apart. `program` has the keys of the protocol.
+fn scenario(program: &str, rest: &str) -> TestFolder {
+    let folder = TestFolder::new();
+    // Not included in this program, which is also the node of tests without records.
+    folder.write("node.py", std::fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/asserting.py")).unwrap());
+    let workload = "workload.updates = [{ at = \"500ms\", from = 0, every = \"100ms\", count = 6 }]";
+    let workload = if program.contains("command") { workload } else { "" };
+    let head = "schema = 1\nname = \"records\"\nnodes = 1\nduration = \"1500ms\"";
+    folder.write("run.toml", format!("{head}\n{workload}\n{rest}\n[protocol.program]\nworkload = \"echo\"\n{program}\n"));
+    folder
+}
+
+fn node(mode: &str, rest: &str) -> TestFolder {
+    scenario(&format!("command = [\"python3\", \"-S\", \"node.py\", \"{mode}\"]"), rest)
+}
+
+fn run(folder: &TestFolder, flags: &str) -> Output {
+    folder.line(&format!("run run.toml --allow-programs {flags}"))
+}
+
+fn check_of<'r>(report: &'r Value, name: &str) -> &'r Value {
+    report["checks"].as_array().unwrap().iter().find(|check| check["name"] == name).unwrap_or_else(|| panic!("{report}"))
+}
+
+pub(crate) fn a_failed_assertion_has_a_place_and_shrinks() {
+    let folder = node("fail", "clocks = [{ nodes = 0, drift = \"10%\" }]");
+    let evidence = r#"n0 fails the assertion "few\nechoes" at node.py:7 in echo, with {"count": 3}"#;
+    let parts = [r"assertion(few\nechoes) is violated, and 1 more failure", "at 70", evidence];
+    assert_says(&run(&folder, "--twice --junit out.xml"), 1, &parts);
+    assert_contains(&folder.read("out.xml"), &["name=\"assertion(no fifth)\"", "failures=\"2\""]);
+    let shrink = ["shrink", "run.toml", "--allow-programs", "--runs", "12", "--out", "small.toml", "--property", "no fifth"];
+    assert_says(
+        &folder.run(&shrink),
+        0,
+        &["assertion(no fifth) still fails", "5 operations", "n0 fails the assertion \"no fifth\""],
+    );
+    assert_says(&folder.line("run small.toml --allow-programs"), 1, &["assertion(no fifth) is violated"]);
+}
+
+pub(crate) fn some_seed_must_reach_an_assertion() {
+    let folder = node("miss", "");
+    assert_says(&run(&folder, ""), 0, &["2 not reached, which only several seeds judge: \"dead code\", \"impossible\""]);
+    let lacks = ["in all 2 runs, the assertion at node.py:7 in echo is never reached", "in echo is never true"];
+    assert_says(&run(&folder, "--seeds 2"), 1, &[&["no run reaches assertion(dead code)"], &lacks[..]].concat());
+    let report = run(&folder, "--seeds 2 --format json").json();
+    assert_eq!(
+        (&report["first_failed_seed"], &check_of(&report, "assertion(impossible)")["verdict"]),
+        (&Value::Null, &"violation".into())
+    );
+    assert_says(&folder.line("sweep run.toml --allow-programs --vary nodes=1 --seeds 2 --out sweep"), 1, &lacks);
+
+    let expect = "expect = { lucky = 'assertion(lucky (1 <= 2))', often = 'rate(assertion(lucky (1 <= 2))) >= 10%' }";
+    let folder = node("reach", expect);
+    let [report, parallel] = [1, 3].map(|threads| run(&folder, &format!("--seeds 6 --threads {threads} --format json")).json());
+    assert_eq!((&report["verdict"], &report), (&"held".into(), &parallel));
+    let missed = check_of(&report, "assertion(lucky (1 <= 2))")["not_judged"].as_f64().unwrap();
+    assert!(missed > 0.0 && report["expectations"][1]["value"] == (6.0 - missed) / 6.0, "{report}");
+    assert_eq!(check_of(&report, "assertion(optional)")["verdict"], "ok");
+    assert_says(&run(&folder, "--seeds 2 --set expect.lucky=assertion(misspelt)"), 1, &["none of 2 runs reaches it"]);
+}
+
+pub(crate) fn records_survive_crashes_on_machines_and_in_real_time() {
+    let folder = scenario("server = \"python3 -S node.py server\"", "faults = [{ at = \"1200ms\", for = \"100ms\", wipe = 0 }]");
+    let report = run(&folder, "--format json").json();
+    for name in ["assertion(parent)", "assertion(child)"] {
+        assert_contains(&check_of(&report, name).to_string(), &["at 1.0", "n0 fails the assertion"]);
+    }
+    let real_time = run(&node("fail", ""), "--set protocol.program.real-time=true --set duration=3s");
+    assert_says(&real_time, 1, &[r#"with {"count": 3}"#]);
+}
+
+pub(crate) fn only_programs_that_want_records_get_the_variable() {
+    let folder = scenario("command = \"python3 -S main.py fail\"", "");
+    folder.write("main.py", "import os, sys\nsys.exit(f'<{[name for name in os.environ if name.startswith(\"ANTI\")]}>')\n");
+    assert_says(&run(&folder, ""), 1, &["<[]>"]);
+    // Only the run shows that this program wants the variable.
+    folder.write("main.py", "import node\n");
+    assert_says(&run(&folder, ""), 1, &["assertion(no fifth) is violated"]);
+}
+
+pub(crate) fn malformed_records_are_refused() {
+    for (record, problem) in [
+        ("{\"a\":", "is not valid JSON"),
+        (r#"{"antithesis_assert": {"message": "m", "condition": true}}"#, "needs \"assert_type\""),
+        (r#"{"antithesis_assert": {"message": "m", "assert_type": "always", "condition": 0}}"#, "needs \"condition\""),
+        (r#"{"quorate_metric": {"queue": "7"}}"#, "gives the metric queue the value \"7\"; write a number"),
+        (r#"{"quorate_metric": {"a b": 7}}"#, "names a metric \"a b\""),
+    ] {
+        let folder = scenario(&format!("command = ['python3', '-S', 'node.py', 'raw', '{record}']"), "");
+        assert_says(&run(&folder, ""), 1, &["well-formed is violated", problem]);
+    }
+}
+
+pub(crate) fn a_program_reports_metrics() {
+    let folder = node("metrics", "expect = { short = 'max(program.queue) <= 6', solvent = 'program.balance >= -3' }");
+    let report = run(&folder, "--format json").json();
+    let values = ["max", "min", "mean", "sum", "count"].map(|statistic| metric(&report, &format!("program.{statistic}(queue)")));
+    assert_eq!((&report["verdict"], values), (&"held".into(), [6.0, 1.0, 3.5, 21.0, 6.0]));
+    assert_says(&run(&node("metrics", ""), ""), 0, &["max min mean sum count queue 6 1 3.5 21 6"]);
+    assert_says(&run(&folder, "--set expect.solvent=program.balance>-3"), 1, &["measured -3"]);
+    assert_says(&run(&folder, "--set expect.short=program.stack<=6"), 1, &["this run has no program.max(stack)"]);
+    assert_says(
+        &run(&folder, "--set expect.short=program.queue==6"),
+        2,
+        &["write one of program.max(queue), program.min(queue)"],
+    );
+    assert_says(&folder.line("sweep run.toml --allow-programs --vary nodes=1,2 --seeds 1 --out sweep"), 0, &[]);
+    assert_says(&folder.line("plot sweep --x nodes --y program.sum(queue) --out sum.csv"), 0, &[]);
+    assert_contains(&folder.read("sum.csv"), &["21"]);
+}

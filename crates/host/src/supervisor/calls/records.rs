@@ -1,0 +1,78 @@
+//! The file to which programs write records. It looks like a regular file, but stays empty: the supervisor takes the bytes at each
+//! write, so neither a crash nor a truncation loses them.
+
+use libc::*;
+use quorate_collections::ChunkSet;
+
+use super::io::{OUTPUT_BYTES_PER_NS, TRANSFER_SIZE_MAX};
+use super::{Answer, SUCCESS};
+use crate::records::{FALLBACK_FILE, FILE, Records, is_source};
+use crate::supervisor::Errno;
+use crate::supervisor::descriptors::Kind;
+use crate::supervisor::files::FileId;
+use crate::supervisor::node::Node;
+use crate::supervisor::task::Outcome;
+
+#[derive(Default)]
+pub(in crate::supervisor) struct RecordFiles {
+    /// Each `open` makes a new file.
+    opened: ChunkSet<FileId>,
+    /// What the present slice has brought.
+    pub(in crate::supervisor) new: Records,
+}
+
+/// Returns `None` for a call that does not concern the file. Such a call must take its usual course, in the usual time.
+pub(super) fn dispatch(node: &mut Node, thread: usize, call: c_long) -> Option<Answer> {
+    let (_, [first, second, third, ..]) = node.call(thread);
+    match call {
+        SYS_open => look_up(node, thread, first, Some(second)),
+        SYS_creat => look_up(node, thread, first, Some(0)),
+        SYS_openat => look_up(node, thread, second, Some(third)),
+        SYS_stat | SYS_lstat => look_up(node, thread, first, None),
+        SYS_newfstatat => look_up(node, thread, second, None),
+        SYS_write | SYS_pwrite64 if is_record_file(node, thread, first) => Some(write(node, thread, &[[second, third]])),
+        SYS_writev | SYS_pwritev if third <= UIO_MAXIOV as u64 && is_record_file(node, thread, first) => {
+            let buffers = node.threads[thread].tracee.read_all(second, third as usize);
+            Some(buffers.and_then(|buffers| write(node, thread, &buffers)))
+        }
+        SYS_fsync | SYS_fdatasync if is_record_file(node, thread, first) => Some(SUCCESS),
+        // Callers fall back to `write`.
+        SYS_sendfile if is_record_file(node, thread, first) => Some(Err(Errno(EINVAL))),
+        _ => None,
+    }
+}
+
+/// `open_flags` is `None` if the call only asks for a status.
+fn look_up(node: &mut Node, thread: usize, address: u64, open_flags: Option<u64>) -> Option<Answer> {
+    let path = node.threads[thread].tracee.read_path(address).ok()?;
+    if path == FILE || path.ends_with(FALLBACK_FILE) {
+        return open_flags.map(|flags| open(node, thread, address, flags as c_int));
+    }
+    node.records.new.sources.extend(is_source(&path).then_some(path));
+    None
+}
+
+fn open(node: &mut Node, thread: usize, name: u64, flags: c_int) -> Answer {
+    let flags = if flags & O_CLOEXEC == 0 { 0 } else { MFD_CLOEXEC };
+    let number = node.inject(thread, SYS_memfd_create, &[name, flags.into()])?;
+    let Kind::File(file) = node.descriptor(thread, number as u64)?.kind else { return Err(Errno(EIO)) };
+    node.records.opened.insert(file);
+    Ok(Outcome::Return(number))
+}
+
+fn is_record_file(node: &mut Node, thread: usize, number: u64) -> bool {
+    !node.records.opened.is_empty()
+        && matches!(node.descriptor(thread, number).map(|descriptor| descriptor.kind), Ok(Kind::File(file)) if node.records.opened.contains(&file))
+}
+
+fn write(node: &mut Node, thread: usize, buffers: &[[u64; 2]]) -> Answer {
+    let mut bytes = Vec::new();
+    for &[address, size] in buffers {
+        bytes.extend(node.threads[thread].tracee.read_all::<u8>(address, (size as usize).min(TRANSFER_SIZE_MAX - bytes.len()))?);
+    }
+    let size = bytes.len() as u64;
+    node.note_progress(thread);
+    node.clock.now += size / OUTPUT_BYTES_PER_NS;
+    node.records.new.writes.push((node.threads[thread].process, bytes));
+    Ok(Outcome::Return(size as i64))
+}

@@ -1,0 +1,67 @@
+//! The assertions inside a real program. Each is a check with the name `assertion(MESSAGE)`, which only the runs know. A run that
+//! does not reach an assertion has nothing to judge, but of several runs one must reach it.
+
+use super::CheckSummary;
+use crate::expect::VerdictStatus;
+use crate::report::text::numbers::format_count;
+use quorate_check::Verdict;
+use quorate_harness::judge::IntoFinding;
+
+/// A sentence names at most this many assertions.
+const NAMED_MAX: usize = 3;
+
+/// The name of the check of an assertion.
+pub(crate) fn check_name(message: &str) -> String {
+    format!("assertion({message})")
+}
+
+/// The inverse of [`check_name`].
+pub(crate) fn message_of(check: &str) -> Option<&str> {
+    check.strip_prefix("assertion(")?.strip_suffix(')')
+}
+
+pub(crate) fn is_assertion(check: &str) -> bool {
+    message_of(check).is_some()
+}
+
+/// Fails the assertions that none of several runs has reached.
+pub(super) fn fail_unreached(checks: &mut [CheckSummary], runs: u64) {
+    for check in checks.iter_mut().filter(|check| runs > 1 && check.not_judged == runs && is_assertion(check.name)) {
+        let lack = Verdict::NotJudged(std::mem::take(&mut check.evidence)).into_finding().reason;
+        check.evidence = format!("in all {} runs, {lack}", format_count(runs));
+        (check.standing, check.not_judged) = (VerdictStatus::Failed, 0);
+    }
+}
+
+impl CheckSummary {
+    /// Whether this is an assertion that fails because no run has reached it. No single seed fails then.
+    pub(crate) fn is_unreached(&self) -> bool {
+        self.standing == VerdictStatus::Failed && self.failed == 0
+    }
+
+    /// Describes an assertion that no run has violated, unless all have reached it.
+    pub(crate) fn describe_reach(&self, runs: u64) -> Option<String> {
+        if self.is_unreached() {
+            return Some(self.evidence.clone());
+        }
+        let is_partly_reached = is_assertion(self.name) && self.standing == VerdictStatus::Held && self.not_judged > 0;
+        is_partly_reached.then(|| format!("reached in {} of {} runs", format_count(runs - self.not_judged), format_count(runs)))
+    }
+}
+
+/// The line of a short report. Each check comes with its status, or with `None` if it was not judged.
+pub(crate) fn fact<'c>(checks: impl Iterator<Item = (&'c str, Option<VerdictStatus>)>) -> Option<(&'static str, String)> {
+    let assertions: Vec<(&str, Option<VerdictStatus>)> =
+        checks.filter_map(|(name, status)| Some((message_of(name)?, status))).collect();
+    let with =
+        |wanted| assertions.iter().filter(move |(_, status)| *status == wanted).map(|(message, _)| format!("\"{message}\""));
+    let counts = [VerdictStatus::Held, VerdictStatus::Failed].map(|status| (with(Some(status)).count(), status.name()));
+    let mut parts: Vec<String> =
+        counts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")).collect();
+    let open = with(None).count();
+    if open > 0 {
+        let names = with(None).take(NAMED_MAX).chain((open > NAMED_MAX).then(|| "…".to_string())).collect::<Vec<_>>().join(", ");
+        parts.push(format!("{open} not reached, which only several seeds judge: {names}"));
+    }
+    (!parts.is_empty()).then(|| ("Assertions", parts.join(", ")))
+}
