@@ -29,7 +29,7 @@ fn check_of<'r>(report: &'r Value, name: &str) -> &'r Value {
 }
 
 pub(crate) fn a_failed_assertion_has_a_place_and_shrinks() {
-    let folder = node("fail", "clocks = [{ nodes = 0, drift = \"10%\" }]");
+    let folder = node("fail", "clocks = [{ nodes = 0, drift_ppm = 100000 }]");
     let evidence = r#"n0 fails the assertion "few\nechoes" at node.py:7 in echo, with {"count": 3}"#;
     let parts = [r"assertion(few\nechoes) is violated, and 1 more failure", "at 70", evidence];
     assert_says(&run(&folder, "--twice --junit out.xml"), 1, &parts);
@@ -111,6 +111,6 @@ pub(crate) fn a_program_reports_metrics() {
         &["write one of program.max(queue), program.min(queue)"],
     );
     assert_says(&folder.line("sweep run.toml --allow-programs --vary nodes=1,2 --seeds 1 --out sweep"), 0, &[]);
-    assert_says(&folder.line("plot sweep --x nodes --y program.sum(queue) --out sum.csv"), 0, &[]);
+    assert_says(&folder.line("plot sweep --x nodes --y program.sum(queue) --out sum.svg --data sum.csv"), 0, &[]);
     assert_contains(&folder.read("sum.csv"), &["21"]);
 }
