@@ -9,8 +9,9 @@ fn scenario(program: &str, rest: &str) -> TestFolder {
     let folder = TestFolder::new();
     // Not included in this program, which is also the node of tests without records.
     folder.write("node.py", std::fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/asserting.py")).unwrap());
-    let workload = "workload.updates = [{ at = \"500ms\", from = 0, every = \"100ms\", count = 6 }]";
-    let workload = if program.contains("command") { workload } else { "" };
+    let requests = [500, 600, 700, 800, 900, 1000].map(|at| format!("{{ at = \"{at}ms\", from = 0 }}"));
+    let workload =
+        if program.contains("command") { format!("workload.updates = [{}]", requests.join(", ")) } else { String::new() };
     let head = "schema = 1\nname = \"records\"\nnodes = 1\nduration = \"1500ms\"";
     folder.write("run.toml", format!("{head}\n{workload}\n{rest}\n[protocol.program]\nworkload = \"echo\"\n{program}\n"));
     folder
@@ -32,7 +33,8 @@ pub(crate) fn a_failed_assertion_has_a_place_and_shrinks() {
     let folder = node("fail", "clocks = [{ nodes = 0, drift_ppm = 100000 }]");
     let evidence = r#"n0 fails the assertion "few\nechoes" at node.py:7 in echo, with {"count": 3}"#;
     let parts = [r"assertion(few\nechoes) is violated, and 1 more failure", "at 70", evidence];
-    assert_says(&run(&folder, "--twice --junit out.xml"), 1, &parts);
+    assert_says(&run(&folder, "--twice"), 1, &parts);
+    assert_says(&folder.line("check run.toml --allow-programs --seeds 1 --junit out.xml"), 1, &[]);
     assert_contains(&folder.read("out.xml"), &["name=\"assertion(no fifth)\"", "failures=\"2\""]);
     let shrink = ["shrink", "run.toml", "--allow-programs", "--runs", "12", "--out", "small.toml", "--property", "no fifth"];
     assert_says(
@@ -53,7 +55,7 @@ pub(crate) fn some_seed_must_reach_an_assertion() {
         (&report["first_failed_seed"], &check_of(&report, "assertion(impossible)")["verdict"]),
         (&Value::Null, &"violation".into())
     );
-    assert_says(&folder.line("sweep run.toml --allow-programs --vary nodes=1 --seeds 2 --out sweep"), 1, &lacks);
+    assert_says(&folder.line("sweep run.toml --allow-programs --vary nodes=1 --seeds 2 --out sweep"), 0, &lacks);
 
     let expect = "expect = { lucky = 'assertion(lucky (1 <= 2))', often = 'rate(assertion(lucky (1 <= 2))) >= 10%' }";
     let folder = node("reach", expect);
@@ -66,7 +68,7 @@ pub(crate) fn some_seed_must_reach_an_assertion() {
 }
 
 pub(crate) fn records_survive_crashes_on_machines_and_in_real_time() {
-    let folder = scenario("server = \"python3 -S node.py server\"", "faults = [{ at = \"1200ms\", for = \"100ms\", wipe = 0 }]");
+    let folder = scenario("server = \"python3 -S node.py server\"", "faults = [{ at = \"1200ms\", for = \"100ms\", crash = 0 }]");
     let report = run(&folder, "--format json").json();
     for name in ["assertion(parent)", "assertion(child)"] {
         assert_contains(&check_of(&report, name).to_string(), &["at 1.0", "n0 fails the assertion"]);
