@@ -3,6 +3,14 @@
 use crate::common::{Output, TestFolder, assert_contains};
 use crate::{RunsLines, assert_says, metric};
 use serde_json::Value;
+use std::process::Command;
+use std::sync::LazyLock;
+
+/// The tests run quorate without a `PATH`.
+static PYTHON: LazyLock<String> = LazyLock::new(|| {
+    let output = Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]).output();
+    String::from_utf8(output.expect("these tests need python3").stdout).unwrap()
+});
 
 /// A scenario in which one node gets six requests, 100 ms apart. `program` has the keys of the protocol.
 fn scenario(program: &str, rest: &str) -> TestFolder {
@@ -12,6 +20,7 @@ fn scenario(program: &str, rest: &str) -> TestFolder {
     let requests = [500, 600, 700, 800, 900, 1000].map(|at| format!("{{ at = \"{at}ms\", from = 0 }}"));
     let workload =
         if program.contains("command") { format!("workload.updates = [{}]", requests.join(", ")) } else { String::new() };
+    let program = program.replace("python3", &PYTHON);
     let head = "schema = 1\nname = \"records\"\nnodes = 1\nduration = \"1500ms\"";
     folder.write("run.toml", format!("{head}\n{workload}\n{rest}\n[protocol.program]\nworkload = \"echo\"\n{program}\n"));
     folder
