@@ -8,6 +8,7 @@ use crate::node::Life;
 use crate::node::start_up::StartUp;
 use crate::options::{Options, invalid};
 use crate::own::Probing;
+use crate::records::Records;
 use crate::services::Services;
 use crate::workloads::Clients;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -38,6 +39,7 @@ pub(crate) struct Shared {
     pub(crate) has_wipes: bool,
     /// The kinds that the engine counts under. The names of most are not known yet.
     pub(crate) kind_slots: &'static [MessageKind],
+    pub(crate) records: Records,
     pub(crate) state: RefCell<State>,
     /// The real time after which to say how far the run is.
     next_progress: Cell<Duration>,
@@ -90,6 +92,7 @@ impl Shared {
                 .iter()
                 .any(|planned| matches!(planned.fault, Fault::Wipe(_) | Fault::Leave(_) | Fault::Join(_))),
             kind_slots: kinds.slots(),
+            records: Records::default(),
             state: RefCell::new(State {
                 lives: (0..setup.nodes).map(|_| None).collect(),
                 losses: ChunkMap::new(),

@@ -141,8 +141,9 @@ impl Fact for NodeFact {
         Some(if matches!(self, NodeFact::Noted(_)) { "{0}" } else { "" })
     }
 
+    /// The report takes the true time of a failed assertion from its note.
     fn is_kept(&self) -> bool {
-        matches!(self, NodeFact::Probed(_))
+        matches!(self, NodeFact::Noted(_) | NodeFact::Probed(_))
     }
 }
 

@@ -20,6 +20,7 @@ mod node;
 mod options;
 mod output;
 mod own;
+mod records;
 mod roles;
 mod run;
 mod services;

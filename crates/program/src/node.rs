@@ -3,6 +3,7 @@
 
 mod devices;
 mod messages;
+mod records;
 pub(crate) mod start_up;
 
 use crate::cluster::{Shared, State, machine_error};
@@ -44,6 +45,7 @@ pub(crate) struct Life {
     /// The last slice, until its end has come.
     slice: Option<Slice>,
     output: Output,
+    records: crate::records::Reader,
     /// The request of the set-up that the node has to answer next, with its `msg_id`. `None` once the node is ready.
     awaited: Option<(&'static str, u64)>,
     /// The input that waits until the node is ready.
@@ -335,6 +337,7 @@ impl Handler<'_, '_> {
                 Clocks { monotonic: self.now + head_start, wall: self.ctx.wall_clock().saturating_add_unsigned(head_start) };
             let slice = process.run(clocks).map(|slice| start_up::earlier_by(slice, head_start));
             self.life.slice = Some(slice.map_err(|error| Stop::Error(machine_error(self.ctx.node(), &error)))?);
+            self.take_records()?;
         }
     }
 
@@ -363,6 +366,9 @@ impl Handler<'_, '_> {
             }
         }
         for line in messages {
+            if self.life.records.is_notice(&line) {
+                continue;
+            }
             log(Logging::Sends, shared.seed, self.now, name, &line);
             self.emit(&line)?;
         }
