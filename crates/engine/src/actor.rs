@@ -152,6 +152,18 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         false
     }
 
+    /// The messages that the machine of a crashed node sends to other nodes, with their recipients: once at the crash, when
+    /// `arrived` is `None`, and for each message that arrives before the restart. `self` is the initial state.
+    #[doc(hidden)]
+    fn messages_while_down(
+        &self,
+        _options: &Self::Options,
+        _node: NodeId,
+        _arrived: Option<(NodeId, &Self::Message)>,
+    ) -> Vec<(NodeId, Self::Message)> {
+        Vec::new()
+    }
+
     // The engine calls the following methods instead of using the associated types directly, because the type-erased actor of
     // `crate::erased` knows the wrapped protocol only at run time, from its options. Protocols should not override them.
 

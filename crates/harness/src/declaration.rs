@@ -11,7 +11,7 @@ use crate::run::{self, CONVERGES, DIGESTS_MATCH_STATES, RunView};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::Model;
 use quorate_engine::nemesis::FaultModel;
-use quorate_engine::{Actor, Fact, Message};
+use quorate_engine::{Actor, Fact, FactKind, Message, MessageKind};
 
 /// The options type of a declared protocol.
 pub(crate) type OptionsOf<D> = <<D as Declaration>::Actor as Actor>::Options;
@@ -101,6 +101,13 @@ pub trait Declaration: 'static {
     /// The faults under which the protocol keeps its guarantees with these options. The nemesis's preset injects no others.
     fn fault_model(_options: &OptionsOf<Self>, _nodes: u32) -> FaultModel {
         FaultModel::CRASH_RECOVERY
+    }
+
+    /// The facts and kinds of message to which the nemesis's preset reacts. A protocol omits those that a later version added for
+    /// an option that is off, so that a seed keeps its faults.
+    #[doc(hidden)]
+    fn nemesis_events(options: &OptionsOf<Self>) -> (&'static [FactKind], &'static [MessageKind]) {
+        (Self::Actor::fact_kinds(options), Self::Actor::message_kinds(options))
     }
 
     /// Whether a scenario may set the size of values. Return `true` if clients write values, and all messages and records mark

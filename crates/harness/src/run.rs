@@ -254,7 +254,7 @@ fn complete_setup<'a, D: Declaration>(job: &Job<'a>) -> Result<Cow<'a, Setup>, J
         return Ok(setup);
     }
     let options = D::options(&Job { setup: &setup, ..*job }).map_err(JobError::Options)?;
-    let (facts, messages) = (D::Actor::fact_kinds(&options), D::Actor::message_kinds(&options));
+    let (facts, messages) = D::nemesis_events(&options);
     let profile = ProtocolProfile::new(facts, messages, has_disk::<D>(), D::fault_model(&options, setup.nodes));
     Ok(expand_preset(&setup, profile).map_or(setup, Cow::Owned))
 }

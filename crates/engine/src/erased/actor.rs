@@ -29,6 +29,9 @@ enum Input<'a> {
     Request(OpId, ErasedValue),
 }
 
+/// A message that has arrived at a crashed node, with its sender.
+type Arrived<'a> = Option<(NodeId, &'a ErasedMessage)>;
+
 /// A dyn-compatible version of the [`Actor`] methods that take `self`.
 trait ActorObject: Comparable {
     fn deep_clone(&self) -> ErasedActor;
@@ -37,6 +40,7 @@ trait ActorObject: Comparable {
     fn state_summary(&self) -> StateSummary;
     fn state_text(&self, protocol: &ErasedProtocol) -> Option<String>;
     fn ignores_for_ever(&self, protocol: &ErasedProtocol, from: NodeId, message: &ErasedMessage) -> bool;
+    fn sent_while_down(&self, protocol: &ErasedProtocol, node: NodeId, arrived: Arrived<'_>) -> Vec<(NodeId, ErasedMessage)>;
 }
 
 impl<A: Actor> ActorObject for A {
@@ -73,6 +77,12 @@ impl<A: Actor> ActorObject for A {
 
     fn ignores_for_ever(&self, protocol: &ErasedProtocol, from: NodeId, message: &ErasedMessage) -> bool {
         self.is_obsolete(&protocol.typed::<A>().options, from, message.get())
+    }
+
+    fn sent_while_down(&self, protocol: &ErasedProtocol, node: NodeId, arrived: Arrived<'_>) -> Vec<(NodeId, ErasedMessage)> {
+        let arrived = arrived.map(|(from, message)| (from, message.get()));
+        let messages = self.messages_while_down(&protocol.typed::<A>().options, node, arrived);
+        messages.into_iter().map(|(to, message)| (to, ErasedMessage::new(message))).collect()
     }
 }
 
@@ -160,6 +170,10 @@ impl Actor for ErasedActor {
 
     fn is_obsolete(&self, protocol: &ErasedProtocol, from: NodeId, message: &ErasedMessage) -> bool {
         self.0.ignores_for_ever(protocol, from, message)
+    }
+
+    fn messages_while_down(&self, protocol: &ErasedProtocol, node: NodeId, arrived: Arrived<'_>) -> Vec<(NodeId, ErasedMessage)> {
+        self.0.sent_while_down(protocol, node, arrived)
     }
 
     fn keeps_state(protocol: &ErasedProtocol, node: NodeId, nodes: u32) -> bool {

@@ -311,6 +311,17 @@ impl<A: Actor> Recording<A> {
         }
     }
 
+    /// Makes the loss that was just recorded at the crashed `node` the cause of the message that its machine sends next.
+    #[cold]
+    pub(crate) fn answer_loss(&mut self, at: Time, node: NodeId) {
+        if let Some(loss) = self.events.last().filter(|last| (last.at, last.node) == (at, node))
+            && matches!(loss.kind, TraceEventKind::Lose { .. })
+        {
+            let cause = Cause { index: self.events.len() as u32 - 1, operation: loss.operation, is_at_twin: false };
+            self.causes.start_handler(node, at, cause);
+        }
+    }
+
     #[cold]
     pub(crate) fn add_timer(&mut self, at: Time, node: NodeId, timer: u8) {
         if self.should_store(at, node, node) {

@@ -129,7 +129,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     fn handle_arrival_while_paused_or_down(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
         if self.nodes[to.index()].status == NodeStatus::Down {
-            return self.drop_message(&envelope, to, DropCause::Down);
+            self.drop_message(&envelope, to, DropCause::Down);
+            if !self.partitions.blocks(envelope.origin, to) {
+                self.refuse_connection(to, envelope.origin, depth, &envelope.message);
+            }
+            return;
         }
         // Check partitions on arrival, not when the node resumes.
         if envelope.class != LinkClass::LOCAL && self.partitions.blocks(envelope.origin, to) {

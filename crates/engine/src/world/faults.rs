@@ -305,6 +305,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.crash_host(id);
         self.drop_unsent(id, fault_index);
         self.convergence.crash(self.now, id);
+        self.reset_connections(id);
         true
     }
 

@@ -20,6 +20,7 @@ mod leadership;
 mod operations;
 mod populations;
 mod relay;
+mod resets;
 mod sampling;
 mod send;
 mod step_log;

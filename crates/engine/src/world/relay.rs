@@ -186,7 +186,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let hop = if S::TIMED { hops.remove(&number) } else { hops.get(&(number & !1)).cloned() };
         let hop = hop.expect("a hop arrives only once");
         if self.nodes[relay.index()].status == NodeStatus::Down {
-            return self.drop_hop(relay, &hop);
+            self.drop_hop(relay, &hop);
+            if hop.to.contains(relay) && !self.partitions.blocks(hop.from, relay) {
+                self.refuse_connection(relay, hop.origin, depth, &hop.message);
+            }
+            return;
         }
         if self.partitions.blocks(hop.from, relay) {
             self.recorder.record(|trace| trace.add_loss(self.now, relay, hop.key.into(), DropCause::Partition));

@@ -101,12 +101,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Sends a message that has passed the byzantine filter, either directly or through relays.
     pub(super) fn route_message(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
         let kind = message.kind();
+        self.route_without_triggers(from, to, depth, message);
+        self.notify_triggers(from, NodeAction::Sent(kind));
+    }
+
+    #[inline]
+    pub(super) fn route_without_triggers(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
         match self.links.next_hop(from, to) {
             NextHop::Via(_) if self.relays_hop_by_hop() => self.send_relayed(from, to, depth, message),
             NextHop::Direct | NextHop::Via(_) => self.send_to_neighbour(from, to, depth, message),
             NextHop::Unreachable => self.record_missing_route(from, to, &message),
         }
-        self.notify_triggers(from, NodeAction::Sent(kind));
     }
 
     fn send_to_neighbour(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
