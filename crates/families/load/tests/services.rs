@@ -132,6 +132,135 @@ fn learning_balancers_avoid_a_slow_replica() {
 }
 
 #[test]
+fn presets_follow_the_options_that_their_systems_derive_from() {
+    let cases = [
+        // The waits are 0.5, 1, 2, 4 and 5 s.
+        (">preset=envoy >attempts=6 >backoff=500ms", "op.latency", 12.512),
+        (">preset=envoy >attempts=6 >backoff=10ms", "op.latency", 0.262),
+        (">preset=envoy >attempts=3 >backoff=1s >max-backoff=1s", "op.latency", 2.006),
+        (">preset=grpc >attempts=3 >backoff=2s", "op.latency", 4.006),
+        (">preset=grpc >attempts=3 >max-backoff=50ms", "op.latency", 0.106),
+        // A call that has just failed is no active request, so even 100 % allow no retry (envoyproxy/envoy#30205).
+        (">preset=envoy >budget-percent=100 >concurrent-retries=0", "service.requests", 1.0),
+        (">preset=envoy >budget-percent=100 >concurrent-retries=0 >budget-base=calls", "service.requests", 2.0),
+    ];
+    check(PAIR, "@server.failure-rate=1 workload.reads.count=1 >jitter=none", &cases);
+}
+
+#[test]
+fn a_failure_sends_the_next_hedge_at_once() {
+    let cases = [
+        ("@server.failure-rate=1", "op.latency", 0.006),
+        ("@server.failure-rate=1 >hedge-on-failure=false >jitter=none", "op.latency", 0.306),
+        ("@server.failure-rate=1 >max-tokens=2 >deadline=15s", "op.latency", 0.002),
+        ("@server.failure-rate=1 >retry-on=connect-failure", "op.latency", 0.002),
+        // The first attempt is slow, the hedge after 1 s is refused, and the third attempt takes 100 ms.
+        (
+            "@server.replicas=3 @server.service-time=100ms @server.group.slow.slowdown=50 @server.group.bad.failure-rate=1",
+            "op.latency",
+            1.104,
+        ),
+    ];
+    check(PAIR, ">preset=grpc >attempts=3 >hedging-delay=1s workload.reads.count=1", &cases);
+}
+
+#[test]
+fn retries_avoid_the_chosen_replicas_and_follow_the_chosen_failures() {
+    let common = "workload.reads.count=2000 >balancer=random @server.replicas=3 @server.group.bad={replicas=2,failure-rate=1}";
+    for (avoids, expected) in [("none", 19.0 / 27.0), ("previous", 5.0 / 6.0), ("tried", 1.0)] {
+        let changes = format!("{common} >attempts=3 >retry-avoids={avoids}");
+        check_range(PAIR, &changes, "availability", expected - 0.05..=expected + 0.05);
+    }
+    let cases = [
+        ("@server.service-time=1s", "service.requests", 24.0),
+        ("@server.service-time=1s >retry-on=error", "service.requests", 12.0),
+        ("@server.failure-rate=1 >retry-on=error", "service.requests", 24.0),
+        ("@server.failure-rate=1 >retry-on=connect-failure", "service.requests", 12.0),
+    ];
+    check(PAIR, ">attempts=2 >timeout=100ms", &cases);
+}
+
+#[test]
+fn ejections_keep_their_limits() {
+    let cases = [
+        ("", "service.ejections", 1.0),
+        (">always-eject-one=false", "service.ejections", 0.0),
+        (">always-eject-one=false >max-ejection-percent=34", "service.ejections", 1.0),
+        (">max-ejection-percent=100", "service.ejections", 2.0),
+        (">max-ejection-percent=100 >eject-last=true", "service.requests", 3.0),
+        (">max-ejection-percent=100 >eject-last=true >panic-threshold=50", "service.requests", 12.0),
+        // Envoy ejects its only host, and still sends it every request (envoyproxy/envoy#2671).
+        ("@server.replicas=1 >eject-last=true >panic-threshold=50", "service.ejections", 1.0),
+        ("@server.replicas=1 >eject-last=true >panic-threshold=50", "service.requests", 12.0),
+    ];
+    check(PAIR, "@server.replicas=3 @server.failure-rate=1 >eject-after=1", &cases);
+}
+
+#[test]
+fn ejections_grow_up_to_their_longest() {
+    // A request comes every second, so the next ejection follows within a second of the end of the last.
+    let common = "duration=1000s workload.reads.count=990 workload.reads.every=1s @server.failure-rate=1 >eject-after=1 \
+        >eject-last=true >attempts=1 >base-ejection-time=150s";
+    let cases = [
+        ("", "service.ejections", 4.0),
+        (">max-ejection-time=150s", "service.ejections", 7.0),
+        (">max-ejection-time=150s >ejection-interval=200s", "service.ejections", 5.0),
+        (">preset=envoy >base-ejection-time=250s", "service.ejections", 4.0),
+        (">base-ejection-time=250s", "service.ejections", 3.0),
+    ];
+    check(PAIR, common, &cases);
+}
+
+#[test]
+fn sweeps_eject_by_success_rate_and_failure_percentage() {
+    // One failing replica of five is two standard deviations below the mean. Each gets 200 requests before the sweep.
+    let common =
+        ">preset=grpc >attempts=1 workload.reads.count=1500 duration=16s @server.replicas=5 @server.group.bad.failure-rate=1";
+    let cases = [
+        (">success-rate-stdev-factor=1.9", "service.ejections", 1.0),
+        (">success-rate-stdev-factor=2.1", "service.ejections", 0.0),
+        (">success-rate-stdev-factor=1.9 >success-rate-request-volume=300", "service.ejections", 0.0),
+        (">failure-percentage-threshold=85", "ops.refused", 200.0),
+        (">failure-percentage-threshold=85 >minimum-hosts=6", "ops.refused", 300.0),
+    ];
+    check(PAIR, common, &cases);
+}
+
+#[test]
+fn a_crashed_process_refuses_and_a_dead_machine_is_silent() {
+    let cases = [
+        ("faults=[{at='1ms',crash=1}]", "op.latency_max", 0.004),
+        ("faults=[{at='1ms',crash=1}] >idempotent=false >retry-on=connect-failure", "ops.ok", 12.0),
+        ("faults=[{at='1ms',crash=1}] >skip-disconnected=true", "op.latency_max", 0.002),
+        ("faults=[{at='1ms',crash=1}] @server.connections=false", "op.latency_max", 1.002),
+        ("faults=[{at='1ms',leave=1}]", "op.latency_max", 1.002),
+        ("faults=[{at='1ms',crash=1},{at='1ms',partition={isolate=1}}]", "op.latency_max", 1.002),
+        // The first call meets the crashed process, then the dead machine, then the third replica.
+        ("faults=[{at='1ms',crash=1},{at='1ms',leave=2}] >attempts=3 workload.reads.count=1", "op.latency", 1.004),
+        // The crash comes 40 ms after the first call, and the reset takes 1 ms.
+        ("faults=[{at='50ms',crash=1}] @server.service-time=500ms workload.reads.count=1", "op.latency", 0.543),
+        ("faults=[{at='50ms',crash=1}] @server.service-time=500ms workload.reads.count=1 >idempotent=false", "ops.refused", 1.0),
+    ];
+    check(PAIR, "@server.replicas=3 @server.connections=true >attempts=2 >timeout=1s", &cases);
+}
+
+#[test]
+fn a_draining_replica_finishes_its_calls_and_takes_no_others() {
+    let cases = [
+        ("@server.drain-at=5ms", "service.imbalance", 2.0),
+        // The first request is on its way when the replica begins to drain.
+        ("@server.drain-at=10500us", "op.latency_max", 0.104),
+        ("@server.drain-at=10500us @server.drain-replicas=0", "ops.ok", 0.0),
+        ("@server.drain-at=15ms faults=[{when='drained',crash='there'}]", "ops.ok", 12.0),
+        ("@server.drain-at=5ms faults=[{at='6ms',for='1ms',crash=1}] >reconnect-every=1ms", "service.imbalance", 1.0),
+    ];
+    let common = "@server={replicas=2,workers=12,service-time='100ms',connections=true,drain-replicas=1}";
+    check(PAIR, common, &cases);
+    check_range(&scenario("-rolling"), "", "availability", 1.0..=1.0);
+    check_range(&scenario("-rolling"), "parameters.drain=0s", "ops.refused", 10.0..=35.0);
+}
+
+#[test]
 fn a_breaker_stops_a_cascade_and_scaling_ends_shedding() {
     check_range(&scenario("-cascade"), "", "availability", 0.95..=1.0);
     check_range(&scenario("-cascade"), "@web.call.recommender.breaker=false", "availability", 0.0..=0.5);
@@ -186,6 +315,9 @@ fn errors_name_their_key() {
         (">attempts=0", "service.client.call.server.attempts"),
         (">hedging-delay=1s", "service.client.call.server.hedging-delay"),
         (">preset=grpc >attempts=6", "at most 5"),
+        (">max-ejection-time=1s", "shorter than base-ejection-time"),
+        (">failure-percentage-threshold=85", "needs sweeps"),
+        ("@server.drain-replicas=2", "service.server.drain-replicas"),
         ("@client.call.db={}", "there is no service \"db\""),
         ("@server.call.client={}", "leads back to server"),
         ("@server.call=3", "expected named tables"),

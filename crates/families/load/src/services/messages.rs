@@ -21,6 +21,27 @@ pub(crate) enum Msg {
     /// From the autoscaler: callers should use this many of the first replicas.
     #[kind(heartbeat)]
     Scale { replicas: u32 },
+    /// From the machine of a replica that has just crashed.
+    Reset,
+    /// From the machine of a crashed replica, in answer to an attempt.
+    ConnectionRefused { call: u64, attempt: u32 },
+    /// The sender takes no new calls.
+    Draining,
+    /// From a draining replica, in answer to an attempt.
+    Declined { call: u64, attempt: u32 },
+    /// An attempt that another replica has declined.
+    #[kind(retry)]
+    Resend(Request),
+    /// To a replica that the caller skips. It answers once it serves again.
+    #[kind(recovery)]
+    Connect,
+    #[kind(recovery)]
+    Connected,
+}
+
+impl Msg {
+    /// The last kinds occur only if a service has connections or drains.
+    pub(super) const CONNECTION_KIND_COUNT: usize = 7;
 }
 
 /// One attempt of a call.
@@ -101,7 +122,7 @@ pub(crate) enum Event {
     /// An attempt got its reply or timed out.
     #[fact(monitor_only)]
     #[story(skip)]
-    AttemptEnded { callee: NodeId, is_success: bool, response_time: i64 },
+    AttemptEnded { callee: NodeId, call: u64, is_success: bool, response_time: i64 },
     /// A call succeeded or failed for good.
     #[fact(monitor_only)]
     #[story(skip)]
@@ -122,4 +143,17 @@ pub(crate) enum Event {
     #[fact(not_stored)]
     #[story("scaled to {replicas} replicas")]
     Scaled { replicas: u32 },
+    /// A replica began to drain.
+    #[fact(not_stored)]
+    #[story("began to drain")]
+    Draining,
+    /// A draining replica answered its last request.
+    #[fact(not_stored)]
+    #[story("finished draining")]
+    Drained,
+}
+
+impl Event {
+    /// The last kinds occur only if a service drains.
+    pub(super) const DRAIN_KIND_COUNT: usize = 2;
 }

@@ -116,7 +116,7 @@ impl Tallies {
 
     pub(super) fn record(&mut self, settings: &Settings, now: Time, node: NodeId, event: &Event) {
         let service = match *event {
-            Event::AttemptEnded { callee, is_success: true, response_time } => {
+            Event::AttemptEnded { callee, is_success: true, response_time, .. } => {
                 return self.record_successful_attempt(settings, Time(now.0.saturating_sub(response_time.max(0) as u64)), callee);
             }
             Event::Sent | Event::AttemptEnded { .. } => return,

@@ -14,11 +14,14 @@ mod queue;
 mod replica;
 mod scaling;
 mod server;
+mod shutdown;
 
+use messages::{Event, Msg};
 pub(crate) use options::{Mistake, layout};
 use replica::Replica;
 
 use quorate::prelude::*;
+use quorate_engine::{FactKind, MessageKind};
 
 /// The protocol `services`.
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Replica>();
@@ -35,7 +38,8 @@ impl Declaration for Replica {
     const SOURCE: &'static str = "Mitzenmacher, How Useful Is Old Information?, 2000; Dean and Barroso, The Tail at Scale, 2013; \
         Bronson et al., Metastable Failures in Distributed Systems, 2021";
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
-    const TIMED_CHECKS: &'static [&'static str] = &["recovers", "retries-bounded", "breaker-holds", "durations-not-negative"];
+    const TIMED_CHECKS: &'static [&'static str] =
+        &["recovers", "retries-bounded", "breaker-holds", "durations-not-negative", "hedges-at-once"];
     const CASES: &'static [CasesOfChecks] = &[
         (
             Cases::Messages(&["request", "read", "write", "retry"]),
@@ -64,19 +68,31 @@ impl Declaration for Replica {
         "load/services-hedging.toml",
         "load/services-overload.toml",
         "load/services-queue.toml",
+        "load/services-rolling.toml",
         "load/services-scaling.toml",
         "load/services-throttling.toml",
         "load/services-swarm.toml",
+        "load/services-connections-swarm.toml",
         "course/checkout.toml",
         "course/layers.toml",
         "course/rush.toml",
         "museum/breaker-flap.toml",
+        "museum/hedge-hangs.toml",
+        "museum/hedge-waits.toml",
         "museum/lb-retry-unsafe.toml",
         "museum/lb-same-host-twice.toml",
         "museum/lb-sinkhole.toml",
         "museum/lb-stale-herd.toml",
         "museum/negative-latency.toml",
     ];
+
+    fn nemesis_events(settings: &options::Settings) -> (&'static [FactKind], &'static [MessageKind]) {
+        let (facts, messages) = (Event::KINDS, Msg::KINDS);
+        if settings.services.iter().any(|service| service.options.connections || service.options.drains()) {
+            return (facts, messages);
+        }
+        (&facts[..facts.len() - Event::DRAIN_KIND_COUNT], &messages[..messages.len() - Msg::CONNECTION_KIND_COUNT])
+    }
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {
         metrics::report(run, report);

@@ -2,18 +2,20 @@
 
 use super::Ctx;
 use super::agenda::{Agenda, Alarm, Wake};
-use super::caller::Caller;
+use super::caller::{Caller, Ending};
 use super::checks::Observer;
 use super::messages::{Event, Msg, Work};
 use super::options::{Service, Settings};
 use super::scaling::Autoscaler;
 use super::server::Server;
+use super::shutdown::{self, Phase};
 use quorate::objects::job::{Request, Response};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Replica {
     service_name: &'static str,
+    pub(super) phase: Phase,
     pub(super) agenda: Agenda,
     pub(super) server: Server,
     pub(super) caller: Caller,
@@ -45,11 +47,16 @@ impl Actor for Replica {
             self.report_load(ctx);
         }
         self.start_scaling(ctx);
+        self.start_sweeps(ctx);
+        self.schedule_drain(ctx);
         self.settle(ctx);
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
         self.agenda.read_clock(ctx);
+        if self.phase != Phase::Serving {
+            return ctx.refuse(operation);
+        }
         self.admit(ctx, Work { operation, key: request.key, size: request.size }, None);
         self.settle(ctx);
     }
@@ -57,14 +64,24 @@ impl Actor for Replica {
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Msg) {
         self.agenda.read_clock(ctx);
         match message {
-            Msg::Call(request) => self.handle_call(ctx, from, request),
-            Msg::Reply { call, attempt, status } => self.handle_reply(ctx, call, attempt, status),
+            Msg::Call(request) | Msg::Resend(request) => self.handle_call(ctx, from, request),
+            Msg::Reply { call, attempt, status } => self.handle_reply(ctx, from, call, attempt, status),
             Msg::Load { requests } => {
                 let edge = ctx.options().edge_between(ctx.node(), from);
                 self.caller.pool(edge).record_report(own_service(ctx).edges[edge].replica(from), requests);
             }
             Msg::Usage { permille } => self.autoscaler.record_usage(from, permille),
-            Msg::Scale { replicas } => self.caller.pool(ctx.options().edge_between(ctx.node(), from)).scale(replicas),
+            Msg::Scale { replicas } => {
+                let edge = ctx.options().edge_between(ctx.node(), from);
+                self.caller.pool(edge).scale(&own_service(ctx).edges[edge].options, replicas);
+            }
+            Msg::Reset => self.handle_reset(ctx, from),
+            Msg::ConnectionRefused { call, attempt } => self.handle_connection_refused(ctx, from, call, attempt),
+            Msg::Draining => self.disconnect(ctx, from),
+            Msg::Declined { call, attempt } => self.handle_declined(ctx, from, call, attempt),
+            Msg::Connect if self.phase == Phase::Serving => ctx.send(from, Msg::Connected),
+            Msg::Connect => {}
+            Msg::Connected => self.handle_connected(ctx, from),
         }
         self.settle(ctx);
     }
@@ -77,9 +94,18 @@ impl Actor for Replica {
 
     fn summary(&self) -> StateSummary {
         let waiting = self.server.queue.len() as u64;
-        let role = if self.caller.has_open_breaker() { "breaker open" } else { self.service_name };
+        let role = match self.phase {
+            Phase::Serving if self.caller.has_open_breaker() => "breaker open",
+            Phase::Serving => self.service_name,
+            Phase::Draining => "draining",
+            Phase::Drained => "drained",
+        };
         // Diagrams name only highlighted roles.
         StateSummary::new(role, (waiting > 0).then_some(("queue", waiting))).highlighted_if(true)
+    }
+
+    fn messages_while_down(&self, settings: &Settings, node: NodeId, arrived: Option<(NodeId, &Msg)>) -> Vec<(NodeId, Msg)> {
+        shutdown::messages_while_down(settings.service_of(node), arrived)
     }
 
     fn reads_clocks(_: &Settings) -> bool {
@@ -96,16 +122,20 @@ impl Replica {
             self.dispatch(ctx);
         }
         self.shed_excess(ctx);
+        self.finish_draining(ctx);
         self.agenda.arm(ctx);
     }
 
     fn handle_alarm(&mut self, ctx: &mut Ctx<'_>, alarm: Alarm) {
         match alarm {
             Alarm::Processed { task } => self.handle_processed(ctx, task),
-            Alarm::Timeout { call, attempt } => self.end_attempt(ctx, call, attempt, None),
+            Alarm::Timeout { call, attempt } => self.end_attempt(ctx, call, attempt, Ending::Timeout),
             Alarm::Retry { call } => self.attempt(ctx, call),
             Alarm::Hedge { call } => self.hedge(ctx, call),
-            Alarm::Readmit { edge, replica } => self.caller.pool(edge).readmit(replica),
+            Alarm::Readmit { edge, replica } => self.caller.pool(edge).readmit(&own_service(ctx).edges[edge].options, replica),
+            Alarm::Sweep { edge } => self.sweep(ctx, edge),
+            Alarm::Reconnect { callee } => self.reconnect(ctx, callee),
+            Alarm::Drain => self.drain(ctx),
             Alarm::ReportLoad => self.report_load(ctx),
             Alarm::ReportUsage => self.report_usage(ctx),
             Alarm::DecideScale => self.decide_scale(ctx),

@@ -8,6 +8,7 @@ use super::options::{CallOrder, Discipline};
 use super::queue::{Codel, Queue};
 use super::replica::{Replica, own_service};
 use super::scaling::Workers;
+use super::shutdown::Phase;
 use quorate::objects::job::Response;
 use quorate::prelude::*;
 
@@ -26,6 +27,12 @@ pub(super) struct Server {
     versions: ChunkMap<u32, u64>,
     /// The attempts that are not idempotent, so that a copy made by the network has no effect.
     seen: ChunkSet<(NodeId, u64, u32, bool)>,
+}
+
+impl Server {
+    pub(super) fn request_count(&self) -> usize {
+        self.queue.len() + self.running.len()
+    }
 }
 
 /// A request at this replica.
@@ -51,8 +58,14 @@ impl Replica {
     pub(super) fn handle_call(&mut self, ctx: &mut Ctx<'_>, from: NodeId, request: Request) {
         let edge = &ctx.options().service_of(from).edges[ctx.options().edge_between(from, ctx.node())];
         let identity = (from, request.call, request.attempt, request.access == Access::Read);
-        if edge.options.idempotent || self.server.seen.insert(identity) {
+        if !edge.options.idempotent && !self.server.seen.insert(identity) {
+            return;
+        }
+        // A write continues an attempt that the replica has already taken.
+        if self.phase == Phase::Serving || matches!(request.access, Access::Write(_)) {
             self.admit(ctx, request.work, Some((from, request)));
+        } else {
+            ctx.send(from, Msg::Declined { call: request.call, attempt: request.attempt });
         }
     }
 
@@ -170,7 +183,7 @@ impl Replica {
 
     pub(super) fn report_load(&mut self, ctx: &mut Ctx<'_>) {
         let service = own_service(ctx);
-        let requests = (self.server.queue.len() + self.server.running.len()) as u32;
+        let requests = self.server.request_count() as u32;
         ctx.multicast(service.subscribers.iter(), Msg::Load { requests });
         self.agenda.add(service.options.report_every, Alarm::ReportLoad);
     }

@@ -11,12 +11,14 @@ use std::borrow::Cow;
 const TIMING_HALF_AGE: Nanos = 10 * SECOND;
 
 impl Pool {
-    /// Chooses a replica, and another one than `previous` if it can.
-    pub(super) fn choose(&mut self, ctx: &mut Ctx<'_>, edge: &Edge, now: Nanos, key: u32, previous: Option<usize>) -> usize {
+    /// Chooses a replica, and none of `avoided` if it can. Later entries of `avoided` take precedence.
+    pub(super) fn choose(&mut self, ctx: &mut Ctx<'_>, edge: &Edge, now: Nanos, key: u32, avoided: &[usize]) -> usize {
         self.expire_penalties(now);
         let mut candidates = Cow::from(&self.usable[..]);
-        if let Some(previous) = previous.filter(|_| candidates.len() > 1) {
-            candidates.to_mut().retain(|replica| *replica != previous);
+        for avoided in avoided.iter().rev() {
+            if candidates.len() > 1 {
+                candidates.to_mut().retain(|replica| replica != avoided);
+            }
         }
         let (options, candidates) = (&edge.options, &*candidates);
         let load = |replica: usize| f64::from(self.hosts[replica].load(options));

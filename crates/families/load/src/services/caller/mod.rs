@@ -2,6 +2,8 @@
 
 mod balancer;
 mod breaker;
+mod connections;
+mod outliers;
 mod pool;
 mod retry;
 
@@ -9,7 +11,7 @@ use super::Ctx;
 use super::agenda::{Alarm, AlarmId};
 use super::messages::{Access, Event, Msg, Request, Status, Work};
 use super::metrics::Measure;
-use super::options::{Balancer, Edge, Mistake, Settings};
+use super::options::{Balancer, CallOptions, Edge, Mistake, RetryAvoids, RetryOn, Settings};
 use super::replica::{Replica, own_service};
 use super::server::Task;
 use breaker::{Breaker, Transition};
@@ -48,7 +50,8 @@ struct Call {
 struct Progress {
     attempt_count: u32,
     unanswered_count: u32,
-    last_replica: Option<usize>,
+    /// The replicas that the next attempt avoids, the latest last.
+    avoided: Vec<usize>,
     hedge: Option<AlarmId>,
     backoff: Backoff,
     /// Whether the budget has granted this call a retry or a hedge.
@@ -66,12 +69,46 @@ struct Attempt {
     position: u32,
     breaker_epoch: u64,
     timeout: Option<AlarmId>,
+    is_resent: bool,
+}
+
+/// How an attempt ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Ending {
+    Reply(Status),
+    Timeout,
+    /// The replica crashed, before or after it processed the request.
+    Reset,
+    /// The replica was down or draining, and did not take the request.
+    NotConnected,
+}
+
+impl Ending {
+    fn allows_retry(self, settings: &Settings, options: &CallOptions) -> bool {
+        let is_safe = match self {
+            Ending::Reply(Status::Refused) | Ending::NotConnected => true,
+            Ending::Timeout if settings.has(Mistake::RetryUnsafe) => true,
+            _ => options.idempotent,
+        };
+        let is_covered = match options.retry_on {
+            RetryOn::Any => true,
+            RetryOn::Error => self != Ending::Timeout,
+            RetryOn::ConnectFailure => self == Ending::NotConnected,
+        };
+        is_safe && is_covered
+    }
+}
+
+impl Upstream {
+    fn grants_retry(&mut self, options: &CallOptions, progress: &mut Progress) -> bool {
+        self.budget.grants(options, self.pool.unanswered_count(), &mut progress.is_retrying)
+    }
 }
 
 impl Caller {
     pub(super) fn new(settings: &Settings, node: NodeId) -> Caller {
         let upstream = |edge: &Edge| Upstream {
-            pool: Pool::new(&settings.services[edge.callee], node),
+            pool: Pool::new(&settings.services[edge.callee], &edge.options, node),
             breaker: Breaker::default(),
             budget: RetryBudget::new(&edge.options),
         };
@@ -102,13 +139,14 @@ impl Replica {
         self.attempt(ctx, id);
     }
 
-    /// Sends the next attempt, unless the deadline, the limit on requests or the breaker forbids it.
+    /// Sends the next attempt, unless the deadline, the limit on requests, ejections or the breaker forbid it.
     pub(super) fn attempt(&mut self, ctx: &mut Ctx<'_>, id: u64) {
         let (call, now) = (&self.caller.calls[&id], self.agenda.now);
         let (edge, upstream) = (&own_service(ctx).edges[call.edge], &mut self.caller.upstreams[call.edge]);
         let has_time = call.deadline.is_none_or(|deadline| now < deadline);
         let has_room = edge.options.max_requests == 0 || upstream.pool.unanswered_count() < edge.options.max_requests;
-        if has_time && has_room && upstream.breaker.admits(ctx.options(), &edge.options, now) {
+        let has_replica = !upstream.pool.usable.is_empty();
+        if has_time && has_room && has_replica && upstream.breaker.admits(ctx.options(), &edge.options, now) {
             self.send_attempt(ctx, edge, id);
         } else if call.progress.unanswered_count == 0 {
             self.end_call(ctx, id, false);
@@ -119,20 +157,22 @@ impl Replica {
         let (options, now, sent) = (&edge.options, self.agenda.now, self.stopwatch(ctx, edge));
         let call = self.caller.calls.get_mut(&id).expect("only a call in progress makes attempts");
         let (Upstream { pool, breaker, .. }, progress) = (&mut self.caller.upstreams[call.edge], &mut call.progress);
-        let replica = pool.choose(ctx, edge, now, call.work.key, progress.last_replica);
-        progress.last_replica = Some(replica);
+        let replica = pool.choose(ctx, edge, now, call.work.key, &progress.avoided);
+        if options.retry_avoids != RetryAvoids::None && options.attempts > 1 {
+            progress.avoided.retain(|tried| options.retry_avoids == RetryAvoids::Tried && *tried != replica);
+            progress.avoided.push(replica);
+        }
         progress.attempt_count += 1;
         progress.unanswered_count += 1;
         let (attempt, timeout) = (progress.attempt_count, earliest(call.deadline, now, options.timeout).map(|end| end - now));
-        let access = if options.optimistic { Access::Read } else { Access::Plain };
-        let request = Request { call: id, attempt, work: call.work, access, timeout };
+        let request = Request { call: id, attempt, work: call.work, access: options.first_access(), timeout };
         ctx.attribute_to(call.work.operation);
         ctx.send(edge.node(replica), Msg::Call(request));
         ctx.fact(Event::Sent);
 
         let timeout = timeout.map(|timeout| self.agenda.add(timeout, Alarm::Timeout { call: id, attempt }));
         let (position, breaker_epoch) = (pool.record_attempt(options, replica), breaker.epoch());
-        let pending = Attempt { edge: call.edge, replica, request, sent, position, breaker_epoch, timeout };
+        let pending = Attempt { edge: call.edge, replica, request, sent, position, breaker_epoch, timeout, is_resent: false };
         self.caller.attempts.insert((id, attempt), pending);
         if options.hedging_delay > 0 && attempt < options.attempts {
             progress.hedge = Some(self.agenda.add(options.hedging_delay, Alarm::Hedge { call: id }));
@@ -148,13 +188,38 @@ impl Replica {
     pub(super) fn hedge(&mut self, ctx: &mut Ctx<'_>, id: u64) {
         let call = self.caller.calls.get_mut(&id).expect("the end of a call cancels its hedge");
         let options = &own_service(ctx).edges[call.edge].options;
-        if self.caller.upstreams[call.edge].budget.grants(options, &mut call.progress.is_retrying) {
+        call.progress.hedge = None;
+        if self.caller.upstreams[call.edge].grants_retry(options, &mut call.progress) {
             self.attempt(ctx, id);
+        } else if call.progress.unanswered_count == 0 {
+            if !ctx.options().has(Mistake::HedgeHangs) {
+                self.end_call(ctx, id, false);
+            } else if let Some(deadline) = call.deadline {
+                self.agenda.add(deadline.saturating_sub(self.agenda.now), Alarm::Retry { call: id });
+            }
         }
     }
 
-    pub(super) fn handle_reply(&mut self, ctx: &mut Ctx<'_>, id: u64, number: u32, status: Status) {
-        let Status::Version(version) = status else { return self.end_attempt(ctx, id, number, Some(status)) };
+    /// gRFC A6: a failure cuts the hedging delay short, and one that allows no retry ends the whole call.
+    fn hedge_after_failure(&mut self, ctx: &mut Ctx<'_>, id: u64, ending: Ending) {
+        let call = self.caller.calls.get_mut(&id).expect("only a call in progress hedges");
+        let (options, progress) = (&own_service(ctx).edges[call.edge].options, &mut call.progress);
+        let is_exhausted = progress.attempt_count >= options.attempts;
+        if !ending.allows_retry(ctx.options(), options) || is_exhausted && progress.unanswered_count == 0 {
+            return self.end_call(ctx, id, false);
+        }
+        let waits = progress.hedge.is_some() && ctx.options().has(Mistake::HedgeWaits);
+        if !is_exhausted && !waits {
+            self.agenda.cancel(progress.hedge);
+            self.hedge(ctx, id);
+        }
+    }
+
+    pub(super) fn handle_reply(&mut self, ctx: &mut Ctx<'_>, from: NodeId, id: u64, number: u32, status: Status) {
+        if !self.awaits(ctx, from, id, number) {
+            return;
+        }
+        let Status::Version(version) = status else { return self.end_attempt(ctx, id, number, Ending::Reply(status)) };
         if let Some(attempt) = self.caller.attempts.get_mut(&(id, number))
             && attempt.request.access == Access::Read
         {
@@ -164,18 +229,20 @@ impl Replica {
         }
     }
 
-    /// `status` is `None` after a timeout.
-    pub(super) fn end_attempt(&mut self, ctx: &mut Ctx<'_>, id: u64, number: u32, status: Option<Status>) {
+    pub(super) fn end_attempt(&mut self, ctx: &mut Ctx<'_>, id: u64, number: u32, ending: Ending) {
         let Some(attempt) = self.caller.attempts.remove(&(id, number)) else { return };
         self.agenda.cancel(attempt.timeout);
-        if status.is_none() {
+        if ending == Ending::Timeout {
             ctx.fact(Event::TimedOut { callee: own_service(ctx).edges[attempt.edge].node(attempt.replica) });
         }
-        let is_success = status.map_or(ctx.options().has(Mistake::SilenceIsSuccess), |status| status == Status::Served);
+        let is_success =
+            ending == Ending::Reply(Status::Served) || ending == Ending::Timeout && ctx.options().has(Mistake::SilenceIsSuccess);
         self.record_result(ctx, &attempt, is_success);
         let Some(call) = self.caller.calls.get_mut(&id) else { return };
         call.progress.unanswered_count -= 1;
-        if is_success || call.progress.unanswered_count == 0 && !self.schedule_retry(ctx, id, status) {
+        if !is_success && own_service(ctx).edges[call.edge].options.hedges_on_failure() {
+            self.hedge_after_failure(ctx, id, ending);
+        } else if is_success || call.progress.unanswered_count == 0 && !self.schedule_retry(ctx, id, ending) {
             self.end_call(ctx, id, is_success);
         }
     }
@@ -185,14 +252,14 @@ impl Replica {
         let (edge, now) = (&own_service(ctx).edges[attempt.edge], self.agenda.now);
         let (options, callee) = (&edge.options, edge.node(attempt.replica));
         let response_time = self.stopwatch(ctx, edge) - attempt.sent;
-        ctx.fact(Event::AttemptEnded { callee, is_success, response_time });
-        let Upstream { pool, breaker, budget } = &mut self.caller.upstreams[attempt.edge];
+        ctx.fact(Event::AttemptEnded { callee, call: attempt.request.call, is_success, response_time });
+        let pool = self.caller.pool(attempt.edge);
         let penalty = if is_success || ctx.options().has(Mistake::Sinkhole) { 0 } else { options.error_penalty };
         pool.record_response(attempt, now, response_time, penalty);
-        if let Some(duration) = pool.detect_outlier(options, attempt.replica, is_success) {
-            ctx.fact(Event::Ejected { callee });
-            self.agenda.add(duration, Alarm::Readmit { edge: attempt.edge, replica: attempt.replica });
+        if pool.hosts[attempt.replica].health.record_result(options, is_success) {
+            self.eject(ctx, attempt.edge, attempt.replica);
         }
+        let Upstream { breaker, budget, .. } = &mut self.caller.upstreams[attempt.edge];
         budget.record_result(options, is_success);
         let service = ctx.options().services[edge.callee].name;
         match breaker.record_result(options, now, attempt.breaker_epoch, is_success) {
@@ -203,18 +270,17 @@ impl Replica {
     }
 
     /// Returns whether the call gets another attempt.
-    fn schedule_retry(&mut self, ctx: &mut Ctx<'_>, id: u64, status: Option<Status>) -> bool {
+    fn schedule_retry(&mut self, ctx: &mut Ctx<'_>, id: u64, ending: Ending) -> bool {
         let (settings, call) = (ctx.options(), self.caller.calls.get_mut(&id).expect("only a call in progress retries"));
         let (options, progress) = (&own_service(ctx).edges[call.edge].options, &mut call.progress);
         self.agenda.cancel(progress.hedge.take());
-        let is_safe = options.idempotent || status.map_or(settings.has(Mistake::RetryUnsafe), |status| status == Status::Refused);
-        if !is_safe || progress.attempt_count >= options.attempts {
+        if !ending.allows_retry(settings, options) || progress.attempt_count >= options.attempts {
             return false;
         }
         let wait = progress.backoff.next_wait(ctx, options);
-        let skips_budget = status.is_none() && settings.has(Mistake::UnbudgetedRetries);
+        let skips_budget = ending == Ending::Timeout && settings.has(Mistake::UnbudgetedRetries);
         let is_granted = call.deadline.is_none_or(|deadline| self.agenda.now + wait < deadline)
-            && (skips_budget || self.caller.upstreams[call.edge].budget.grants(options, &mut progress.is_retrying));
+            && (skips_budget || self.caller.upstreams[call.edge].grants_retry(options, progress));
         if is_granted {
             self.agenda.add(wait, Alarm::Retry { call: id });
         }

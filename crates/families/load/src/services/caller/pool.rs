@@ -1,26 +1,29 @@
 //! A caller's knowledge about the replicas of one service: their loads, their response times, and which ones it may use.
 
 use super::Attempt;
+use super::outliers::Health;
+use crate::services::agenda::AlarmId;
 use crate::services::options::{CallOptions, LoadSignal, Service};
 use quorate::prelude::*;
 use std::collections::VecDeque;
 
 /// A new sample has one part in this many of a moving average.
 const SMOOTHING: i64 = 10;
-const EJECTION_FACTOR_MAX: u64 = 10;
 /// Weights count in thousandths.
 const UNIT_WEIGHT: f64 = 1_000.0;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Pool {
     pub(super) hosts: Vec<Host>,
-    /// The active replicas that are not ejected, in ascending order. Never empty.
+    /// The replicas among which the balancer chooses, in ascending order. Empty only with `eject-last`.
     pub(super) usable: Vec<usize>,
     /// The replica that round robin chose last.
     pub(super) turn: usize,
     /// Stands in for the timing of a replica that has not answered yet.
     pub(super) latest_timing: Timing,
-    active_count: usize,
+    pub(super) active_count: usize,
+    /// Counts only active replicas.
+    pub(super) ejected_count: usize,
     unanswered_count: u32,
     /// The failures that still count as load: when each expires, and its replica.
     penalties: VecDeque<(Nanos, usize)>,
@@ -35,9 +38,9 @@ pub(super) struct Host {
     unanswered_count: u32,
     reported_load: u32,
     penalty_count: u32,
-    consecutive_failures: u32,
-    ejection_count: u64,
-    is_ejected: bool,
+    pub(super) health: Health,
+    /// The next attempt to connect, while the caller skips the replica because it drains or has crashed.
+    pub(super) reconnect: Option<AlarmId>,
 }
 
 /// Moving averages, in ns.
@@ -56,13 +59,13 @@ impl Host {
 }
 
 impl Pool {
-    pub(super) fn new(service: &Service, caller: NodeId) -> Pool {
+    pub(super) fn new(service: &Service, options: &CallOptions, caller: NodeId) -> Pool {
         let weight = |node| service.group_of(NodeId(node)).map_or(1.0, |group| group.weight);
         let hosts = service.nodes.clone().map(|node| Host { weight: (weight(node) * UNIT_WEIGHT) as i64, ..Host::default() });
         // Callers start their rounds at different replicas.
         let replicas = service.options.replicas;
         let mut pool = Pool { hosts: hosts.collect(), turn: ((caller.0 + replicas - 1) % replicas) as usize, ..Pool::default() };
-        pool.scale(replicas);
+        pool.scale(options, replicas);
         pool
     }
 
@@ -82,10 +85,15 @@ impl Pool {
         position
     }
 
-    pub(super) fn record_response(&mut self, attempt: &Attempt, now: Nanos, response_time: i64, penalty: Nanos) {
-        let host = &mut self.hosts[attempt.replica];
-        host.unanswered_count -= 1;
+    /// Stops counting an attempt as unanswered.
+    pub(super) fn release(&mut self, replica: usize) {
+        self.hosts[replica].unanswered_count -= 1;
         self.unanswered_count -= 1;
+    }
+
+    pub(super) fn record_response(&mut self, attempt: &Attempt, now: Nanos, response_time: i64, penalty: Nanos) {
+        self.release(attempt.replica);
+        let host = &mut self.hosts[attempt.replica];
         let response = response_time.max(penalty as i64);
         let sample = Timing { response, per_request: response / i64::from(attempt.position), updated: now };
         let timing = host.timing.get_or_insert(sample);
@@ -108,43 +116,26 @@ impl Pool {
         }
     }
 
-    /// Records a result. If that ejects the replica, returns for how long.
-    pub(super) fn detect_outlier(&mut self, options: &CallOptions, replica: usize, is_success: bool) -> Option<Nanos> {
-        let host = &mut self.hosts[replica];
-        if options.eject_after == 0 || host.is_ejected {
-            return None;
-        }
-        if is_success {
-            (host.consecutive_failures, host.ejection_count) = (0, 0);
-            return None;
-        }
-        host.consecutive_failures += 1;
-        let ejected_max = (self.active_count * options.max_ejection_percent / 100).max(1).min(self.active_count - 1);
-        if host.consecutive_failures < options.eject_after || self.active_count - self.usable.len() >= ejected_max {
-            return None;
-        }
-        (host.is_ejected, host.consecutive_failures) = (true, 0);
-        host.ejection_count += 1;
-        let duration = options.base_ejection_time * host.ejection_count.min(EJECTION_FACTOR_MAX);
-        self.list_usable();
-        Some(duration)
-    }
-
-    pub(crate) fn readmit(&mut self, replica: usize) {
-        self.hosts[replica].is_ejected = false;
-        self.list_usable();
-    }
-
-    pub(crate) fn scale(&mut self, replicas: u32) {
+    pub(crate) fn scale(&mut self, options: &CallOptions, replicas: u32) {
         self.active_count = replicas as usize;
-        self.list_usable();
+        self.list_usable(options);
     }
 
-    fn list_usable(&mut self) {
-        self.usable = (0..self.active_count).filter(|replica| !self.hosts[*replica].is_ejected).collect();
+    pub(super) fn has_connection(&self) -> bool {
+        self.usable.iter().any(|replica| self.hosts[*replica].reconnect.is_none())
+    }
+
+    pub(super) fn list_usable(&mut self, options: &CallOptions) {
+        self.usable = (0..self.active_count).filter(|replica| self.hosts[*replica].health.ejected_until.is_none()).collect();
+        self.ejected_count = self.active_count - self.usable.len();
+        let is_panicking = 100 * self.usable.len() < options.panic_threshold * self.active_count;
         // Scaling down can leave only ejected replicas.
-        if self.usable.is_empty() {
-            self.usable.extend(0..self.active_count);
+        if is_panicking || self.usable.is_empty() && !options.eject_last {
+            self.usable = (0..self.active_count).collect();
+        }
+        // Without any connection, attempts go out and are refused, so that the policy for retries applies.
+        if self.has_connection() {
+            self.usable.retain(|replica| self.hosts[*replica].reconnect.is_none());
         }
     }
 }

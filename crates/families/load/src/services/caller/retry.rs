@@ -1,7 +1,7 @@
 //! When a call may retry: backoff with jitter, and retry budgets.
 
 use crate::services::Ctx;
-use crate::services::options::{Budget, CallOptions, Jitter};
+use crate::services::options::{Budget, BudgetBase, CallOptions, Jitter};
 use quorate::prelude::*;
 
 /// Budgets count in thousandths of a token, as gRPC does.
@@ -64,13 +64,16 @@ impl RetryBudget {
     }
 
     /// Asks for a retry or a hedge. If it is granted, the call counts as retrying until it ends.
-    pub(super) fn grants(&mut self, options: &CallOptions, is_retrying: &mut bool) -> bool {
-        let concurrent_max = options.concurrent_retries.max(self.call_count * options.budget_percent / 100);
+    pub(super) fn grants(&mut self, options: &CallOptions, unanswered_count: u32, is_retrying: &mut bool) -> bool {
+        let concurrent_max = |base: u64| options.concurrent_retries.max(base * options.budget_percent / 100);
         let is_granted = match options.budget {
             Budget::None => true,
             Budget::Tokens => self.balance > options.max_tokens * TOKEN / 2,
             Budget::Ratio => self.balance >= TOKEN,
-            Budget::Concurrent => *is_retrying || self.retrying_count < concurrent_max,
+            Budget::Concurrent => match options.budget_base {
+                BudgetBase::Calls => *is_retrying || self.retrying_count < concurrent_max(self.call_count),
+                BudgetBase::Attempts => self.retrying_count - u64::from(*is_retrying) < concurrent_max(unanswered_count.into()),
+            },
         };
         if is_granted {
             self.balance -= if options.budget == Budget::Ratio { TOKEN } else { 0 };

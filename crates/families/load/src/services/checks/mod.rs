@@ -19,6 +19,7 @@ const BREAKER_HOLDS: &str = "breaker-holds";
 const LESS_LOADED: &str = "prefers-less-loaded";
 const NO_HERD: &str = "no-herd";
 const NOT_NEGATIVE: &str = "durations-not-negative";
+const HEDGES_AT_ONCE: &str = "hedges-at-once";
 const RECOVERS: &str = "recovers";
 
 pub(super) const CHECKS: &[CheckInfo] = &[
@@ -36,6 +37,7 @@ pub(super) const CHECKS: &[CheckInfo] = &[
         "two-choices does not take the same replica more often in a row than chance explains once in 10^14 calls",
     ),
     CheckInfo::new(NOT_NEGATIVE, "no balancer measures a negative response time"),
+    CheckInfo::new(HEDGES_AT_ONCE, "with hedge-on-failure, a call whose attempts have all failed hedges or ends at once"),
 ];
 
 pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
@@ -44,6 +46,11 @@ pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
             finding.or_else(|| Finding::not_judged("services promise nothing once a node is byzantine"))
         });
     }
+    let count = run.monitor.failed_hedged_count;
+    report.revise(HEDGES_AT_ONCE, |finding| match count {
+        0 => Finding::nothing_seen("no attempt of a call with hedge-on-failure failed"),
+        _ => finding.with_cases(count),
+    });
     recovery::report_recovery(run, report);
 }
 
@@ -60,27 +67,49 @@ pub(crate) struct Observer {
     traffic: ChunkMap<(NodeId, usize), Traffic>,
     /// By caller and id: the calls in progress, and all that are not idempotent.
     calls: ChunkMap<(NodeId, u64), SeenCall>,
+    /// The replicas that have begun to drain, and have not restarted since.
+    draining: ChunkSet<NodeId>,
+    /// The failed attempts of calls with `hedge-on-failure`.
+    failed_hedged_count: usize,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct SeenCall {
     is_idempotent: bool,
     attempt_count: u32,
+    failure_count: u32,
+    /// With `hedge-on-failure`: when the last unanswered attempt failed, until the next one is sent.
+    idle_since: Option<Time>,
     is_served: bool,
     /// By attempt, if the call is not idempotent: the replica that processed it, or `None` once it was refused. A replica does
     /// both only if it restarts between two copies that the network made, which is not the caller's fault.
     processed: ChunkMap<u32, Option<NodeId>>,
 }
 
+impl SeenCall {
+    /// Judges the time at which the call makes its next attempt or ends.
+    fn judge_idle_time(&mut self, id: u64, now: Time) -> Judgement {
+        let since = self.idle_since.take().unwrap_or(now);
+        require(since == now, HEDGES_AT_ONCE, || {
+            format!("all attempts of call {id} had failed at {since}, but it neither hedged nor ended until {now}")
+        })
+    }
+}
+
 impl Monitor<Replica> for Observer {
     const PROPERTIES: &'static [&'static str] =
-        &[AT_MOST_ONCE, WAS_SERVED, RETRIES_BOUNDED, BREAKER_HOLDS, LESS_LOADED, NO_HERD, NOT_NEGATIVE];
+        &[AT_MOST_ONCE, WAS_SERVED, RETRIES_BOUNDED, BREAKER_HOLDS, LESS_LOADED, NO_HERD, NOT_NEGATIVE, HEDGES_AT_ONCE];
     const SEES_MESSAGES: bool = true;
 
     fn message_sent(&mut self, at: Time, from: NodeId, to: NodeId, message: &Msg) {
-        if matches!(message, Msg::Call(Request { access: Access::Plain | Access::Read, .. }) | Msg::Reply { .. }) {
-            self.unjudged.push((at, from, to, *message));
-        }
+        let message = match *message {
+            Msg::Call(Request { access: Access::Plain | Access::Read, .. }) | Msg::Resend(_) | Msg::Reply { .. } => *message,
+            Msg::ConnectionRefused { call, attempt } | Msg::Declined { call, attempt } => {
+                Msg::Reply { call, attempt, status: Status::Refused }
+            }
+            _ => return,
+        };
+        self.unjudged.push((at, from, to, message));
     }
 
     fn byzantine(&mut self, _: NodeId) {
@@ -94,6 +123,11 @@ impl Monitor<Replica> for Observer {
             judgement = judgement.and(match self.unjudged[index] {
                 (at, from, to, Msg::Call(request)) => self.judge_attempt(settings, at, from, to, request.call),
                 (_, from, to, Msg::Reply { call, attempt, status }) => self.judge_reply(from, (to, call), attempt, status),
+                (_, from, _, Msg::Resend(request)) => {
+                    // The declined attempt may still take effect, at its new replica.
+                    self.calls.get_mut(&(from, request.call)).map(|call| call.processed.remove(&request.attempt));
+                    Ok(())
+                }
                 _ => Ok(()),
             });
         }
@@ -116,7 +150,8 @@ impl Observer {
         call.is_idempotent = edge.options.idempotent;
         call.attempt_count += 1;
         let (count, limit) = (call.attempt_count, edge.options.attempts);
-        self.traffic(settings, from, index).judge_attempt(settings, edge, at, to, count == 1)?;
+        let idle_time = call.judge_idle_time(id, at);
+        self.traffic(settings, from, index).judge_attempt(settings, edge, at, to, count == 1).and(idle_time)?;
         require(count <= limit, RETRIES_BOUNDED, || format!("call {id} makes {count} attempts, but may make {limit}"))
     }
 
@@ -136,24 +171,37 @@ impl Observer {
     fn judge_event(&mut self, settings: &Settings, now: Time, node: NodeId, event: Event) -> Judgement {
         let edges = &settings.service_of(node).edges;
         match event {
-            Event::Booted => (0..edges.len()).for_each(|edge| drop(self.traffic.remove(&(node, edge)))),
+            Event::Booted => {
+                self.draining.remove(&node);
+                (0..edges.len()).for_each(|edge| drop(self.traffic.remove(&(node, edge))));
+            }
+            Event::Draining => _ = self.draining.insert(node),
             Event::BreakerOpened { edge, .. } => self.traffic(settings, node, edge).set_breaker(Some(now)),
             Event::BreakerClosed { edge, .. } => self.traffic(settings, node, edge).set_breaker(None),
-            Event::AttemptEnded { callee, is_success, response_time } => {
+            Event::AttemptEnded { callee, call, is_success, response_time } => {
                 let edge = settings.edge_between(node, callee);
+                if !is_success
+                    && edges[edge].options.hedges_on_failure()
+                    && let Some(call) = self.calls.get_mut(&(node, call))
+                {
+                    self.failed_hedged_count += 1;
+                    call.failure_count += 1;
+                    call.idle_since = (call.failure_count == call.attempt_count).then_some(now);
+                }
                 self.traffic(settings, node, edge).end_attempt(&edges[edge], now, callee, is_success);
                 let evidence = || format!("the response time of {callee} is measured as -{}", Time(response_time.unsigned_abs()));
                 return require(response_time >= 0, NOT_NEGATIVE, evidence);
             }
             Event::CallEnded { edge, call, is_success } => {
                 let is_served = self.calls.get(&(node, call)).map(|call| call.is_served);
+                let idle_time = self.calls.get_mut(&(node, call)).map_or(Ok(()), |seen| seen.judge_idle_time(call, now));
                 if is_served.is_none() {
                     self.traffic(settings, node, edge).count_unsent_call();
                 } else if edges[edge].options.idempotent {
                     self.calls.remove(&(node, call));
                 }
                 let evidence = || format!("call {call} succeeds, but no replica has served it");
-                return require(!is_success || is_served == Some(true), WAS_SERVED, evidence);
+                return require(!is_success || is_served == Some(true), WAS_SERVED, evidence).and(idle_time);
             }
             _ => {}
         }

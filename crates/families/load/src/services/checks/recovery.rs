@@ -1,5 +1,5 @@
-//! Judges from the clients' results whether the system recovered after its last *trigger*: a fault, a group of replicas that is slow
-//! or failing for a while, or clients that stop before others.
+//! Judges from the clients' results whether the system recovered after its last *trigger*: a fault, a drain, a group of replicas
+//! that is slow or failing for a while, or clients that stop before others.
 //!
 //! The operations before the first trigger set a target for the share of successes. After the last trigger, the shortfall from that
 //! target grows for as long as the system is unwell, and shrinks afterwards. Its peak is the moment of recovery. Unlike the last
@@ -96,6 +96,9 @@ impl Recovery {
         if run.options.groups().any(|group| group.at > 0 && group.applies_at(outcome.ended.0)) {
             return Finding::not_judged("a group of replicas is slow or failing until the end");
         }
+        if let Some(node) = run.monitor.draining.first() {
+            return Finding::not_judged(format!("{node} has drained and does not restart"));
+        }
         if !is_late || self.shortfall < SHORTFALL_MIN {
             return Finding::not_judged("too few operations follow recovery-time; let the clients run longer");
         }
@@ -171,10 +174,11 @@ fn samples(outcome: &Outcome, start: Time, end: Time) -> Vec<Sample> {
 fn trigger_times(run: &RunView<'_, Replica>, outcome: &Outcome) -> ChunkSet<Time> {
     let faults = outcome.faults().changes().iter().map(|(at, _)| *at);
     let groups = run.options.groups().flat_map(|group| [Time(group.at), Time(group.until)]);
+    let drains = (0..run.job.setup.nodes).map(NodeId).filter_map(|node| run.options.service_of(node).drain_time(node)).map(Time);
     let populations = &run.job.setup.populations;
     let clients_end = populations.iter().map(|clients| clients.until.min(outcome.ended)).max();
     let bursts = populations.iter().filter(|clients| Some(clients.until) < clients_end);
     let clients_start = populations.iter().map(|clients| clients.from).min();
     let bursts = bursts.flat_map(|clients| [clients.from, clients.until]).filter(|at| Some(*at) > clients_start);
-    faults.chain(groups).chain(bursts).filter(|at| Time::ZERO < *at && *at <= outcome.ended).collect()
+    faults.chain(groups).chain(drains).chain(bursts).filter(|at| Time::ZERO < *at && *at <= outcome.ended).collect()
 }

@@ -65,11 +65,13 @@ impl Traffic {
         let options = &edge.options;
         let mut judgement = self.judge_breaker(options, now);
         self.call_count += u64::from(is_first);
-        // Retries and ejection narrow the balancer's choice, so only the other attempts show whether it works.
+        let callee = &settings.services[edge.callee].options;
+        let skips_replicas = options.ejects() || callee.drains() || callee.connections && options.skip_disconnected;
+        // Retries and skipped replicas narrow the balancer's choice, so only the other attempts show whether it works.
         if !is_first {
             judgement = judgement.and(self.judge_retry(options));
-        } else if options.eject_after == 0 {
-            let replicas = settings.services[edge.callee].options.replicas as usize;
+        } else if !skips_replicas {
+            let replicas = callee.replicas as usize;
             judgement = judgement.and(self.judge_load(edge, replicas, now, to)).and(self.judge_herd(options, replicas, to));
         }
         self.targets[edge.replica(to)].unanswered_count += 1;

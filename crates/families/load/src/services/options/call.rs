@@ -2,6 +2,7 @@
 
 use super::presets::Preset;
 use super::{needs, require};
+use crate::services::messages::Access;
 use quorate::prelude::*;
 
 const GRPC_ATTEMPTS_MAX: u32 = 5;
@@ -31,7 +32,7 @@ pub(crate) struct CallOptions {
     #[option(default = false)]
     pub(crate) optimistic: bool,
 
-    /// How the caller chooses a replica. A retry or a hedge avoids the replica of the previous attempt.
+    /// How the caller chooses a replica.
     #[option(default = Balancer::RoundRobin, when = needs::choice_of_replicas())]
     pub(crate) balancer: Balancer,
     /// What the balancer takes as the load of a replica.
@@ -59,11 +60,20 @@ pub(crate) struct CallOptions {
     /// The largest number of attempts, including the first and the hedges.
     #[option(default = 1, range = 1..=10_000)]
     pub(crate) attempts: u32,
+    /// The failures after which the caller makes a further attempt.
+    #[option(default = RetryOn::Any, when = needs::retries())]
+    pub(crate) retry_on: RetryOn,
+    /// The replicas that a retry or a hedge avoids, as long as another one is left.
+    #[option(default = RetryAvoids::Previous, when = needs::retries().and(needs::several_replicas()))]
+    pub(crate) retry_avoids: RetryAvoids,
     /// The time without a reply after which the caller sends a further attempt and takes the first success; 0 for never.
     #[option(default = "0s", range = "0s"..="1h", when = needs::retries().and(needs::hedge_in_time()))]
     pub(crate) hedging_delay: Nanos,
+    /// Whether a failed attempt sends the next hedge at once, as in gRPC. If not, the call backs off once all its attempts have failed.
+    #[option(default = false, when = above("hedging-delay", 0))]
+    hedge_on_failure: bool,
     /// The wait before the first retry.
-    #[option(default = "0s", range = "0s"..="1h", when = needs::retries())]
+    #[option(default = "0s", range = "0s"..="1h", when = needs::backoff())]
     pub(crate) backoff: Nanos,
     /// The factor by which each further wait is longer.
     #[option(default = 2.0, range = 1.0..=100.0, when = needs::growing_waits())]
@@ -72,7 +82,7 @@ pub(crate) struct CallOptions {
     #[option(default = "1h", range = "0s"..="1h", when = needs::waits_beyond_backoff())]
     pub(crate) max_backoff: Nanos,
     /// How chance changes the wait.
-    #[option(default = Jitter::None, when = needs::retries().and(above("backoff", 0)))]
+    #[option(default = Jitter::None, when = needs::backoff().and(above("backoff", 0)))]
     pub(crate) jitter: Jitter,
 
     /// The limit on the retries and hedges of one calling replica.
@@ -87,6 +97,9 @@ pub(crate) struct CallOptions {
     /// The retries for every 100 calls in the budgets "ratio" and "concurrent".
     #[option(default = 20, range = 0..=1_000, when = is_any("budget", &["ratio", "concurrent"]).and(needs::retries()))]
     pub(crate) budget_percent: u64,
+    /// What budget-percent refers to in the budget "concurrent".
+    #[option(default = BudgetBase::Calls, when = is("budget", "concurrent").and(needs::retries()).and(above("budget-percent", 0)))]
+    pub(crate) budget_base: BudgetBase,
     /// The number of calls that may always retry at the same time in the budget "concurrent".
     #[option(default = 3, range = 0..=1_000_000, when = is("budget", "concurrent").and(needs::retries()))]
     pub(crate) concurrent_retries: u64,
@@ -114,14 +127,67 @@ pub(crate) struct CallOptions {
     pub(crate) half_open_calls: usize,
 
     /// The number of consecutive failures after which the caller ejects a replica from its balancer; 0 for never.
-    #[option(default = 0, range = 0..=1_000_000, when = needs::several_replicas())]
+    #[option(default = 0, range = 0..=1_000_000, when = needs::ejectable_replica())]
     pub(crate) eject_after: u32,
-    /// An ejection lasts this long times the number of ejections since the replica's last success, up to ten.
-    #[option(default = "30s", when = above("eject-after", 0).and(needs::several_replicas()))]
+    /// An ejection lasts this long times the number of the replica's recent ejections.
+    #[option(default = "30s", when = needs::ejections())]
     pub(crate) base_ejection_time: Nanos,
-    /// The largest percentage of ejected replicas. One may always be ejected, but never the last.
-    #[option(default = 10, range = 0..=100, when = above("eject-after", 0).and(needs::three_replicas()))]
+    /// The longest ejection; 0 for ten times base-ejection-time.
+    #[option(default = "0s", range = "0s"..="1000h", when = needs::ejections())]
+    pub(crate) max_ejection_time: Nanos,
+    /// The largest percentage of ejected replicas.
+    #[option(default = 10, range = 0..=100, when = needs::variable_ejections())]
     pub(crate) max_ejection_percent: usize,
+    /// Whether one replica may be ejected even if that exceeds max-ejection-percent. Envoy's default is false.
+    #[option(default = true, when = needs::ejections())]
+    pub(crate) always_eject_one: bool,
+    /// Whether the last replica may be ejected too, as in Envoy. Calls then fail at once, unless panic-threshold is above 0.
+    #[option(default = false, when = needs::detection())]
+    pub(crate) eject_last: bool,
+    /// The balancer ignores ejections while less than this percentage of the replicas is left. Envoy's default is 50.
+    #[option(default = 0, range = 0..=100, when = needs::ejections())]
+    pub(crate) panic_threshold: usize,
+    /// The time between two sweeps. A sweep ends the ejections that are due, and forgets one ejection of every other replica.
+    /// With 0, ejections end on time, and a success forgets them all. Envoy's default is 10s.
+    #[option(default = "0s", range = "0s"..="1h", when = needs::detection())]
+    pub(crate) ejection_interval: Nanos,
+    /// A sweep ejects the replicas whose success rate is this many standard deviations below the mean; 0 for none. Envoy's
+    /// default is 1.9.
+    #[option(default = 0.0, range = 0.0..=100.0)]
+    pub(crate) success_rate_stdev_factor: f64,
+    /// The number of results since the last sweep that a replica needs for its success rate to count.
+    #[option(default = 100, range = 1..=1_000_000, when = above("success-rate-stdev-factor", 0))]
+    pub(crate) success_rate_request_volume: u64,
+    /// A sweep ejects the replicas at which at least this percentage of the attempts failed; 0 for none.
+    #[option(default = 0, range = 0..=100)]
+    pub(crate) failure_percentage_threshold: u64,
+    /// The number of results since the last sweep that a replica needs for its failure percentage to count.
+    #[option(default = 50, range = 1..=1_000_000, when = above("failure-percentage-threshold", 0))]
+    pub(crate) failure_percentage_request_volume: u64,
+    /// The number of replicas with that many results that a sweep needs to eject any.
+    #[option(default = 5, range = 1..=100_000, when = needs::statistical_detection())]
+    pub(crate) minimum_hosts: usize,
+
+    /// Whether the balancer skips a replica that has reset or refused a connection, as in gRPC. It always skips a draining one.
+    #[option(default = false, when = needs::callee_with_connections())]
+    pub(crate) skip_disconnected: bool,
+    /// The time between two attempts to connect to a replica that the balancer skips.
+    #[option(default = "1s", when = needs::skipped_replicas())]
+    pub(crate) reconnect_every: Nanos,
+}
+
+impl CallOptions {
+    pub(crate) fn ejects(&self) -> bool {
+        self.eject_after > 0 || self.success_rate_stdev_factor > 0.0 || self.failure_percentage_threshold > 0
+    }
+
+    pub(crate) fn hedges_on_failure(&self) -> bool {
+        self.hedging_delay > 0 && self.hedge_on_failure
+    }
+
+    pub(crate) fn first_access(&self) -> Access {
+        if self.optimistic { Access::Read } else { Access::Plain }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
@@ -152,6 +218,34 @@ pub(crate) enum LoadSignal {
     Connections,
     /// the requests that the replica had at its last report, which may be stale
     Reports,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
+pub(crate) enum RetryOn {
+    /// every failure
+    Any,
+    /// every failure but a timeout
+    Error,
+    /// only a refused connection, or an attempt that a draining replica declined
+    ConnectFailure,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
+pub(crate) enum RetryAvoids {
+    /// no replica, as in gRPC, and in Envoy without previous_hosts
+    None,
+    /// that of the previous attempt
+    Previous,
+    /// those of all earlier attempts
+    Tried,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
+pub(crate) enum BudgetBase {
+    /// the calls in progress
+    Calls,
+    /// the unanswered attempts, as in Envoy; a call that has just failed or backs off has none
+    Attempts,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
@@ -187,5 +281,10 @@ fn validate(call: &mut CallOptions, _: &Job<'_>) -> Result<(), OptionError> {
     }
     let is_capped = call.preset == Preset::Grpc && call.attempts > GRPC_ATTEMPTS_MAX;
     require(!is_capped, "attempts", "gRPC makes at most 5 attempts; write fewer, or remove the preset")?;
+    let is_statistical = call.success_rate_stdev_factor > 0.0 || call.failure_percentage_threshold > 0;
+    let message = "ejection by success rate or failure percentage needs sweeps; write ejection-interval = \"10s\"";
+    require(!is_statistical || call.ejection_interval > 0, "ejection-interval", message)?;
+    let is_long_enough = call.max_ejection_time == 0 || call.max_ejection_time >= call.base_ejection_time;
+    require(is_long_enough, "max-ejection-time", "this is shorter than base-ejection-time; raise it, or lower that")?;
     require(call.backoff <= call.max_backoff, "backoff", "this wait is longer than max-backoff; raise max-backoff")
 }

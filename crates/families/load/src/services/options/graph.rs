@@ -37,6 +37,12 @@ impl Service {
     pub(crate) fn group_at(&self, node: NodeId, now: Nanos) -> Option<&Group> {
         self.group_of(node).filter(|group| group.applies_at(now))
     }
+
+    pub(crate) fn drain_time(&self, node: NodeId) -> Option<Nanos> {
+        let (options, index) = (&self.options, node.0 - self.nodes.start);
+        let is_chosen = options.drains() && (options.drain_replicas == 0 || index < options.drain_replicas);
+        is_chosen.then(|| options.drain_at + u64::from(index) * options.drain_every)
+    }
 }
 
 /// The calls from one service to another.

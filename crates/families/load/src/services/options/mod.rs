@@ -6,7 +6,7 @@ mod needs;
 mod presets;
 mod service;
 
-pub(super) use call::{Balancer, Budget, CallOptions, Jitter, LoadSignal};
+pub(super) use call::{Balancer, Budget, BudgetBase, CallOptions, Jitter, LoadSignal, RetryAvoids, RetryOn};
 pub(crate) use graph::layout;
 pub(super) use graph::{Edge, Service};
 pub(super) use service::{CallOrder, Discipline, ServiceOptions};
@@ -95,6 +95,14 @@ pub(crate) enum Mistake {
     #[variant(caught_by = "durations-not-negative")]
     #[exempt(worlds = "needs a balancer that uses response times", search = "needs a clock that jumps")]
     WallClockDuration,
+    /// a hedged call whose attempts have failed waits for its deadline if the budget denies the next hedge
+    #[variant(caught_by = "hedges-at-once")]
+    #[exempt(worlds = "needs hedge-on-failure", search = "needs hedge-on-failure")]
+    HedgeHangs,
+    /// a failed attempt does not cut the hedging delay short, despite hedge-on-failure
+    #[variant(caught_by = "hedges-at-once")]
+    #[exempt(worlds = "needs hedge-on-failure", search = "needs hedge-on-failure")]
+    HedgeWaits,
 }
 
 fn require(condition: bool, field: &'static str, message: &str) -> Result<(), OptionError> {

@@ -1,6 +1,6 @@
 //! The conditions under which the options of services, calls and groups have an effect.
 
-use quorate::options::conditions::{Condition, Scope, above, custom, is, is_not, is_off, is_on};
+use quorate::options::conditions::{Condition, Scope, above, custom, is, is_not, is_off, is_on, is_zero};
 
 pub(super) fn retries() -> Condition {
     above("attempts", 1)
@@ -21,14 +21,22 @@ pub(super) fn hedge_in_time() -> Condition {
     })
 }
 
+fn backs_off() -> Condition {
+    is_zero("hedging-delay").or(is_off("hedge-on-failure"))
+}
+
+pub(super) fn backoff() -> Condition {
+    retries().and(backs_off())
+}
+
 /// The first wait is `backoff`, so only a second retry can wait longer.
 pub(super) fn growing_waits() -> Condition {
-    above("attempts", 2).and(above("backoff", 0)).and(is_not("jitter", "decorrelated"))
+    above("attempts", 2).and(above("backoff", 0)).and(is_not("jitter", "decorrelated")).and(backs_off())
 }
 
 pub(super) fn waits_beyond_backoff() -> Condition {
     let grows = above("attempts", 2).and(above("backoff-multiplier", 1));
-    retries().and(above("backoff", 0)).and(grows.or(is("jitter", "decorrelated")))
+    backoff().and(above("backoff", 0)).and(grows.or(is("jitter", "decorrelated")))
 }
 
 const SEVERAL_REPLICAS: &str = "several replicas of the called service";
@@ -37,8 +45,43 @@ pub(super) fn several_replicas() -> Condition {
     custom(SEVERAL_REPLICAS, |call| callee_size(call) > 1.0)
 }
 
-pub(super) fn three_replicas() -> Condition {
-    custom("at least three replicas of the called service", |call| callee_size(call) > 2.0)
+pub(super) fn detection() -> Condition {
+    above("eject-after", 0).or(statistical_detection())
+}
+
+pub(super) fn statistical_detection() -> Condition {
+    above("success-rate-stdev-factor", 0).or(above("failure-percentage-threshold", 0))
+}
+
+pub(super) fn ejectable_replica() -> Condition {
+    several_replicas().or(is_on("eject-last"))
+}
+
+pub(super) fn ejections() -> Condition {
+    detection().and(ejectable_replica())
+}
+
+/// Otherwise exactly one of two replicas may be ejected, whatever the percentage.
+pub(super) fn variable_ejections() -> Condition {
+    let three_replicas = custom("at least three replicas of the called service", |call| callee_size(call) > 2.0);
+    detection().and(three_replicas.or(is_on("eject-last")).or(is_off("always-eject-one")))
+}
+
+pub(super) fn callee_with_connections() -> Condition {
+    custom("connections = true in the called service", |call| callee_meets(call, &is_on("connections")))
+}
+
+pub(super) fn skipped_replicas() -> Condition {
+    let drains = custom("drain-at above 0 in the called service", |call| callee_meets(call, &above("drain-at", 0)));
+    drains.or(is_on("skip-disconnected").and(callee_with_connections()))
+}
+
+pub(super) fn any_caller() -> Condition {
+    custom("a service that calls this one", |service| has_caller(service, |_| true))
+}
+
+pub(super) fn several_drains() -> Condition {
+    custom("several replicas that drain", |service| size(service) > 1.0 && service.number("drain-replicas") != 1.0)
 }
 
 /// Some balancers and planted mistakes draw a number or read a clock even for a single replica, which changes the run.
@@ -125,6 +168,12 @@ fn size(service: &Scope<'_>) -> f64 {
 fn callee_size(call: &Scope<'_>) -> f64 {
     let callee = call.values.table_names("service").find(|name| *name == name_at(call, CALLEE));
     callee.map_or(f64::INFINITY, |name| in_service(call, name, size))
+}
+
+/// True for an unknown service, which gets an error instead of warnings.
+fn callee_meets(call: &Scope<'_>, condition: &Condition) -> bool {
+    let callee = call.values.table_names("service").find(|name| *name == name_at(call, CALLEE));
+    callee.is_none_or(|name| in_service(call, name, |service| condition.is_met(service)))
 }
 
 fn call_count(service: &Scope<'_>) -> usize {

@@ -9,10 +9,11 @@ use quorate_engine::time::{MILLISECOND, SECOND};
 pub(super) enum Preset {
     /// the defaults of this list
     None,
-    /// Envoy with retries and outlier detection: 2 attempts in 15s, backoff from 25ms to 250ms with full jitter, 3 concurrent
+    /// Envoy with retries and outlier detection: 2 attempts in 15s, backoff from 25ms to ten times that with full jitter, 3 concurrent
     /// retries (that budget with budget-percent = 0), 1,024 requests, ejection after 5 failures, choices with replacement, no error penalty
     Envoy,
-    /// gRPC with an example policy: 5 attempts, backoff from 100ms to 1s with proportional jitter, the budget "tokens"
+    /// gRPC with an example policy: 5 attempts, backoff from 100ms to 1s with proportional jitter, the budget "tokens",
+    /// hedge-on-failure, skip-disconnected
     Grpc,
     /// its circuit breaker and retry: 3 attempts, 500ms apart
     #[choice("resilience4j")]
@@ -22,8 +23,6 @@ pub(super) enum Preset {
 const ENVOY: &[(&str, Value)] = &[
     ("attempts", Integer(2)),
     ("deadline", Duration(15 * SECOND)),
-    ("backoff", Duration(25 * MILLISECOND)),
-    ("max-backoff", Duration(250 * MILLISECOND)),
     ("jitter", Word("full")),
     ("budget", Word("concurrent")),
     ("max-requests", Integer(1_024)),
@@ -32,29 +31,59 @@ const ENVOY: &[(&str, Value)] = &[
     ("error-penalty", Duration(0)),
 ];
 
-const GRPC: &[(&str, Value)] = &[
-    ("attempts", Integer(5)),
-    ("backoff", Duration(100 * MILLISECOND)),
-    ("max-backoff", Duration(SECOND)),
-    ("jitter", Word("proportional")),
-    ("budget", Word("tokens")),
-];
+const GRPC: &[(&str, Value)] =
+    &[("attempts", Integer(5)), ("jitter", Word("proportional")), ("budget", Word("tokens")), ("skip-disconnected", Flag(true))];
 
 const RESILIENCE4J: &[(&str, Value)] =
     &[("breaker", Flag(true)), ("attempts", Integer(3)), ("backoff", Duration(500 * MILLISECOND))];
 
+/// The upper end of the range of `max-backoff`.
+const BACKOFF_MAX: Nanos = 3_600 * SECOND;
+
 /// The values that the preset of a call gives to the options that the scenario omits.
 pub(super) fn defaults(call: &Values) -> Vec<(&'static str, OptionValue)> {
-    let (basic, other) = match read_choice::<Preset>(call, "preset") {
+    let (values, other) = match read_choice::<Preset>(call, "preset") {
         Preset::None => return Vec::new(),
-        // Envoy limits concurrent retries by their number alone. Another budget keeps its own default.
-        Preset::Envoy => (
-            ENVOY,
-            (call.is_omitted("budget") || call.choice("budget") == "concurrent")
-                .then_some(("budget-percent", OptionValue::Basic(Integer(0)))),
-        ),
-        Preset::Grpc => (GRPC, None),
-        Preset::Resilience4j => (RESILIENCE4J, Some(("backoff-multiplier", OptionValue::Float(1.0)))),
+        Preset::Envoy => ([ENVOY, &derived_by_envoy(call), &derived_for_ejection(call)].concat(), None),
+        Preset::Grpc => ([GRPC, &derived_by_grpc(call), &derived_for_ejection(call)].concat(), None),
+        Preset::Resilience4j => (RESILIENCE4J.to_vec(), Some(("backoff-multiplier", OptionValue::Float(1.0)))),
     };
-    basic.iter().map(|(name, value)| (*name, OptionValue::Basic(value.clone()))).chain(other).collect()
+    values.into_iter().map(|(name, value)| (name, OptionValue::Basic(value))).chain(other).collect()
+}
+
+fn duration_or(call: &Values, name: &str, default: Nanos) -> Nanos {
+    if call.is_omitted(name) { default } else { call.duration(name) }
+}
+
+fn derived_by_envoy(call: &Values) -> Vec<(&'static str, Value)> {
+    let backoff = duration_or(call, "backoff", 25 * MILLISECOND);
+    let mut values = vec![("backoff", Duration(25 * MILLISECOND)), ("max-backoff", Duration(BACKOFF_MAX.min(10 * backoff)))];
+    if call.is_omitted("budget") || call.choice("budget") == "concurrent" {
+        // Without a percentage, Envoy limits concurrent retries by their number alone.
+        values.push(("budget-percent", Integer(0)));
+        values.extend((!call.is_omitted("budget-percent")).then_some(("budget-base", Word("attempts"))));
+    }
+    values
+}
+
+/// gRPC has no default for either end of the backoff, so the example's value gives way to the scenario's other end.
+fn derived_by_grpc(call: &Values) -> Vec<(&'static str, Value)> {
+    let mut values = vec![
+        ("backoff", Duration(duration_or(call, "max-backoff", SECOND).min(100 * MILLISECOND))),
+        ("max-backoff", Duration(duration_or(call, "backoff", 0).max(SECOND))),
+    ];
+    values.extend((call.duration("hedging-delay") > 0).then_some(("hedge-on-failure", Flag(true))));
+    values
+}
+
+/// The same in Envoy and gRPC.
+fn derived_for_ejection(call: &Values) -> Vec<(&'static str, Value)> {
+    let mut values = Vec::new();
+    if !call.is_omitted("base-ejection-time") {
+        values.push(("max-ejection-time", Duration(call.duration("base-ejection-time").max(300 * SECOND))));
+    }
+    if call.float("success-rate-stdev-factor") > 0.0 || call.integer("failure-percentage-threshold") > 0 {
+        values.push(("ejection-interval", Duration(10 * SECOND)));
+    }
+    values
 }

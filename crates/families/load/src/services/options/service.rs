@@ -58,6 +58,20 @@ pub(crate) struct ServiceOptions {
     /// The time until such a decision takes effect.
     #[option(default = "30s", range = "0s"..="1h", when = needs::scaling())]
     pub(crate) scale_delay: Nanos,
+    /// Whether callers notice a crash: their unanswered attempts are reset, and further ones are refused. A replica that leaves
+    /// or is cut off stays silent, like a dead machine.
+    #[option(default = false, when = needs::any_caller())]
+    pub(crate) connections: bool,
+    /// The time at which the first replica begins to drain: it tells its callers, takes no new requests until it restarts, and
+    /// finishes those that it has; 0 for never.
+    #[option(default = "0s", range = "0s"..="1000h")]
+    pub(crate) drain_at: Nanos,
+    /// The time after which the next replica begins to drain; 0 for all at once.
+    #[option(default = "0s", range = "0s"..="24h", when = above("drain-at", 0).and(needs::several_drains()))]
+    pub(crate) drain_every: Nanos,
+    /// How many of the first replicas drain; 0 for all.
+    #[option(default = 0, range = 0..=100_000, when = above("drain-at", 0))]
+    pub(crate) drain_replicas: u32,
     #[option(group)]
     pub(super) call_tables: Tables<CallOptions>,
     #[option(group)]
@@ -118,6 +132,10 @@ impl Group {
 }
 
 impl ServiceOptions {
+    pub(crate) fn drains(&self) -> bool {
+        self.drain_at > 0
+    }
+
     pub(super) fn node_count(&self) -> u32 {
         self.replicas.max(self.max_replicas)
     }
@@ -128,6 +146,7 @@ fn validate(service: &mut ServiceOptions, _: &Job<'_>) -> Result<(), OptionError
     require(has_room, "max-replicas", "this is less than replicas; write at least as many, or 0 for no scaling")?;
     let grouped: u64 = service.groups.0.iter().map(|(_, group)| u64::from(group.replicas)).sum();
     require(grouped <= service.node_count().into(), "replicas", "the service's groups have more replicas than this; raise it")?;
+    require(service.drain_replicas <= service.node_count(), "drain-replicas", "the service has fewer replicas; write 0 for all")?;
     let has_estimate = !service.enforce_deadlines || service.service_time.distribution().mean().is_finite();
     require(has_estimate, "service-time", "enforce-deadlines needs a finite mean; truncate this distribution")
 }
