@@ -6,6 +6,8 @@ use crate::services::messages::Access;
 use quorate::prelude::*;
 
 const GRPC_ATTEMPTS_MAX: u32 = 5;
+/// 100 µs, as for the other periodic timers.
+const SWEEP_INTERVAL_MIN: Nanos = 100_000;
 /// The balancers that compare loads or response times.
 const LOAD_AWARE: &[&str] =
     &["least-connections", "least-response-time", "two-choices", "consistent-hash", "adaptive", "predictive"];
@@ -153,13 +155,13 @@ pub(crate) struct CallOptions {
     pub(crate) ejection_interval: Nanos,
     /// A sweep ejects the replicas whose success rate is this many standard deviations below the mean; 0 for none. Envoy's
     /// default is 1.9.
-    #[option(default = 0.0, range = 0.0..=100.0)]
+    #[option(default = 0.0, range = 0.0..=100.0, when = needs::minimum_hosts())]
     pub(crate) success_rate_stdev_factor: f64,
     /// The number of results since the last sweep that a replica needs for its success rate to count.
     #[option(default = 100, range = 1..=1_000_000, when = above("success-rate-stdev-factor", 0))]
     pub(crate) success_rate_request_volume: u64,
     /// A sweep ejects the replicas at which at least this percentage of the attempts failed; 0 for none.
-    #[option(default = 0, range = 0..=100)]
+    #[option(default = 0, range = 0..=100, when = needs::minimum_hosts())]
     pub(crate) failure_percentage_threshold: u64,
     /// The number of results since the last sweep that a replica needs for its failure percentage to count.
     #[option(default = 50, range = 1..=1_000_000, when = above("failure-percentage-threshold", 0))]
@@ -284,6 +286,8 @@ fn validate(call: &mut CallOptions, _: &Job<'_>) -> Result<(), OptionError> {
     let is_statistical = call.success_rate_stdev_factor > 0.0 || call.failure_percentage_threshold > 0;
     let message = "ejection by success rate or failure percentage needs sweeps; write ejection-interval = \"10s\"";
     require(!is_statistical || call.ejection_interval > 0, "ejection-interval", message)?;
+    let is_too_short = (1..SWEEP_INTERVAL_MIN).contains(&call.ejection_interval);
+    require(!is_too_short, "ejection-interval", "this is too short; write at least 100us, or 0 for no sweeps")?;
     let is_long_enough = call.max_ejection_time == 0 || call.max_ejection_time >= call.base_ejection_time;
     require(is_long_enough, "max-ejection-time", "this is shorter than base-ejection-time; raise it, or lower that")?;
     require(call.backoff <= call.max_backoff, "backoff", "this wait is longer than max-backoff; raise max-backoff")
