@@ -193,18 +193,18 @@ fn ejections_keep_their_limits() {
         ("@server.replicas=1 >eject-last=true >panic-threshold=50", "service.ejections", 1.0),
         ("@server.replicas=1 >eject-last=true >panic-threshold=50", "service.requests", 12.0),
     ];
-    check(PAIR, "@server.replicas=3 @server.failure-rate=1 >eject-after=1", &cases);
+    check(PAIR, "@server={replicas=3,failure-rate=1} >eject-after=1", &cases);
 }
 
 #[test]
 fn ejections_grow_up_to_their_longest() {
     // A request comes every second, so the next ejection follows within a second of the end of the last.
     let common = "duration=1000s workload.reads.count=990 workload.reads.every=1s @server.failure-rate=1 >eject-after=1 \
-        >eject-last=true >attempts=1 >base-ejection-time=150s";
+        >eject-last=true >attempts=1";
     let cases = [
-        ("", "service.ejections", 4.0),
-        (">max-ejection-time=150s", "service.ejections", 7.0),
-        (">max-ejection-time=150s >ejection-interval=200s", "service.ejections", 5.0),
+        (">base-ejection-time=150s", "service.ejections", 4.0),
+        (">base-ejection-time=150s >max-ejection-time=150s", "service.ejections", 7.0),
+        (">base-ejection-time=150s >max-ejection-time=150s >ejection-interval=200s", "service.ejections", 5.0),
         (">preset=envoy >base-ejection-time=250s", "service.ejections", 4.0),
         (">base-ejection-time=250s", "service.ejections", 3.0),
     ];
@@ -236,12 +236,12 @@ fn a_crashed_process_refuses_and_a_dead_machine_is_silent() {
         ("faults=[{at='1ms',leave=1}]", "op.latency_max", 1.002),
         ("faults=[{at='1ms',crash=1},{at='1ms',partition={isolate=1}}]", "op.latency_max", 1.002),
         // The first call meets the crashed process, then the dead machine, then the third replica.
-        ("faults=[{at='1ms',crash=1},{at='1ms',leave=2}] >attempts=3 workload.reads.count=1", "op.latency", 1.004),
+        ("faults=[{at='1ms',crash=1},{at='1ms',leave=2}] workload.reads.count=1", "op.latency", 1.004),
         // The crash comes 40 ms after the first call, and the reset takes 1 ms.
         ("faults=[{at='50ms',crash=1}] @server.service-time=500ms workload.reads.count=1", "op.latency", 0.543),
         ("faults=[{at='50ms',crash=1}] @server.service-time=500ms workload.reads.count=1 >idempotent=false", "ops.refused", 1.0),
     ];
-    check(PAIR, "@server.replicas=3 @server.connections=true >attempts=2 >timeout=1s", &cases);
+    check(PAIR, "@server={replicas=3,connections=true} >attempts=3 >timeout=1s", &cases);
 }
 
 #[test]
