@@ -20,20 +20,6 @@ pub(super) enum Preset {
     Resilience4j,
 }
 
-const ENVOY: &[(&str, Value)] = &[
-    ("attempts", Integer(2)),
-    ("deadline", Duration(15 * SECOND)),
-    ("jitter", Word("full")),
-    ("budget", Word("concurrent")),
-    ("max-requests", Integer(1_024)),
-    ("eject-after", Integer(5)),
-    ("distinct-choices", Flag(false)),
-    ("error-penalty", Duration(0)),
-];
-
-const GRPC: &[(&str, Value)] =
-    &[("attempts", Integer(5)), ("jitter", Word("proportional")), ("budget", Word("tokens")), ("skip-disconnected", Flag(true))];
-
 const RESILIENCE4J: &[(&str, Value)] =
     &[("breaker", Flag(true)), ("attempts", Integer(3)), ("backoff", Duration(500 * MILLISECOND))];
 
@@ -44,8 +30,8 @@ const BACKOFF_MAX: Nanos = 3_600 * SECOND;
 pub(super) fn defaults(call: &Values) -> Vec<(&'static str, OptionValue)> {
     let (values, other) = match read_choice::<Preset>(call, "preset") {
         Preset::None => return Vec::new(),
-        Preset::Envoy => ([ENVOY, &derived_by_envoy(call), &derived_for_ejection(call)].concat(), None),
-        Preset::Grpc => ([GRPC, &derived_by_grpc(call), &derived_for_ejection(call)].concat(), None),
+        Preset::Envoy => ([envoy(call), ejection(call)].concat(), None),
+        Preset::Grpc => ([grpc(call), ejection(call)].concat(), None),
         Preset::Resilience4j => (RESILIENCE4J.to_vec(), Some(("backoff-multiplier", OptionValue::Float(1.0)))),
     };
     values.into_iter().map(|(name, value)| (name, OptionValue::Basic(value))).chain(other).collect()
@@ -55,9 +41,20 @@ fn duration_or(call: &Values, name: &str, default: Nanos) -> Nanos {
     if call.is_omitted(name) { default } else { call.duration(name) }
 }
 
-fn derived_by_envoy(call: &Values) -> Vec<(&'static str, Value)> {
-    let backoff = duration_or(call, "backoff", 25 * MILLISECOND);
-    let mut values = vec![("backoff", Duration(25 * MILLISECOND)), ("max-backoff", Duration(BACKOFF_MAX.min(10 * backoff)))];
+fn envoy(call: &Values) -> Vec<(&'static str, Value)> {
+    let backoff = 25 * MILLISECOND;
+    let mut values = vec![
+        ("attempts", Integer(2)),
+        ("deadline", Duration(15 * SECOND)),
+        ("backoff", Duration(backoff)),
+        ("max-backoff", Duration(BACKOFF_MAX.min(10 * duration_or(call, "backoff", backoff)))),
+        ("jitter", Word("full")),
+        ("budget", Word("concurrent")),
+        ("max-requests", Integer(1_024)),
+        ("eject-after", Integer(5)),
+        ("distinct-choices", Flag(false)),
+        ("error-penalty", Duration(0)),
+    ];
     if call.is_omitted("budget") || call.choice("budget") == "concurrent" {
         // Without a percentage, Envoy limits concurrent retries by their number alone.
         values.push(("budget-percent", Integer(0)));
@@ -67,17 +64,21 @@ fn derived_by_envoy(call: &Values) -> Vec<(&'static str, Value)> {
 }
 
 /// gRPC has no default for either end of the backoff, so the example's value gives way to the scenario's other end.
-fn derived_by_grpc(call: &Values) -> Vec<(&'static str, Value)> {
+fn grpc(call: &Values) -> Vec<(&'static str, Value)> {
     let mut values = vec![
+        ("attempts", Integer(5)),
         ("backoff", Duration(duration_or(call, "max-backoff", SECOND).min(100 * MILLISECOND))),
         ("max-backoff", Duration(duration_or(call, "backoff", 0).max(SECOND))),
+        ("jitter", Word("proportional")),
+        ("budget", Word("tokens")),
+        ("skip-disconnected", Flag(true)),
     ];
     values.extend((call.duration("hedging-delay") > 0).then_some(("hedge-on-failure", Flag(true))));
     values
 }
 
-/// The same in Envoy and gRPC.
-fn derived_for_ejection(call: &Values) -> Vec<(&'static str, Value)> {
+/// The values that Envoy and gRPC derive in the same way.
+fn ejection(call: &Values) -> Vec<(&'static str, Value)> {
     let mut values = Vec::new();
     if !call.is_omitted("base-ejection-time") {
         values.push(("max-ejection-time", Duration(call.duration("base-ejection-time").max(300 * SECOND))));
