@@ -135,6 +135,11 @@ impl<'a, A: Actor> Context<'a, A> {
         self.links.value_size
     }
 
+    /// The service time that a recorded workload gives to this operation, if any.
+    pub fn recorded_service_time(&self, operation: OpId) -> Option<Nanos> {
+        self.links.recorded.service_time(operation)
+    }
+
     /// The roles of all nodes.
     pub fn roles(&self) -> &'a Roles {
         &self.links.settings.roles

@@ -14,6 +14,7 @@ use crate::script::Outcomes;
 use crate::setup::{Network, Setup};
 use crate::time::Nanos;
 use crate::wire::ValueSize;
+use crate::workload::{LoadModel, Population, RequestTrace};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -61,6 +62,11 @@ pub struct Settings {
     /// The numbers of the open-loop populations whose clients send one operation at a time. Each arrival goes to a random idle
     /// client. While all are busy, the arrivals pause.
     pub one_at_a_time: BTreeSet<u32>,
+    /// The lowest key that a population draws, by the population's number. Default: 0.
+    pub first_keys: BTreeMap<u32, u32>,
+    /// The recorded requests that a population replays, by the population's number.
+    #[doc(hidden)]
+    pub request_traces: BTreeMap<u32, Arc<RequestTrace>>,
     /// Random faults in addition to [`Setup::faults`], which depend on the protocol.
     pub nemesis: Option<ReactiveNemesis>,
     /// Delays that links between replicas add to their latency, by the name of a kind of message.
@@ -186,6 +192,24 @@ impl Settings {
     pub fn with_branches(mut self, branches: Vec<Branch>) -> Settings {
         self.branches = branches;
         self
+    }
+
+    /// The lowest key that the population draws.
+    pub fn first_key(&self, population: &Population) -> u32 {
+        self.first_keys.get(&population.number).copied().unwrap_or(0)
+    }
+
+    /// The trace that the population replays. A population with a list of operations has none.
+    #[doc(hidden)]
+    pub fn request_trace(&self, population: &Population) -> Option<&Arc<RequestTrace>> {
+        self.request_traces.get(&population.number).filter(|_| !matches!(population.load_model, LoadModel::Listed { .. }))
+    }
+
+    /// The size of a value wherever it has none of its own: `value_size` if that is set, or else the mean of the first trace with
+    /// sizes.
+    pub(crate) fn usual_value_size(&self) -> ValueSize {
+        let mean = self.request_traces.values().find_map(|trace| trace.mean_size);
+        mean.filter(|_| self.value_size.is_default()).unwrap_or(self.value_size)
     }
 
     /// Whether the links of this class keep the order of messages.

@@ -103,6 +103,10 @@ pub trait Declaration: 'static {
         FaultModel::CRASH_RECOVERY
     }
 
+    /// Whether the actors use [`quorate_engine::Context::recorded_service_time`]. Otherwise, only hosts use the service times of a
+    /// recorded workload.
+    const USES_RECORDED_SERVICE_TIMES: bool = false;
+
     /// Whether a scenario may set the size of values. Return `true` if clients write values, and all messages and records mark
     /// them with `#[wire(value)]`.
     fn counts_values(_options: &OptionsOf<Self>) -> bool {

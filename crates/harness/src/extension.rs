@@ -32,6 +32,11 @@ pub struct Extension {
     pub timed_checks: &'static [&'static str],
     /// See [`Declaration::UNDECIDED_METRIC`].
     pub undecided_metric: Option<&'static str>,
+    /// See [`Declaration::USES_RECORDED_SERVICE_TIMES`].
+    pub uses_recorded_service_times: bool,
+    /// Evaluates [`Declaration::counts_values`] for a job. `None` means `false`.
+    #[doc(hidden)]
+    pub counts_values: Option<fn(&Job<'_>) -> bool>,
 }
 
 /// The slot in [`Values`]. It plays no part in their comparison.
@@ -55,7 +60,16 @@ pub fn answer(job: &Job<'_>, cases: &'static [CasesOfChecks], declare_rules: fn(
 /// Like [`answer`], with all that a declaration says.
 pub(crate) fn answer_for<D: Declaration>(job: &Job<'_>) -> bool {
     let (cases, timed_checks, undecided_metric) = (D::CASES, D::TIMED_CHECKS, D::UNDECIDED_METRIC);
-    fill_slot(job, Extension { cases, parts: D::PARTS, timed_checks, undecided_metric, ..Extension::default() }, D::declare_rules)
+    let extension = Extension {
+        cases,
+        parts: D::PARTS,
+        timed_checks,
+        undecided_metric,
+        uses_recorded_service_times: D::USES_RECORDED_SERVICE_TIMES,
+        counts_values: Some(crate::run::counts_values::<D>),
+        ..Extension::default()
+    };
+    fill_slot(job, extension, D::declare_rules)
 }
 
 fn fill_slot(job: &Job<'_>, mut extension: Extension, declare_rules: fn(&mut OptionRules)) -> bool {

@@ -259,6 +259,12 @@ fn complete_setup<'a, D: Declaration>(job: &Job<'a>) -> Result<Cow<'a, Setup>, J
     Ok(expand_preset(&setup, profile).map_or(setup, Cow::Owned))
 }
 
+/// Whether values have a size with the job's options. Invalid options count as `true`, because the run will report them.
+pub(crate) fn counts_values<D: Declaration>(job: &Job<'_>) -> bool {
+    let Ok(setup) = roles::assign(job.setup, D::ROLES) else { return true };
+    D::options(&Job { setup: &setup, ..*job }).map_or(true, |options| D::counts_values(&options))
+}
+
 /// An actor that never writes to disk has a zero-sized record type.
 pub(crate) const fn has_disk<D: Declaration>() -> bool {
     size_of::<<D::Actor as Actor>::Record>() > 0

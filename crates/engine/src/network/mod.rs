@@ -25,7 +25,8 @@ use crate::random::lane;
 use crate::setup::{self, NetworkChange, Packets, Routing, Settings, Setup};
 use crate::time::{Nanos, Time};
 use crate::topology::{BroadcastTree, Graph, InvalidTopology, Routes, Topology};
-use crate::wire::ValueSize;
+use crate::wire::{ValueSize, Wire};
+use crate::workload::RecordedCosts;
 pub(crate) use degradations::DegradationStats;
 use degradations::Degradations;
 use order::LinkOrder;
@@ -63,8 +64,9 @@ pub(crate) struct Links {
     burst_states: BurstStates,
     degradations: Degradations,
     pub(crate) order: LinkOrder,
-    /// A copy of [`Settings::value_size`], which every message needs.
+    /// A copy of [`Settings::usual_value_size`], which every message needs.
     pub(crate) value_size: ValueSize,
+    pub(crate) recorded: RecordedCosts,
     /// Kept here because every handler's context refers to the links anyway.
     pub(crate) settings: Arc<Settings>,
 }
@@ -176,7 +178,8 @@ impl Links {
         let queues = Queues::new(setup);
         let kinds = network.prepared.get_or_build(&network.links);
         let order = LinkOrder::new(network);
-        let value_size = network.settings().value_size;
+        let value_size = network.settings().usual_value_size();
+        let has_recorded_sizes = network.settings().request_traces.values().any(|trace| !trace.sizes.is_empty());
         let mut kind_delays = Vec::new();
         for (name, delay) in &network.settings().delays_by_kind {
             let kind = message_kinds.iter().position(|kind| kind.name == *name);
@@ -184,7 +187,7 @@ impl Links {
             kind_delays[kind.unwrap_or_else(|| panic!("the protocol has no kind of message {name:?}"))] = Some(delay.sampler());
         }
         let fast_path = match &kinds[..] {
-            _ if !value_size.is_default() || !kind_delays.is_empty() => None,
+            _ if !value_size.is_default() || has_recorded_sizes || !kind_delays.is_empty() => None,
             [only] if graph.is_none() && !queues.has_interfaces() && !order.covers(LinkClass::FIRST) => only.fast_path(),
             _ => None,
         };
@@ -205,8 +208,18 @@ impl Links {
             degradations: Degradations::default(),
             order,
             value_size,
+            recorded: RecordedCosts::default(),
             settings: network.prepared.settings.clone(),
         })
+    }
+
+    /// The length of a message in bytes, with the sizes of its values.
+    #[inline]
+    pub(crate) fn wire_len(&self, content: &impl Wire) -> u64 {
+        if self.recorded.has_sizes() {
+            return self.recorded.wire_len(content, self.settings.value_size, self.value_size);
+        }
+        self.value_size.wire_len(content)
     }
 
     /// A full mesh that replaces an invalid topology, so that the world can be built and then report the error.

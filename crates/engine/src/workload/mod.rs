@@ -3,6 +3,7 @@
 
 mod population;
 mod request_generator;
+mod request_trace;
 mod zipf;
 
 use crate::id::{NodeId, NodeSet};
@@ -12,6 +13,9 @@ pub use population::{
     Backoff, KeyDistribution, ListedOperation, LoadModel, OperationMix, Population, ReplicaChoice, RetryPolicy,
 };
 pub(crate) use request_generator::RequestGenerator;
+pub(crate) use request_trace::RecordedCosts;
+#[doc(hidden)]
+pub use request_trace::{RecordedOperation, RequestTrace};
 use std::rc::Rc;
 pub use zipf::Zipf;
 

@@ -2,11 +2,13 @@
 //! depends only on the population, the client and the operation's sequence number. The operations are therefore independent of
 //! what happens in the run, except for the expected value of a compare-and-set and whether a lock operation acquires or releases.
 
-use super::{AdminCommand, ClientOperation, KeyDistribution, LoadModel, Population, ReplicaChoice};
+use super::{AdminCommand, ClientOperation, KeyDistribution, LoadModel, Population, ReplicaChoice, RequestTrace};
 use crate::id::{NodeId, NodeSet};
 use crate::latency::{RandomDuration, Sampler};
 use crate::random::{Draw, Purpose, RandomStreams, StreamKey, lane};
+use crate::setup::Settings;
 use crate::time::Nanos;
+use std::sync::Arc;
 
 // Lanes are independent random values derived from an operation's draw. The think time uses the draw itself.
 const OPERATION_KIND_LANE: u32 = 1;
@@ -34,6 +36,9 @@ pub(crate) struct RequestGenerator {
     node_count: u32,
     /// The replicas among which clients choose. Not empty.
     contacts: NodeSet,
+    /// The lowest key that clients draw.
+    first_key: u32,
+    pub(crate) trace: Option<Arc<RequestTrace>>,
 }
 
 impl RequestGenerator {
@@ -56,6 +61,8 @@ impl RequestGenerator {
             interval_sampler,
             node_count,
             contacts: NodeSet::range(0, node_count),
+            first_key: 0,
+            trace: None,
             population: population.clone(),
         }
     }
@@ -80,18 +87,21 @@ impl RequestGenerator {
     }
 
     /// Generates the client's operation `sequence`. `last_seen` returns the value that the client last observed for a key. `lock`
-    /// is the (key, token) of the lock that the client last requested as `owner`; the token is 0 if unknown.
+    /// is the (key, token) of the lock that the client last requested as `owner`; the token is 0 if unknown. `row` counts the
+    /// earlier operations of the whole population, and selects the row of its trace.
     pub(crate) fn next_operation(
         &self,
         client: u32,
         sequence: u32,
+        row: usize,
         last_seen: impl Fn(u32) -> Option<u64>,
         owner: u32,
         lock: Option<(u32, u64)>,
     ) -> ClientOperation {
         let draw = self.workload_key.draw(client, sequence);
         let mix = &self.population.mix;
-        let key = self.choose_key(lane(draw, KEY_LANE));
+        let recorded_key = self.trace.as_ref().and_then(|trace| trace.keys.get(row).copied());
+        let key = recorded_key.unwrap_or_else(|| self.choose_key(lane(draw, KEY_LANE)));
         let weights = mix.weights().map(u64::from);
         let position = Draw(lane(draw, OPERATION_KIND_LANE)).below(weights.iter().sum());
         let mut cumulative_weight = 0;
@@ -99,8 +109,9 @@ impl RequestGenerator {
             cumulative_weight += weight;
             position < cumulative_weight
         });
-        // Indices into `OperationMix::weights`.
-        match kind {
+        let recorded_kind = self.trace.as_ref().and_then(|trace| trace.operations.get(row));
+        // Indices into `OperationMix::weights`, with which `RecordedOperation` begins too.
+        match recorded_kind.map(|kind| *kind as usize).or(kind) {
             Some(0) => ClientOperation::Read { key },
             Some(1) => ClientOperation::Update { key, amount: 1 },
             Some(2) => ClientOperation::Remove { key, amount: 1 },
@@ -155,10 +166,11 @@ impl RequestGenerator {
     }
 
     fn choose_key(&self, draw: u64) -> u32 {
-        match &self.population.keys {
+        let index = match &self.population.keys {
             KeyDistribution::Uniform { keys } => Draw(draw).below(u64::from(*keys)) as u32,
             KeyDistribution::Zipf(zipf) => zipf.key(draw),
-        }
+        };
+        self.first_key.wrapping_add(index)
     }
 
     /// The first replica to contact for the client's operation `sequence`. `preferred_replica` is used only by
@@ -186,11 +198,12 @@ impl RequestGenerator {
         self.contacts.nth(position % self.contacts.len()).expect("the position is below the number of contacts")
     }
 
-    /// Limits the replicas among which the clients choose, unless `contacts` is `None`.
-    pub(crate) fn with_contacts(self, contacts: Option<&NodeSet>) -> RequestGenerator {
-        let Some(contacts) = contacts else { return self };
+    /// Applies the contacts, the first key and the trace that the settings have for this population.
+    pub(crate) fn with_settings(self, settings: &Settings) -> RequestGenerator {
+        let contacts = settings.contacts.clone().unwrap_or(self.contacts);
         assert!(!contacts.is_empty(), "clients need at least one contact");
-        RequestGenerator { contacts: contacts.clone(), ..self }
+        let (first_key, trace) = (settings.first_key(&self.population), settings.request_trace(&self.population).cloned());
+        RequestGenerator { contacts, first_key, trace, ..self }
     }
 
     /// The random draw for the wait before a retry. `attempt` is at least 2.

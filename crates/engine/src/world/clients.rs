@@ -179,7 +179,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.record_request(operation, to, message_number, Ok(self.now));
             return self.handle_event(to, depth, Event::RequestArrival(operation, message_number));
         };
-        let bytes = self.wire_bytes(&path, self.links.value_size.wire_len(&self.operations.request(operation, message_number)));
+        let bytes = self.wire_bytes(&path, self.links.wire_len(&self.operations.request(operation, message_number)));
         let (delay, _) = self.client_delay(&path, bytes);
         self.observer.on_send(&mut O::Node::default(), self.request_kind(), LinkClass::CLIENT, || bytes, delay.ok());
         self.record_request(operation, to, message_number, delay.map(|delay| self.now + delay));
@@ -337,7 +337,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         let rank = node.rank;
         let message_number = self.operations.take_message_number();
-        let bytes = self.wire_bytes(&path, self.links.value_size.wire_len(&reply.body));
+        let bytes = self.wire_bytes(&path, self.links.wire_len(&reply.body));
         let (delay, departure) = self.client_delay(&path, bytes);
         let kind = self.response_kind();
         self.observer.on_send(&mut self.nodes[id.index()].observer_state, kind, LinkClass::CLIENT, || bytes, delay.ok());

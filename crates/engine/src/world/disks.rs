@@ -57,7 +57,7 @@ impl<R: Wire> DiskStates<R> {
         let mut kinds = vec![DiskKind { sync_latency: None, capacity_bytes: None }];
         let mut by_node = Vec::new();
         for disks in &setup.disks {
-            by_node.resize_with(setup.nodes as usize, || Disk::new(setup.settings().value_size));
+            by_node.resize_with(setup.nodes as usize, || Disk::new(setup.settings().usual_value_size()));
             disks.nodes.iter().for_each(|node| by_node[node.index()].kind = kinds.len() as u32);
             kinds.push(DiskKind {
                 sync_latency: disks.sync.as_ref().map(RandomDuration::sampler),

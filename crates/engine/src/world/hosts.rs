@@ -199,9 +199,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.hosts.waits.record(self.now.since(head.arrived_at));
         self.hosts.meter.record_job(&mut host.queue_id, self.now, self.now.since(head.arrived_at));
         let service = self.hosts.kinds[kind as usize].services[head.work.service_index()].as_ref();
-        let drawn = service
-            .expect("work without a service time is never queued")
-            .sample(self.hosts.key.draw(id.0, host.services_started));
+        let service = service.expect("work without a service time is never queued");
+        let recorded = match head.work {
+            WorkItem::Request(operation, _) => self.links.recorded.service_time(operation),
+            WorkItem::Message(_) => None,
+        };
+        let drawn = recorded.unwrap_or_else(|| service.sample(self.hosts.key.draw(id.0, host.services_started)));
         host.services_started = host.services_started.wrapping_add(1);
         let duration = self.resolve_draw(NodeDraw::Service, id, drawn, 0..=Nanos::MAX);
         let end = self.hosts.by_node[id.index()].server.start_job(self.now, duration);

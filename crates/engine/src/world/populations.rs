@@ -21,6 +21,8 @@ pub(crate) struct PopulationState {
     pub(super) first_client: u32,
     /// The number of arrivals scheduled so far. Unused in a closed loop.
     arrival_count: u32,
+    /// The number of operations that the clients have started, which is also the next row of a trace.
+    started_count: usize,
     /// The number of operations that the clients may still start; `None` without a limit.
     operations_left: Option<u64>,
     /// The token bucket of the retry budget, in fixed point: one retry costs 2^64.
@@ -56,6 +58,10 @@ impl PopulationState {
         if let Some(budget) = self.generator.population.retries.and_then(|retries| retries.budget) {
             self.retry_tokens = (self.retry_tokens + budget.of_two_pow_64()).min(RETRY_TOKENS_MAX);
         }
+    }
+
+    fn is_trace_over(&self) -> bool {
+        self.generator.trace.as_ref().is_some_and(|trace| self.started_count >= trace.row_count as usize)
     }
 
     /// The part of the state that exploration compares.
@@ -94,8 +100,9 @@ pub(super) fn build_populations<R>(
             (0..population.clients)
                 .map(|client| Client::new(ranks.rank(setup.nodes + first_client + client), index, population.home(client))),
         );
-        let generator = RequestGenerator::new(population, streams, setup.nodes).with_contacts(setup.settings().contacts.as_ref());
-        let operations_left = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
+        let generator = RequestGenerator::new(population, streams, setup.nodes).with_settings(setup.settings());
+        let limit = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
+        let operations_left = limit.into_iter().chain(generator.trace.as_ref().map(|trace| u64::from(trace.row_count))).min();
         let is_pooled = matches!(population.load_model, LoadModel::Open { .. })
             && setup.settings().one_at_a_time.contains(&population.number);
         states.push(PopulationState {
@@ -103,6 +110,7 @@ pub(super) fn build_populations<R>(
             generator,
             first_client,
             arrival_count: 0,
+            started_count: 0,
             operations_left,
             retry_tokens: RETRY_TOKENS_MAX,
         });
@@ -126,7 +134,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Schedules the next arrival. In an open loop, it comes `delay` plus one inter-arrival time from now. If the population
-    /// follows a list of operations, it comes at the listed time.
+    /// follows a list of operations or a trace with times, it comes at the listed time.
     fn schedule_arrival(&mut self, population: u32, delay: Nanos) {
         let state = &mut self.populations[population as usize];
         let number = state.arrival_count;
@@ -137,7 +145,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 None => return,
             },
             _ => {
-                let wait = delay.saturating_add(state.generator.arrival_interval(number));
+                let wait = match state.generator.trace.as_ref().and_then(|trace| trace.offset(state.started_count)) {
+                    Some(offset) => state.generator.population.from.0.saturating_add(offset).saturating_sub(self.now.0),
+                    None => delay.saturating_add(state.generator.arrival_interval(number)),
+                };
                 (number % state.generator.population.clients, wait)
             }
         };
@@ -164,10 +175,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Schedules a client's next operation after `wait`, unless that would exceed its limit of operations or its end time.
     fn schedule_operation_start(&mut self, population: u32, client: u32, wait: Nanos) {
-        let config = &self.populations[population as usize].generator.population;
+        let state = &self.populations[population as usize];
+        let config = &state.generator.population;
         let at = self.now.0.saturating_add(wait);
         let is_done = config.operations.is_some_and(|max| self.clients[client as usize].operations_started >= max);
-        if !is_done && at < config.until.0.min(self.setup.duration) {
+        if !is_done && !state.is_trace_over() && at < config.until.0.min(self.setup.duration) {
             self.scheduled_operation_count += 1;
             self.schedule_client_event(client, wait, Event::NextOperation);
         }
@@ -177,12 +189,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     pub(super) fn start_next_operation(&mut self, client: u32) {
         self.scheduled_operation_count -= 1;
-        let Some(client) = self.populations[self.clients[client as usize].population as usize].take_client(client) else {
+        let state = &mut self.populations[self.clients[client as usize].population as usize];
+        // In a closed loop, another client may have taken the last row meanwhile.
+        if state.is_trace_over() {
             return;
-        };
+        }
+        let Some(client) = state.take_client(client) else { return };
         let Client { population, operations_started: operation_number, preferred_replica, .. } = self.clients[client as usize];
         self.clients[client as usize].operations_started += 1;
         let state = &mut self.populations[population as usize];
+        let row = state.started_count;
+        state.started_count += 1;
         state.add_retry_tokens();
         state.operations_left = state.operations_left.map(|left| left.saturating_sub(1));
         if state.operations_left == Some(0) {
@@ -199,7 +216,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         let client_operation = match &listed {
             Some(listed) => state.generator.listed_operation(&listed.operation, last_seen, client, lock),
-            None => state.generator.next_operation(index_in_population, operation_number, last_seen, client, lock),
+            None => state.generator.next_operation(index_in_population, operation_number, row, last_seen, client, lock),
         };
         if let ClientOperation::Acquire { key, .. } = client_operation {
             self.requested_locks.insert(client, (key, 0));
@@ -216,7 +233,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             record.operations.push((population, entry));
         }
         let request = (self.make_request)(self.operations.next_id(), &client_operation);
+        let trace = state.generator.trace.as_deref();
+        if let Some(size) = trace.and_then(|trace| trace.sizes.get(row)) {
+            self.links.recorded.add_size(&request, *size);
+        }
         let operation = self.operations.add(client, target, request);
+        if let Some(service_time) = trace.and_then(|trace| trace.service_times.get(row)) {
+            self.links.recorded.add_service_time(operation, *service_time);
+        }
         self.operations.accesses.push(client_operation.access());
         self.start_operation(operation, timeout, Some((population, operation_number)));
         if !is_closed_loop {

@@ -51,7 +51,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn send_loopback(&mut self, id: NodeId, depth: u16, message: A::Message) {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
-        let bytes = || self.links.value_size.wire_len(&message);
+        let bytes = || self.links.wire_len(&message);
         let (class, delay) = (counted_class(LinkClass::LOCAL, &message), message.outside_delay().unwrap_or(0));
         self.observer.on_send(&mut node.observer_state, message.kind(), class, bytes, Some(delay));
         let arrival = self.now + delay;
@@ -153,7 +153,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let (rank, draw_index) = (sender.rank, sender.sent);
         sender.sent = draw_index.wrapping_add(1);
         let class = self.links.class(from, to);
-        let bytes = self.links.wire_bytes(from, to, self.links.value_size.wire_len(&message));
+        let bytes = self.links.wire_bytes(from, to, self.links.wire_len(&message));
         let draw = self.stream_keys.network.draw(from.0, draw_index);
         let draw = self.priorities.as_ref().map_or(draw, |priorities| priorities.apply(from, to, draw_index, draw));
         let without_delay = |corruption| Ok((Transit { corruption, ..Transit::after(0) }, 0));
@@ -216,7 +216,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     pub(super) fn record_missing_route(&mut self, from: NodeId, to: NodeId, message: &A::Message) {
         let (kind, class) = (message.kind(), self.links.class(from, to));
-        let bytes = self.links.wire_bytes(from, to, self.links.value_size.wire_len(message));
+        let bytes = self.links.wire_bytes(from, to, self.links.wire_len(message));
         let sender = &mut self.nodes[from.index()];
         sender.sent = sender.sent.wrapping_add(1);
         self.observer.on_send(&mut sender.observer_state, kind, class, || bytes, None);

@@ -53,6 +53,7 @@ impl Declaration for Replica {
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const PARTS: &'static [PartTable] = &[metrics::SERVICES];
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[metrics::Measure::METRICS];
+    const USES_RECORDED_SERVICE_TIMES: bool = true;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("it has no leader");
     const SCENARIOS: &'static [&'static str] = &[
         "load/services.toml",

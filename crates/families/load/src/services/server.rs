@@ -99,8 +99,9 @@ impl Replica {
     fn begin(&mut self, ctx: &mut Ctx<'_>, task: Task) {
         let (service, now) = (own_service(ctx), self.agenda.now);
         let factor = task.work.size as f64 * service.group_at(ctx.node(), now).map_or(1.0, |group| group.slowdown);
-        let drawn = match *service.options.service_time.distribution() {
-            Distribution::Constant { ns } => ns,
+        let recorded = ctx.recorded_service_time(task.work.operation).filter(|_| task.origin.is_none());
+        let drawn = match (recorded, service.options.service_time.distribution()) {
+            (Some(ns), _) | (None, &Distribution::Constant { ns }) => ns,
             _ => ctx.draw(&service.options.service_time),
         };
         let service_time = ((drawn as f64 * factor) as Nanos).min(SERVICE_TIME_MAX);
