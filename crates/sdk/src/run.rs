@@ -119,6 +119,7 @@ fn write_schedule(flags: &RunFlags, plan: &Plan, report: &RunReport<'_>, path: &
     if let Some(folder) = programs::folder_seen_from(plan, path) {
         schedule.options.set_value(hosted::FOLDER, OptionValue::Text(folder));
     }
+    schedule.relocate_traces(|file| crate::show::portable_path(Path::new(file)));
     let text = plan_to_toml(&schedule);
     if text.len() > SOURCE_BYTES_MAX {
         return Err(CliError::Input(format!(

@@ -13,7 +13,9 @@ use quorate_harness::hosted;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, check_with_protocol};
-use quorate_lab::text::{self, Files, INCLUDED_BYTES_MAX, Override, PathBase, Problem, RequiredFile, SOURCE_BYTES_MAX, Source};
+use quorate_lab::text::{
+    self, Files, INCLUDED_BYTES_MAX, Override, PathBase, Problem, RequiredFile, SOURCE_BYTES_MAX, Source, TRACE_BYTES_MAX,
+};
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -39,7 +41,7 @@ impl SourceTexts {
             bytes if bytes.len() > SOURCE_BYTES_MAX => {
                 Err(format!("the file is larger than the limit of {} MiB", SOURCE_BYTES_MAX >> 20))
             }
-            bytes if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes),
+            bytes if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes, INCLUDED_BYTES_MAX),
             bytes => Ok(bytes),
         };
         let bytes = bytes.map_err(|reason| CliError::Input(format!("cannot read {}: {reason}", self.name)))?;
@@ -123,14 +125,25 @@ fn read_files<'p>(
         Ok(required_files) => required_files,
         Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
     };
+    let traces = if required_files.is_empty() { Vec::new() } else { text::required_traces(&texts.source(), overrides) };
     for file in required_files {
         let folder = match file.base {
             PathBase::Scenario => path.parent().unwrap_or(Path::new("")),
             PathBase::Working => override_folder(&file.path),
         };
-        read_included_file(&mut texts.files, file, folder);
+        let bytes_max = if traces.contains(&file) { TRACE_BYTES_MAX } else { INCLUDED_BYTES_MAX };
+        read_included_file(&mut texts.files, file, folder, bytes_max);
     }
     Ok(texts)
+}
+
+/// Reads the files that a scenario within a report refers to, which only long traces are. Their paths are those of the command line.
+pub(crate) fn files_of_report(source: &Source<'_>) -> Files {
+    let mut files = Files::default();
+    for file in text::required_traces(source, &[]) {
+        read_included_file(&mut files, file, Path::new(""), TRACE_BYTES_MAX);
+    }
+    files
 }
 
 /// Like [`parse_with_files`], but reads no file: `texts` has them. The folders serve only to find a program.
@@ -240,14 +253,14 @@ fn describe_unknown_name(name: &str, suggestion: &str) -> String {
 
 /// Reads a referenced file, relative to `folder`, into `files`. Read errors are stored too, so that the parser can report them at
 /// the reference.
-fn read_included_file(files: &mut Files, file: RequiredFile, folder: &Path) {
+fn read_included_file(files: &mut Files, file: RequiredFile, folder: &Path, bytes_max: usize) {
     let path = library::join(folder, &file.path);
     let protected = protect_input(&path).map_err(|error| io::Error::other(error.reason()));
-    let bytes = match protected.and_then(|()| read_up_to(&path, INCLUDED_BYTES_MAX)) {
-        Ok(bytes) if bytes.len() > INCLUDED_BYTES_MAX => {
-            Err(format!("the file is larger than {} MiB, the limit for included files", INCLUDED_BYTES_MAX >> 20))
+    let bytes = match protected.and_then(|()| read_up_to(&path, bytes_max)) {
+        Ok(bytes) if bytes.len() > bytes_max => {
+            Err(format!("the file is larger than {} MiB, the limit for included files", bytes_max >> 20))
         }
-        Ok(bytes) if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes),
+        Ok(bytes) if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes, bytes_max),
         Ok(bytes) => Ok(bytes),
         Err(error) => Err(format!("{error}{}", suggest_name(&error, &path, std::iter::empty()))),
     };
@@ -258,12 +271,12 @@ fn read_included_file(files: &mut Files, file: RequiredFile, folder: &Path) {
 pub(crate) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// Decompresses a gzip file, up to the size limit.
-fn decompress(bytes: &[u8]) -> Result<Vec<u8>, String> {
+fn decompress(bytes: &[u8], bytes_max: usize) -> Result<Vec<u8>, String> {
     let mut contents = Vec::new();
-    let read = MultiGzDecoder::new(bytes).take(INCLUDED_BYTES_MAX as u64 + 1).read_to_end(&mut contents);
+    let read = MultiGzDecoder::new(bytes).take(bytes_max as u64 + 1).read_to_end(&mut contents);
     match read {
-        Ok(_) if contents.len() > INCLUDED_BYTES_MAX => {
-            Err(format!("the decompressed file is larger than {} MiB, the limit for included files", INCLUDED_BYTES_MAX >> 20))
+        Ok(_) if contents.len() > bytes_max => {
+            Err(format!("the decompressed file is larger than {} MiB, the limit for included files", bytes_max >> 20))
         }
         Ok(_) => Ok(contents),
         Err(error) => Err(format!("the file looks like gzip, but cannot be decompressed: {error}")),

@@ -32,6 +32,7 @@ pub(crate) fn print_scenario(registry: &Registry, flags: &ShowFlags) -> Result<S
         sets.push(format!("protocol.program.{FOLDER}={}", serde_json::Value::from(folder.as_str())));
         plan.options.set_value(FOLDER, OptionValue::Text(folder));
     }
+    plan.relocate_traces(|file| portable_path(Path::new(file)));
     let overrides = scenario_file::overrides(&sets)?;
     let invalid = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
     let format_plan = |plan: &Plan| match flags.format {
@@ -85,6 +86,6 @@ fn replace_session_by_path(plan: &mut Plan) -> bool {
 }
 
 /// Spells a path so that a scenario in any folder finds the file.
-fn portable_path(path: &Path) -> String {
+pub(crate) fn portable_path(path: &Path) -> String {
     library::canonical(path).unwrap_or_else(|| std::path::absolute(path).as_deref().unwrap_or(path).display().to_string())
 }

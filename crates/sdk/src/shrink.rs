@@ -36,7 +36,8 @@ const SUGGESTED_SEEDS: u32 = 20;
 const CONTROLS_SHOWN: usize = 3;
 
 pub(crate) fn shrink_run(registry: &Registry, flags: &ShrinkFlags) -> Result<Status, CliError> {
-    let (plan, texts) = scenario_file::load_with_texts(registry, &flags.file, &flags.set)?;
+    let (mut plan, texts) = scenario_file::load_with_texts(registry, &flags.file, &flags.set)?;
+    plan.relocate_traces(|file| crate::show::portable_path(Path::new(file)));
     programs::require_repetition(&plan, "shrink")?;
     let runs_max = flags.runs.unwrap_or(if plan.is_hosted() { HOSTED_RUNS_MAX } else { RUNS_MAX });
     let program_folder = flags.out.as_deref().and_then(|out| programs::folder_seen_from(&plan, out));

@@ -70,6 +70,11 @@ pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) 
     let mut settings = plan.links.settings().clone().with_window(None).with_monitoring(None).with_exploration(None);
     settings.search_bounds = None;
     settings.late_timers.clear();
+    // A path lists its operations, which have neither sizes nor service times.
+    for trace in settings.request_traces.values_mut().map(Arc::make_mut) {
+        (trace.sizes, trace.service_times, trace.mean_size) = (Vec::new(), Vec::new(), None);
+    }
+    settings.request_traces.retain(|_, trace| !(trace.times.is_empty() && trace.operations.is_empty() && trace.keys.is_empty()));
     plan.links = plan.links.with_settings(settings);
     rebuild(&plan).map_err(|errors| {
         let problem =

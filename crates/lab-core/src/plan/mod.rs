@@ -8,6 +8,7 @@ mod engine_network;
 mod faults;
 mod network;
 mod scope;
+mod traces;
 mod unlinked;
 mod window;
 
@@ -16,6 +17,7 @@ pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_C
 pub use faults::{FaultAction, FaultEntry, Flapping};
 pub use network::{ChangeEntry, ChangeKind, LinkEntry, LinkOptions, LinkSelection, Matrix, NetworkPlan, NodeSelection, Region};
 pub(crate) use scope::PlanScope;
+pub(crate) use traces::reference_table;
 pub(crate) use unlinked::starts_with_node_and_edge_counts;
 pub(crate) use window::Window;
 

@@ -65,7 +65,13 @@ impl Plan {
     fn active_periods(&self, populations: &[Population], finished_at: impl Fn(usize) -> Option<Time>) -> Vec<MeteredPeriod> {
         let populations = populations.iter().enumerate().filter_map(|(index, population)| match &population.load_model {
             LoadModel::Listed { operations } => Some((operations.first()?.at, operations.last()?.at, None)),
-            _ => Some((population.from, finished_at(index).unwrap_or(population.until), Some(index))),
+            _ => match self.request_trace(population).filter(|trace| !trace.times.is_empty()) {
+                Some(trace) => {
+                    let last = population.from + trace.offset(self.rows_due(population).checked_sub(1)?)?;
+                    Some((population.from + trace.offset(0)?, finished_at(index).unwrap_or(last), Some(index)))
+                }
+                None => Some((population.from, finished_at(index).unwrap_or(population.until), Some(index))),
+            },
         });
         let entries = self
             .asks

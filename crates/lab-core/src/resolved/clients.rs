@@ -1,6 +1,7 @@
 //! Serializes the entries of `[[workload.clients]]` (client populations) as JSON, with all defaults filled in.
 
 use super::latency::random_duration_json;
+use super::request_trace::trace_json;
 use super::{JsonTable, nodes_json};
 use crate::plan::PopulationEntry;
 use crate::text::schema::words::{REPLICA_CHOICES, keyword_for};
@@ -23,7 +24,7 @@ pub(super) fn population_json(entry: &PopulationEntry, settings: &Settings) -> V
         .with("homes", nodes_json(&population.homes));
     let table = match &population.load_model {
         LoadModel::Listed { operations } => table.with("sends", operations.iter().map(listed_operation_json).collect::<Vec<_>>()),
-        load_model => with_generator_keys(table, population, load_model)
+        load_model => with_generator_keys(table, population, load_model, settings)
             .with_some("one-at-a-time", settings.one_at_a_time.contains(&population.number).then_some(true)),
     };
     table
@@ -33,12 +34,14 @@ pub(super) fn population_json(entry: &PopulationEntry, settings: &Settings) -> V
 }
 
 /// Adds the keys that apply only to clients that generate operations, as opposed to sending a fixed list.
-fn with_generator_keys(table: JsonTable, population: &Population, load_model: &LoadModel) -> JsonTable {
+fn with_generator_keys(table: JsonTable, population: &Population, load_model: &LoadModel, settings: &Settings) -> JsonTable {
+    let trace = settings.request_trace(population);
     let table = table
         .with("at", format_duration(population.from.0))
         .with("until", format_duration(population.until.0))
         .with_some("operations", population.operations);
     let table = match load_model {
+        _ if trace.is_some_and(|trace| !trace.times.is_empty()) => table,
         LoadModel::Open { interval } => match interval.distribution() {
             Distribution::Exponential { mean_ns } => table.with("rate", format_rate(Rate { count: 1, period: *mean_ns })),
             _ => table.with("every", random_duration_json(interval)),
@@ -47,8 +50,12 @@ fn with_generator_keys(table: JsonTable, population: &Population, load_model: &L
         LoadModel::Listed { .. } => table,
     };
     table
-        .with("mix", mix_json(&population.mix))
-        .with("keys", keys_json(&population.keys))
+        .with_some("trace", trace.map(|trace| trace_json(trace)))
+        .with_some("mix", trace.is_none_or(|trace| trace.operations.is_empty()).then(|| mix_json(&population.mix)))
+        .with_some(
+            "keys",
+            trace.is_none_or(|trace| trace.keys.is_empty()).then(|| keys_json(&population.keys, settings.first_key(population))),
+        )
         .with("ask", keyword_for(REPLICA_CHOICES, population.replica_choice))
 }
 
@@ -94,11 +101,17 @@ fn mix_json(mix: &OperationMix) -> Value {
     })
 }
 
-fn keys_json(keys: &KeyDistribution) -> Value {
-    match keys {
-        KeyDistribution::Uniform { keys } => (*keys).into(),
-        KeyDistribution::Zipf(zipf) => json!({ "count": zipf.keys(), "zipf": zipf.skew() }),
-    }
+fn keys_json(keys: &KeyDistribution, first_key: u32) -> Value {
+    let (count, skew) = match keys {
+        KeyDistribution::Uniform { keys } if first_key == 0 => return (*keys).into(),
+        KeyDistribution::Uniform { keys } => (*keys, None),
+        KeyDistribution::Zipf(zipf) => (zipf.keys(), Some(zipf.skew())),
+    };
+    JsonTable::default()
+        .with("count", count)
+        .with_some("first", (first_key > 0).then_some(first_key))
+        .with_some("zipf", skew)
+        .into()
 }
 
 fn retries_json(retries: &RetryPolicy) -> Value {

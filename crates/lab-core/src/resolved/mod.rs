@@ -6,6 +6,7 @@ mod latency;
 mod monitoring;
 mod nemesis;
 mod network;
+mod request_trace;
 mod schedule;
 mod topology;
 

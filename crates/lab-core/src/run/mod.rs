@@ -511,7 +511,14 @@ fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
             RunFailure::new(path, format!("operation for {} at {}: {message}", operation.to, operation.at))
         }
         JobError::Population(index, message) => {
-            RunFailure::new(format!("workload.clients[{index}]"), format!("operation sent by these clients: {message}"))
+            let trace = plan.populations.get(index).and_then(|entry| plan.request_trace(&entry.population));
+            let message = match trace.filter(|trace| !trace.operations.is_empty()) {
+                Some(_) => format!(
+                    "operation in the trace: {message}; to change or omit its rows, add a list such as updates = [\"delete\"] or skip = [\"delete\"]"
+                ),
+                None => format!("operation sent by these clients: {message}"),
+            };
+            RunFailure::new(format!("workload.clients[{index}]"), message)
         }
         JobError::Unexplorable(reason) => RunFailure::new("protocol", format!("exhaustive search is not available: {reason}")),
         JobError::Run(error) => RunFailure::new("", error.to_string()),

@@ -15,7 +15,7 @@ use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::{Outcome, StopReason};
 use quorate_engine::setup::{Setup, StopCondition};
 use quorate_engine::time::{Nanos, Time, format_duration};
-use quorate_engine::workload::LoadModel;
+use quorate_engine::workload::{LoadModel, RequestTrace};
 use quorate_harness::judge::{
     Finding, LINEARIZABLE, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, status_of, verdict_of,
 };
@@ -194,7 +194,10 @@ pub(super) fn settings_that_stop_clients(plan: &Plan) -> impl Iterator<Item = St
     let populations = plan.populations.iter().map(|entry| &entry.population).enumerate();
     populations
         .filter(|(_, population)| {
-            population.until.0 >= plan.duration && !matches!(population.load_model, LoadModel::Listed { .. })
+            let ends_by_itself = |trace: &RequestTrace| !trace.times.is_empty() && plan.rows_due(population) == trace.times.len();
+            population.until.0 >= plan.duration
+                && !matches!(population.load_model, LoadModel::Listed { .. })
+                && !plan.request_trace(population).is_some_and(ends_by_itself)
         })
         .map(|(index, _)| format!("{CLIENTS_KEY}[{index}].until={}", format_duration(plan.duration)))
 }

@@ -22,7 +22,8 @@ impl<'r> WindowedRun<'r> {
     pub(crate) fn new(plan: &Plan, setup: &'r Setup, outcome: &'r Outcome) -> WindowedRun<'r> {
         let finished_at = |index: usize| {
             let population = &setup.populations[index];
-            let limit = u64::from(population.operations?) * u64::from(population.clients);
+            let limit = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
+            let limit = limit.into_iter().chain(plan.request_trace(population).map(|trace| u64::from(trace.row_count))).min()?;
             // Generated operations are listed in order of invocation.
             let mut own = outcome.operations.iter().filter(|operation| population_index(setup, operation.client) == Some(index));
             own.nth(usize::try_from(limit - 1).ok()?)?.invoked()

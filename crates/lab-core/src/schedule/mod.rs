@@ -8,7 +8,7 @@ pub(crate) use faults::is_of_machine;
 use crate::plan::{Plan, PopulationEntry, Schedule};
 use crate::run::{RunFailure, WindowedRun, record_seed};
 use crate::text::sends::mix_of_operations;
-use crate::text::{Errors, Files, Source, parse_with};
+use crate::text::{Errors, Files, SOURCE_BYTES_MAX, Source, parse_with};
 use quorate_engine::meter::WindowMargins;
 use quorate_engine::random::Probability;
 use quorate_engine::time::Time;
@@ -38,8 +38,11 @@ pub fn write_out(plan: &Plan, seed: u64, scope: ScheduleScope) -> Result<Plan, R
         operations[drawn_populations[population as usize]].push(operation);
     }
     let mut explicit_plan = Plan { seed, options: plan.options_of(seed), drawn: Vec::new(), nemesis: None, ..plan.clone() };
-    explicit_plan.populations =
-        plan.populations.iter().zip(operations).map(|(entry, sent)| with_listed_operations(plan, entry, sent)).collect();
+    for (index, (entry, sent)) in plan.populations.iter().zip(operations).enumerate() {
+        if !stays_trace(plan, &entry.population, sent.len()) {
+            explicit_plan.populations[index] = with_listed_operations(plan, entry, sent);
+        }
+    }
     // Keep populations that this seed did not draw, but disable them: removing one could renumber the others.
     for (index, entry) in explicit_plan.populations.iter_mut().enumerate() {
         entry.odds = if drawn_populations.contains(&index) { Probability::always() } else { Probability::never() };
@@ -59,8 +62,22 @@ pub fn write_out(plan: &Plan, seed: u64, scope: ScheduleScope) -> Result<Plan, R
     if scope == ScheduleScope::Run {
         explicit_plan.schedule = Schedule { digest: Some(outcome.digest), script: Arc::new(record.script) };
     }
-    Ok(rebuild(&explicit_plan)
-        .unwrap_or_else(|errors| panic!("the schedule of {} with seed {seed} is invalid: {errors:?}", plan.name)))
+    rebuild(&explicit_plan).map_err(|errors| {
+        let length = explicit_plan.to_json().to_string().len();
+        assert!(length > SOURCE_BYTES_MAX, "the schedule of {} with seed {seed} is invalid: {errors:?}", plan.name);
+        let message =
+            format!("the schedule has {length} bytes, but a scenario may have at most {SOURCE_BYTES_MAX}; shorten the run");
+        RunFailure::new("", message)
+    })
+}
+
+/// The most rows of a trace that a schedule converts to `sends`, which take several times the space.
+const CONVERTED_ROWS_MAX: usize = 10_000;
+
+/// Whether a population keeps its trace in a schedule. `sends` have neither sizes nor service times.
+fn stays_trace(plan: &Plan, population: &Population, sent_count: usize) -> bool {
+    let Some(trace) = plan.request_trace(population) else { return false };
+    sent_count > CONVERTED_ROWS_MAX || !trace.sizes.is_empty() || !trace.service_times.is_empty()
 }
 
 pub(crate) fn with_margins(plan: Plan, margins: Option<WindowMargins>) -> Plan {
@@ -87,7 +104,7 @@ pub(crate) fn with_listed_operations(plan: &Plan, entry: &PopulationEntry, opera
 pub(crate) fn parse_json_scenario(plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
     let registry = Registry::new().and(std::slice::from_ref(plan.protocol.0));
     let text = scenario.to_string();
-    parse_with(&registry, &Source { name: plan.name.clone(), bytes: text.as_bytes() }, &[], &Files::default())
+    parse_with(&registry, &Source { name: plan.name.clone(), bytes: text.as_bytes() }, &[], &Files::of_plan(plan))
 }
 
 /// Serialises and reparses an edited plan, which validates it and recomputes its derived fields. A `[window]` for which the edits

@@ -146,8 +146,13 @@ impl Cause {
 fn starting_points(plan: &Plan, seed: u64, may_stay_random: bool) -> Result<Vec<Plan>, RunFailure> {
     let mut explicit = write_out(plan, seed, ScheduleScope::Plan)?;
     remove_idle_clients(&mut explicit);
-    let with_clients =
-        |base: &Plan| with_margins(Plan { populations: plan.populations.clone(), ..base.clone() }, plan.window_margins());
+    let with_clients = |base: &Plan| {
+        let mut settings = base.links.settings().clone();
+        settings.first_keys.clone_from(&plan.links.settings().first_keys);
+        settings.request_traces.clone_from(&plan.links.settings().request_traces);
+        let links = base.links.clone().with_settings(settings);
+        with_margins(Plan { populations: plan.populations.clone(), links, ..base.clone() }, plan.window_margins())
+    };
     let mut settings = explicit.links.settings().clone();
     settings.nemesis.clone_from(&plan.links.settings().nemesis);
     let links = explicit.links.clone().with_settings(settings);

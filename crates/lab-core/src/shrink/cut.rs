@@ -91,6 +91,7 @@ pub(super) fn truncate_after(plan: &mut Plan, end: Nanos) {
             operations.retain(|operation| operation.at.0 < end);
         }
     }
+    (0..plan.populations.len()).for_each(|index| plan.retain_rows(index, || true));
     remove_idle_clients(plan);
 }
 

@@ -30,7 +30,9 @@ pub(super) fn of_written_settings(plan: &Plan) -> Vec<Alternatives> {
         }
     }
     for index in 0..plan.populations.len() {
-        guesses.extend(["rate", "timeout", "retries.attempts"].map(|key| scaled(&format!("workload.clients[{index}].{key}"))));
+        guesses.extend(
+            ["rate", "trace.speed", "timeout", "retries.attempts"].map(|key| scaled(&format!("workload.clients[{index}].{key}"))),
+        );
     }
     guesses
 }

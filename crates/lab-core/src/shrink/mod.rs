@@ -123,7 +123,7 @@ impl Shrunk {
 fn count_operations(plan: &Plan) -> usize {
     let listed = plan.populations.iter().map(|entry| match &entry.population.load_model {
         LoadModel::Listed { operations } => operations.len(),
-        _ => 0,
+        _ => plan.rows_due(&entry.population),
     });
     plan.workload.len() + listed.sum::<usize>()
 }
@@ -278,9 +278,10 @@ impl Shrinker<'_> {
                 !range.contains(&(index - 1))
             };
             plan.asks.retain(|_| is_kept());
-            for entry in &mut plan.populations {
-                if let LoadModel::Listed { operations } = &mut entry.population.load_model {
-                    operations.retain(|_| is_kept());
+            for population_index in 0..plan.populations.len() {
+                match &mut plan.populations[population_index].population.load_model {
+                    LoadModel::Listed { operations } => operations.retain(|_| is_kept()),
+                    _ => plan.retain_rows(population_index, &mut is_kept),
                 }
             }
             remove_idle_clients(plan);
@@ -300,7 +301,8 @@ impl Shrinker<'_> {
             has_changed |= self.try_change(seed_count, |plan| plan.asks[index].count = plan.asks[index].count.div_ceil(2));
         }
         for index in (0..self.plan.populations.len()).rev() {
-            if is_listed(&self.plan.populations[index].population.load_model) {
+            let population = &self.plan.populations[index].population;
+            if is_listed(&population.load_model) || self.plan.request_trace(population).is_some() {
                 continue;
             }
             let is_closed = is_closed(&self.plan.populations[index].population.load_model);
@@ -347,7 +349,11 @@ fn has_closed_loop(plan: &Plan) -> bool {
 /// Removes the populations (groups of clients) that have no operations left.
 fn remove_idle_clients(plan: &mut Plan) {
     let is_idle = |load_model: &LoadModel| matches!(load_model, LoadModel::Listed { operations } if operations.is_empty());
-    plan.populations.retain(|entry| !is_idle(&entry.population.load_model));
+    let settings = plan.links.settings();
+    plan.populations.retain(|entry| {
+        let has_no_rows = settings.request_trace(&entry.population).is_some_and(|trace| trace.row_count == 0);
+        !is_idle(&entry.population.load_model) && !has_no_rows
+    });
 }
 
 /// Whether the action degrades links or ends a degradation.

@@ -1,9 +1,11 @@
-//! Splits the tables that spreadsheets, pandas and measuring tools write into rows of cells. Matrices, samples, edge lists and
-//! price lists all use this reader, after [`quorate_check::decode`] has dealt with encodings and line ends.
+//! Splits the tables that spreadsheets, pandas and measuring tools write into rows of cells. Matrices, samples, edge lists,
+//! traces and price lists all use this reader, after [`quorate_check::decode`] has dealt with encodings and line ends.
 
+mod column_choice;
 mod comments;
 pub(super) mod numbers;
 
+pub(super) use column_choice::ColumnChoice;
 use comments::Comments;
 use std::ops::Range;
 
@@ -79,9 +81,39 @@ pub(super) fn for_each_row<'a>(
     text: &'a str,
     shape: Shape,
     warnings: &mut Vec<Diagnostic>,
+    visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
+) -> Result<Option<char>, Diagnostic> {
+    visit_rows(text, shape, Comments::default(), usize::MAX, warnings, visit)
+}
+
+/// Like [`for_each_row`], for a table with free text: a `#` within a word, as in `user#7`, starts no comment.
+pub(super) fn for_each_record<'a>(
+    text: &'a str,
+    shape: Shape,
+    warnings: &mut Vec<Diagnostic>,
+    visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
+) -> Result<Option<char>, Diagnostic> {
+    visit_rows(text, shape, Comments::between_words(), usize::MAX, warnings, visit)
+}
+
+/// The first `count` rows of [`for_each_record`], and their separator.
+pub(super) fn first_records(text: &str, shape: Shape, count: usize) -> Result<(Vec<Vec<Cell<'_>>>, Option<char>), Diagnostic> {
+    let mut rows = Vec::new();
+    let separator = visit_rows(text, shape, Comments::between_words(), count, &mut Vec::new(), |row| {
+        rows.push(row.to_vec());
+        Ok(())
+    })?;
+    Ok((rows, separator))
+}
+
+fn visit_rows<'a>(
+    text: &'a str,
+    shape: Shape,
+    mut comments: Comments,
+    mut rows_left: usize,
+    warnings: &mut Vec<Diagnostic>,
     mut visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
 ) -> Result<Option<char>, Diagnostic> {
-    let mut comments = Comments::default();
     let (mut row, mut first_separator, mut is_first_row) = (Vec::new(), None, true);
     let mut rest = text.trim_start_matches('\u{feff}');
     // Excel may write a line such as `sep=;` before the first row.
@@ -113,6 +145,10 @@ pub(super) fn for_each_row<'a>(
                 first_separator = separator;
             }
             visit(&row)?;
+            rows_left -= 1;
+            if rows_left == 0 {
+                break;
+            }
         }
     }
     warnings.extend(comments.into_warning());

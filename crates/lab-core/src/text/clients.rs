@@ -5,9 +5,11 @@ use super::error::{ParseResult, Problems};
 use super::is_plain_name;
 use super::latency::{parse_latency, parse_random_duration};
 use super::nodes::{Cluster, parse_node_set};
+use super::request_trace::{check_entry, implied_mix, is_editing_session, parse_trace};
 use super::schema::words::REPLICA_CHOICES;
 use super::sends::{mix_of_operations, parse_sends};
 use super::spanned_value::SpannedValue;
+use super::tree::{Content, SyntaxNode};
 use super::workload::OperationCount;
 use crate::plan::PopulationEntry;
 use crate::units::{quoted, to_thousandths};
@@ -17,8 +19,11 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::wire::Wire;
-use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice, RetryPolicy, Zipf};
-use std::collections::BTreeSet;
+use quorate_engine::workload::{
+    Backoff, KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice, RequestTrace, RetryPolicy, Zipf,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// Maximum number of clients per entry.
 const CLIENTS_MAX: u32 = 1_000_000;
@@ -34,6 +39,13 @@ const ATTEMPTS_MAX: u32 = 10_000;
 /// Maximum Zipf exponent. With a higher skew, nearly all operations would use the first register.
 const SKEW_MAX: f64 = 100.0;
 
+/// What a [`Population`] has no field for, by the population's number.
+#[derive(Default)]
+pub(crate) struct PopulationSettings {
+    pub(super) first_keys: BTreeMap<u32, u32>,
+    pub(super) traces: BTreeMap<u32, Arc<RequestTrace>>,
+}
+
 /// Parses the entries in file order and adds their estimated operations to `total`. `client_rtt` is the mean round-trip time
 /// between a client and its home, the replica nearest to it.
 pub(super) fn parse_clients(
@@ -44,20 +56,33 @@ pub(super) fn parse_clients(
     client_rtt: Nanos,
     total: &mut OperationCount,
     problems: &mut Problems,
-) -> Vec<PopulationEntry> {
-    let mut entries: Vec<PopulationEntry> = Vec::new();
+) -> (Vec<PopulationEntry>, PopulationSettings) {
+    let (mut entries, mut settings) = (Vec::new(), PopulationSettings::default());
     let mut used_numbers = ChunkSet::new();
-    for (index, value) in (0..).zip(workload.list_at("clients")) {
-        let result = parse_entry(&value, index, cluster, contacts, run_duration, &used_numbers).and_then(|entry| {
-            total.add(&value, cluster, estimate_operations(&entry.population, client_rtt))?;
+    // The requests under `workload.trace` stand for a last entry with only that key.
+    let implied_entry = workload.get("trace").filter(|trace| !is_editing_session(trace)).map(|trace| {
+        let only_trace = workload.node.entries().iter().filter(|entry| entry.key == "trace").cloned().collect();
+        SyntaxNode { content: Content::Table(only_trace), position: trace.node.position.clone() }
+    });
+    let implied_entry = implied_entry.as_ref().map(|node| SpannedValue { node, ..workload.clone() });
+    for (index, value) in (0..).zip(workload.list_at("clients").into_iter().chain(implied_entry)) {
+        let mut parse = || {
+            let is_timed = ["rate", "every", "think", "sends"].iter().all(|key| value.get(key).is_none());
+            let trace = value.get("trace").filter(|_| value.get("sends").is_none());
+            let trace = trace.map(|trace| parse_trace(&trace, is_timed)).transpose()?;
+            let entry = parse_entry(&value, index, trace.as_deref(), cluster, contacts, run_duration, &used_numbers)?;
+            total.add(&value, cluster, estimate_operations(&entry.population, trace.as_deref(), client_rtt))?;
+            let first_key = value.optional("keys", parse_first_key)?.filter(|first_key| *first_key > 0);
+            settings.first_keys.extend(first_key.map(|first_key| (entry.population.number, first_key)));
+            settings.traces.extend(trace.map(|trace| (entry.population.number, trace)));
             Ok(entry)
-        });
-        if let Some(entry) = problems.record(result) {
+        };
+        if let Some(entry) = problems.record(parse()) {
             used_numbers.insert(entry.population.number);
             entries.push(entry);
         }
     }
-    entries
+    (entries, settings)
 }
 
 /// The numbers of the populations that set `one-at-a-time`. `entries` is the result of [`parse_clients`].
@@ -74,7 +99,9 @@ pub(super) fn parse_one_at_a_time(
     };
     let values = workload.list_at("clients");
     // An invalid entry is missing from `entries`, and has been reported.
-    let pairs = values.iter().zip(entries).filter(|_| values.len() == entries.len());
+    let is_complete =
+        entries.len() == values.len() + usize::from(workload.get("trace").is_some_and(|trace| !is_editing_session(&trace)));
+    let pairs = values.iter().zip(entries).filter(|_| is_complete);
     pairs.filter_map(|(value, entry)| problems.optional(value, "one-at-a-time", |flag| parse(flag, &entry.population))?).collect()
 }
 
@@ -82,6 +109,7 @@ pub(super) fn parse_one_at_a_time(
 fn parse_entry(
     value: &SpannedValue<'_>,
     index: u32,
+    trace: Option<&RequestTrace>,
     cluster: &Cluster<'_>,
     contacts: Option<&NodeSet>,
     run_duration: Nanos,
@@ -96,10 +124,15 @@ fn parse_entry(
         );
     }
     let clients = value.optional("count", |count| count.integer(1..=CLIENTS_MAX))?.unwrap_or(1);
-    let load_model = parse_load_model(value, clients, cluster.count, run_duration)?;
+    let load_model =
+        match trace.and_then(|trace| Some(trace.offset(trace.times.len().checked_sub(1)?)? / u64::from(trace.row_count))) {
+            // The engine takes the recorded times instead.
+            Some(mean_gap) => LoadModel::Open { interval: Distribution::Constant { ns: mean_gap.max(1) }.into() },
+            None => parse_load_model(value, clients, cluster.count, run_duration)?,
+        };
     let mix = match &load_model {
         LoadModel::Listed { operations } => Some(mix_of_operations(operations)),
-        _ => value.optional("mix", parse_mix)?,
+        _ => value.optional("mix", parse_mix)?.or_else(|| implied_mix(trace?)),
     };
     let contacts = contacts.cloned().unwrap_or_else(|| cluster.all_nodes());
     let population = Population {
@@ -116,6 +149,7 @@ fn parse_entry(
         timeout: value.optional("timeout", SpannedValue::positive_duration)?,
         retries: value.optional("retries", parse_retries)?,
     };
+    trace.map_or(Ok(()), |trace| check_entry(value, trace, &population.mix))?;
     let starts_at_home = matches!(population.replica_choice, ReplicaChoice::Home | ReplicaChoice::Sticky);
     if let Some(home) = population.homes.without(&contacts).nth(0).filter(|_| starts_at_home && value.get("sends").is_none()) {
         let message = format!("node {} is not among workload.contacts; choose other homes, or write ask = \"any\"", home.0);
@@ -146,7 +180,7 @@ fn population_number(name: &str) -> u32 {
 }
 
 /// Keys that configure generated operations and therefore conflict with the fixed list in `sends`.
-const GENERATOR_KEYS: [&str; 6] = ["at", "until", "operations", "mix", "keys", "ask"];
+const GENERATOR_KEYS: [&str; 7] = ["at", "until", "operations", "mix", "keys", "ask", "trace"];
 
 /// Parses the load model, which decides when clients send operations. Requires exactly one of `rate`, `every`, `think` and
 /// `sends`.
@@ -236,6 +270,11 @@ fn parse_key_distribution(value: &SpannedValue<'_>) -> ParseResult<KeyDistributi
     }
 }
 
+fn parse_first_key(keys: &SpannedValue<'_>) -> ParseResult<u32> {
+    let Some(first) = keys.get("first") else { return Ok(0) };
+    first.integer(0..=u32::MAX - (keys.require("count")?.integer(1..=u32::MAX)? - 1))
+}
+
 fn parse_retries(value: &SpannedValue<'_>) -> ParseResult<RetryPolicy> {
     let boolean_or_false = |name| value.optional(name, SpannedValue::boolean).map(Option::unwrap_or_default);
     Ok(RetryPolicy {
@@ -282,7 +321,7 @@ fn parse_backoff_factor(value: &SpannedValue<'_>) -> ParseResult<u32> {
 }
 
 /// Estimates an upper bound on the population's number of operations. Returns 0 if no estimate is possible.
-fn estimate_operations(population: &Population, client_rtt: Nanos) -> u64 {
+fn estimate_operations(population: &Population, trace: Option<&RequestTrace>, client_rtt: Nanos) -> u64 {
     let duration_ns = population.until.since(population.from) as f64;
     let clients = f64::from(population.clients);
     let estimate = match &population.load_model {
@@ -296,6 +335,11 @@ fn estimate_operations(population: &Population, client_rtt: Nanos) -> u64 {
             cycle_ns => clients * (duration_ns / cycle_ns + 1.0),
         },
         LoadModel::Listed { operations } => operations.len() as f64,
+    };
+    let estimate = match trace {
+        Some(trace) if trace.times.is_empty() && estimate > 0.0 => estimate.min(f64::from(trace.row_count)),
+        Some(trace) => trace.rows_within(population.until.since(population.from)) as f64,
+        None => estimate,
     };
     match population.operations.map(|operations| f64::from(operations) * clients) {
         Some(limit) if estimate == 0.0 || limit < estimate => limit as u64,

@@ -3,6 +3,7 @@
 
 use super::error::Errors;
 use super::protocol::CHOICE_KEY;
+use super::request_trace::{is_inline, is_trace_key};
 use super::schema::{Key, LATENCY, SCENARIO, ValueShape};
 use super::tree::{self, Content, Position, SyntaxNode};
 use super::{Override, Source, parse_tree};
@@ -17,7 +18,12 @@ use serde_json::{Map, Value};
 /// # Errors
 /// Fails if the syntax or an override is invalid.
 pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Result<String, Errors> {
-    let (root, resolved) = (parse_tree(source, overrides)?, plan.to_json());
+    let (root, mut resolved) = (parse_tree(source, overrides)?, plan.to_json());
+    // The resolved scenario has an entry of clients in place of the requests under `workload.trace`.
+    if plan.trace.is_none() && root.get("workload").is_some_and(|workload| workload.get("trace").is_some()) {
+        let entry = resolved["workload"]["clients"].as_array_mut().and_then(Vec::pop);
+        resolved["workload"]["trace"] = entry.map_or(Value::Null, |mut entry| entry["trace"].take());
+    }
     let mut scenario = copy_table(&root, &resolved, SCENARIO);
     let written_matrix = root.get("network").and_then(|network| network.get("matrix"));
     // The rows of a matrix file can define the regions. A built-in matrix does so in the copy too, for any number of nodes.
@@ -104,6 +110,7 @@ fn copy_table(written: &SyntaxNode, resolved: &Value, keys: &[Key]) -> Map<Strin
         // Without a resolved value, a file of samples cannot be embedded, and its path stays.
         let key = find_key(keys, name).filter(|_| !keys.is_empty() || !resolved.is_null());
         let value = match (written.get(name), key) {
+            (Some(node), Some(key)) if is_trace_key(key) => Some(copy_trace(node, resolved)),
             (Some(_), Some(Key { shape: ValueShape::File, .. })) => Some(resolved.clone()),
             (Some(node), Some(Key { shape: ValueShape::Protocol, .. })) => Some(copy_protocol(node, resolved)),
             (Some(node), key) => Some(copy(node, resolved, key.map_or(&[], child_keys))),
@@ -112,6 +119,15 @@ fn copy_table(written: &SyntaxNode, resolved: &Value, keys: &[Key]) -> Map<Strin
         table.extend(value.map(|value| (name.clone(), value)));
     }
     table
+}
+
+/// The resolved rows need none of the keys that describe a file. The speed may be an expression.
+fn copy_trace(written: &SyntaxNode, resolved: &Value) -> Value {
+    let mut trace = resolved.clone();
+    if let Some(speed) = written.get("speed") {
+        trace["speed"] = copy(speed, &Value::Null, &[]);
+    }
+    trace
 }
 
 /// The default of an absent key, or `None` if writing it down would change what an override of another key does.
@@ -172,6 +188,9 @@ fn included_paths<'n>(node: &'n SyntaxNode, keys: &[Key]) -> Vec<&'n SyntaxNode>
 fn paths_below<'n>(name: &str, node: &'n SyntaxNode, keys: &[Key]) -> Vec<&'n SyntaxNode> {
     let is_inline_json = matches!(&node.content, Content::Text(text) if text.trim_start().starts_with('{'));
     match find_key(keys, name) {
+        Some(key) if is_trace_key(key) && node.entries().is_empty() => {
+            Vec::from_iter(matches!(&node.content, Content::Text(text) if !is_inline(text)).then_some(node))
+        }
         Some(Key { shape: ValueShape::File, .. }) if !is_inline_json => vec![node],
         key => included_paths(node, key.map_or(&[], child_keys)),
     }

@@ -1,9 +1,10 @@
-//! Gives the parser access to the files that a scenario refers to: latency samples, edge lists, matrices and editing sessions.
+//! Gives the parser access to the files that a scenario refers to: latency samples, edge lists, matrices and traces.
 //! This crate does no I/O, so the caller of [`super::parse`] supplies the contents.
 
 use super::Source;
 use super::cells::Diagnostic;
 use super::error::{Origin, ParseResult, Problem, line_column};
+use super::request_trace::{is_inline, is_trace_key};
 use super::schema::{self, Key, ValueShape};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
@@ -11,6 +12,8 @@ use crate::report::escape::one_line;
 use crate::units::quoted;
 use quorate_check::decode::decode;
 use quorate_engine::collections::ChunkMap;
+use quorate_engine::workload::RequestTrace;
+use std::sync::Arc;
 
 /// Maximum size of an included file: 64 MiB.
 pub const INCLUDED_BYTES_MAX: usize = 64 << 20;
@@ -37,6 +40,8 @@ pub enum PathBase {
 #[derive(Clone, Default, Debug)]
 pub struct Files {
     contents: ChunkMap<RequiredFile, FileContent>,
+    /// Long traces that have been read before, so that a scenario can refer to them without their files.
+    traces: Vec<Arc<RequestTrace>>,
 }
 
 #[derive(Clone, Debug)]
@@ -44,18 +49,27 @@ struct FileContent {
     /// The file's name in error messages, usually the resolved path.
     name: String,
     /// The file's decoded content, or the reason why the file could not be read.
-    bytes: Result<Vec<u8>, String>,
+    bytes: Result<Arc<Vec<u8>>, String>,
 }
 
 impl Files {
     /// Adds the content of a file, or the reason why it could not be read. `name` is for error messages.
     pub fn add(&mut self, file: RequiredFile, name: impl Into<String>, bytes: Result<Vec<u8>, String>) {
-        self.contents.insert(file, FileContent { name: name.into(), bytes: bytes.map(|bytes| decode(&bytes)) });
+        self.contents.insert(file, FileContent { name: name.into(), bytes: bytes.map(|bytes| Arc::new(decode(&bytes))) });
     }
 
     /// The decoded content of a file, or `None` if it was not added or could not be read.
     pub fn content(&self, file: &RequiredFile) -> Option<&[u8]> {
-        self.contents.get(file)?.bytes.as_deref().ok()
+        self.contents.get(file)?.bytes.as_deref().ok().map(Vec::as_slice)
+    }
+
+    /// What is needed to parse the result of [`crate::plan::Plan::to_json`].
+    pub(crate) fn of_plan(plan: &crate::plan::Plan) -> Files {
+        Files { traces: plan.links.settings().request_traces.values().cloned().collect(), ..Files::default() }
+    }
+
+    pub(super) fn known_trace(&self, reference: &str) -> Option<&Arc<RequestTrace>> {
+        self.traces.iter().find(|trace| trace.reference.as_deref() == Some(reference))
     }
 
     /// Returns the name and content of the file that a problem's span refers to: an included file or the scenario itself.
@@ -93,12 +107,17 @@ impl<'a> SpannedValue<'a> {
 
     /// Interprets the value as a path and looks up the file's content.
     pub(crate) fn included(&self) -> ParseResult<IncludedFile<'a>> {
+        self.included_up_to(INCLUDED_BYTES_MAX)
+    }
+
+    pub(super) fn included_up_to(&self, bytes_max: usize) -> ParseResult<IncludedFile<'a>> {
         let file = parse_required_file(self)?;
         match self.context.files.contents.get(&file) {
-            Some(FileContent { bytes: Ok(bytes), .. }) if bytes.len() > INCLUDED_BYTES_MAX => Err(self.problem(format!(
-                "{} is too long: {} bytes; the maximum for an included file is {INCLUDED_BYTES_MAX} (64 MiB)",
+            Some(FileContent { bytes: Ok(bytes), .. }) if bytes.len() > bytes_max => Err(self.problem(format!(
+                "{} is too long: {} bytes; the maximum for an included file is {bytes_max} ({} MiB)",
                 quoted(&file.path),
-                bytes.len()
+                bytes.len(),
+                bytes_max >> 20
             ))),
             Some(FileContent { bytes: Ok(bytes), name }) => {
                 Ok(IncludedFile { value: self.clone(), required_file: file, name, bytes })
@@ -113,6 +132,10 @@ impl<'a> IncludedFile<'a> {
     /// The file's name in error messages, usually the resolved path.
     pub(crate) fn name(&self) -> &'a str {
         self.name
+    }
+
+    pub(super) fn bytes(&self) -> &'a [u8] {
+        self.bytes
     }
 
     /// Passes the file's text to `parse`, and attributes the resulting error or warnings to this file.
@@ -145,11 +168,22 @@ pub(super) fn collect_required_files(root: &SpannedValue<'_>) -> Vec<RequiredFil
     files
 }
 
+pub(super) fn collect_traces(root: &SpannedValue<'_>) -> Vec<RequiredFile> {
+    let Some(workload) = root.get("workload") else { return Vec::new() };
+    let traces = workload.list_at("clients").into_iter().chain([workload]).filter_map(|table| table.get("trace"));
+    traces.filter_map(|trace| trace_file(&trace.get("file").unwrap_or(trace))).collect()
+}
+
+fn trace_file(value: &SpannedValue<'_>) -> Option<RequiredFile> {
+    parse_required_file(value).ok().filter(|file| !is_inline(&file.path))
+}
+
 /// Recursively adds the files that a table refers to.
 fn collect_from_table(value: &SpannedValue<'_>, keys: &[Key], files: &mut Vec<RequiredFile>) {
     for key in keys {
         let Some(child) = value.get(key.name) else { continue };
         match key.shape {
+            _ if is_trace_key(key) && !child.is_table() => files.extend(trace_file(&child)),
             ValueShape::File if child.inline_json().is_some() => {}
             ValueShape::File => files.extend(parse_required_file(&child).ok()),
             ValueShape::Table(keys)

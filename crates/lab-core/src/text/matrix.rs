@@ -2,7 +2,9 @@
 
 mod built_in;
 mod file;
+mod pairs;
 
+use super::cells::ColumnChoice;
 use super::error::ParseResult;
 use super::files::IncludedFile;
 use super::latency::parse_latency;
@@ -23,6 +25,9 @@ const NO_VALUE: &str = "-";
 /// Parses the matrix. A missing value is copied from the opposite direction.
 pub(crate) fn parse_matrix(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<Matrix> {
     let tail_ratio = value.optional("tail", parse_tail_ratio)?;
+    if let Some(column) = value.get("column").filter(|_| value.get("file").is_none()) {
+        return Err(column.problem("has no effect without \"file\"; remove this key"));
+    }
     let (matrix, source) = match (value.get("name"), value.get("file")) {
         (Some(name), _) => (parse_built_in(value, &name, tail_ratio)?, name),
         (None, Some(file)) => (parse_file(value, &file.included()?, tail_ratio, cluster)?, file),
@@ -83,7 +88,9 @@ fn parse_file(
     }
     let figures =
         value.optional("figures", |figures| ValueFormat::parse(figures.text()?).map_err(|message| figures.problem(message)))?;
-    let measurements = file.parse(|text, warnings| parse_measurements(text, figures, cluster.regions, warnings))?;
+    let column = value.optional("column", ColumnChoice::parse)?;
+    let measurements =
+        file.parse(|text, warnings| parse_measurements(text, figures, column.as_ref(), cluster.regions, warnings))?;
     Ok(to_matrix(measurements, tail_ratio))
 }
 

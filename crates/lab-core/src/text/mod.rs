@@ -44,6 +44,7 @@ mod parameters;
 mod prices;
 mod protocol;
 mod regions;
+pub(crate) mod request_trace;
 mod roles;
 mod samples;
 mod scenario;
@@ -74,6 +75,7 @@ pub use idle_options::{BUILT_IN_PREFIX, idle_options};
 pub use matrix::BuiltInMatrix;
 pub(crate) use prices::parse_price_file;
 pub(crate) use protocol::{CHOICE_KEY, RIGHT_VARIANT};
+pub use request_trace::TRACE_BYTES_MAX;
 pub(crate) use table::UnparsedValue;
 pub use table::{is_table, parse_table_file};
 pub(crate) use timeline::ending_fault;
@@ -133,6 +135,12 @@ pub fn required_files(source: &Source<'_>, overrides: &[Override]) -> Result<Vec
     Ok(with_empty_context(&root, files::collect_required_files))
 }
 
+/// Those of the [`required_files`] that are traces, and may have up to [`TRACE_BYTES_MAX`].
+#[doc(hidden)]
+pub fn required_traces(source: &Source<'_>, overrides: &[Override]) -> Vec<RequiredFile> {
+    parse_tree(source, overrides).map_or(Vec::new(), |root| with_empty_context(&root, files::collect_traces))
+}
+
 /// Parses a scenario of a built-in protocol, like the function of this name in `quorate-lab`.
 #[cfg(test)]
 pub(crate) fn parse(source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<Plan, Errors> {
@@ -185,7 +193,12 @@ pub fn parse_with_warnings(
 /// not set that key. Returns `None` if the path does not match the scenario's structure.
 pub fn locate_error(source: &Source<'_>, overrides: &[Override], path: &str, message: &str) -> Option<Errors> {
     let root = parse_tree(source, overrides).ok()?;
-    let problem = with_empty_context(&root, |root| problem_at_path(root, path, message))?;
+    let problem = with_empty_context(&root, |root| {
+        // The clients of `workload.trace` follow those that are written.
+        let entry_count = root.get("workload").map_or(0, |workload| workload.list_at("clients").len());
+        let is_of_trace = path == format!("workload.clients[{entry_count}]");
+        problem_at_path(root, if is_of_trace { "workload.trace" } else { path }, message)
+    })?;
     Some(Errors::new(&source.name, vec![*problem]))
 }
 

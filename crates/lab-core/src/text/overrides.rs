@@ -66,8 +66,13 @@ impl<'a> Assignment<'a> {
             }
         }
         let mut node = root;
-        for segment in &segments {
+        for (index, segment) in segments.iter().enumerate() {
             node = self.descend(node, segment)?;
+            // The path of a trace alone has no place for further keys.
+            if matches!((segment, &node.content), (PathSegment::Key("trace"), Content::Text(_))) && index + 1 < segments.len() {
+                let file = Entry { key: "file".to_string(), key_position: node.position.clone(), node: node.clone() };
+                node.content = Content::Table(vec![file]);
+            }
         }
         *node = value;
         Ok(())

@@ -12,6 +12,7 @@ use super::layout;
 use super::matrix::BuiltInMatrix;
 use super::monitoring::{check_expected_alerts, parse_monitoring};
 use super::nodes::Cluster;
+use super::request_trace::warn_of_unused_data;
 use super::schedule::{parse_late_timers, parse_schedule};
 use super::schema::words::{STOP_CONDITIONS, TIE_BREAKS};
 use super::spanned_value::SpannedValue;
@@ -71,9 +72,11 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
     let client_rtt = network.client_latency.as_ref().map_or(0, |latency| (2.0 * latency.distribution().mean()) as Nanos);
-    let Workload { planned_operations, editing_session, populations, contacts } =
+    let Workload { planned_operations, editing_session, populations, population_settings, contacts } =
         parse_workload(root.get("workload"), &cluster, default_contacts, duration, client_rtt, problems);
     settings.contacts = contacts;
+    settings.first_keys = population_settings.first_keys;
+    settings.request_traces = population_settings.traces;
     settings.one_at_a_time =
         root.get("workload").map(|section| parse_one_at_a_time(&section, &populations, problems)).unwrap_or_default();
     let context = faults::FaultContext { cluster: &cluster, hosts: &hosts, disks: &disks, duration };
@@ -136,6 +139,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     };
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
     problems.record(root.get("expect").map_or(Ok(()), |section| check_expected_alerts(&section, &plan)))?;
+    root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));
     plan.slices = alert_metric_refs(&plan);
     let metrics: Vec<MetricRef> = plan.expectations.iter().filter_map(Expectation::reading).cloned().collect();
     metrics.iter().for_each(|metric| plan.add_message_count(metric));

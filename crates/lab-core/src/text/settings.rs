@@ -13,7 +13,7 @@ use quorate_engine::wire::ValueSize;
 use quorate_harness::settings::FIRST_LEADER;
 
 /// A disk fault materialises the record that it hits, with all its values.
-const VALUE_BYTES_MAX: u32 = 4 << 20;
+pub(super) const VALUE_BYTES_MAX: u32 = 4 << 20;
 
 pub(super) fn add_protocol_settings(
     settings: Settings,

@@ -3,11 +3,12 @@
 //! against the limits.
 
 use super::cells::Diagnostic;
-use super::clients::parse_clients;
+use super::clients::{PopulationSettings, parse_clients};
 use super::editing_session::{self, EditingSession};
 use super::error::{ParseResult, Problems};
 use super::files::IncludedFile;
 use super::nodes::{Cluster, parse_node_set};
+use super::request_trace::is_editing_session;
 use super::scenario::MEMORY_MAX;
 use super::spanned_value::SpannedValue;
 use crate::plan::{OperationEntry, PopulationEntry, SessionEntry};
@@ -58,6 +59,7 @@ pub(crate) struct Workload {
     pub(crate) planned_operations: Vec<OperationEntry>,
     pub(crate) editing_session: Option<SessionEntry>,
     pub(crate) populations: Vec<PopulationEntry>,
+    pub(crate) population_settings: PopulationSettings,
     /// The nodes among which the populations choose; `None` for all.
     pub(crate) contacts: Option<quorate_engine::NodeSet>,
 }
@@ -74,13 +76,15 @@ pub(crate) fn parse_workload(
     let Some(section) = section else { return Workload { contacts: default_contacts, ..Workload::default() } };
     let mut total = OperationCount::default();
     let planned_operations = parse_entries(&section, cluster, run_duration, &mut total, problems);
-    let editing_session = problems.optional(&section, "trace", |trace| parse_editing_session(trace, cluster, &mut total));
+    let session = section.get("trace").filter(is_editing_session);
+    let editing_session = session.as_ref().and_then(|trace| problems.record(parse_editing_session(trace, cluster, &mut total)));
     let contacts = problems.optional(&section, "contacts", |contacts| parse_node_set(contacts, cluster)).or(default_contacts);
-    let populations = parse_clients(&section, cluster, contacts.as_ref(), run_duration, client_rtt, &mut total, problems);
-    if let Some(trace) = section.get("trace") {
+    let (populations, population_settings) =
+        parse_clients(&section, cluster, contacts.as_ref(), run_duration, client_rtt, &mut total, problems);
+    if let Some(trace) = session {
         problems.record(check_no_other_writes(&trace, &planned_operations, &populations));
     }
-    Workload { planned_operations, editing_session, populations, contacts }
+    Workload { planned_operations, editing_session, populations, population_settings, contacts }
 }
 
 /// Parses the keys of an entry that are specific to its kind of operation.

@@ -9,7 +9,7 @@ pub(crate) fn scenario_as_written(source: &Source<'_>, overrides: &[Override]) -
     parse_tree(source, overrides).ok().as_ref().map(to_json)
 }
 
-fn to_json(node: &SyntaxNode) -> Value {
+pub(super) fn to_json(node: &SyntaxNode) -> Value {
     match &node.content {
         Content::Text(text) | Content::Date(text) => text.as_str().into(),
         Content::Integer(number) => number.and_then(serde_json::Number::from_i128).map_or(Value::Null, Value::Number),

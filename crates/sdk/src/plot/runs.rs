@@ -14,7 +14,7 @@ use quorate_lab::figures::{Chart, FigureKind, MetricsFigure, RunData, combined_d
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
 use quorate_lab::sweep::{grid, settings};
-use quorate_lab::text::{Files, Source, parse_with};
+use quorate_lab::text::{Source, parse_with};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
@@ -126,7 +126,7 @@ impl RunResult {
         };
         let text = report["scenario"].to_string();
         let source = Source { name: path.display().to_string(), bytes: text.as_bytes() };
-        let mut plan = parse_with(registry, &source, &[], &Files::default())
+        let mut plan = parse_with(registry, &source, &[], &crate::scenario_file::files_of_report(&source))
             .map_err(|_| input_error(&format!("this version of quorate cannot parse the stored scenario; {RERUN_HINT}")))?;
         if plan.is_hosted() {
             crate::programs::prepare(&mut plan, path.parent().unwrap_or(Path::new("")))

@@ -57,6 +57,7 @@ const REQUESTS_MIN: f64 = 40.0;
 fn requests_at_full_rate(plan: &Plan) -> f64 {
     let populations = plan.populations.iter().filter(|entry| entry.odds.is_always()).map(|entry| &entry.population);
     let count = |population: &Population| match &population.load_model {
+        _ if plan.request_trace(population).is_some_and(|trace| !trace.times.is_empty()) => plan.rows_due(population) as f64,
         LoadModel::Open { interval } => population.until.since(population.from) as f64 / interval.distribution().mean(),
         _ => 0.0,
     };

@@ -12,12 +12,18 @@ pub(super) struct Comments {
     doubtful: Repeated,
     /// Whether a comment with text precedes the first row. Lines of `#` there are its frame.
     has_title: bool,
+    /// Whether a `#` within a word belongs to that word.
+    spares_words: bool,
 }
 
 impl Comments {
+    pub(super) fn between_words() -> Comments {
+        Comments { spares_words: true, ..Comments::default() }
+    }
+
     /// Returns the line without its comment. The line begins at byte `line_start` of the file.
     pub(super) fn strip<'a>(&mut self, line: &'a str, line_start: usize, is_before_rows: bool) -> Result<&'a str, Diagnostic> {
-        let Some(start) = comment_start(line) else { return Ok(line) };
+        let Some(start) = comment_start(line, self.spares_words) else { return Ok(line) };
         let (content, comment) = line.split_at(start);
         let (word, rest) =
             comment.split_at(comment.find(|c: char| c.is_whitespace() || SEPARATORS.contains(&c)).unwrap_or(comment.len()));
@@ -38,7 +44,7 @@ impl Comments {
                 self.doubtful.add(|| diagnostic(format!("{} is skipped as a comment; if it is a cell, {WIDEN}", quoted(word))));
             }
         } else if is_whole_line && is_before_rows {
-            *self = Comments { doubtful: Repeated::default(), has_title: true };
+            *self = Comments { doubtful: Repeated::default(), has_title: true, spares_words: self.spares_words };
         } else if starts_cell && word.len() > 1 && content.ends_with([',', ';', '"']) {
             self.doubtful.add(|| diagnostic(format!("{} starts a comment, so this cell counts as empty", quoted(word))));
         }
@@ -54,10 +60,11 @@ impl Comments {
 const WIDEN: &str = "widen its column in the spreadsheet, and export the file again";
 
 /// Finds the first `#` that is outside quotes, or at the start of a quoted cell.
-fn comment_start(line: &str) -> Option<usize> {
+fn comment_start(line: &str, spares_words: bool) -> Option<usize> {
     let (mut in_quotes, mut previous) = (false, b'\n');
     line.bytes().position(|byte| {
-        let is_start = byte == b'#' && (!in_quotes || previous == b'"');
+        let is_in_word = || !previous.is_ascii_whitespace() && !SEPARATORS.contains(&char::from(previous));
+        let is_start = byte == b'#' && (!in_quotes || previous == b'"') && !(spares_words && is_in_word());
         in_quotes ^= byte == b'"';
         previous = byte;
         is_start

@@ -8,6 +8,7 @@ use quorate_engine::time::Nanos;
 const GROUP_MARKS: [char; 5] = ['\'', '’', '\u{a0}', '\u{202f}', '\u{2009}'];
 
 /// How a table writes its numbers.
+#[derive(Clone, PartialEq, Eq, Default)]
 pub(in crate::text) struct NumberFormat {
     /// The mark that groups thousands in a number such as `72,240`. Any other mark in such a number is a decimal mark.
     thousands_mark: Option<char>,
@@ -34,16 +35,48 @@ impl NumberFormat {
         separator: Option<char>,
         warnings: &mut Vec<Diagnostic>,
     ) -> Result<NumberFormat, Diagnostic> {
-        let mut examples: Vec<(Marks, &Cell<'_>)> = Vec::new();
-        let mut has_hundreds = false;
-        for cell in cells {
-            let marks = split_number(cell.text).map_or(Marks::None, |(_, digits, rest)| classify(digits, rest));
-            has_hundreds |= cell.text.len() == 3 && is_digits(cell.text);
-            if !examples.iter().any(|(seen, _)| *seen == marks) {
-                examples.push((marks, cell));
-            }
+        let mut examples = MarkExamples::default();
+        cells.for_each(|cell| examples.add(cell));
+        examples.format(separator, warnings)
+    }
+
+    /// Rewrites the number in a cell with a decimal point and without thousands separators. Keeps any sign and unit.
+    pub(in crate::text) fn normalize(&self, cell: &str) -> String {
+        let Some((prefix, digits, rest)) = split_number(cell) else { return cell.to_string() };
+        let thousands_mark = match classify(digits, rest) {
+            Marks::None => return cell.to_string(),
+            Marks::Thousands(mark) => Some(mark),
+            Marks::Ambiguous(_) => self.thousands_mark,
+            Marks::Decimal(_) => None,
+        };
+        let digits = digits.replace(|c| Some(c) == thousands_mark || GROUP_MARKS.contains(&c), "").replace(',', ".");
+        format!("{prefix}{digits}{rest}")
+    }
+}
+
+/// The first number of a table with each use of marks.
+#[derive(Default)]
+pub(in crate::text) struct MarkExamples<'a> {
+    examples: Vec<(Marks, Cell<'a>)>,
+    has_hundreds: bool,
+}
+
+impl<'a> MarkExamples<'a> {
+    pub(in crate::text) fn add(&mut self, cell: &Cell<'a>) {
+        let marks = split_number(cell.text).map_or(Marks::None, |(_, digits, rest)| classify(digits, rest));
+        self.has_hundreds |= cell.text.len() == 3 && is_digits(cell.text);
+        if !self.examples.iter().any(|(seen, _)| *seen == marks) {
+            self.examples.push((marks, cell.clone()));
         }
-        let example = |wanted: Marks| examples.iter().find(|(marks, _)| *marks == wanted).map(|(_, cell)| *cell);
+    }
+
+    /// See [`NumberFormat::detect`].
+    pub(in crate::text) fn format(
+        &self,
+        separator: Option<char>,
+        warnings: &mut Vec<Diagnostic>,
+    ) -> Result<NumberFormat, Diagnostic> {
+        let example = |wanted: Marks| self.examples.iter().find(|(marks, _)| *marks == wanted).map(|(_, cell)| cell);
         let mut thousands_mark = None;
         for (mark, other) in [(',', '.'), ('.', ',')] {
             let Some(cell) = example(Marks::Ambiguous(mark)) else { continue };
@@ -59,7 +92,7 @@ impl NumberFormat {
                     false
                 }
                 // Where 850 stands beside 1.250, the point may group thousands.
-                (false, false, false) if mark == '.' => separator == Some(';') || separator != Some(',') && has_hundreds,
+                (false, false, false) if mark == '.' => separator == Some(';') || separator != Some(',') && self.has_hundreds,
                 (false, false, false) if separator.is_some_and(|separator| separator != ',') => true,
                 _ => {
                     let problem = format!("{} is ambiguous: \"{mark}\" may mark thousands or decimals", quoted(cell.text));
@@ -72,19 +105,6 @@ impl NumberFormat {
             }
         }
         Ok(NumberFormat { thousands_mark })
-    }
-
-    /// Rewrites the number in a cell with a decimal point and without thousands separators. Keeps any sign and unit.
-    pub(in crate::text) fn normalize(&self, cell: &str) -> String {
-        let Some((prefix, digits, rest)) = split_number(cell) else { return cell.to_string() };
-        let thousands_mark = match classify(digits, rest) {
-            Marks::None => return cell.to_string(),
-            Marks::Thousands(mark) => Some(mark),
-            Marks::Ambiguous(_) => self.thousands_mark,
-            Marks::Decimal(_) => None,
-        };
-        let digits = digits.replace(|c| Some(c) == thousands_mark || GROUP_MARKS.contains(&c), "").replace(',', ".");
-        format!("{prefix}{digits}{rest}")
     }
 }
 

@@ -2,9 +2,10 @@
 //! scenario's `figures` key states the kind and unit of the values. An empty cell or `-` marks a missing value.
 
 use super::NO_VALUE;
+use super::pairs::PairLayout;
 use crate::plan::Region;
 use crate::text::cells::numbers::{self, NumberFormat, time_unit, words};
-use crate::text::cells::{self, Cell, Diagnostic, SPACES, Shape, trimmed};
+use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, SPACES, Shape, trimmed};
 use crate::text::regions::{REGIONS_MAX, is_region_per_node, normalize_region_name};
 use crate::units::quoted;
 use quorate_engine::time::Nanos;
@@ -26,26 +27,23 @@ pub(super) struct Measurements {
 
 type Row<'a> = Vec<Cell<'a>>;
 
-/// `figures` is the format that the scenario states, and `regions` are the scenario's regions.
+/// `figures` and `column` are the keys of the scenario, and `regions` are the scenario's regions.
 pub(super) fn parse_measurements(
     text: &str,
     figures: Option<ValueFormat>,
+    column: Option<&ColumnChoice>,
     regions: &[Region],
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<Measurements, Diagnostic> {
-    let (rows, separator) = read_rows(text, warnings)?;
-    let Some((first_row, other_rows)) = rows.split_first() else {
-        return Err(Diagnostic::new(0..0, "the file is empty; start with a header such as rtt ms, eu, us"));
+    let Measurements { regions: mut labels, one_way } = match (PairLayout::detect(text), column) {
+        (Some(pairs), _) => pairs.read(text, figures, column, warnings)?,
+        (None, None) => read_square(text, figures, regions.len(), warnings)?,
+        (None, Some(_)) => {
+            let message =
+                "\"column\" needs a file with a row for each pair; remove the key, or start with a header such as from,to,rtt_ms";
+            return Err(Diagnostic::new(0..0, message));
+        }
     };
-    let header = trimmed(first_row);
-    let (format, table) = match figures {
-        None => (parse_corner(&header[0])?, Table::with_row_labels(&header[1..], other_rows)?),
-        Some(format) => (format, Table::detect(&rows, format, regions.len())?),
-    };
-    let numbers = NumberFormat::detect(table.rows.iter().copied().flatten(), separator, warnings)?;
-    let parse_row = |row: &&[Cell<'_>]| row.iter().map(|cell| format.parse_value(cell, &numbers)).collect();
-    let one_way: Vec<_> = table.rows.iter().map(parse_row).collect::<Result<_, _>>()?;
-    let mut labels = table.labels;
     match_punctuated_labels(&mut labels, regions);
     let names_regions = regions.iter().all(|region| labels.iter().any(|label| region.matches(label)));
     let is_by_position = is_region_per_node(regions) || numbers::is_counting(labels.iter().map(String::as_str));
@@ -58,6 +56,27 @@ pub(super) fn parse_measurements(
         labels = regions.iter().map(|region| region.name.clone()).collect();
     }
     Ok(Measurements { regions: labels, one_way })
+}
+
+fn read_square(
+    text: &str,
+    figures: Option<ValueFormat>,
+    region_count: usize,
+    warnings: &mut Vec<Diagnostic>,
+) -> Result<Measurements, Diagnostic> {
+    let (rows, separator) = read_rows(text, warnings)?;
+    let Some((first_row, other_rows)) = rows.split_first() else {
+        return Err(Diagnostic::new(0..0, "the file is empty; start with a header such as rtt ms, eu, us"));
+    };
+    let header = trimmed(first_row);
+    let (format, table) = match figures {
+        None => (parse_corner(&header[0])?, Table::with_row_labels(&header[1..], other_rows)?),
+        Some(format) => (format, Table::detect(&rows, format, region_count)?),
+    };
+    let numbers = NumberFormat::detect(table.rows.iter().copied().flatten(), separator, warnings)?;
+    let parse_row = |row: &&[Cell<'_>]| row.iter().map(|cell| format.parse_value(cell, &numbers)).collect();
+    let one_way: Vec<_> = table.rows.iter().map(parse_row).collect::<Result<_, _>>()?;
+    Ok(Measurements { regions: table.labels, one_way })
 }
 
 fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Row<'a>>, Option<char>), Diagnostic> {
@@ -96,7 +115,7 @@ fn parse_corner(corner: &Cell<'_>) -> Result<ValueFormat, Diagnostic> {
     ValueFormat::parse(corner.text).map_err(|message| corner.diagnostic(message + alternative))
 }
 
-fn is_name(cell: &Cell<'_>) -> bool {
+pub(super) fn is_name(cell: &Cell<'_>) -> bool {
     let (number, unit) = numbers::split_unit(cell.text);
     let is_value = numbers::starts_with_digit(number) && (unit.is_empty() || time_unit(unit).is_some());
     cell.text.contains(char::is_alphabetic) && !is_value && !["nan", "na", "n/a"].contains(&&*cell.text.to_lowercase())
@@ -219,7 +238,7 @@ impl ValueFormat {
     }
 
     /// Fails if the corner of the file names another kind or unit than the scenario.
-    fn check_corner(self, corner: &Cell<'_>) -> Result<(), Diagnostic> {
+    pub(super) fn check_corner(self, corner: &Cell<'_>) -> Result<(), Diagnostic> {
         let contradicts = |word: &str| match word {
             "rtt" | "trip" => !self.is_round_trip,
             "way" | "oneway" => self.is_round_trip,
@@ -234,7 +253,7 @@ impl ValueFormat {
     }
 
     /// Returns the one-way latency, or `None` for a missing value. The cell may state its own unit, as in `0.9 ms`.
-    fn parse_value(self, cell: &Cell<'_>, format: &NumberFormat) -> Result<Option<Nanos>, Diagnostic> {
+    pub(super) fn parse_value(self, cell: &Cell<'_>, format: &NumberFormat) -> Result<Option<Nanos>, Diagnostic> {
         if ["", NO_VALUE, "–", "—"].contains(&cell.text) {
             return Ok(None);
         }

@@ -60,7 +60,9 @@ const MATRIX: &[Key] = &[
     key("name", types::TEXT,
         "A built-in matrix; see quorate list matrices. Without `regions` at the top level, the nodes are spread over all its regions in turn."),
     key("file", types::PATH,
-        "CSV file with the matrix: a header such as rtt ms, eu, us, and a row for each region.").with_shape(ValueShape::File),
+        "CSV file with the matrix: a header such as rtt ms, eu, us, and a row for each region; or from,to,rtt_ms, and a row for each pair.")
+    .with_shape(ValueShape::File),
+    key("column", types::COLUMN, "Column of the latencies in a file with a row for each pair. Default: the only one that is named like a latency."),
     key("figures", types::MATRIX_FIGURES,
         "Kind and unit of the values in the file. Without labels, the rows are the regions or, without [regions], the nodes."),
     key("tail", types::FACTOR,

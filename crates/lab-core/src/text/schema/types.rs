@@ -83,7 +83,7 @@ macro_rules! words {
 
 macro_rules! types {
     ($($name:ident = $type:expr;)+) => {
-        $(pub(super) const $name: Type = $type;)+
+        $(pub(in crate::text) const $name: Type = $type;)+
         pub(crate) const ALL: &[Type] = &[$($name),+];
     };
 }
@@ -125,6 +125,10 @@ types! {
     TRUE = plain("true", Flag);
     TEXT = plain("text", Text);
     NAME = plain("a-z, 0-9 and -", ValueType::Name);
+    TRACE_ROWS = plain("a file's path or its content", Text);
+    COLUMN = plain("column's name, or number from 1", Any);
+    OPTIONAL_COLUMN = plain("column's name, number from 1, or false", Any);
+    TRACE_ORIGIN = plain("time or date", Any);
     VALUE_PER_COLUMN = plain("one value, or a list of one for each column", Any);
     TEXT_PER_COLUMN = plain("one text, or a list of one for each column", Any);
 
@@ -148,6 +152,7 @@ types! {
     MECHANISM_NAMES = plain("[\"Raft\", …]", List(&Text));
     QUANTITY_NAMES = plain("[\"time\", …]", List(&Text));
     CHECK_NAMES = plain("[\"converges\", …]", List(&Text));
+    OPERATION_WORDS = plain("[\"get\", …]", List(&Text));
     PROTOCOL_NAMES = plain("[\"raft\", …]", List(&Text));
 
     EVERYTHING = word!("all");
@@ -187,6 +192,7 @@ types! {
     EGRESS = one_of![RATE, table("{ rate = \"125MB/s\", queue = \"1MB\" }")];
     OVERFLOW = one_of![word!("shed"), word!("crash"), table("{ crash = { restart-after = \"2s\" } }")];
     KEY_SPACE = one_of![INTEGER, table("{ count = 1000, zipf = 0.99 }")];
+    TRACE = one_of![PATH, table("{ file = \"requests.csv\", speed = 2 }")];
     BACKOFF = one_of![DURATION, table("{ first = \"10ms\", most = \"1s\" }")];
     TRIGGER = one_of![FACT, table("{ fact = \"wrote\", nth = 2 }")];
     CRASH = one_of![NODES, table("{ nodes = NODES, tail = \"torn\" }")];

@@ -14,9 +14,9 @@ pub(super) const WORKLOAD: &[Key] = &[
         "Atomic reads and updates of several registers.").table_or_tables(TRANSACTIONS),
     key("changes", types::table("[workload.changes]"),
         "Changes of membership or leadership, as an operator would make them.").table_or_tables(CHANGES),
-    key("trace", types::PATH,
-        "Recorded editing session to replay: a JSON file (optionally gzipped) or inline JSON. Replica k makes the edits of agent k.")
-    .with_shape(ValueShape::File),
+    key("trace", types::TRACE,
+        "Recorded requests (CSV) for one client to replay, or a recorded editing session (JSON), in which replica k makes the edits of agent k.")
+    .value_or_table(TRACE),
     key("value-size", types::BYTES,
         "Size of each value that clients write, in every request, response, message, log record and snapshot. Default: \"8B\"."),
     key("contacts", types::SET,
@@ -74,7 +74,7 @@ const EVERY: Key = key("every", types::DURATION, "Time between two operations. R
 const KEY: Key = key("key", types::INTEGER, "Key of the register or other object. Default: 0.");
 const TIMEOUT: Key = key("timeout", types::DURATION, "Time after which the client gives up; the outcome is unknown. Default: never.");
 
-/// An entry needs exactly one of `rate`, `every`, `think` and `sends`.
+/// An entry needs exactly one of `rate`, `every`, `think` and `sends`, or a `trace` with times.
 const CLIENTS: &[Key] = &[
     key("name", types::NAME,
         "Seeds these clients' random choices, so that editing other entries does not affect them. Default: the entry's position."),
@@ -94,6 +94,8 @@ const CLIENTS: &[Key] = &[
     key("sends", types::table("[{ at = \"1s\", to = 0, update = 1 }]"),
         "Operations to send at given times, whether or not earlier ones are complete. Excludes `mix`, `keys`, `ask`, `at`, `until` and `operations`.")
     .tables(SENDS),
+    key("trace", types::TRACE,
+        "Recorded requests to replay in their order: at their times, or at the pace of `rate`, `every` or `think`.").value_or_table(TRACE),
     key("mix", types::table("{ reads = 9, updates = 1 }"),
         "Kinds of operations, by relative weight. Default: { reads = 1, updates = 1 }.").table(MIX),
     key("keys", types::KEY_SPACE,
@@ -139,7 +141,31 @@ const MIX: &[Key] = &[
 
 const KEYS: &[Key] = &[
     key("count", types::INTEGER, "Number of registers.").required(),
+    key("first", types::INTEGER, "Lowest key, so that these clients have a range of their own. Default: 0."),
     key("zipf", types::NUMBER, "Skew s above 0: the k-th register is used in proportion to 1/k^s. Default: uniform."),
+];
+
+const TRACE: &[Key] = &[
+    key("file", types::TRACE_ROWS, "Table with a request in each row: CSV or TSV, optionally gzipped.").required().with_shape(ValueShape::File),
+    key("time", types::OPTIONAL_COLUMN, "Column with the time or date of each request. Default: by the header."),
+    key("gap", types::OPTIONAL_COLUMN, "Column with the time since the previous request, instead of `time`. Default: by the header."),
+    key("operation", types::OPTIONAL_COLUMN, "Column with the operation, such as get or set. Default: by the header."),
+    key("key", types::OPTIONAL_COLUMN, "Column with the key: a number or any text. Default: by the header."),
+    key("size", types::OPTIONAL_COLUMN, "Column with the size of the value that a request writes. Default: by the header."),
+    key("service-time", types::OPTIONAL_COLUMN,
+        "Column with the service time at the host or service that receives the request. Default: by the header."),
+    key("time-unit", types::TEXT, "Unit of the times or gaps, such as \"ms\" or \"100ns\". Default: by the header, or by the first time."),
+    key("size-unit", types::TEXT, "Unit of the sizes, such as \"KiB\" or \"512B\". Default: by the header, or bytes."),
+    key("service-unit", types::TEXT, "Unit of the service times, such as \"us\" or \"20ms\". Default: by the header."),
+    key("reads", types::OPERATION_WORDS, "Further words for reads in the column of operations."),
+    key("updates", types::OPERATION_WORDS, "Further words for updates."),
+    key("removes", types::OPERATION_WORDS, "Further words for removals."),
+    key("skip", types::OPERATION_WORDS, "Operations whose rows are left out."),
+    key("speed", types::NUMBER, "Factor by which the requests arrive faster than recorded. Service times stay. Default: as recorded."),
+    key("spread", types::FLAG, "Whether rows with the same time are spaced evenly over one tick of the recording's clock. Default: no."),
+    key("origin", types::TRACE_ORIGIN,
+        "Recorded time at which the replay starts. Earlier rows are left out. Default: zero, or the first time if that is a minute or more."),
+    key("digest", types::TEXT, "Digest that the rows must have. quorate writes it where it refers to the file of a long trace."),
 ];
 
 const RETRIES: &[Key] = &[

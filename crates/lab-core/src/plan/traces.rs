@@ -1,0 +1,56 @@
+//! Reads and edits the recorded requests that populations replay. They travel in the network's settings.
+
+use super::Plan;
+use crate::text::request_trace::select_rows;
+use quorate_engine::setup::Population;
+use quorate_engine::workload::RequestTrace;
+use serde_json::Value;
+use std::sync::Arc;
+
+impl Plan {
+    pub(crate) fn request_trace(&self, population: &Population) -> Option<&RequestTrace> {
+        self.links.settings().request_trace(population).map(Arc::as_ref)
+    }
+
+    /// The number of rows of the population's trace that are due before it stops; 0 without a trace.
+    pub(crate) fn rows_due(&self, population: &Population) -> usize {
+        let length = population.until.0.saturating_sub(population.from.0);
+        self.request_trace(population).map_or(0, |trace| trace.rows_within(length))
+    }
+
+    pub(crate) fn set_request_trace(&mut self, population_index: usize, trace: RequestTrace) {
+        let mut settings = self.links.settings().clone();
+        settings.request_traces.insert(self.populations[population_index].population.number, Arc::new(trace));
+        self.links = self.links.clone().with_settings(settings);
+    }
+
+    /// Keeps those rows of a population's trace that are due, and for which `is_kept` holds.
+    pub(crate) fn retain_rows(&mut self, population_index: usize, mut is_kept: impl FnMut() -> bool) {
+        let population = &self.populations[population_index].population;
+        let Some(trace) = self.request_trace(population) else { return };
+        let rows: Vec<u32> = (0..self.rows_due(population) as u32).filter(|_| is_kept()).collect();
+        // The rows of a long trace would not fit into a scenario, whereas its file serves for any number of first rows.
+        let is_prefix = rows.len() == self.rows_due(population);
+        if rows.len() < trace.row_count as usize
+            && !(is_prefix && rows.len() > crate::text::request_trace::LISTED_ROWS_MAX as usize)
+        {
+            self.set_request_trace(population_index, select_rows(trace, &rows));
+        }
+    }
+
+    /// Changes the paths by which [`Plan::to_json`] refers to the files of long traces.
+    #[doc(hidden)]
+    pub fn relocate_traces(&mut self, relocate: impl Fn(&str) -> String) {
+        for index in 0..self.populations.len() {
+            let Some(trace) = self.request_trace(&self.populations[index].population) else { continue };
+            let Some(mut table) = reference_table(trace) else { continue };
+            table["file"] = relocate(table["file"].as_str().unwrap_or_default()).into();
+            self.set_request_trace(index, RequestTrace { reference: Some(table.to_string()), ..trace.clone() });
+        }
+    }
+}
+
+/// The table that refers to the file of a long trace.
+pub(crate) fn reference_table(trace: &RequestTrace) -> Option<Value> {
+    Some(serde_json::from_str(trace.reference.as_ref()?).expect("a reference is JSON"))
+}

@@ -1,0 +1,266 @@
+//! Parses `trace`, a table of recorded requests that a population of clients replays. `layout` finds the columns, `rows` reads
+//! them, and this module turns the recorded times into those of the run.
+
+mod layout;
+mod rows;
+mod unused;
+mod values;
+
+use super::cells::Diagnostic;
+use super::error::{ParseResult, line_column};
+use super::schema::types;
+use super::spanned_value::SpannedValue;
+use super::tree::Content;
+use super::written::to_json;
+use crate::report::escape::one_line;
+use layout::Choices;
+use quorate_engine::collections::CompactSort;
+use quorate_engine::time::{Nanos, SECOND, format_duration};
+use quorate_engine::wire::Wire;
+use quorate_engine::workload::{OperationMix, RecordedOperation, RequestTrace};
+use rows::{Rows, read_rows};
+use std::sync::Arc;
+pub(super) use unused::warn_of_unused_data;
+
+/// Maximum size of the file of a trace: 1 GiB.
+#[doc(hidden)]
+pub const TRACE_BYTES_MAX: usize = 1 << 30;
+
+/// A scenario that quorate writes lists at most this many rows, which fit its size limit. It refers to the file of a longer trace.
+pub(crate) const LISTED_ROWS_MAX: u32 = 200_000;
+
+/// Times that begin below this count from the start of the recording. Later ones are those of a clock.
+pub(crate) const CLOCK_TIME_MIN: Nanos = 60 * SECOND;
+
+/// The words for each operation. The first is the one that quorate writes.
+pub(crate) const OPERATION_WORDS: [(RecordedOperation, &[&str]); 3] = [
+    (RecordedOperation::Read, &["read", "r", "get", "gets", "head"]),
+    (
+        RecordedOperation::Update,
+        &[
+            "update", "write", "w", "set", "add", "replace", "append", "prepend", "cas", "incr", "decr", "put", "post", "patch",
+            "insert",
+        ],
+    ),
+    (RecordedOperation::Remove, &["remove", "delete", "del"]),
+];
+
+/// Whether a key with this type holds a trace: the path of its file, or its rows.
+pub(super) fn is_trace_key(key: &super::schema::Key) -> bool {
+    [types::TRACE.text, types::TRACE_ROWS.text].contains(&key.takes)
+}
+
+/// Whether the text is the content of a trace, and no path.
+pub(super) fn is_inline(text: &str) -> bool {
+    text.contains('\n') || text.trim_start().starts_with('{')
+}
+
+/// Whether `workload.trace` is an editing session, which is JSON. A file that cannot be read counts as one.
+pub(super) fn is_editing_session(value: &SpannedValue<'_>) -> bool {
+    match value.text() {
+        Ok(text) if is_inline(text) => value.inline_json().is_some(),
+        Ok(path) => {
+            let starts_as_json = |bytes: &[u8]| matches!(bytes.trim_ascii_start().first(), Some(b'{' | b'['));
+            path.contains(".json") || value.included_up_to(TRACE_BYTES_MAX).map_or(true, |file| starts_as_json(file.bytes()))
+        }
+        Err(_) => false,
+    }
+}
+
+/// Parses a trace. Unless it `is_timed`, the clients have a pace of their own, and the recorded times are unused.
+pub(super) fn parse_trace(value: &SpannedValue<'_>, is_timed: bool) -> ParseResult<Arc<RequestTrace>> {
+    let mut timing_keys = ["time", "gap", "time-unit", "origin", "spread", "speed"].into_iter().filter_map(|key| value.get(key));
+    if let Some(key) = timing_keys.find(|key| !is_timed && !matches!(key.node.content, Content::Boolean(false))) {
+        return Err(key.problem("has no effect, because \"rate\", \"every\" or \"think\" sets the pace; remove one of the keys"));
+    }
+    let speed_ppm = value.optional("speed", parse_speed)?.filter(|speed_ppm| *speed_ppm != 1_000_000);
+    let mut written = if value.is_table() { to_json(value.node) } else { serde_json::json!({}) };
+    written.as_object_mut().and_then(|table| table.shift_remove("speed"));
+    if let Some(known) = value.context.files.known_trace(&written.to_string()) {
+        let is_same = known.speed_ppm == speed_ppm;
+        return Ok(if is_same { known.clone() } else { Arc::new(RequestTrace { speed_ppm, ..RequestTrace::clone(known) }) });
+    }
+    let choices = Choices::parse(value, is_timed)?;
+    let (origin, spread) = (value.optional("origin", parse_origin)?, value.optional("spread", SpannedValue::boolean)?);
+    let read = |text: &str, warnings: &mut Vec<Diagnostic>| {
+        let rows = read_rows(text, &choices, warnings)?;
+        arrange(rows, origin, spread, warnings)
+    };
+    let source = if value.is_table() { value.require("file")? } else { value.clone() };
+    let (mut trace, file_name) = match source.text().ok().filter(|text| is_inline(text)) {
+        Some(text) => (parse_inline(&source, text, read)?, None),
+        None => {
+            let file = source.included_up_to(TRACE_BYTES_MAX)?;
+            (file.parse(read)?, Some(file.name()))
+        }
+    };
+    if !is_timed && trace.keys.is_empty() && trace.operations.is_empty() && trace.service_times.is_empty() {
+        return Err(value.problem(
+            "has no operations, keys or service times to replay; to replay its times, remove \"rate\", \"every\" or \"think\"",
+        ));
+    }
+    let digest = digest(&trace);
+    if let Some(expected) = value.get("digest").filter(|expected| expected.text().ok() != Some(&digest)) {
+        return Err(expected.problem(format!("the rows have the digest \"{digest}\"; restore the file, or remove this key")));
+    }
+    if let Some(file_name) = file_name.filter(|_| trace.row_count > LISTED_ROWS_MAX) {
+        (written["file"], written["digest"]) = (file_name.into(), digest.into());
+        trace.reference = Some(written.to_string());
+    }
+    Ok(Arc::new(RequestTrace { speed_ppm, ..trace }))
+}
+
+/// Reads rows that the scenario lists. Their positions in the scenario are unknown, so a message names the line within the text.
+fn parse_inline(
+    source: &SpannedValue<'_>,
+    text: &str,
+    read: impl FnOnce(&str, &mut Vec<Diagnostic>) -> Result<RequestTrace, Diagnostic>,
+) -> ParseResult<RequestTrace> {
+    let locate = |found: Diagnostic| format!("line {}: {}", line_column(text.as_bytes(), found.span.start).0, found.message);
+    let mut warnings = Vec::new();
+    let trace = read(text, &mut warnings).map_err(|error| source.problem(locate(error)))?;
+    warnings.into_iter().for_each(|warning| warn(source, &locate(warning)));
+    Ok(trace)
+}
+
+fn warn(value: &SpannedValue<'_>, message: &str) {
+    value.context.warnings.borrow_mut().push(format!("warning: {}: {}", value.path, one_line(message)));
+}
+
+fn parse_speed(value: &SpannedValue<'_>) -> ParseResult<u64> {
+    match value.number()? {
+        speed if (1e-6..=1e9).contains(&speed) => Ok(libm::round(speed * 1e6) as u64),
+        _ => Err(value.problem(format!("{} is out of range; write a factor from 0.000001 to 1e9, such as 2", value.describe()))),
+    }
+}
+
+fn parse_origin(value: &SpannedValue<'_>) -> ParseResult<Nanos> {
+    match &value.node.content {
+        Content::Text(text) | Content::Date(text) => values::parse_date(text).map_or_else(|| value.duration(), Ok),
+        _ => value.duration(),
+    }
+}
+
+fn digest(trace: &RequestTrace) -> String {
+    let operations: Vec<u8> = trace.operations.iter().map(|operation| *operation as u8).collect();
+    let columns = ((&trace.times, &operations), (&trace.keys, &trace.sizes), &trace.service_times);
+    format!("{:016x}", columns.wire_digest())
+}
+
+/// Sorts the rows by time, and makes their times count from the origin.
+fn arrange(
+    rows: Rows,
+    origin: Option<Nanos>,
+    spread: Option<bool>,
+    warnings: &mut Vec<Diagnostic>,
+) -> Result<RequestTrace, Diagnostic> {
+    let Rows { mut trace, has_gaps } = rows;
+    if !trace.times.is_sorted() {
+        let mut order: Vec<u32> = (0..trace.row_count).collect();
+        order.compact_sort_by_key(|row| trace.times[*row as usize]);
+        trace = select_rows(&trace, &order);
+    }
+    let clock_time = trace.times.first().copied().filter(|first| !has_gaps && *first >= CLOCK_TIME_MIN);
+    let origin = origin.or(clock_time).unwrap_or(0);
+    let first_row = trace.times.partition_point(|time| *time < origin) as u32;
+    if first_row == trace.row_count {
+        return Err(Diagnostic::new(0..0, "every row lies before \"origin\"; write an earlier one"));
+    }
+    if first_row > 0 {
+        trace = select_rows(&trace, &Vec::from_iter(first_row..trace.row_count));
+    }
+    trace.times.iter_mut().for_each(|time| *time -= origin);
+    match spread {
+        Some(true) => spread_ties(&mut trace.times),
+        None if !has_gaps && is_coarse(&trace.times) => warnings.push(Diagnostic::new(
+            0..0,
+            format!(
+                "most rows share their time, so they arrive in bursts; write spread = true to space them over {}, or spread = false",
+                format_duration(resolution(&trace.times))
+            ),
+        )),
+        _ => {}
+    }
+    Ok(with_mean_size(trace))
+}
+
+/// Whether most rows have the time of the row before.
+pub(crate) fn is_coarse(times: &[Nanos]) -> bool {
+    2 * times.windows(2).filter(|pair| pair[0] == pair[1]).count() > times.len()
+}
+
+/// The tick of the clock that recorded these ascending times: the greatest common divisor of their gaps, or else a second.
+fn resolution(times: &[Nanos]) -> Nanos {
+    let common_divisor = |mut first: Nanos, mut second: Nanos| {
+        while second > 0 {
+            (first, second) = (second, first % second);
+        }
+        first
+    };
+    let divisor = times.windows(2).map(|pair| pair[1] - pair[0]).fold(0, common_divisor);
+    if divisor == 0 { SECOND } else { divisor }
+}
+
+/// Spaces the rows of each time evenly over one tick.
+fn spread_ties(times: &mut [Nanos]) {
+    let tick = u128::from(resolution(times));
+    for tied in times.chunk_by_mut(|first, second| first == second) {
+        let count = tied.len() as u128;
+        tied.iter_mut().zip(0..).for_each(|(time, index)| *time = time.saturating_add((tick * index / count) as Nanos));
+    }
+}
+
+/// A trace of these rows only. It no longer equals any file.
+pub(crate) fn select_rows(trace: &RequestTrace, rows: &[u32]) -> RequestTrace {
+    fn select<T: Copy>(column: &[T], rows: &[u32]) -> Vec<T> {
+        rows.iter().filter_map(|row| column.get(*row as usize).copied()).collect()
+    }
+    with_mean_size(RequestTrace {
+        row_count: rows.len() as u32,
+        times: select(&trace.times, rows),
+        operations: select(&trace.operations, rows),
+        keys: select(&trace.keys, rows),
+        sizes: select(&trace.sizes, rows),
+        service_times: select(&trace.service_times, rows),
+        speed_ppm: trace.speed_ppm,
+        mean_size: None,
+        reference: None,
+    })
+}
+
+fn with_mean_size(trace: RequestTrace) -> RequestTrace {
+    let may_write = |row: &usize| trace.operations.get(*row).is_none_or(|operation| *operation == RecordedOperation::Update);
+    let rows = (0..trace.sizes.len()).filter(may_write);
+    let total: u64 = rows.clone().map(|row| u64::from(trace.sizes[row])).sum();
+    let mean = total.checked_div(rows.count() as u64).map(|mean| (mean as u32).min(super::settings::VALUE_BYTES_MAX));
+    RequestTrace { mean_size: mean.map(quorate_engine::wire::ValueSize::new), ..trace }
+}
+
+/// The mix of clients that replay the trace, unless it is the usual default. Its weights say only which operations occur.
+pub(super) fn implied_mix(trace: &RequestTrace) -> Option<OperationMix> {
+    let empty = OperationMix { transaction_length: super::clients::DEFAULT_TRANSACTION_LENGTH, ..OperationMix::EMPTY };
+    if trace.operations.is_empty() {
+        return (!trace.keys.is_empty() && trace.sizes.is_empty()).then_some(OperationMix { reads: 1, ..empty });
+    }
+    let [reads, updates, removes] = OPERATION_WORDS.map(|(operation, _)| u32::from(trace.operations.contains(&operation)));
+    Some(OperationMix { reads, updates, removes, ..empty })
+}
+
+/// Fails if a key of the population's `entry` asks for something that the trace decides.
+pub(super) fn check_entry(entry: &SpannedValue<'_>, trace: &RequestTrace, mix: &OperationMix) -> ParseResult<()> {
+    for (key, column, is_recorded) in
+        [("mix", "operation", !trace.operations.is_empty()), ("keys", "key", !trace.keys.is_empty())]
+    {
+        if let Some(value) = entry.get(key).filter(|_| is_recorded) {
+            let advice = format!("remove this key, or write {column} = false in \"trace\"");
+            return Err(value.problem(format!("has no effect, because the trace has the {column} of each row; {advice}")));
+        }
+    }
+    let has_others = OperationMix { reads: 0, updates: 0, removes: 0, cas: 0, ..*mix }.weights().iter().any(|weight| *weight > 0);
+    if has_others && !trace.keys.is_empty() {
+        return Err(
+            entry.problem_at("mix", "the keys of a trace serve only reads, updates, removes and cas; remove the other weights")
+        );
+    }
+    Ok(())
+}
