@@ -38,6 +38,7 @@ mod ranges;
 mod rates;
 mod reference;
 mod report;
+mod request_traces;
 mod schema;
 mod search;
 mod settings;

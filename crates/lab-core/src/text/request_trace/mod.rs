@@ -240,7 +240,7 @@ fn with_mean_size(trace: RequestTrace) -> RequestTrace {
 pub(super) fn implied_mix(trace: &RequestTrace) -> Option<OperationMix> {
     let empty = OperationMix { transaction_length: super::clients::DEFAULT_TRANSACTION_LENGTH, ..OperationMix::EMPTY };
     if trace.operations.is_empty() {
-        return (!trace.keys.is_empty() && trace.sizes.is_empty()).then_some(OperationMix { reads: 1, ..empty });
+        return (!trace.keys.is_empty()).then_some(OperationMix { reads: 1, ..empty });
     }
     let [reads, updates, removes] = OPERATION_WORDS.map(|(operation, _)| u32::from(trace.operations.contains(&operation)));
     Some(OperationMix { reads, updates, removes, ..empty })
