@@ -9,6 +9,7 @@ use std::io::Write;
 
 const CACHE: &str = "nodes = 2\nprotocol = 'cache'";
 const SERVICE: &str = "nodes = 'auto'\nprotocol.services.service.model.service-time = '100ms'";
+const HOST: &str = "nodes = 1\nprotocol = 'gossip'\nhosts.service = '0s'";
 const KEYS: &str = "time,op,size,key\n1,get,512,7\n2,get,512,8\n3,get,512,7\n4,set,512,8\n5,get,512,7\n6,get,512,9\n";
 
 /// A folder with the rows in `t.csv`, and the scenario `s.toml`, which lasts for 100 s.
@@ -171,11 +172,12 @@ fn waits_equal_those_of_a_plain_queue() {
     let requests: Vec<(u64, u64)> = (0..1_000).map(|_| (draw_below(100), draw_below(90))).collect();
     let rows: String = requests.iter().map(|(gap, service_time)| format!("{gap},{service_time}\n")).collect();
     let rows = format!("gap_ms,service_ms\n{rows}");
-    for (system, name) in [(SERVICE, "service.wait"), ("nodes = 1\nprotocol = 'gossip'\nhosts.service = '0s'", "hosts.wait_mean")]
-    {
+    for (system, name) in [(SERVICE, "service.wait"), (HOST, "hosts.wait_mean")] {
         let wait = metric(&folder(&rows, system, "workload.trace = 't.csv'"), name);
         assert!((wait * 1e3 - mean_wait(&requests)).abs() < 1e-3, "{name}: {wait}");
     }
+    let workers = "nodes = 'auto'\nprotocol.services.service.model.workers = 2";
+    folder(&rows, workers, "workload.trace = 't.csv'").run(&["run", "s.toml"]).success();
 }
 
 #[test]
@@ -223,12 +225,12 @@ fn a_long_trace_is_named_by_its_file() {
 #[test]
 fn shrinking_finds_the_rows_that_matter() {
     let rows: String = (1..=60).map(|row| format!("{row},{}\n", if row == 37 { 1_900 } else { 10 })).collect();
-    let workload = "workload.trace = 't.csv'\nexpect.quick = 'service.wait < 1ms'";
-    let folder = folder(format!("time,service_ms\n{rows}"), SERVICE, workload);
+    let workload = "workload.trace = 't.csv'\nexpect.quick = 'hosts.wait_max < 1ms'";
+    let folder = folder(format!("time,service_ms\n{rows}"), HOST, workload);
     check(&folder.run(&["shrink", "s.toml", "--out", "small.toml"]), 0, &[]);
     let small = folder.json(&["run", "small.toml"]);
     assert_eq!(small["operations"]["total"], 2, "{}", folder.read("small.toml"));
-    assert!(small["metrics"]["service.wait"].as_f64().unwrap() > 0.001);
+    assert_eq!(small["metrics"]["hosts.wait_max"], 0.9);
 }
 
 #[test]

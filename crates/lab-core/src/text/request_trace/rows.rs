@@ -42,7 +42,13 @@ pub(super) fn read_rows(text: &str, choices: &Choices, warnings: &mut Vec<Diagno
         return Err(first_row[0].diagnostic("the trace has no rows to replay"));
     }
     warnings.extend(reader.unsorted.into_warning());
-    Ok(Rows { trace: reader.trace, has_gaps: layout.columns.iter().any(|column| column.role == Role::Gap) })
+    let mut trace = reader.trace;
+    trace.times.shrink_to_fit();
+    trace.operations.shrink_to_fit();
+    trace.keys.shrink_to_fit();
+    trace.sizes.shrink_to_fit();
+    trace.service_times.shrink_to_fit();
+    Ok(Rows { trace, has_gaps: layout.columns.iter().any(|column| column.role == Role::Gap) })
 }
 
 /// In a single column, spaces and commas belong to the value, as in `gap (ms)` and `0,5`.

@@ -59,7 +59,7 @@ pub(super) fn several_calls() -> Condition {
 
 /// Otherwise a request frees its worker at once, and no request ever waits.
 pub(super) fn busy_workers() -> Condition {
-    above("service-time", 0).or(is_on("blocking").and(one_call()))
+    custom("service-time above 0", takes_time).or(is_on("blocking").and(one_call()))
 }
 
 pub(super) fn codel() -> Condition {
@@ -93,9 +93,13 @@ pub(super) fn other_replicas() -> Condition {
 }
 
 pub(super) fn service_time() -> Condition {
-    custom("a service-time above 0 in its service", |group| {
-        in_service(group, name_at(group, OWNER), |service| service.number("service-time") > 0.0)
-    })
+    custom("a service-time above 0 in its service", |group| in_service(group, name_at(group, OWNER), takes_time))
+}
+
+/// A recorded workload may bring service times of its own.
+fn takes_time(service: &Scope<'_>) -> bool {
+    let mut traces = service.job.setup.settings().request_traces.values();
+    service.number("service-time") > 0.0 || traces.any(|trace| !trace.service_times.is_empty())
 }
 
 /// The positions of the names in the path `service.OWNER.call.CALLEE`.
