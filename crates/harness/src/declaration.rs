@@ -110,6 +110,10 @@ pub trait Declaration: 'static {
         (Self::Actor::fact_kinds(options), Self::Actor::message_kinds(options))
     }
 
+    /// Whether the actors use [`quorate_engine::Context::recorded_service_time`]. Otherwise, only hosts use the service times of a
+    /// recorded workload.
+    const USES_RECORDED_SERVICE_TIMES: bool = false;
+
     /// Whether a scenario may set the size of values. Return `true` if clients write values, and all messages and records mark
     /// them with `#[wire(value)]`.
     fn counts_values(_options: &OptionsOf<Self>) -> bool {
