@@ -18,7 +18,7 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-pub use machine::{MachineLaunch, Packet, PacketKind};
+pub use machine::{MachineLaunch, Packet, PacketKind, TestEnd, TestLaunch, TestSlice};
 
 /// How to start one life of a node.
 #[derive(Clone, Debug)]
@@ -68,12 +68,14 @@ pub struct Slice {
     pub sync: Option<u64>,
     /// Events of a machine, in words that follow its name.
     pub notes: Vec<String>,
+    /// What the tests of a machine did.
+    pub tests: Vec<TestSlice>,
 }
 
 impl Slice {
     fn empty(until: u64, next: Next) -> Slice {
         let (output, errors, lacking, packets, notes) = Default::default();
-        Slice { output, errors, until, backlog: 0, next, lacking, packets, sync: None, notes }
+        Slice { output, errors, until, backlog: 0, next, lacking, packets, sync: None, notes, tests: Vec::new() }
     }
 }
 

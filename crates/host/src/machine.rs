@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 
-use crate::Launch;
+use crate::{Lacking, Launch};
 
 /// How to start one life of a machine.
 #[derive(Clone, Debug)]
@@ -22,6 +22,53 @@ pub struct MachineLaunch {
     pub server: Option<Launch>,
     /// The time in ns after which a server that has ended starts again. Without it, the machine ends too.
     pub restart_after: Option<u64>,
+    /// Programs that run once, and whose end does not end the machine.
+    pub tests: Vec<TestLaunch>,
+}
+
+/// How to start a test on a machine. Its standard input is empty.
+#[derive(Clone, Debug)]
+pub struct TestLaunch {
+    /// Names the test in [`TestSlice::id`].
+    pub id: usize,
+    /// Its folder need not be the machine's.
+    pub launch: Launch,
+    /// The monotonic time from which it runs.
+    pub start: u64,
+    /// The time in ns after which it is killed.
+    pub timeout: Option<u64>,
+}
+
+/// What a test did in a slice of its machine.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct TestSlice {
+    /// That of its [`TestLaunch`].
+    pub id: usize,
+    /// The monotonic time of its first slice.
+    pub started: u64,
+    /// The bytes written to standard output.
+    pub output: Vec<u8>,
+    /// The bytes written to standard error.
+    pub errors: Vec<u8>,
+    /// As in [`crate::Slice::lacking`].
+    pub lacking: Vec<Lacking>,
+    /// Set in its last slice.
+    pub end: Option<TestEnd>,
+}
+
+/// How a test ended. Its other processes end with the first.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum TestEnd {
+    /// It exited with status 0.
+    Passed,
+    /// It ended otherwise, in the words of [`crate::Next::Ended`].
+    Failed(String),
+    /// It reached [`TestLaunch::timeout`].
+    TimedOut,
+    /// See [`crate::Next::Stuck`].
+    Stuck,
+    /// See [`crate::Next::Unsupported`].
+    Unsupported(String),
 }
 
 /// A TCP segment or a UDP datagram.

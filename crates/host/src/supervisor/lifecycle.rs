@@ -113,6 +113,7 @@ impl Node {
             }
         }
         if process == self.first_id {
+            self.has_succeeded = ExitStatus::from_raw(status).success();
             self.end.get_or_insert(Next::Ended(ending::describe(ExitStatus::from_raw(status))));
             return Ok(());
         }

@@ -63,6 +63,8 @@ pub(super) struct Node {
     /// Processes that have been sent SIGKILL in this step.
     pub(super) killed: Vec<Id>,
     pub(super) end: Option<Next>,
+    /// Whether the first process has exited with status 0.
+    pub(super) has_succeeded: bool,
     /// Whether the real processes are gone, after which `group` may name something else.
     reaped: bool,
     /// Whether to mix a line for each system call into standard error.
@@ -75,10 +77,21 @@ impl Node {
     }
 
     pub(super) fn start_with(launch: &Launch, devices: Option<Rc<Devices>>) -> io::Result<Node> {
+        Node::spawn(launch, devices, true)
+    }
+
+    pub(super) fn start_without_input(launch: &Launch, devices: Rc<Devices>) -> io::Result<Node> {
+        Node::spawn(launch, Some(devices), false)
+    }
+
+    fn spawn(launch: &Launch, devices: Option<Rc<Devices>>, has_input: bool) -> io::Result<Node> {
         spawn::prepare_supervisor();
         let mut random = Random::new(launch.seed);
         let id = random.within(10_000_000..90_000_000) as Id;
-        let (streams, ends) = Streams::new()?;
+        let (streams, mut ends) = Streams::new()?;
+        if !has_input {
+            ends[0] = std::fs::File::open("/dev/null")?;
+        }
         let (vdso, files) = (Vdso::new()?, Files::new());
         let watch = Watch::new()?;
         let binding = Binding::here();
@@ -108,6 +121,7 @@ impl Node {
             newborn: None,
             killed: Vec::new(),
             end: None,
+            has_succeeded: false,
             reaped: false,
             logs_calls: std::env::var_os("QUORATE_LOG_CALLS").is_some(),
         };

@@ -7,6 +7,7 @@ mod connection;
 pub(super) mod disk;
 mod mapped;
 pub(super) mod network;
+mod test_programs;
 
 use quorate_collections::ChunkMap;
 use std::cell::RefCell;
@@ -46,6 +47,7 @@ pub(super) struct Sync {
 struct Program {
     launch: Launch,
     is_server: bool,
+    test: Option<test_programs::Test>,
     /// `None` until a server starts again.
     node: Option<Node>,
     /// The monotonic time from which it has work.
@@ -79,7 +81,10 @@ impl Machine {
         for (launch, is_server) in [(&launch.server, true), (&launch.client, false)] {
             let Some(launch) = launch else { continue };
             let node = Node::start_with(launch, Some(devices.clone())).map_err(|error| (Some(launch), error))?;
-            programs.push(Program { launch: launch.clone(), is_server, node: Some(node), due: 0 });
+            programs.push(Program { launch: launch.clone(), is_server, test: None, node: Some(node), due: 0 });
+        }
+        for test in &launch.tests {
+            programs.push(Program::of_test(test, &devices).map_err(|error| (Some(&test.launch), error))?);
         }
         let restart_after = launch.restart_after;
         Ok(Machine { programs, devices, random, restart_after, arrived: Vec::new(), syncs: ChunkMap::new(), sync_count: 0 })
@@ -107,6 +112,10 @@ impl Machine {
             }
         };
         let own = node.run(now)?;
+        if program.test.is_some() {
+            program.add_test_slice(now.monotonic, own, slice);
+            return Ok(None);
+        }
         if program.is_server { &mut slice.errors } else { &mut slice.output }.extend(own.output);
         slice.errors.extend(own.errors);
         slice.lacking.extend(own.lacking);
@@ -128,7 +137,7 @@ impl Machine {
     }
 
     fn client(&mut self) -> Option<(&mut Node, &mut u64)> {
-        let client = self.programs.iter_mut().find(|program| !program.is_server)?;
+        let client = self.programs.iter_mut().find(|program| !program.is_server && program.test.is_none())?;
         Some((client.node.as_mut()?, &mut client.due))
     }
 }
