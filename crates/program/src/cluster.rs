@@ -2,6 +2,7 @@
 
 use crate::envelope::excerpt;
 use crate::folders::Folders;
+use crate::integration::Test;
 use crate::judge::format_time;
 use crate::logging::print_note;
 use crate::node::Life;
@@ -58,6 +59,7 @@ pub(crate) struct State {
     pub(crate) clients: Clients,
     pub(crate) services: Services,
     pub(crate) kinds: Kinds,
+    pub(crate) tests: Vec<Test>,
     /// The number of lines that all nodes have been given.
     pub(crate) input_count: u64,
     /// The reason why the run has no result, other than a fault of the program.
@@ -90,6 +92,7 @@ impl Shared {
                 clients,
                 services: Services::default(),
                 kinds,
+                tests: Vec::new(),
                 input_count: 0,
                 error: None,
             }),

@@ -62,6 +62,17 @@ impl Command {
         let environment = environment(words.iter().filter_map(existing).collect(), variables);
         Ok(Command { program, arguments: words.windows(2).map(to_argument).collect(), environment })
     }
+
+    /// Like [`Command::resolve`], and also passes on the variables whose names occur in `files`.
+    pub(crate) fn resolve_with(
+        words: &[String],
+        folder: &str,
+        variables: &[String],
+        mut files: Vec<PathBuf>,
+    ) -> Result<Command, String> {
+        files.extend(words.iter().map(|word| Path::new(folder).join(word)));
+        Ok(Command { environment: environment(files, variables), ..Command::resolve(words, folder, variables, &[])? })
+    }
 }
 
 /// Finds a program in `folder` or, if its name has no slash, on the `PATH`.

@@ -7,7 +7,7 @@ use std::sync::Once;
 use std::time::Duration;
 use tempfile::TempDir;
 
-const PREFIX: &str = "quorate-nodes-";
+pub(crate) const PREFIX: &str = "quorate-nodes-";
 /// The file that a run keeps locked.
 const LOCK: &str = "quorate.lock";
 /// A younger lock may not have been taken yet.

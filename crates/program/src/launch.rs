@@ -2,6 +2,7 @@
 
 use crate::cluster::{Shared, machine_error};
 use crate::command::Command;
+use crate::integration::Test;
 use crate::options::invalid;
 use crate::roles::{Words, address_of, expand};
 use quorate_engine::NodeId;
@@ -13,7 +14,7 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 impl Shared {
-    pub(crate) fn start_process(&self, node: NodeId, restarts: u32) -> Result<Box<dyn Process>, OptionError> {
+    pub(crate) fn start_process(&self, node: NodeId, restarts: u32, all_tests: &[Test]) -> Result<Box<dyn Process>, OptionError> {
         let (options, duties, folder) = (&self.options, &self.options.duties[node.index()], self.folder(node)?);
         // No other draw of this stream uses a lane.
         let seed =
@@ -46,15 +47,20 @@ impl Shared {
         }
         let hosts = (0..).zip(&options.node_names).map(|(node, name)| (name.clone(), address_of(NodeId(node)))).collect();
         let restart_after = options.restart_after;
-        let machine = MachineLaunch { hosts, index: node.index(), folder, seed: seed(2), client, server, restart_after };
+        let tests = self.launch_tests(all_tests, node)?;
+        let machine = MachineLaunch { hosts, index: node.index(), folder, seed: seed(2), client, server, restart_after, tests };
         quorate_host::start_machine(&machine).map_err(|(launch, error)| match launch {
-            Some(launch) => start_error(node, if launch.seed == seed(0) { &duties.command } else { &duties.server }, &error),
+            Some(launch) => {
+                let test = machine.tests.iter().find(|test| test.launch.seed == launch.seed);
+                let duty = if launch.seed == seed(0) { &duties.command } else { &duties.server };
+                start_error(node, test.map_or(duty, |test| &all_tests[test.id].client), &error)
+            }
             None => machine_error(node, &error),
         })
     }
 
     /// Only machines have variables.
-    fn expand(&self, text: &str, node: NodeId) -> String {
+    pub(crate) fn expand(&self, text: &str, node: NodeId) -> String {
         if self.options.has_machines {
             expand(text, node, &self.options.node_names, &self.options.roles)
         } else {

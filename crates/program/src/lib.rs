@@ -13,6 +13,7 @@ mod command;
 mod envelope;
 mod events;
 mod folders;
+mod integration;
 mod judge;
 mod launch;
 mod logging;
@@ -28,6 +29,7 @@ mod workloads;
 
 pub use command::locate;
 pub use events::YIELDS;
+pub use integration::files_of_tests;
 pub use logging::{Logging, log_to_stderr};
 pub use options::{TOPOLOGIES, WORKLOADS};
 pub use quorate_host::check_supervisor;

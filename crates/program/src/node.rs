@@ -2,6 +2,7 @@
 //! some microseconds. What a slice writes takes effect at the slice's end, so no message arrives before a time that its sender read.
 
 mod devices;
+mod integration;
 mod messages;
 
 use crate::cluster::{Shared, State, machine_error};
@@ -243,7 +244,8 @@ impl Actor for Node {
 
 impl Handler<'_, '_> {
     fn start(&mut self) -> Result<(), Stop> {
-        self.life.process = Some(self.shared.start_process(self.ctx.node(), self.ctx.restarts()).map_err(Stop::Error)?);
+        self.life.process =
+            Some(self.shared.start_process(self.ctx.node(), self.ctx.restarts(), &self.state.tests).map_err(Stop::Error)?);
         if !self.shared.options.has_command(self.ctx.node()) {
             self.life.has_work = true;
             return Ok(());
@@ -320,6 +322,7 @@ impl Handler<'_, '_> {
             self.emit(&line)?;
         }
         self.emit_events(&mut slice);
+        slice.tests.iter().try_for_each(|test| self.follow_test(test))?;
         match slice.next {
             Next::ServerEnded(how) => {
                 let words = format!("has a server that {how}; if it may do so, set restart-after");

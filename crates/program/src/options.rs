@@ -1,5 +1,6 @@
 //! The keys of `[protocol.program]`.
 
+use crate::integration::{self, has_tests};
 use crate::roles::{Duties, ENVIRONMENT, FILES, SERVER};
 use quorate_check::checks::{ALIASES, Check, find_check};
 use quorate_check::history::Model;
@@ -75,6 +76,13 @@ pub(crate) const FIELDS: &[Field] = &[
     Field::words("role.NAME.server", "", "Replaces `server` for the nodes of the role. An empty list means no server."),
     Field::words("role.NAME.environment", "", "Replaces `environment` for the nodes of the role."),
     Field::words("role.NAME.files", "", "Replaces `files` for the nodes of the role."),
+    Field::words("check.NAME.client", "", "An integration test that runs once on a node, and must exit with status 0. Nodes become `machines`."),
+    duration("check.NAME.at", 0, 0, "When `client` starts, if it is not to wait for the last fault. With `after-faults` too, the later time counts."),
+    duration("check.NAME.after-faults", 0, 2 * SECOND, "How long after the last fault or repair `client` starts. The default applies only without `at`."),
+    Field::text("check.NAME.on", "", "The role of the node that runs `client`. Among several nodes, or all by default, it is the first that stays up longest."),
+    duration("check.NAME.timeout", 0, 0, "The check is violated if `client` takes longer. With 0, it may take the rest of the run."),
+    Field::words("check.NAME.environment", "", "Like `environment`, for `client`."),
+    Field::words("check.NAME.files", "", "Files and folders in `folder` of which `client` gets copies, besides those that its arguments name."),
 ];
 
 /// States when the options apply.
@@ -89,7 +97,13 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
     rules.require("max-writes-per-key", is_any(WORKLOAD, &["lin-kv", "txn-list-append", "txn-rw-register", "kafka"]));
     rules.require("settle", is_any(WORKLOAD, &["broadcast", "g-set", "g-counter", "pn-counter", "kafka"]));
     rules.require("compute-limit", is_off(REAL_TIME));
-    rules.require(MACHINES, custom("a cluster in which no node has a server", |scope| !has_node(scope, Duties::has_server)));
+    rules.require(
+        MACHINES,
+        custom("a cluster in which no node has a server or a test", |scope| {
+            !has_node(scope, Duties::has_server) && !has_tests(scope.job.options)
+        }),
+    );
+    integration::declare_rules(rules);
     rules.require("restart-after", custom("a server", |scope| has_node(scope, Duties::has_server)));
 }
 
@@ -132,7 +146,7 @@ impl Options {
             ));
         }
         let duties = Duties::of_all_nodes(job)?;
-        let has_machines = values.flag(MACHINES) || duties.iter().any(Duties::has_server);
+        let has_machines = values.flag(MACHINES) || duties.iter().any(Duties::has_server) || has_tests(values);
         Ok(Options {
             duties,
             roles: job.setup.settings().roles.clone(),

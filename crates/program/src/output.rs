@@ -59,6 +59,11 @@ impl Output {
         lines
     }
 
+    /// Takes what follows the last end of a line.
+    pub(crate) fn finish(&mut self, stream: Stream) -> String {
+        String::from_utf8_lossy(&std::mem::take(&mut self.unfinished[stream as usize])).into_owned()
+    }
+
     /// Describes the flood, if there is one, in words that follow the node's name.
     pub(crate) fn flood(&self, lines_max: u64) -> Option<String> {
         if self.line_count > lines_max {

@@ -53,21 +53,26 @@ impl Duties {
             }
         });
         let first_words = [&command, &server].map(|program| program.words.first());
-        if first_words == [None, None] || first_words.iter().flatten().any(|word| word.is_empty()) {
+        let runs_test = role.is_some_and(|role| crate::integration::runs_on(job.options, role));
+        if first_words == [None, None] && !runs_test || first_words.iter().flatten().any(|word| word.is_empty()) {
             let whose = if job.options.table_paths().is_empty() { String::new() } else { format!(" for node {node}") };
             let message = format!("no program is named{whose}; write command = [\"./node\"] or [\"python3\", \"node.py\"]");
             return Err(invalid(command.option, message));
         }
-        let is_no_variable = |entry: &&String| entry.is_empty() || entry.starts_with('=') || entry.contains('\0');
-        if let Some(entry) = environment.words.iter().find(is_no_variable) {
-            return Err(invalid(environment.option, format!("{entry:?} is no variable; write \"NAME=value\" or \"NAME\"")));
-        }
+        check_environment(&environment)?;
         let is_inside = |file: &str| Path::new(file).components().all(|part| matches!(part, Component::Normal(_)));
         if let Some(file) = files.words.iter().find(|file| file.is_empty() || !is_inside(file)) {
             let message = format!("{file:?} is no path within the scenario's folder; write one such as \"conf/server.conf\"");
             return Err(invalid(files.option, message));
         }
         Ok(Duties { command, server, environment, files })
+    }
+}
+
+pub(crate) fn check_environment(environment: &Words) -> Result<(), OptionError> {
+    match environment.words.iter().find(|entry| entry.is_empty() || entry.starts_with('=') || entry.contains('\0')) {
+        Some(entry) => Err(invalid(environment.option, format!("{entry:?} is no variable; write \"NAME=value\" or \"NAME\""))),
+        None => Ok(()),
     }
 }
 

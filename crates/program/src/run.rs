@@ -2,6 +2,7 @@
 
 use crate::cluster::Shared;
 use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, WELL_FORMED, YIELDS};
+use crate::integration::{Test, await_triggered_faults, judge_tests};
 use crate::judge::{self, format_time, separate_sessions, unjudged_checks};
 use crate::node::Node;
 use crate::options::{FIELDS, Options, declare_rules, invalid};
@@ -64,6 +65,7 @@ pub fn allow_programs() {
 fn run(job: &Job<'_>) -> Result<Report, JobError> {
     let job = &Job { setup: &with_preset(job)?, ..*job };
     let (shared, workload) = prepare(job, false)?;
+    await_triggered_faults(job.setup, &shared, || prepare(job, false))?;
     let run = simulate::simulate::<Node>(job.setup, &shared, workload).map_err(JobError::Run)?;
     report(job, &shared, run)
 }
@@ -71,6 +73,7 @@ fn run(job: &Job<'_>) -> Result<Report, JobError> {
 fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
     let job = &Job { setup: &with_preset(job)?, ..*job };
     let (shared, workload) = prepare(job, true)?;
+    await_triggered_faults(job.setup, &shared, || prepare(job, false))?;
     let describe = |calls: &[_]| describe_operations(shared.options.workload, calls);
     let recorded = with_room_for_logs(&selection);
     let (run, mut trace) = simulate::trace::<Node>(job.setup, &shared, workload, recorded, describe).map_err(JobError::Run)?;
@@ -103,6 +106,7 @@ fn prepare(job: &Job<'_>, is_traced: bool) -> Result<(Rc<Shared>, Workload<Reque
     }
     let clients = Clients::new(&options, job);
     let shared = Shared::new(options, clients, job.setup, is_traced);
+    shared.state.borrow_mut().tests = Test::all_of_job(job).map_err(JobError::Options)?;
     Ok((Rc::new(shared), workload))
 }
 
@@ -220,7 +224,11 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
     let history = (job.keep >= ReportDetail::History).then_some(history);
     let mut report = Report { outcome, checks: Vec::new(), metrics, evidence: serde_json::Value::Null, history };
     report.judge_all(CONDUCT.map(judge_conduct).map(|(name, finding)| (name, finding.with_cases(job.setup.nodes as usize))));
-    report.judge_all(checks);
+    // A scenario with tests needs no workload.
+    if state.tests.is_empty() || (0..job.setup.nodes).any(|node| options.has_command(NodeId(node))) {
+        report.judge_all(checks);
+    }
+    report.judge_all(judge_tests(&mut state.tests, shared, &report.outcome));
     apply_rules(job, &mut report, &DeclaredChecks { cases: judge::CASES, ..DeclaredChecks::default() });
     Ok(report)
 }

@@ -5,12 +5,14 @@
 #[allow(dead_code, unused_imports, reason = "the helpers serve the other tests too")]
 #[path = "../common/mod.rs"]
 mod common;
+mod integration;
 mod machines;
 mod node;
 mod pictures;
 mod servers;
 
 use common::{Output, TestFolder, assert_contains, check, collapse_whitespace};
+use integration::{a_failed_test_repeats_and_shrinks, a_test_gets_copies_of_its_files, the_exit_status_of_a_test_is_a_check};
 use libtest_mimic::{Arguments, Trial};
 use machines::{
     a_crash_loses_mapped_writes_that_were_not_synced, a_crash_loses_only_what_was_not_synced,
@@ -63,6 +65,9 @@ fn main() {
         a_story_tells_the_offsets_of_clocks,
         a_service_is_a_node_of_its_own,
         standard_error_is_exported_and_escaped,
+        the_exit_status_of_a_test_is_a_check,
+        a_test_gets_copies_of_its_files,
+        a_failed_test_repeats_and_shrinks,
         sockets_work_through_a_faulty_network,
         a_restarted_peer_resets_its_connections,
         the_real_network_is_out_of_reach,

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};
-use std::net::{Shutdown, TcpListener, TcpStream, UdpSocket};
+use std::net::{Shutdown, TcpListener, TcpStream, ToSocketAddrs, UdpSocket};
 use std::thread::{sleep, spawn};
 use std::time::{Duration, Instant};
 
@@ -11,6 +11,7 @@ const SECOND: Duration = Duration::from_secs(1);
 pub(crate) fn run(name: &str, arguments: &[String]) {
     let report = match name {
         "echo" => echo(),
+        "reach" => reach(&arguments[0]),
         "talk" => talk(),
         "outlive" => outlive(),
         "trespass" => format!("{:?}", TcpStream::connect(&arguments[0]).unwrap_err().kind()),
@@ -41,6 +42,14 @@ fn echo() -> String {
         let (stream, _) = listener.accept().unwrap();
         spawn(move || std::io::copy(&mut &stream, &mut &stream));
     }
+}
+
+/// Panics unless each of the servers accepts a connection.
+fn reach(servers: &str) -> String {
+    for server in servers.split(',') {
+        TcpStream::connect_timeout(&server.to_socket_addrs().expect(server).next().unwrap(), SECOND).expect(server);
+    }
+    "reached".to_string()
 }
 
 fn talk() -> String {

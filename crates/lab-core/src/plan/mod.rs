@@ -180,6 +180,13 @@ impl Plan {
         quorate_harness::hosted::is_hosted(&self.protocol)
     }
 
+    /// The checks whose `client` is an integration test of real servers.
+    pub(crate) fn integration_tests(&self) -> Vec<&'static str> {
+        let key = quorate_harness::hosted::CHECK;
+        let is_test = |name: &&str| self.is_hosted() && self.options.get(&format!("{key}.{name}.client")).is_some();
+        self.options.table_names(key).filter(is_test).collect()
+    }
+
     /// Whether nodes are read repeatedly apart from the updates, as measuring a program's convergence needs.
     pub(crate) fn has_repeated_reads(&self) -> bool {
         let planned_reads = self.asks.iter().filter(|entry| entry.ask.access() == Access::Read);

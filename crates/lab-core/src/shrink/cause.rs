@@ -79,6 +79,10 @@ impl Cause {
     /// Whether the plan may have the same cause, as far as can be told without running it.
     pub(super) fn admits(&self, plan: &Plan) -> bool {
         let Failure { depends_on_end, is_cut_off, symptom, .. } = self.failure;
+        // A test that fails early needs the rest of the run once the program is mended.
+        if plan.duration < self.duration && !plan.integration_tests().is_empty() {
+            return false;
+        }
         let keeps_duration = is_cut_off || symptom == Symptom::NoValue;
         // A fault that has lost its end blocks the system for good, which is another failure.
         let ends_alike =

@@ -69,6 +69,10 @@ impl Cause {
             let message = format!("\"{}\" does not hold with the values of --holds-with either", self.failure.property);
             return Err(RunFailure::new("--holds-with", message));
         }
+        // An integration test may also fail because shrinking removed a node that it needs. It then fails without faults too.
+        if self.cures.is_empty() && !self.failure.is_bound && !starts[0].integration_tests().is_empty() {
+            self.cures = self.cures_among(&starts[0], &guess::of_all_faults(&starts[0]).concat());
+        }
         // The runs of real programs are too slow for guesses about a check.
         self.is_guessed = self.cures.is_empty() && (self.failure.is_bound || !starts[0].is_hosted());
         if self.is_guessed {

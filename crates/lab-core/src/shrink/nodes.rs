@@ -23,6 +23,10 @@ impl Shrinker<'_> {
         if refers_to_nodes || network.matrix.is_some() || !self.plan.schedule.script.is_empty() {
             return false;
         }
+        // Only a control can tell whether an integration test fails for lack of a node.
+        if self.cause.cures.is_empty() && !self.plan.integration_tests().is_empty() {
+            return false;
+        }
         let mut has_changed = false;
         let mut block_size = self.plan.nodes / 2;
         while self.plan.nodes > BLOCKS_MAX && block_size > (self.plan.nodes / BLOCKS_MAX).max(1) {

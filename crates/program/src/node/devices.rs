@@ -60,7 +60,7 @@ pub(super) fn describe_lacking(Lacking { program, call, advice, .. }: &Lacking) 
     format!("{program} made the system call {call}, which is not simulated and failed with ENOSYS; if that matters, {advice}")
 }
 
-fn tell_once(lacking: &Lacking) {
+pub(super) fn tell_once(lacking: &Lacking) {
     static TOLD: Mutex<ChunkSet<Lacking>> = Mutex::new(ChunkSet::new());
     if !lacking.is_optional && TOLD.lock().unwrap_or_else(PoisonError::into_inner).insert(lacking.clone()) {
         print_note(&format!("note: {}\n", describe_lacking(lacking)));

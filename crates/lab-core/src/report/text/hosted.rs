@@ -15,6 +15,12 @@ pub(super) fn describe_program(plan: &Plan) -> String {
     let mut programs = servers(plan);
     programs.extend(Some(plan.options.words(COMMAND).join(" ")).filter(|command| !command.is_empty()));
     let programs = if programs.is_empty() { "the programs of the roles".to_string() } else { programs.join(" with ") };
+    let (tests, is_command) =
+        (plan.integration_tests(), |path: &str| path == COMMAND || path.starts_with("role.") && path.ends_with(".command"));
+    let has_command = plan.options.iter_all().any(|(path, value)| is_command(path) && value != OptionValue::Words(Vec::new()));
+    if !tests.is_empty() && !has_command {
+        return format!("{}, tested by {}", one_line(&programs), one_line(&tests.join(" and ")));
+    }
     format!("{}{time}, workload {}", one_line(&programs), plan.options.choice(WORKLOAD))
 }
 

@@ -452,7 +452,13 @@ fn describe_evidence(findings: &[Cause], verdict: VerdictStatus) -> String {
         // The first line of the evidence states the problem. If an indented drawing follows, show the drawing and the caption
         // line above it. Otherwise show only the second line.
         let rest: Vec<&str> = evidence_lines.collect();
-        if let Some(drawing_start) = rest.iter().position(|line| line.starts_with(' ')) {
+        let is_quote = |line: &&str| line.starts_with("  | ");
+        if let Some(last) = rest.iter().rposition(is_quote).filter(|_| rest.get(1).is_some_and(is_quote)) {
+            // Of the streams of a program, the ends matter.
+            let blocks = rest[..=last].chunk_by(|line, next| is_quote(line) == is_quote(next));
+            let lines = blocks.flat_map(|block| &block[block.len().saturating_sub(DRAWING_LINES_MAX)..]);
+            text.extend(lines.map(|line| format_drawing_line(line)));
+        } else if let Some(drawing_start) = rest.iter().position(|line| line.starts_with(' ')) {
             let drawn = rest[drawing_start..].iter().take_while(|line| line.starts_with(' ')).take(DRAWING_LINES_MAX);
             let caption = rest[drawing_start.saturating_sub(1)..drawing_start].iter();
             text += &caption.chain(drawn).map(|line| format_drawing_line(line)).collect::<String>();
