@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-pub use machine::{MachineLaunch, Packet, PacketKind};
+pub use machine::{MachineLaunch, Packet, PacketKind, TestEnd, TestLaunch, TestSlice};
 
 /// How to start one life of a node.
 #[derive(Clone, Debug)]
@@ -71,12 +71,14 @@ pub struct Slice {
     pub notes: Vec<String>,
     /// What supervised programs have written to [`records::FILE`].
     pub records: records::Records,
+    /// What the tests of a machine did.
+    pub tests: Vec<TestSlice>,
 }
 
 impl Slice {
     fn empty(until: u64, next: Next) -> Slice {
         let (output, errors, lacking, packets, notes, records) = Default::default();
-        Slice { output, errors, until, backlog: 0, next, lacking, packets, sync: None, notes, records }
+        Slice { output, errors, until, backlog: 0, next, lacking, packets, sync: None, notes, records, tests: Vec::new() }
     }
 }
 

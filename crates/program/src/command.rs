@@ -73,6 +73,17 @@ impl Command {
             false => Command { program, arguments: arguments.collect(), environment },
         })
     }
+
+    /// Like [`Command::resolve`], and also passes on the variables whose names occur in `files`.
+    pub(crate) fn resolve_with(
+        words: &[String],
+        folder: &str,
+        variables: &[String],
+        mut files: Vec<PathBuf>,
+    ) -> Result<Command, String> {
+        files.extend(words.iter().map(|word| Path::new(folder).join(word)));
+        Ok(Command { environment: environment(files, variables), ..Command::resolve(words, folder, variables, &[])? })
+    }
 }
 
 /// Whether the file is text without a `#!` line. The kernel refuses it, and then `execvp` and Java run it with the shell.
