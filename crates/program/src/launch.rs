@@ -48,7 +48,8 @@ impl Shared {
         }
         let hosts = (0..).zip(&options.node_names).map(|(node, name)| (name.clone(), address_of(NodeId(node)))).collect();
         let restart_after = options.restart_after;
-        let tests = self.launch_tests(all_tests, node)?;
+        let mut tests = self.launch_tests(all_tests, node)?;
+        tests.iter_mut().try_for_each(|test| self.records.offer(self, node, restarts, &mut test.launch))?;
         let machine = MachineLaunch { hosts, index: node.index(), folder, seed: seed(2), client, server, restart_after, tests };
         quorate_host::start_machine(&machine).map_err(|(launch, error)| match launch {
             Some(launch) => {

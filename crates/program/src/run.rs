@@ -167,6 +167,9 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
             "in real time, programs read the machine's clocks; remove [clocks] and the faults of clocks",
         ));
     }
+    if options.start_spread > 0 && crate::integration::has_tests(job.options) {
+        return Err(invalid("start-spread", "a test's start counts from that of its node; remove start-spread"));
+    }
     if *until == StopCondition::Converged {
         return Err(invalid(WORKLOAD, "a program's convergence is known only after the run; remove until = \"converged\""));
     }

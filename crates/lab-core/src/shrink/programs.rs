@@ -55,7 +55,7 @@ impl Shrinker<'_> {
             .then_some((comparison.bound * SECOND as f64) as Nanos)
     }
 
-    /// The other checks of the scenario were written for a whole run, and they take time.
+    /// The other checks of the scenario were written for a whole run, and they take time. A client stays, because it is part of the run.
     fn remove_other_checks(&mut self) {
         let (property, is_bound) = (self.cause.failure.property.clone(), self.cause.failure.is_bound);
         let edit = |plan: &mut Plan, change: &dyn Fn(&mut Value)| {
@@ -68,7 +68,7 @@ impl Shrinker<'_> {
                 .get_mut(CHECK)
                 .and_then(Value::as_object_mut)
                 .into_iter()
-                .for_each(|all| all.retain(|name, _| *name == property));
+                .for_each(|all| all.retain(|name, check| *name == property || check.get("client").is_some()));
         };
         let keeps_settle = has_final_reads(&self.plan);
         let remove_probes = |options: &mut Value| {

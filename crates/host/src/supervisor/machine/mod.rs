@@ -115,7 +115,8 @@ impl Machine {
                 none.insert(Node::start_with(&launch, Some(self.devices.clone()))?)
             }
         };
-        let own = node.run(now)?;
+        let mut own = node.run(now)?;
+        slice.records.append(std::mem::take(&mut own.records));
         if program.test.is_some() {
             program.add_test_slice(now.monotonic, own, slice);
             return Ok(None);
@@ -123,7 +124,6 @@ impl Machine {
         if program.is_server { &mut slice.errors } else { &mut slice.output }.extend(own.output);
         slice.errors.extend(own.errors);
         slice.lacking.extend(own.lacking);
-        slice.records.append(own.records);
         slice.until = slice.until.max(own.until);
         program.due = match (own.next, self.restart_after) {
             (Next::Busy, _) => own.until,
