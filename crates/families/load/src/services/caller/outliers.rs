@@ -114,7 +114,9 @@ impl Replica {
 
     pub(crate) fn start_sweeps(&mut self, ctx: &Ctx<'_>) {
         for (index, edge) in own_service(ctx).edges.iter().enumerate() {
-            if edge.options.ejects() && edge.options.ejection_interval > 0 {
+            let may_eject =
+                edge.options.eject_after > 0 || edge.options.ejects() && edge.nodes.len() >= edge.options.minimum_hosts;
+            if may_eject && edge.options.ejection_interval > 0 {
                 self.agenda.add(edge.options.ejection_interval, Alarm::Sweep { edge: index });
             }
         }

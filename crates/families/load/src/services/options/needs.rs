@@ -53,8 +53,10 @@ pub(super) fn statistical_detection() -> Condition {
     above("success-rate-stdev-factor", 0).or(above("failure-percentage-threshold", 0))
 }
 
+/// With a preset, the option also turns on the sweeps that end ejections after consecutive failures.
 pub(super) fn minimum_hosts() -> Condition {
     custom("at least minimum-hosts replicas of the called service", |call| callee_size(call) >= call.number("minimum-hosts"))
+        .or(above("eject-after", 0))
 }
 
 pub(super) fn ejectable_replica() -> Condition {
