@@ -103,11 +103,14 @@ pub trait Declaration: 'static {
         FaultModel::CRASH_RECOVERY
     }
 
-    /// The facts and kinds of message to which the nemesis's preset reacts. A protocol omits those that a later version added for
-    /// an option that is off, so that a seed keeps its faults.
+    /// The names of the last facts and kinds of message, if they were added after scenarios had been written. A nemesis reacts to them
+    /// only where it names them, so that a seed keeps its faults.
+    const ADDED_EVENTS: &'static [&'static str] = &[];
+
+    /// The facts and kinds of message to which the nemesis's preset reacts.
     #[doc(hidden)]
     fn nemesis_events(options: &OptionsOf<Self>) -> (&'static [FactKind], &'static [MessageKind]) {
-        (Self::Actor::fact_kinds(options), Self::Actor::message_kinds(options))
+        crate::extension::without_added(Self::Actor::fact_kinds(options), Self::Actor::message_kinds(options), Self::ADDED_EVENTS)
     }
 
     /// Whether the actors use [`quorate_engine::Context::recorded_service_time`]. Otherwise, only hosts use the service times of a

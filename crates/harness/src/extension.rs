@@ -10,6 +10,7 @@ use crate::parts::PartTable;
 use crate::registry::{Job, Protocol, ReportDetail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Setup;
+use quorate_engine::{FactKind, MessageKind};
 use std::sync::{Arc, OnceLock};
 
 static MARK: [&str; 1] = ["this entry answers Protocol::extension"];
@@ -37,6 +38,20 @@ pub struct Extension {
     /// Evaluates [`Declaration::counts_values`] for a job. `None` means `false`.
     #[doc(hidden)]
     pub counts_values: Option<fn(&Job<'_>) -> bool>,
+    /// See [`Declaration::ADDED_EVENTS`].
+    pub added_events: &'static [&'static str],
+}
+
+/// The facts and kinds of message before the first of the `added` ones.
+#[doc(hidden)]
+pub fn without_added<'k>(
+    facts: &'k [FactKind],
+    messages: &'k [MessageKind],
+    added: &[&str],
+) -> (&'k [FactKind], &'k [MessageKind]) {
+    let fact_count = facts.iter().take_while(|fact| !added.contains(&fact.name)).count();
+    let message_count = messages.iter().take_while(|kind| !added.contains(&kind.name)).count();
+    (&facts[..fact_count], &messages[..message_count])
 }
 
 /// The slot in [`Values`]. It plays no part in their comparison.
@@ -65,6 +80,7 @@ pub(crate) fn answer_for<D: Declaration>(job: &Job<'_>) -> bool {
         parts: D::PARTS,
         timed_checks,
         undecided_metric,
+        added_events: D::ADDED_EVENTS,
         uses_recorded_service_times: D::USES_RECORDED_SERVICE_TIMES,
         counts_values: Some(crate::run::counts_values::<D>),
         ..Extension::default()

@@ -61,12 +61,14 @@ fn parse_table(table: &SpannedValue<'_>, fields: &[Field], prefix: &str, choice:
         let Some(values) = problems.record(parse_candidates(&value, field)) else { continue };
         let path = if prefix.is_empty() { field.name } else { intern(&format!("{prefix}{}", field.name)) };
         let values = choice.options.set_candidates(path, values);
-        if values.len() > 1 {
+        let count = values.len() as u64;
+        if count > 1 {
             choice.random_options.push((path, values));
         }
         let counts = choice.random_options.iter().map(|(_, values)| values.len() as u64);
         let combinations = counts.fold(1, u64::saturating_mul);
-        if combinations > COMBINATIONS_MAX {
+        // Only the option that passes the limit is reported.
+        if combinations > COMBINATIONS_MAX && combinations / count <= COMBINATIONS_MAX {
             let message = format!("too many combinations of random options: {combinations}; write at most {COMBINATIONS_MAX}");
             problems.add(value.problem(message));
         }

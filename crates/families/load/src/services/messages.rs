@@ -39,11 +39,6 @@ pub(crate) enum Msg {
     Connected,
 }
 
-impl Msg {
-    /// The last kinds occur only if a service has connections or drains.
-    pub(super) const CONNECTION_KIND_COUNT: usize = 7;
-}
-
 /// One attempt of a call.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Wire)]
 pub(crate) struct Request {
@@ -151,9 +146,4 @@ pub(crate) enum Event {
     #[fact(not_stored)]
     #[story("finished draining")]
     Drained,
-}
-
-impl Event {
-    /// The last kinds occur only if a service drains.
-    pub(super) const DRAIN_KIND_COUNT: usize = 2;
 }

@@ -37,6 +37,8 @@ impl Declaration for Replica {
     const SUMMARY: &'static str = "a graph of services with queues, balancers, retries, circuit breakers and load shedding";
     const SOURCE: &'static str = "Mitzenmacher, How Useful Is Old Information?, 2000; Dean and Barroso, The Tail at Scale, 2013; \
         Bronson et al., Metastable Failures in Distributed Systems, 2021";
+    const ADDED_EVENTS: &'static [&'static str] =
+        &["reset", "connection-refused", "draining", "declined", "resend", "connect", "connected", "drained"];
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
     const TIMED_CHECKS: &'static [&'static str] =
         &["recovers", "retries-bounded", "breaker-holds", "durations-not-negative", "hedges-at-once"];
@@ -92,7 +94,7 @@ impl Declaration for Replica {
         if settings.services.iter().any(|service| service.options.connections || service.options.drains()) {
             return (facts, messages);
         }
-        (&facts[..facts.len() - Event::DRAIN_KIND_COUNT], &messages[..messages.len() - Msg::CONNECTION_KIND_COUNT])
+        quorate_harness::extension::without_added(facts, messages, Self::ADDED_EVENTS)
     }
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {
