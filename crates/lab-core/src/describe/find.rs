@@ -100,7 +100,7 @@ mod tests {
         assert_eq!(kinds_and_names("nemesis.partition"), [("nemesis", "partition".to_string())]);
         assert_eq!(kinds_and_names("churn"), [("nemesis", "churn".to_string())]);
         assert_eq!(kinds_and_names("network.loss"), [key("network.loss")]);
-        assert_eq!(kinds_and_names("skip"), [key("ci.skip")]);
+        assert_eq!(kinds_and_names("skip"), [key("workload.trace.skip"), key("ci.skip")]);
         assert_eq!(kinds_and_names("[[faults]]"), [key("faults")]);
         assert_eq!(kinds_and_names("network.client-latency.uniform"), [key("network.client-latency.uniform")]);
         let topics_named_at = kinds_and_names("at");
