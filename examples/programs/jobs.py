@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A queue of jobs in the service lin-kv: `submit` adds one, and `claim` takes the oldest.
+"""A queue of jobs in the service lin-kv: `submit` adds one, `claim` takes the oldest, and `waiting` lists the rest.
 
 Its operations fit no built-in workload: `jobs.toml` declares them, and `jobs_check.py` judges the history.
 
@@ -35,6 +35,11 @@ def claim(_: str, __: Body) -> Body:
             return {"job": job}
         seen = queue[0]
     raise Error(KEY_DOES_NOT_EXIST, "no job is waiting")
+
+
+@node.handler
+def waiting(_: str, __: Body) -> Body:
+    return {"jobs": store.read("queue") or []}
 
 
 node.run()

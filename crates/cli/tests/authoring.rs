@@ -173,7 +173,10 @@ fn every_listed_name_can_be_described() {
     let registry = quorate_protocols::registry::builtin();
     for name in expected {
         let topics: Value = find(&registry, name).iter().map(|topic| topic.to_json(&registry)).collect();
-        assert_eq!(json(&["describe", name, "--format", "json"]), topics);
+        let mut described = json(&["describe", name, "--format", "json"]);
+        // Only the command has the protocol `program`.
+        described.as_array_mut().unwrap().retain(|topic| topic["protocols"] != serde_json::json!(["program"]));
+        assert_eq!(described, topics);
     }
     for topic in TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(&registry)).map(|topic| topic.to_json(&registry)) {
         assert!(["name", "summary", "kind"].iter().all(|key| topic[key].is_string()), "{topic}");

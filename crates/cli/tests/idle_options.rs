@@ -8,7 +8,8 @@ use quorate_lab::describe::option_default;
 use quorate_lab::text::{Files, Override, Source, parse_with, warnings};
 
 /// The named tables that the scenarios have, in which every option has a place.
-const TABLES: [(&str, &str); 6] = [
+const TABLES: [(&str, &str); 7] = [
+    ("service.NAME.connections", "service.a"),
     ("service.NAME.call.NAME", "service.a.call.b"),
     ("service.NAME.group.NAME", "service.b.group.g"),
     ("service.NAME", "service.b"),

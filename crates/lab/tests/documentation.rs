@@ -155,7 +155,10 @@ fn every_key_occurs_in_a_tested_scenario() {
         include_str!("data/disk-faults.toml"),
         include_str!("data/schedule.toml"),
     ];
-    let scenarios = scenario_paths(&scenarios_folder()).into_iter().map(|path| std::fs::read_to_string(path).unwrap());
+    // The command's tests run this one.
+    let of_program = repository_root().join("examples/programs/jobs.toml");
+    let scenarios =
+        scenario_paths(&scenarios_folder()).into_iter().chain([of_program]).map(|path| std::fs::read_to_string(path).unwrap());
     let scenarios = scenarios.chain(test_scenarios.map(str::to_string)).map(|text| toml::from_str::<Table>(&text).unwrap());
     for table in page_scenarios.chain(scenarios) {
         remove_used(&Value::Table(table), SCENARIO, &mut unused);

@@ -85,8 +85,12 @@ pub(crate) fn input_line(id: u64, source: &str, destination: &str, body: &str) -
 
 /// The beginning of a text that a program wrote, for a message to the user.
 pub(crate) fn excerpt(text: &str) -> String {
-    const CHARACTERS_MAX: usize = 110;
-    match text.char_indices().nth(CHARACTERS_MAX) {
+    shorten(text, 110)
+}
+
+/// The start of a text, on one line.
+pub(crate) fn shorten(text: &str, characters_max: usize) -> String {
+    match text.char_indices().nth(characters_max) {
         Some((end, _)) => format!("{}…", one_line(&text[..end])),
         None => one_line(text).into_owned(),
     }

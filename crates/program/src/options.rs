@@ -107,7 +107,15 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
     const INHERITED: &str = "a node whose role does not replace it";
     rules.require(COMMAND, custom(INHERITED, |scope| has_node(scope, |node| node.command.option == COMMAND)));
     rules.require(SERVER, custom(INHERITED, |scope| has_node(scope, |node| node.server.option == SERVER)));
-    rules.require(ENVIRONMENT, custom(INHERITED, |scope| has_node(scope, |node| node.environment.option == ENVIRONMENT)));
+    rules.require(
+        ENVIRONMENT,
+        custom(INHERITED, |scope| {
+            let is_used =
+                |node: &Duties| node.environment.option == ENVIRONMENT && (node.has_server() || !node.command.words.is_empty());
+            let is_checker = |name| scope.job.options.get(&format!("check.{name}.command")).is_some();
+            has_node(scope, is_used) || scope.job.options.table_names("check").any(is_checker)
+        }),
+    );
     rules.require(FILES, custom(INHERITED, |scope| has_node(scope, |node| node.files.option == FILES)));
     rules.require("topology", is(WORKLOAD, "broadcast"));
     rules.require("consistency-models", is_any(WORKLOAD, &["txn-list-append", "txn-rw-register"]));

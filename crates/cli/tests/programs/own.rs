@@ -13,7 +13,7 @@ macro_rules! named {
     ($($test:ident),* $(,)?) => { [$((stringify!($test), $test as fn())),*] };
 }
 
-pub(crate) const TESTS: [(&str, fn()); 9] = named![
+pub(crate) const TESTS: [(&str, fn()); 10] = named![
     clients_draw_own_operations_by_their_weights,
     an_own_check_fails_shrinks_and_holds_once_mended,
     a_command_judges_the_history,
@@ -23,6 +23,7 @@ pub(crate) const TESTS: [(&str, fn()); 9] = named![
     own_operations_join_a_built_in_workload,
     a_check_that_cannot_judge_does_not_hold,
     mistaken_operations_and_checks_are_refused,
+    only_its_own_check_finds_the_mistake_of_the_job_queue,
 ];
 
 /// Sells tickets, or with the argument `judge` is the command of a check.
@@ -192,6 +193,11 @@ fn a_named_field_converges_or_not() {
     let silent = with(&one_update, "silent");
     assert_says(&silent.line("run s.toml --allow-programs"), 1, &["sold is 2 at n0, 0 at n1, 0 at n2"]);
     assert_says(&silent.line("run s.toml --allow-programs --set duration=2s"), 3, &["raise duration to 5s"]);
+    check(&silent.line("run s.toml --allow-programs --set protocol.program.probe-every=20s"), 3, &[]);
+    let delayed =
+        one_update.replace("nodes = 3", "nodes = 3\nfaults = [{ at = \"2s\", degrade = { around = 1, delay = \"1ms\" } }]");
+    let unbounded = with(&delayed.replace("agreement = \"convergence.time <= 2s\"", ""), "silent");
+    assert_says(&unbounded.line("run s.toml --allow-programs"), 1, &["sold is 2 at n0"]);
     let misspelled = with(&one_update.replace("\"sold\"", "\"sould\""), "right").line("run s.toml --allow-programs");
     assert_says(&misspelled, 3, &["has no field sould"]);
 }
@@ -226,6 +232,8 @@ fn own_operations_join_a_built_in_workload() {
 fn a_check_that_cannot_judge_does_not_hold() {
     let misspelled = with(&TICKETS.replace("request.seats", "request.seat"), "right");
     assert_says(&misspelled.line("run s.toml --allow-programs"), 3, &["has no field seat"]);
+    let idle = TICKETS.replace("sum(reserve.request.seats) <= 30", "all(r.start < 0 for r in reserve if r.node == 'node-0')");
+    assert_says(&with(&idle, "right").line("run s.toml --allow-programs"), 3, &["never-oversold"]);
     let unanswered = TICKETS.replace("operation.reserve", "operation.book").replace("sum(reserve", "sum(book");
     assert_says(&with(&unanswered, "right").line("run s.toml --allow-programs"), 1, &["no book succeeded"]);
 }
@@ -238,6 +246,7 @@ fn mistaken_operations_and_checks_are_refused() {
         ("<= 30", "<=", "expected a value after <=, found the end"),
         ("check.never-oversold", "check.succeeds", "succeeds is a built-in check"),
         ("[expect]", "check.never-oversold.command = [\"true\"]\n[expect]", "exactly one of expression, command and client"),
+        ("[expect]", "check.both.command = \"a && b\"\n[expect]", "only a shell understands &&"),
         ("until = \"3s\"", "mix = { reads = 1 }", "no client sends it"),
         ("until = \"3s\"", "mix = { updates = 1, cas = 1 }", "has only reads and updates"),
         ("nodes = 3", "nodes = 3\nworkload.updates = { at = \"1s\", from = 0, body = { seats = 1 } }", "a body needs a type"),
@@ -247,4 +256,18 @@ fn mistaken_operations_and_checks_are_refused() {
     let body = "schema = 1\nname = \"g\"\nduration = \"1s\"\nnodes = 2\nprotocol = \"gossip\"\n\
                 workload.updates = { at = \"0s\", from = 0, body = { type = \"add\" } }";
     assert_says(&with(body, "right").line("run s.toml"), 2, &["only the protocol program takes the body"]);
+}
+
+fn only_its_own_check_finds_the_mistake_of_the_job_queue() {
+    let folder = folder();
+    for name in ["library.py", "jobs.py", "jobs_check.py", "jobs.toml"] {
+        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/programs").join(name);
+        folder.write(
+            name,
+            std::fs::read_to_string(path).unwrap().replace("\"python3\"", &format!("{:?}", *super::assertions::PYTHON)),
+        );
+    }
+    check(&folder.line("run jobs.toml --allow-programs"), 0, &[]);
+    folder.write("wrong.toml", folder.read("jobs.toml").replace("\"jobs.py\"", "\"jobs.py\", \"--mistake\", \"requeue\""));
+    assert_says(&folder.line("run wrong.toml --allow-programs --seeds 3"), 1, &["in-order", "was still waiting"]);
 }

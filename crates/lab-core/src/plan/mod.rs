@@ -182,6 +182,13 @@ impl Plan {
         quorate_harness::hosted::is_hosted(&self.protocol)
     }
 
+    /// Whether the scenario spells out requests to a program, and its clients generate none.
+    pub(crate) fn has_only_listed_requests(&self) -> bool {
+        let is_listed =
+            |entry: &PopulationEntry| matches!(entry.population.load_model, quorate_engine::workload::LoadModel::Listed { .. });
+        self.options.get(quorate_harness::hosted::BODIES).is_some() && self.populations.iter().all(is_listed)
+    }
+
     /// Whether an operation of the program names a state that must converge.
     pub(crate) fn has_probes(&self) -> bool {
         let names_state = |name| self.options.get(&format!("operation.{name}.converges")).is_some();

@@ -121,7 +121,8 @@ impl<'p> RunAccumulator<'p> {
             .iter()
             .map(|tally| tally.verdict(|metric| values_of(&metric.name), latencies.clone(), rule))
             .collect();
-        let checks = self.checks.final_summaries();
+        // The few requests of a shrunk or recorded run cannot be expected to reach every assertion.
+        let checks = if plan.has_only_listed_requests() { self.checks.summaries() } else { self.checks.final_summaries() };
         let (verdict, first_failed_seed) =
             overall_verdict(&plan.expectations, |index| first_seed + index as u64, &expectations, &checks);
         let mut summaries = self.metrics.iter().map(|(name, unit, column)| summarise_values(column.iter(store), name, *unit));

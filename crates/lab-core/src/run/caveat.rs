@@ -46,12 +46,17 @@ impl Caveat {
         let has_any = |name| metric(name).is_some_and(|count| count > 0.0);
         let bounds_convergence =
             claims.iter().filter_map(|claim| claim.metric()).any(|metric| metric.name.starts_with("convergence."));
+        // A program has no coverage in any run, and no time without an update.
+        let is_program = metric("per_op.all_messages").is_some();
         let caveats = [
             (Caveat::NothingJudged, !has_judged_check && claims.is_empty()),
             (Caveat::NoAnswer, !has_any("ops.ok") && (has_any("ops.unknown") || has_any("ops.refused"))),
             (
                 Caveat::NoUpdate,
-                bounds_convergence && metric("convergence.time") == Some(0.0) && metric("convergence.coverage").is_none(),
+                bounds_convergence
+                    && metric("convergence.time") == Some(0.0)
+                    && metric("convergence.coverage").is_none()
+                    && !is_program,
             ),
         ];
         caveats.into_iter().find_map(|(caveat, applies)| (applies && verdict == VerdictStatus::Held).then_some(caveat))

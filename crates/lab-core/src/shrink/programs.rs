@@ -61,6 +61,7 @@ impl Shrinker<'_> {
         let edit = |plan: &mut Plan, change: &dyn Fn(&mut Value)| {
             let mut scenario = plan.to_json();
             change(&mut scenario["protocol"][plan.protocol.name]);
+            scenario["expect"].as_object_mut().into_iter().for_each(|all| all.retain(|name, _| *name == property));
             *plan = parse_json_scenario(plan, &scenario).unwrap_or_else(|_| plan.clone());
         };
         let remove_checks = |options: &mut Value| {

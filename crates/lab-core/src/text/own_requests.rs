@@ -1,4 +1,4 @@
-//! The parts of `[workload]` that concern the requests which a program's scenario states itself.
+//! What follows from the requests and checks that a program's scenario states itself.
 //!
 //! [`ClientOperation`](quorate_harness::registry::ClientOperation) has no room for a body. So the options of the run get a list of all
 //! bodies that the workload spells out, and the key of an operation says which one it has.
@@ -7,11 +7,14 @@ use super::data::parse_data;
 use super::error::{ParseResult, Problems};
 use super::protocol::ProtocolChoice;
 use super::spanned_value::SpannedValue;
-use crate::plan::PopulationEntry;
+use crate::expect::{Claim, Expectation};
+use crate::plan::{Plan, PopulationEntry};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::LoadModel;
-use quorate_harness::hosted::{BODIES, FIRST_BODY_KEY, OPERATION, WORKLOAD, is_hosted};
+use quorate_harness::hosted::{BODIES, FIRST_BODY_KEY, OPERATION, OWN_CHECK, WORKLOAD, is_hosted};
 use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::registry::CheckInfo;
+use quorate_harness::run::CONVERGES;
 
 /// The workload that has no requests but the scenario's.
 pub(crate) const OWN_WORKLOAD: &str = "own";
@@ -71,6 +74,19 @@ pub(super) fn weigh_operations(root: &SpannedValue<'_>, choice: &ProtocolChoice,
     for (clients, entry) in written.iter().zip(populations).filter(|_| reads + updates > 0) {
         if clients.get("mix").is_none() && !matches!(entry.population.load_model, LoadModel::Listed { .. }) {
             (entry.population.mix.reads, entry.population.mix.updates) = (reads, updates);
+        }
+    }
+}
+
+/// A check that the scenario asks for is expected: it cannot hold by judging nothing, and no lasting fault excuses it.
+pub(super) fn expect_own_checks(plan: &mut Plan) {
+    let is_own = |check: &&CheckInfo| check.summary == OWN_CHECK || check.name == CONVERGES.name && plan.has_probes();
+    let own: Vec<&'static str> = plan.protocol.0.checks.iter().filter(is_own).map(|check| check.name).collect();
+    for check in own {
+        if plan.expectations.iter().all(|expectation| expectation.claim.check() != Some(check)) {
+            let mut names = (1..).map(|number| if number == 1 { check.to_string() } else { format!("{check}-{number}") });
+            let name = names.find(|name| plan.expectations.iter().all(|expectation| expectation.name != *name));
+            plan.expectations.extend(name.map(|name| Expectation { name, text: check.to_string(), claim: Claim::Check(check) }));
         }
     }
 }

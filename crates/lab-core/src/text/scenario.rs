@@ -143,6 +143,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
     problems.record(root.get("expect").map_or(Ok(()), |section| check_expected_alerts(&section, &plan)))?;
     root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));
+    super::own_requests::expect_own_checks(&mut plan);
     plan.slices = alert_metric_refs(&plan);
     let metrics: Vec<MetricRef> = plan.expectations.iter().filter_map(Expectation::reading).cloned().collect();
     metrics.iter().for_each(|metric| plan.add_message_count(metric));

@@ -95,7 +95,9 @@ impl Test {
                         "{subject} was killed when that node went down at {}; with `on`, name a role that faults spare{output}",
                         format_time(outage.from)
                     ),
-                    None => format!("{subject} had not ended when the run did; raise the duration, or set a timeout{output}"),
+                    None => format!(
+                        "{subject} had not ended when the run did; raise the duration, or set a timeout that ends before it{output}"
+                    ),
                 })
             }
         }

@@ -2,7 +2,7 @@
 
 use crate::cluster::Shared;
 use crate::command::Command;
-use crate::envelope::excerpt;
+use crate::envelope::shorten;
 use crate::options::invalid;
 use quorate_harness::hosted::{CHECK, COMMAND, MACHINE};
 use quorate_harness::judge::Finding;
@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 const UNDECIDED: i32 = 3;
 const TIME_LIMIT: Duration = Duration::from_secs(300);
 const QUOTED_LINES_MAX: usize = 12;
+const LINE_LENGTH_MAX: usize = 1_000;
 const READ_BYTES_MAX: u64 = 1 << 16;
 
 pub(super) fn run(shared: &Shared, name: &str, words: &[String], entries: &[Value]) -> Result<Finding, OptionError> {
@@ -76,6 +77,7 @@ fn last_lines(output: &mut File) -> io::Result<String> {
     output.seek(SeekFrom::Start(length.saturating_sub(READ_BYTES_MAX)))?;
     output.take(READ_BYTES_MAX).read_to_end(&mut bytes)?;
     let text = String::from_utf8_lossy(&bytes);
-    let lines: Vec<String> = text.lines().filter(|line| !line.trim().is_empty()).map(excerpt).collect();
+    let lines: Vec<String> =
+        text.lines().filter(|line| !line.trim().is_empty()).map(|line| shorten(line, LINE_LENGTH_MAX)).collect();
     Ok(lines[lines.len().saturating_sub(QUOTED_LINES_MAX)..].join("\n  "))
 }

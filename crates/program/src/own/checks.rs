@@ -1,7 +1,7 @@
 //! The tables `check.NAME`: checks of the scenario's own.
 
 use super::expression::{Expression, Failure};
-use super::operations::Operations;
+use super::operations::{Operations, is_generated};
 use super::{checker, history};
 use crate::cluster::Shared;
 use crate::judge::Run;
@@ -18,6 +18,9 @@ const EXPRESSION: &str = "expression";
 
 /// The keys of which a table has exactly one.
 const FORMS: [&str; 3] = [EXPRESSION, COMMAND, "client"];
+
+/// As arguments, these would keep the rest of the line from running.
+const SHELL_OPERATORS: [&str; 3] = ["&&", "||", "|"];
 
 /// A check that judges the history after the run.
 pub(crate) struct OwnCheck {
@@ -44,6 +47,14 @@ impl OwnCheck {
             return Err(OptionError::at(&table, format!("{name} is a built-in check; choose another name")));
         }
         let given: Vec<&str> = FORMS.into_iter().filter(|form| job.options.get(&format!("{table}.{form}")).is_some()).collect();
+        for form in [COMMAND, "client"] {
+            if let Some(word) = values.words(form).iter().find(|word| SHELL_OPERATORS.contains(&word.as_str())) {
+                return Err(error(
+                    form,
+                    format!("only a shell understands {word}; write {form} = [\"sh\", \"-c\", \"a {word} b\"]"),
+                ));
+            }
+        }
         let form = match given[..] {
             [EXPRESSION] => Expression::parse(&values.text(EXPRESSION), Some(&operations.kinds()))
                 .map(Form::Expression)
@@ -60,15 +71,21 @@ impl OwnCheck {
 
     /// `entries` is the result of [`history::entries`].
     pub(crate) fn judge(&self, shared: &Shared, run: &Run<'_>, entries: &[Value]) -> Result<Finding, OptionError> {
+        let answered = entries.iter().filter(|entry| entry["outcome"] != history::UNKNOWN).count();
         let expression = match &self.form {
             Form::Expression(expression) => expression,
             Form::Command(words) => {
                 let finding = checker::run(shared, self.name, words, entries)?;
-                return Ok(finding.with_cases(entries.iter().filter(|entry| entry["outcome"] != history::UNKNOWN).count()));
+                return Ok(finding.with_cases(answered));
             }
         };
+        let has_generated = run.setup.populations.iter().any(is_generated);
         Ok(match expression.judge(entries) {
-            Ok(0) => Finding::nothing_seen("no operation that the expression names has succeeded"),
+            // A right program may refuse all of the few requests of a shrunk run.
+            Ok(0) | Err(Failure::Empty(_)) if shared.options.operations.has_listed() && answered > 0 && !has_generated => {
+                Finding::default().with_cases(answered)
+            }
+            Ok(0) => Finding::nothing_seen("no operation is of the types, outcomes and conditions that the expression names"),
             Ok(cases) => Finding::default().with_cases(cases),
             Err(Failure::Empty(reason)) => Finding::nothing_seen(reason),
             Err(Failure::Invalid(reason)) => Finding::undecided(reason),

@@ -139,6 +139,9 @@ impl Run<'_> {
                 return (self.unless_too_short(evidence, calm_since).on(node), None);
             }
         };
+        if answers.iter().flatten().all(|answer| probing.numbers.get("null") == Some(&answer.state)) {
+            return (Finding::undecided(format!("in the end, {} is null or missing on every node", describe(&probes[0]))), None);
+        }
         let differs = |probe: &usize| answers.iter().any(|own| own[*probe].state != answers[0][*probe].state);
         let disagreement = (0..probes.len()).find(differs);
         let finding = disagreement.map_or_else(Finding::default, |probe| {
@@ -156,13 +159,14 @@ impl Run<'_> {
     }
 
     fn unless_too_short(&self, evidence: String, calm_since: Time) -> Finding {
-        let settled_at = calm_since + self.options.settle;
+        let settle = self.options.settle.max(2 * self.options.probe_interval);
+        let settled_at = calm_since + settle;
         if settled_at <= self.outcome.ended {
             return Finding::stalled(evidence);
         }
-        let (needed, settle) = (settled_at.0.next_multiple_of(100 * MILLISECOND), self.options.settle);
+        let needed = settled_at.0.next_multiple_of(100 * MILLISECOND);
         let remedy = format!(
-            "nodes have {} (settle) to agree; end the updates and the faults earlier, or raise duration to {}",
+            "nodes have {} (settle, or twice probe-every) to agree; end the updates and the faults earlier, or raise duration to {}",
             format_duration(settle),
             format_duration(needed)
         );

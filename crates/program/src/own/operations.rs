@@ -223,7 +223,7 @@ impl Operations {
     }
 }
 
-fn is_generated(clients: &Population) -> bool {
+pub(super) fn is_generated(clients: &Population) -> bool {
     !matches!(clients.load_model, LoadModel::Listed { .. })
 }
 

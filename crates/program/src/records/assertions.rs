@@ -2,7 +2,7 @@
 //! no run of several reaches it.
 
 use crate::cluster::Shared;
-use crate::envelope::{Fields, field_value};
+use crate::envelope::{Fields, field_value, shorten};
 use crate::events::NodeFact;
 use crate::judge::format_time;
 use quorate_check::visible::{is_hidden, one_line};
@@ -28,6 +28,7 @@ pub(super) struct Assertions(ChunkMap<String, Assertion>);
 struct Assertion {
     /// If some run must reach it: what it lacks until then.
     requirement: Option<String>,
+    is_sometimes: bool,
     has_passed: bool,
     first_failure: Option<Failure>,
 }
@@ -49,6 +50,9 @@ impl Assertions {
             let value = if fields.contains_key(key) { field_value(&fields, key).as_bool() } else { default };
             value.ok_or_else(|| format!("needs {key:?} to be true or false"))
         };
+        if let Some(key) = fields.keys().find(|key| key.contains('-')) {
+            return Err(format!("has the unknown key {key:?}; write {:?}", key.replace('-', "_")));
+        }
         let message = text("message").or_else(|| text("id")).ok_or("needs a text as its \"message\"")?;
         let is_hit = flag("hit", Some(true))?;
         let condition = flag("condition", Some(false).filter(|_| !is_hit))?;
@@ -70,12 +74,16 @@ impl Assertions {
         if must_hit {
             assertion.requirement.get_or_insert_with(|| format!("the assertion{place} {lack}"));
         }
-        assertion.has_passed |= is_hit && passes;
+        // An `always` with the same message must not stand in for a `sometimes`.
+        if kind == "sometimes" && !std::mem::replace(&mut assertion.is_sometimes, true) {
+            assertion.has_passed = false;
+        }
+        assertion.has_passed |= is_hit && passes && (kind == "sometimes" || !assertion.is_sometimes);
         if !is_hit || !fails || assertion.first_failure.is_some() {
             return Ok(None);
         }
         let details = fields.get("details").map(|details| details.get()).filter(|details| !["null", "{}"].contains(details));
-        let details = details.map_or_else(String::new, |details| format!(", with {}", shorten(details)));
+        let details = details.map_or_else(String::new, |details| format!(", with {}", shorten(details, DETAILS_CHARS_MAX)));
         let words = format!("fails the assertion \"{}\"{place}{details}", escape(&message));
         assertion.first_failure = Some(Failure { node, at, words: words.clone() });
         Ok(Some(words))
@@ -83,7 +91,7 @@ impl Assertions {
 
     pub(super) fn add_to(&self, report: &mut Report, shared: &Shared, facts: &[(Time, NodeId, NodeFact)]) {
         let mut findings: Vec<(&'static str, Finding)> = Vec::new();
-        for (message, Assertion { requirement, has_passed, first_failure }) in &self.0 {
+        for (message, Assertion { requirement, has_passed, first_failure, .. }) in &self.0 {
             let finding = match (first_failure, requirement) {
                 (Some(Failure { node, at, words }), _) => {
                     let is_told = |(.., fact): &&(Time, NodeId, NodeFact)| matches!(fact, NodeFact::Noted(told) if told == words);
@@ -125,11 +133,4 @@ fn describe_place(location: &Value, folder: &str) -> String {
 fn escape(message: &str) -> String {
     let escape = |letter: char| if is_hidden(letter) { letter.escape_default().to_string() } else { letter.to_string() };
     message.chars().map(escape).collect()
-}
-
-fn shorten(details: &str) -> String {
-    match details.char_indices().nth(DETAILS_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", one_line(&details[..end])),
-        None => one_line(details).into_owned(),
-    }
 }

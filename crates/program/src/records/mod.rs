@@ -67,6 +67,9 @@ impl Records {
                     collected.python = catalogue::Python::among(collected.launches.get(&node).map_or(&[], Vec::as_slice));
                 }
                 "antithesis_sdk" | "antithesis_guidance" => {}
+                other if other == "assert_type" || other.starts_with(assertions::KEY) => {
+                    return Err(format!("has the key {other:?}; write an assertion as {{\"{}\": {{…}}}}", assertions::KEY));
+                }
                 _ => remark = remark.or_else(|| Some(Remark::Event(text.to_string()))),
             }
         }

@@ -1,12 +1,15 @@
 //! The flags of `quorate test`. Those of Maelstrom keep their names and meanings.
 
 use super::Format;
+use clap::builder::TypedValueParser;
 use clap::builder::{PossibleValue, PossibleValuesParser};
+use clap::error::{ContextKind, ContextValue};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, ValueEnum, ValueHint, value_parser};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::options::Choice;
 use quorate_lab::units::parse_duration;
+use std::ffi::OsStr;
 use std::path::PathBuf;
 
 #[derive(Args)]
@@ -115,7 +118,7 @@ pub(crate) struct ProgramTest {
     #[arg(long, value_name = "NAME", value_parser = crate::test_program::challenge_names())]
     pub(crate) challenge: Option<String>,
     /// What clients ask, and what is checked. Default: lin-kv.
-    #[arg(short, long, value_name = "NAME", value_parser = names_of(quorate_program::WORKLOADS), conflicts_with = "challenge")]
+    #[arg(short, long, value_name = "NAME", value_parser = WorkloadParser, conflicts_with = "challenge")]
     pub(crate) workload: Option<String>,
     /// Number of nodes, which are n0, n1 and so on. Default: five, which are n1 to n5, as in Maelstrom.
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
@@ -200,6 +203,27 @@ pub(crate) enum NemesisKind {
     Kill,
     /// Stop one node, or all, and let them go on.
     Pause,
+}
+
+/// Like [`names_of`] for the workloads, but tells a user with another kind of service where to go.
+#[derive(Clone)]
+struct WorkloadParser;
+
+impl TypedValueParser for WorkloadParser {
+    type Value = String;
+
+    fn parse_ref(&self, command: &clap::Command, flag: Option<&clap::Arg>, value: &OsStr) -> Result<String, clap::Error> {
+        const ADVICE: &str = "for a service of your own, write a scenario with [protocol.program.operation.NAME] and \
+                              [protocol.program.check.NAME]; quorate new NAME --language python shows both";
+        names_of(quorate_program::WORKLOADS).parse_ref(command, flag, value).map_err(|mut error| {
+            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![ADVICE.into()]));
+            error
+        })
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(quorate_program::WORKLOADS.iter().map(|choice| PossibleValue::new(choice.name).help(choice.doc))))
+    }
 }
 
 fn names_of(choices: &'static [Choice]) -> PossibleValuesParser {

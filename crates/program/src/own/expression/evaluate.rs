@@ -1,7 +1,7 @@
 //! Evaluates terms.
 
 use super::functions::Function;
-use super::value::{Data, Value, calculate};
+use super::value::{Data, Value, calculate, without};
 use super::{Clause, Failure, HISTORY, Kind, Term, is_name_of};
 use crate::own::history::OK;
 use quorate_engine::collections::ChunkMap;
@@ -117,6 +117,15 @@ impl<'a> Evaluator<'a> {
         }
     }
 
+    /// Whether a true term is so only because each list that it makes a statement about is empty.
+    pub(super) fn is_vacuous(&mut self, term: &'a Term) -> Result<bool, Failure> {
+        match &term.kind {
+            Kind::Binary("and", left, right) => Ok(self.is_vacuous(left)? && self.is_vacuous(right)?),
+            Kind::Call(Function::All | Function::Unique, list) => Ok(self.items(list)?.is_empty()),
+            _ => Ok(false),
+        }
+    }
+
     /// Binds the variables of the clauses in turn. Returns whether `visit` always went on.
     pub(super) fn for_each(&mut self, clauses: &'a [Clause], visit: &mut Visit<'_, 'a>) -> Result<bool, Failure> {
         match clauses.split_first() {
@@ -153,7 +162,7 @@ impl<'a> Evaluator<'a> {
     /// The field of a table, or the list of the fields of a list's items.
     fn field(&mut self, term: &Term, value: &Value<'a>, name: &str) -> Result<Value<'a>, Failure> {
         match &value.data {
-            Data::List(items) => {
+            Data::List(items) | Data::Set(items) => {
                 self.spend(items.len())?;
                 items.iter().map(|item| self.field(term, item, name)).collect::<Result<Vec<_>, _>>().map(Value::list)
             }
@@ -182,15 +191,24 @@ impl<'a> Evaluator<'a> {
     }
 
     pub(super) fn empty(&self, term: &Term) -> Failure {
-        Failure::Empty(format!("{} has no value, because the list is empty", self.source(term)))
+        Failure::Empty(format!("{} has no value, because the list is empty; test its len first", self.source(term)))
     }
 
     fn apply(&mut self, term: &Term, operator: &str, left: &Value<'a>, right: &Value<'a>) -> Result<Value<'a>, Failure> {
         let is_same_type = left.type_rank() == right.type_rank();
         let is_null = left.type_rank() == 0 || right.type_rank() == 0;
-        let is_ordered = is_same_type && matches!(left.data, Data::Integer(_) | Data::Float(_) | Data::Text(_) | Data::List(_));
+        let is_ordered = match (&left.data, &right.data) {
+            // Lists of different lengths are no tuples, so ordering them is more likely a mistake.
+            (Data::List(left), Data::List(right)) => left.len() == right.len(),
+            _ => is_same_type && matches!(left.data, Data::Integer(_) | Data::Float(_) | Data::Text(_)),
+        };
         let result = match (operator, &left.data, &right.data) {
             ("==" | "!=", ..) => (is_same_type || is_null).then(|| left.compare(right).is_eq() == (operator == "==")),
+            (">" | ">=", Data::Set(_), Data::Set(_)) => return self.apply(term, &operator.replace('>', "<"), right, left),
+            ("<" | "<=", Data::Set(part), Data::Set(whole)) => {
+                self.spend(part.len())?;
+                Some(without(part, whole).next().is_none() && (operator == "<=" || part.len() < whole.len()))
+            }
             ("<", ..) => is_ordered.then(|| left.compare(right).is_lt()),
             ("<=", ..) => is_ordered.then(|| left.compare(right).is_le()),
             (">", ..) => is_ordered.then(|| left.compare(right).is_gt()),

@@ -2,7 +2,7 @@
 
 use super::evaluate::Evaluator;
 use super::functions::{Function, sorted};
-use super::value::{Data, Value};
+use super::value::{Data, Value, without};
 use super::{Failure, Kind, Term};
 use crate::envelope::excerpt;
 use crate::judge::format_time;
@@ -40,7 +40,21 @@ impl<'a> Evaluator<'a> {
             Kind::Binary("or", left, right) => {
                 Ok(format!("{}; and {}", self.reason(left, culprits)?, self.reason(right, culprits)?))
             }
-            Kind::Binary(_, left, right) => {
+            Kind::Binary(operator, left, right) => {
+                if let (Data::Set(first), Data::Set(second)) = (self.evaluate(left)?.data, self.evaluate(right)?.data) {
+                    let sides = [(&first, &second, right, *operator != ">="), (&second, &first, left, *operator != "<=")];
+                    for (items, others, lacking, _) in sides.into_iter().filter(|(.., counts)| *counts) {
+                        let missing: Vec<Value<'a>> = without(items, others).cloned().collect();
+                        if !missing.is_empty() {
+                            culprits.extend(missing.iter().filter_map(|item| item.origin));
+                            return Ok(format!(
+                                "{source} is false: {} lacks {}",
+                                self.source(lacking),
+                                Value::list(missing).describe()
+                            ));
+                        }
+                    }
+                }
                 let mut values = Vec::new();
                 for operand in [left, right].into_iter().filter(|operand| !matches!(operand.kind, Kind::Literal(_))) {
                     values.push(format!("{} is {}", self.source(operand), self.evaluate(operand)?.describe()));

@@ -85,7 +85,7 @@ impl<'a> Evaluator<'a> {
             Function::Set => {
                 let mut distinct = sorted(&items);
                 distinct.dedup_by(|later, earlier| later.compare(earlier).is_eq());
-                Value::list(distinct.into_iter().map(|item| Value { origin: None, ..item }))
+                Data::Set(distinct.into()).into()
             }
             Function::Absolute | Function::Select(_) => unreachable!("{function:?} takes no list"),
         })

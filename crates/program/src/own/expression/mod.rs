@@ -83,7 +83,13 @@ impl Expression {
     /// If the expression is true of the history, returns the number of operations that it is about.
     pub(super) fn judge(&self, history: &[Json]) -> Result<usize, Failure> {
         let mut evaluator = Evaluator::of_history(&self.text, history);
-        if evaluator.test(&self.root)? { Ok(evaluator.case_count()) } else { Err(evaluator.explain(&self.root)?) }
+        match evaluator.test(&self.root) {
+            Ok(true) => Ok(if evaluator.is_vacuous(&self.root)? { 0 } else { evaluator.case_count() }),
+            Ok(false) => Err(evaluator.explain(&self.root)?),
+            // The rest of the expression may be false.
+            Err(Failure::Empty(reason)) if evaluator.case_count() > 0 => Err(Failure::Invalid(reason)),
+            Err(failure) => Err(failure),
+        }
     }
 
     pub(super) fn value_in(&self, reply: &Json) -> Result<Json, Failure> {

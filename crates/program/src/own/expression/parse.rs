@@ -5,8 +5,9 @@ use super::{Clause, HISTORY, Kind, Term, is_name_of};
 use quorate_engine::collections::ChunkSet;
 use serde_json::Value as Json;
 
-/// Limits the depth of recursion, both here and in the evaluation.
+/// These limit the depth of recursion, both here and in the evaluation.
 const TOKENS_MAX: usize = 400;
+const BRACKETS_MAX: i32 = 12;
 
 /// A symbol precedes its prefixes.
 const SYMBOLS: [&str; 18] = ["<=", ">=", "==", "!=", "//", "<", ">", "+", "-", "*", "/", "%", "(", ")", "[", "]", ",", "."];
@@ -43,8 +44,15 @@ fn tokenize(text: &str) -> Result<Vec<Token<'_>>, String> {
         tokens.push(Token { text: &rest[..length], start: text.len() - rest.len() });
         rest = rest[length..].trim_start();
     }
-    if tokens.len() > TOKENS_MAX {
-        return Err(format!("the expression has over {TOKENS_MAX} parts; split it into several checks, or write a command"));
+    let mut depth = 0;
+    let is_too_deep = tokens.iter().any(|token| {
+        depth += i32::from(["(", "["].contains(&token.text)) - i32::from([")", "]"].contains(&token.text));
+        depth > BRACKETS_MAX
+    });
+    if tokens.len() > TOKENS_MAX || is_too_deep {
+        return Err(
+            "the expression is too long or too deeply nested; split it into several checks, or write a command".to_string()
+        );
     }
     tokens.push(Token { text: "", start: text.len() });
     Ok(tokens)

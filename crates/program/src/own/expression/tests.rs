@@ -38,6 +38,18 @@ fn expressions_hold_fail_or_say_what_is_wrong() {
         ("2 + 3 * 4 - -7 // 2 == 18 and -7 % 3 == 2 and 1 / 2 == 0.5 and abs(-3) == max(1, 3) and not 2 < 1", "holds for 0"),
         ("sum(r.request.seats > 7 for r in reserve) == 2 or 1 / 0 == 0", "holds for 3"),
         ("all(c.reply.x for c in cancel)", "holds for 0"),
+        ("all(h.start < 0 for h in history if h.type == 'reserv')", "holds for 0"),
+        (
+            "set(reserve.reply.ticket) <= set(get_status[0].reply.rows) < set([1, 2, 3]) and len(set([1, 2]) - set([2])) == 1",
+            "holds for 4",
+        ),
+        (
+            "set(reserve.request.seats) <= set([7, 10, 99])",
+            "violated by [2]: set(reserve.request.seats) <= set([7, 10, 99]) is false: set([7, 10, 99]) lacks [8]",
+        ),
+        ("set([7, 99]) >= set(reserve.request.seats)", "violated by [0, 2]: "),
+        ("reserve.request.seats <= [100]", "invalid: "),
+        ("all(max(r.start for r in reserve if r.start < s.start) < 0 for s in reserve)", "invalid: max("),
         (
             "sum(reserve.request.seats) <= 24",
             "violated by [0, 2, 4]: sum(reserve.request.seats) <= 24 is false: sum(reserve.request.seats) is 25",
@@ -92,5 +104,10 @@ fn no_sequence_of_words_panics() {
         let text: Vec<&str> = (0..1 + next() % 7).map(|_| words[next() % words.len()]).collect();
         assert!(!verdict(&text.join(" ")).is_empty());
     }
-    assert!(verdict(&format!("{}1{} == 1", "(".repeat(190), ")".repeat(190))).starts_with("holds"));
+    assert!(verdict(&format!("{}1{} == 1", "(".repeat(190), ")".repeat(190))).contains("too deeply nested"));
+    for longest in
+        [format!("{}true", "not ".repeat(398)), format!("{}1 > 0", "- ".repeat(396)), format!("{}1 > 0", "1 + ".repeat(198))]
+    {
+        assert!(verdict(&longest).starts_with("holds"));
+    }
 }

@@ -20,6 +20,8 @@ pub(super) enum Data<'a> {
     Float(f64),
     Text(&'a str),
     List(Rc<[Value<'a>]>),
+    /// Sorted, and without repeats.
+    Set(Rc<[Value<'a>]>),
     Table(&'a Map<String, Json>),
 }
 
@@ -53,7 +55,7 @@ impl<'a> Value<'a> {
             Data::Integer(number) => serde_json::Number::from_i128(*number).map_or_else(|| (*number as f64).into(), Json::Number),
             Data::Float(number) => (*number).into(),
             Data::Text(text) => (*text).into(),
-            Data::List(items) => items.iter().map(Value::to_json).collect(),
+            Data::List(items) | Data::Set(items) => items.iter().map(Value::to_json).collect(),
             Data::Table(fields) => (*fields).clone().into(),
         }
     }
@@ -70,10 +72,10 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// The items of a list, or the keys of a table.
+    /// The items of a list or a set, or the keys of a table.
     pub(super) fn items(&self) -> Option<Rc<[Value<'a>]>> {
         match &self.data {
-            Data::List(items) => Some(items.clone()),
+            Data::List(items) | Data::Set(items) => Some(items.clone()),
             Data::Table(fields) => Some(fields.keys().map(|key| Value { data: Data::Text(key), origin: self.origin }).collect()),
             _ => None,
         }
@@ -87,7 +89,8 @@ impl<'a> Value<'a> {
             Data::Integer(_) | Data::Float(_) => 2,
             Data::Text(_) => 3,
             Data::List(_) => 4,
-            Data::Table(_) => 5,
+            Data::Set(_) => 5,
+            Data::Table(_) => 6,
         }
     }
 
@@ -97,7 +100,7 @@ impl<'a> Value<'a> {
             (Data::Flag(left), Data::Flag(right)) => left.cmp(right),
             (Data::Integer(left), Data::Integer(right)) => left.cmp(right),
             (Data::Text(left), Data::Text(right)) => left.cmp(right),
-            (Data::List(left), Data::List(right)) => {
+            (Data::List(left), Data::List(right)) | (Data::Set(left), Data::Set(right)) => {
                 let difference =
                     left.iter().zip(right.iter()).map(|(left, right)| left.compare(right)).find(|order| order.is_ne());
                 difference.unwrap_or(left.len().cmp(&right.len()))
@@ -111,6 +114,11 @@ impl<'a> Value<'a> {
     }
 }
 
+/// The items of one set that another lacks.
+pub(super) fn without<'v, 'a>(items: &'v [Value<'a>], others: &'v [Value<'a>]) -> impl Iterator<Item = &'v Value<'a>> {
+    items.iter().filter(|item| others.binary_search_by(|other| other.compare(item)).is_err())
+}
+
 fn sorted_entries(fields: &Map<String, Json>) -> Value<'_> {
     let mut entries: Vec<(&String, &Json)> = fields.iter().collect();
     entries.sort_unstable_by_key(|(key, _)| *key);
@@ -121,6 +129,7 @@ fn sorted_entries(fields: &Map<String, Json>) -> Value<'_> {
 pub(super) fn calculate<'a>(operator: &str, left: &Value<'a>, right: &Value<'a>) -> Option<Value<'a>> {
     let data = match (operator, &left.data, &right.data) {
         ("+", Data::List(left), Data::List(right)) => Data::List(left.iter().chain(right.iter()).cloned().collect()),
+        ("-", Data::Set(left), Data::Set(right)) => Data::Set(without(left, right).cloned().collect()),
         ("+", Data::Integer(left), Data::Integer(right)) => Data::Integer(left.checked_add(*right)?),
         ("-", Data::Integer(left), Data::Integer(right)) => Data::Integer(left.checked_sub(*right)?),
         ("*", Data::Integer(left), Data::Integer(right)) => Data::Integer(left.checked_mul(*right)?),
