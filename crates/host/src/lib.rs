@@ -69,16 +69,12 @@ pub struct Slice {
     pub sync: Option<u64>,
     /// Events of a machine, in words that follow its name.
     pub notes: Vec<String>,
-    /// What supervised programs have written to [`records::FILE`].
-    pub records: records::Records,
-    /// What the tests of a machine did.
-    pub tests: Vec<TestSlice>,
 }
 
 impl Slice {
     fn empty(until: u64, next: Next) -> Slice {
-        let (output, errors, lacking, packets, notes, records) = Default::default();
-        Slice { output, errors, until, backlog: 0, next, lacking, packets, sync: None, notes, records, tests: Vec::new() }
+        let (output, errors, lacking, packets, notes) = Default::default();
+        Slice { output, errors, until, backlog: 0, next, lacking, packets, sync: None, notes }
     }
 }
 
@@ -89,12 +85,20 @@ pub struct Lacking {
     pub program: String,
     /// The name of the call.
     pub call: String,
-    /// The name of the error that the program got.
-    pub error: &'static str,
     /// What the user can try.
     pub advice: &'static str,
     /// Whether common runtimes try the call and do without it.
     pub is_optional: bool,
+}
+
+impl Lacking {
+    /// What [`Lacking::call`] begins with for a socket option.
+    const SOCKET_OPTION: &str = "setsockopt with ";
+
+    /// The name of the error that the program got.
+    pub fn error(&self) -> &'static str {
+        if self.call.starts_with(Lacking::SOCKET_OPTION) { "ENOPROTOOPT" } else { "ENOSYS" }
+    }
 }
 
 /// The simulated times of the files in a node's folder, which outlast its processes.
@@ -130,6 +134,16 @@ pub trait Process {
     /// # Errors
     /// If the machine failed. Faults of the program are reported in [`Slice::next`].
     fn run(&mut self, now: Clocks) -> io::Result<Slice>;
+
+    /// What supervised programs have written to [`records::FILE`] since the last call.
+    fn take_records(&mut self) -> records::Records {
+        records::Records::default()
+    }
+
+    /// What the tests of a machine have done since the last call.
+    fn take_test_slices(&mut self) -> Vec<TestSlice> {
+        Vec::new()
+    }
 
     /// Passes a packet to a machine, which sees it in the next slice.
     fn receive(&mut self, _packet: Packet) {}
@@ -176,7 +190,18 @@ pub fn start_supervised(launch: &Launch) -> io::Result<Box<dyn Process>> {
 /// # Errors
 /// Like [`start_supervised`], with the program that is concerned, if one is.
 pub fn start_machine(launch: &MachineLaunch) -> Result<Box<dyn Process>, (Option<&Launch>, io::Error)> {
-    supervisor::start_machine(launch)
+    start_machine_with_tests(launch, &[])
+}
+
+/// Like [`start_machine`], with programs that run once, and whose end does not end the machine.
+///
+/// # Errors
+/// Like [`start_machine`].
+pub fn start_machine_with_tests<'l>(
+    launch: &'l MachineLaunch,
+    tests: &'l [TestLaunch],
+) -> Result<Box<dyn Process>, (Option<&'l Launch>, io::Error)> {
+    supervisor::start_machine(launch, tests)
 }
 
 /// Starts a program that runs freely. [`Process::run`] waits until the real time since `origin` has reached the monotonic clock.

@@ -22,8 +22,6 @@ pub struct MachineLaunch {
     pub server: Option<Launch>,
     /// The time in ns after which a server that has ended starts again. Without it, the machine ends too.
     pub restart_after: Option<u64>,
-    /// Programs that run once, and whose end does not end the machine.
-    pub tests: Vec<TestLaunch>,
 }
 
 /// How to start a test on a machine. Its standard input is empty.

@@ -13,7 +13,10 @@ pub(crate) fn check() -> Result<(), String> {
     Err(reason())
 }
 
-pub(crate) fn start_machine(_launch: &MachineLaunch) -> Result<Box<dyn Process>, (Option<&Launch>, io::Error)> {
+pub(crate) fn start_machine<'l>(
+    _launch: &'l MachineLaunch,
+    _tests: &'l [crate::TestLaunch],
+) -> Result<Box<dyn Process>, (Option<&'l Launch>, io::Error)> {
     Err((None, io::Error::new(io::ErrorKind::Unsupported, reason())))
 }
 

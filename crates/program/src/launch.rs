@@ -50,10 +50,10 @@ impl Shared {
         let restart_after = options.restart_after;
         let mut tests = self.launch_tests(all_tests, node)?;
         tests.iter_mut().try_for_each(|test| self.records.offer(self, node, restarts, &mut test.launch))?;
-        let machine = MachineLaunch { hosts, index: node.index(), folder, seed: seed(2), client, server, restart_after, tests };
-        quorate_host::start_machine(&machine).map_err(|(launch, error)| match launch {
+        let machine = MachineLaunch { hosts, index: node.index(), folder, seed: seed(2), client, server, restart_after };
+        quorate_host::start_machine_with_tests(&machine, &tests).map_err(|(launch, error)| match launch {
             Some(launch) => {
-                let test = machine.tests.iter().find(|test| test.launch.seed == launch.seed);
+                let test = tests.iter().find(|test| test.launch.seed == launch.seed);
                 let duty = if launch.seed == seed(0) { &duties.command } else { &duties.server };
                 start_error(node, test.map_or(duty, |test| &all_tests[test.id].client), &error)
             }

@@ -375,7 +375,8 @@ impl Handler<'_, '_> {
             self.emit(&line)?;
         }
         self.emit_events(&mut slice);
-        slice.tests.iter().try_for_each(|test| self.follow_test(test))?;
+        let tests = self.life.process.as_mut().map(|process| process.take_test_slices()).unwrap_or_default();
+        tests.iter().try_for_each(|test| self.follow_test(test))?;
         match slice.next {
             Next::ServerEnded(how) => {
                 let words = format!("has a server that {how}; if it may do so, set restart-after");

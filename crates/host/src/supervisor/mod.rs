@@ -44,8 +44,11 @@ pub(crate) fn start(launch: &Launch) -> io::Result<Box<dyn Process>> {
     Ok(Box::new(node::Node::start(launch)?))
 }
 
-pub(crate) fn start_machine(launch: &MachineLaunch) -> Result<Box<dyn Process>, (Option<&Launch>, io::Error)> {
-    Ok(Box::new(machine::Machine::start(launch)?))
+pub(crate) fn start_machine<'l>(
+    launch: &'l MachineLaunch,
+    tests: &'l [crate::TestLaunch],
+) -> Result<Box<dyn Process>, (Option<&'l Launch>, io::Error)> {
+    Ok(Box::new(machine::Machine::start(launch, tests)?))
 }
 
 /// The error number of a system call.

@@ -290,6 +290,10 @@ impl Node {
 }
 
 impl Process for Node {
+    fn take_records(&mut self) -> crate::records::Records {
+        std::mem::take(&mut self.records.new)
+    }
+
     fn write(&mut self, bytes: &[u8]) {
         self.streams.input.extend(bytes);
         self.streams.arrived = true;
@@ -311,7 +315,6 @@ impl Process for Node {
             output: std::mem::take(&mut self.streams.output),
             errors: std::mem::take(&mut self.streams.errors),
             backlog: self.backlog(),
-            records: std::mem::take(&mut self.records.new),
             lacking: std::mem::take(&mut self.lacking),
             ..Slice::empty(self.clock.now, next)
         })

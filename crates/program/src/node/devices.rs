@@ -55,8 +55,8 @@ impl Handler<'_, '_> {
     }
 }
 
-pub(super) fn describe_lacking(Lacking { program, call, error, advice, .. }: &Lacking) -> String {
-    let program = crate::envelope::excerpt(program);
+pub(super) fn describe_lacking(lacking @ Lacking { program, call, advice, .. }: &Lacking) -> String {
+    let (program, error) = (crate::envelope::excerpt(program), lacking.error());
     format!("{program} made the system call {call}, which is not simulated and failed with {error}; if that matters, {advice}")
 }
 

@@ -9,7 +9,7 @@ use quorate_engine::Time;
 
 impl Handler<'_, '_> {
     pub(super) fn take_records(&mut self) -> Result<(), Stop> {
-        let Some(mut records) = self.life.slice.as_mut().map(|slice| std::mem::take(&mut slice.records)) else { return Ok(()) };
+        let Some(mut records) = self.life.process.as_mut().map(|process| process.take_records()) else { return Ok(()) };
         let (shared, node, restarts) = (self.shared, self.ctx.node(), self.ctx.restarts());
         shared.records.add_sources(records.sources).map_err(Stop::Error)?;
         if shared.options.is_real_time {

@@ -48,7 +48,7 @@ pub(super) fn refuse(node: &mut Node, thread: usize, number: c_long) -> Answer {
             None => (format!("number {number}"), "switch off the feature that needs it"),
         };
         let program = program_name(node, thread);
-        node.lacking.push(Lacking { program, call, error: "ENOSYS", advice, is_optional: OPTIONAL.contains(&number) });
+        node.lacking.push(Lacking { program, call, advice, is_optional: OPTIONAL.contains(&number) });
     }
     Err(Errno(ENOSYS))
 }
@@ -74,9 +74,9 @@ option_names! {
 /// Refuses a socket option, which is a level and a name.
 pub(super) fn refuse_option(node: &mut Node, thread: usize, key: (c_int, c_int)) -> Answer {
     if node.sockets.refused_options.insert(key) {
-        let (program, call) = (program_name(node, thread), format!("setsockopt with {}", option_name(key)));
+        let (program, call) = (program_name(node, thread), format!("{}{}", Lacking::SOCKET_OPTION, option_name(key)));
         let advice = "switch off the feature that needs it";
-        node.lacking.push(Lacking { program, call, error: "ENOPROTOOPT", advice, is_optional: false });
+        node.lacking.push(Lacking { program, call, advice, is_optional: false });
     }
     Err(Errno(ENOPROTOOPT))
 }

@@ -23,7 +23,8 @@ use super::file_times::TimeTable;
 use super::node::Node;
 use super::random::Random;
 use super::task::{Id, State, Wait};
-use crate::{Clocks, FileTimes, Launch, MachineLaunch, Next, Packet, Process, Slice};
+use crate::records::Records;
+use crate::{Clocks, FileTimes, Launch, MachineLaunch, Next, Packet, Process, Slice, TestLaunch, TestSlice};
 
 /// What the programs of a machine share.
 pub(super) struct Devices {
@@ -66,10 +67,15 @@ pub(super) struct Machine {
     /// The forced writes in progress, by [`Slice::sync`].
     syncs: ChunkMap<u64, Vec<Sync>>,
     sync_count: u64,
+    records: Records,
+    test_slices: Vec<TestSlice>,
 }
 
 impl Machine {
-    pub(super) fn start(launch: &MachineLaunch) -> Result<Machine, (Option<&Launch>, io::Error)> {
+    pub(super) fn start<'l>(
+        launch: &'l MachineLaunch,
+        tests: &'l [TestLaunch],
+    ) -> Result<Machine, (Option<&'l Launch>, io::Error)> {
         let mut random = Random::new(launch.seed);
         let (name, address) = launch.hosts[launch.index].clone();
         let hosts = launch.hosts.iter().map(|(name, address)| format!("{address} {name}\n"));
@@ -87,11 +93,12 @@ impl Machine {
             let node = Node::start_with(launch, Some(devices.clone())).map_err(|error| (Some(launch), error))?;
             programs.push(Program { launch: launch.clone(), is_server, test: None, node: Some(node), due: 0 });
         }
-        for test in &launch.tests {
+        for test in tests {
             programs.push(Program::of_test(test, &devices).map_err(|error| (Some(&test.launch), error))?);
         }
         let restart_after = launch.restart_after;
-        Ok(Machine { programs, devices, random, restart_after, arrived: Vec::new(), syncs: ChunkMap::new(), sync_count: 0 })
+        let (arrived, syncs, records, test_slices) = Default::default();
+        Ok(Machine { programs, devices, random, restart_after, arrived, syncs, sync_count: 0, records, test_slices })
     }
 
     /// Lets the threads look again whose sockets have had an event.
@@ -115,10 +122,11 @@ impl Machine {
                 none.insert(Node::start_with(&launch, Some(self.devices.clone()))?)
             }
         };
-        let mut own = node.run(now)?;
-        slice.records.append(std::mem::take(&mut own.records));
+        let own = node.run(now)?;
+        self.records.append(node.take_records());
         if program.test.is_some() {
-            program.add_test_slice(now.monotonic, own, slice);
+            slice.until = slice.until.max(own.until);
+            self.test_slices.extend(program.finish_test_slice(now.monotonic, own));
             return Ok(None);
         }
         if program.is_server { &mut slice.errors } else { &mut slice.output }.extend(own.output);
@@ -207,6 +215,14 @@ impl Process for Machine {
                 }
             }
         }
+    }
+
+    fn take_records(&mut self) -> Records {
+        std::mem::take(&mut self.records)
+    }
+
+    fn take_test_slices(&mut self) -> Vec<TestSlice> {
+        std::mem::take(&mut self.test_slices)
     }
 
     fn file_times(&self, folder: &Path) -> FileTimes {

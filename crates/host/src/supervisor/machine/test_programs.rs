@@ -26,9 +26,9 @@ impl Program {
         })
     }
 
-    /// Adds `own`, the slice of a test that began at `now`, to that of the machine.
-    pub(super) fn add_test_slice(&mut self, now: u64, own: Slice, slice: &mut Slice) {
-        let (Some(test), Some(node)) = (&mut self.test, &mut self.node) else { return };
+    /// `own` is the slice of a test that began at `now`.
+    pub(super) fn finish_test_slice(&mut self, now: u64, own: Slice) -> Option<TestSlice> {
+        let (Some(test), Some(node)) = (&mut self.test, &mut self.node) else { return None };
         let started = *test.started.get_or_insert(now);
         let deadline = test.timeout.map_or(u64::MAX, |timeout| started.saturating_add(timeout));
         self.due = deadline.min(match own.next {
@@ -47,7 +47,6 @@ impl Program {
             node.close_sockets(|_| true);
             (self.node, self.due) = (None, u64::MAX);
         }
-        slice.until = slice.until.max(own.until);
-        slice.tests.push(TestSlice { id: test.id, started, output: own.output, errors: own.errors, lacking: own.lacking, end });
+        Some(TestSlice { id: test.id, started, output: own.output, errors: own.errors, lacking: own.lacking, end })
     }
 }
