@@ -104,6 +104,47 @@ fn until_a_compaction_only_the_quorums_with_the_old_replica_return_a_removed_val
 }
 
 #[test]
+fn a_purge_is_no_new_disagreement() {
+    let convergence = |changes: &str| {
+        let plan = example("-tombstones", &format!("duration=3s expect={{}} workload.reads=[] {changes}"));
+        let report = run(&plan, 1);
+        assert_eq!(
+            report.outcome.fact_counts().iter().any(|(kind, count)| *kind == "purged" && *count > 0),
+            changes.contains("gc-grace")
+        );
+        report.metric("convergence.time")
+    };
+    let two_removals = "faults=[] workload.removes=[{at='60ms',from=0},{at='61ms',from=1}]";
+    for changes in ["faults=[]", "faults=[] .versioning=dotted", two_removals, ""] {
+        let expected = convergence(changes);
+        assert!(expected.is_some(), "{changes}");
+        assert_eq!(convergence(&format!("{changes} .gc-grace=1s")), expected, "{changes}");
+    }
+    assert_eq!(convergence("faults=[] .gc-grace=0s"), convergence("faults=[]"));
+    // n2 keeps the removed value.
+    assert_eq!(convergence(".anti-entropy=false .gc-grace=1s"), None);
+}
+
+/// n2 is down from 1 s to 7 s, and the hint window is 3 s.
+#[test]
+fn with_heartbeats_the_hint_window_counts_from_the_start_of_an_outage() {
+    let outage = "duration=9s faults=[{at='1s',for='6s',crash=2}] .max-hint-window=3s workload.reads=[] expect={}";
+    for (write_at, heartbeats, hint_count) in
+        [("5s", false, 1.0), ("5s", true, 0.0), ("3800ms", true, 1.0), ("4200ms", true, 0.0)]
+    {
+        let plan = example("-repair", &format!("{outage} workload.updates[0].at={write_at} .heartbeats={heartbeats}"));
+        assert_eq!(metric(&plan, "quorum.hints"), hint_count, "{write_at} {heartbeats}");
+    }
+}
+
+#[test]
+fn without_a_grace_period_no_hint_is_delivered() {
+    let coverage =
+        |grace| metric(&example("-repair", &format!("workload.reads=[] expect={{}} .gc-grace={grace}")), "convergence.coverage");
+    assert!(coverage("0s") < 1.0 && coverage("1s") == 1.0);
+}
+
+#[test]
 fn a_serial_read_settles_a_write_that_timed_out() {
     let sends = "workload.clients[0].sends";
     let serial_write = format!(".write-level=serial {sends}[0]={{at='10ms',client=0,to=0,update=0}}");

@@ -22,10 +22,21 @@ pub(super) struct Node {
     pub ids: IdGenerator,
     /// The nodes that have missed an answer and sent nothing since, each with the monotonic time of the first miss.
     pub silent_since: ChunkMap<NodeId, Nanos>,
+    /// With heartbeats: the monotonic time of each storage node's last message, or of this node's start.
+    last_heard: ChunkMap<NodeId, Nanos>,
     /// With version vectors: this node's name in each key's vector, and the row that it last wrote.
     pub last_written: ChunkMap<u32, (Writer, Row)>,
     /// The keys for which this node runs Paxos, each with the operations that wait for their turn.
     pub serial_queues: ChunkMap<u32, VecDeque<Task>>,
+}
+
+impl Node {
+    /// For how long a replica has seemed to be down.
+    pub(super) fn downtime(&self, ctx: &mut Ctx<'_>, replica: NodeId) -> Nanos {
+        let missed_heartbeat = self.last_heard.get(&replica).map(|heard| heard + ctx.options().interval);
+        let since = missed_heartbeat.into_iter().chain(self.silent_since.get(&replica).copied()).min();
+        since.map_or(0, |since| ctx.monotonic_clock().saturating_sub(since))
+    }
 }
 
 impl Actor for Node {
@@ -46,6 +57,7 @@ impl Actor for Node {
             rounds: OpenRounds::default(),
             ids: IdGenerator::default(),
             silent_since: ChunkMap::new(),
+            last_heard: ChunkMap::new(),
             last_written: ChunkMap::new(),
             serial_queues: ChunkMap::new(),
         }
@@ -53,6 +65,10 @@ impl Actor for Node {
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.replica.recover(ctx, records);
+        if ctx.options().sends_heartbeats() {
+            let now = ctx.monotonic_clock();
+            self.last_heard = (0..ctx.options().placement.storage_count).map(|node| (NodeId(node), now)).collect();
+        }
         let interval = ctx.options().interval;
         ctx.set_timer_within(Timer::Maintenance, interval / 2, interval);
     }
@@ -63,6 +79,9 @@ impl Actor for Node {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         self.silent_since.remove(&from);
+        if let Some(heard) = self.last_heard.get_mut(&from) {
+            *heard = ctx.monotonic_clock();
+        }
         match message {
             Message::Read { key, round } => self.replica.handle_read(ctx, from, key, round),
             Message::Write { value, key, round, .. } => {
@@ -85,6 +104,7 @@ impl Actor for Node {
             Message::RootHash { digest } => self.replica.handle_root_hash(ctx, from, digest),
             Message::RangeHashes { digests } => self.replica.handle_range_hashes(ctx, from, &digests),
             Message::Repair { rows } => self.replica.handle_repair(ctx, &rows),
+            Message::Heartbeat => {}
         }
     }
 
@@ -94,6 +114,9 @@ impl Actor for Node {
             Timer::Maintenance => {
                 self.replica.purge_tombstones(ctx);
                 self.replica.start_repairs(ctx);
+                if ctx.options().sends_heartbeats() && Node::keeps_state(ctx.options(), ctx.node(), ctx.nodes()) {
+                    ctx.broadcast(Message::Heartbeat);
+                }
                 ctx.set_timer(Timer::Maintenance, ctx.options().interval);
             }
         }

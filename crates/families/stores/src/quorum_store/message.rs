@@ -115,6 +115,8 @@ pub(super) enum Message {
     Repair {
         rows: ChunkMap<u32, Row>,
     },
+    #[kind(heartbeat)]
+    Heartbeat,
 }
 
 /// Each `u32` is a key.

@@ -53,14 +53,19 @@ pub(super) struct Settings {
     /// Whether a write for a silent replica is kept as a hint, and delivered later.
     #[option(default = true)]
     pub hinted_handoff: bool,
-    /// A coordinator keeps no further hints for a replica that has been silent for this long.
+    /// A coordinator keeps no further hints for a replica that has been silent for this long: since its first missed answer, or
+    /// with heartbeats, since its first missed heartbeat.
     #[option(default = "3h", range = "1ms"..="8760h", when = is_on("hinted-handoff"))]
     pub max_hint_window: Nanos,
+    /// Whether each storage node sends a heartbeat to all others every interval, so that max-hint-window counts from the start of
+    /// an outage, as in Cassandra.
+    #[option(default = false, when = is_on("hinted-handoff"))]
+    pub heartbeats: bool,
     /// Whether replicas compare hashes of the keys that they share, and exchange the ranges that differ.
     #[option(default = true)]
     pub anti_entropy: bool,
     /// The age at which a tombstone, the record of a removal, is purged, and at which a hint is dropped.
-    #[option(default = "240h", range = "1ms"..="8760h", when = forgets_versions().or(is_on("hinted-handoff")))]
+    #[option(default = "240h", range = "0s"..="8760h", when = forgets_versions().or(is_on("hinted-handoff")))]
     pub gc_grace: Nanos,
     /// How long a tombstone stays after gc-grace, until a compaction purges it. Meanwhile it hides older values at its replica,
     /// but neither reads nor repairs carry it to others.
@@ -177,6 +182,10 @@ pub(crate) enum Mistake {
 impl Settings {
     pub(super) fn has(&self, mistake: Mistake) -> bool {
         self.mistake == Some(mistake)
+    }
+
+    pub(super) fn sends_heartbeats(&self) -> bool {
+        self.heartbeats && self.hinted_handoff
     }
 
     pub(super) fn read_quorum(&self) -> Quorum {

@@ -20,6 +20,9 @@ pub(super) struct Replica {
     pub trees: ChunkMap<NodeId, HashTree>,
     /// The removed keys, by the time of their removal.
     tombstones: ChunkSet<(i64, u32)>,
+    /// The purged tombstones of the keys that have had no value since. Only `digest` includes them: replicas purge at different
+    /// times, which is no disagreement.
+    purged: ChunkMap<u32, Row>,
     /// The hash of all rows. `None` unless all replicas store the same keys, which the engine's metrics of convergence assume.
     digest: Option<u64>,
     journal: Journal,
@@ -36,6 +39,7 @@ impl Replica {
             acceptors: ChunkMap::new(),
             trees: ChunkMap::new(),
             tombstones: ChunkSet::new(),
+            purged: ChunkMap::new(),
             digest: has_all_keys.then_some(0),
             journal: Journal::recovered(0),
             unsynced_keys: VecDeque::new(),
@@ -92,7 +96,6 @@ impl Replica {
         {
             self.log(ctx, Record::Purged(key));
             ctx.fact(Fact::Purged { key });
-            self.publish_digest(ctx);
         }
     }
 
@@ -150,14 +153,22 @@ impl Replica {
             self.tombstones.remove(&(removed_at, key));
         }
         self.tombstones.extend(new.as_ref().and_then(Row::removed_at).map(|removed_at| (removed_at, key)));
-        let change = old.iter().chain(&new).fold(0, |change, row| change ^ (key, row).wire_digest());
         if ctx.options().anti_entropy {
+            let change = hash_change(key, old.as_ref(), new.as_ref());
             for peer in ctx.options().placement.replicas(key).into_iter().filter(|peer| *peer != ctx.node()) {
                 self.trees.entry(peer).or_default().update(key, change);
             }
         }
         if let Some(digest) = &mut self.digest {
-            *digest ^= change;
+            let purged = self.purged.remove(&key);
+            let counted = purged.as_ref().or(old.as_ref());
+            let kept = match &new {
+                None => counted.filter(|_| !ctx.options().has(Mistake::NoTombstone)).cloned(),
+                // A late tombstone may be older than the purged one.
+                Some(row) => row.removed_at().and(purged.as_ref()).map(|purged| purged.merge(row, ctx.options().versioning)),
+            };
+            *digest ^= hash_change(key, counted, kept.as_ref().or(new.as_ref()));
+            self.purged.extend(kept.map(|row| (key, row)));
             report_updates(ctx, old.as_ref().map_or(&[], |row| &row.versions), new.as_ref().map_or(&[], |row| &row.versions));
         }
     }
@@ -169,8 +180,13 @@ impl Replica {
     }
 
     pub(super) fn compute_digest(&self) -> Option<u64> {
-        self.digest.map(|_| self.rows.iter().fold(0, |digest, entry| digest ^ entry.wire_digest()))
+        let rows = self.rows.iter().filter(|(key, _)| !self.purged.contains_key(*key)).chain(&self.purged);
+        self.digest.map(|_| rows.fold(0, |digest, entry| digest ^ entry.wire_digest()))
     }
+}
+
+fn hash_change(key: u32, old: Option<&Row>, new: Option<&Row>) -> u64 {
+    old.into_iter().chain(new).fold(0, |change, row| change ^ (key, row).wire_digest())
 }
 
 pub(super) fn is_past_grace(ctx: &mut Ctx<'_>, timestamp: i64) -> bool {

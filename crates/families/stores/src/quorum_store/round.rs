@@ -232,8 +232,7 @@ impl Node {
         match round.request {
             Message::Write { ref value, key, .. } if options.hinted_handoff => {
                 for slot in round.silent_slots() {
-                    let silence = self.silent_since.get(&slot.replica).map_or(0, |since| ctx.monotonic_clock() - since);
-                    if slot.replica != ctx.node() && silence < options.max_hint_window {
+                    if self.downtime(ctx, slot.replica) < options.max_hint_window && slot.replica != ctx.node() {
                         self.replica.store_hint(ctx, slot.replica, key, value);
                     }
                 }
