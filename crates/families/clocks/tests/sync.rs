@@ -150,3 +150,29 @@ fn only_the_first_adjustments_may_step() {
         assert_eq!(metric(&report, "clock.steps"), steps, "{limit}");
     }
 }
+
+#[test]
+fn more_minsources_than_servers_get_a_warning() {
+    let (setup, rules) = (with_offsets(&[0; 4], 1), SUITE.protocol_named("clock-sync").extension().options);
+    for (algorithm, minsources, expected) in [("ntp", 3, None), ("ntp", 4, Some("minsources")), ("cristian", 4, None)] {
+        let options = [("algorithm", Choice(algorithm)), ("servers", Integer(3)), ("minsources", Integer(minsources))];
+        let options = SUITE.options_with("clock-sync", &options);
+        let warning = rules.cautions().iter().find_map(|caution| caution(&job(&setup, &options, &[])));
+        assert_eq!(warning.map(|warning| warning.field), expected, "{algorithm} {minsources}");
+    }
+}
+
+#[test]
+fn running_clients_without_an_adjustment_are_counted() {
+    let lost_answers = LinkFault { id: 0, from: 0, to: 2, during_ms: 0..9_000 }.delay_messages(2_000 * MILLISECOND).to_vec();
+    for (faults, expected) in [
+        (vec![], 0.0),
+        (vec![crash_at(0, 0)], 2.0),
+        (vec![crash_at(0, 2)], 0.0),
+        (lost_answers, 1.0),
+        (vec![crash_at(1_000, 0), crash_at(1_000, 2), fault_at(2_000, Fault::Restart(single_node(2)))], 1.0),
+    ] {
+        let report = run(&[], &Setup { faults, ..with_offsets(&[0, 0, 5_000], 10) });
+        assert_eq!(metric(&report, "clock.unsynchronised"), expected);
+    }
+}

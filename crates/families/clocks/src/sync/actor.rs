@@ -23,7 +23,7 @@ const SAMPLES_PER_AGE: u64 = 32;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Node {
-    clock: Discipline,
+    pub(super) clock: Discipline,
     round: Round,
     round_ids: IdGenerator,
     ntp: Ntp,

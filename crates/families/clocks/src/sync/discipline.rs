@@ -80,6 +80,10 @@ impl Discipline {
         self.sample(ctx);
     }
 
+    pub(super) fn is_adjusted(&self) -> bool {
+        self.adjustment_count > 0
+    }
+
     pub(super) fn is_slewing(&self) -> bool {
         self.slew != Ns::ZERO
     }

@@ -24,6 +24,7 @@ use crate::ns::Ns;
 use crate::object::Timestamps;
 use actor::Node;
 pub(crate) use options::Mistake;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 
 pub(crate) const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
@@ -56,6 +57,11 @@ impl Declaration for Node {
         "museum/wall-clock-duration.toml",
         "museum/chrony-step-limit.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        rules.add_caution(options::find_too_few_servers);
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);

@@ -176,3 +176,13 @@ fn validate(settings: &mut Settings, job: &Job<'_>) -> Result<(), OptionError> {
     };
     Err(OptionError { field, message })
 }
+
+pub(super) fn find_too_few_servers(job: &Job<'_>) -> Option<OptionError> {
+    let (minsources, servers) = (job.options.integer("minsources"), job.options.integer("servers"));
+    (job.options.choice("algorithm") == "ntp" && minsources > servers).then(|| OptionError {
+        field: "minsources",
+        message: format!(
+            "this exceeds servers = {servers}, so no client ever adjusts its clock; write at most {servers}, or add servers"
+        ),
+    })
+}

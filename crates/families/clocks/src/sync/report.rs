@@ -57,4 +57,11 @@ fn measure(run: &RunView<'_, Node>, curves: &[ErrorCurve], end: Time) -> Measure
     count!("clock.discarded", run.facts.iter().filter(|(_, _, fact)| matches!(fact, Fact::Discarded { .. })).count());
     /// Pairs of nodes between which a message was sent
     count!("clock.links", run.monitor.links.len());
+    /// Nodes that run at the end, are no time servers, and have not adjusted their clocks since their last start
+    #[harm]
+    count!("clock.unsynchronised", count_unsynchronised(run));
+}
+
+fn count_unsynchronised(run: &RunView<'_, Node>) -> usize {
+    run.live().filter(|(node, actor)| !run.options.is_server(NodeId(*node)) && !actor.clock.is_adjusted()).count()
 }
