@@ -5,7 +5,7 @@ use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::RunResults;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{Verify, check_with_protocol, run_seed};
-use quorate_lab::text::{Files, Override, Source, parse_with, with_defaults};
+use quorate_lab::text::{Files, Override, Source, parse_with, risky_options, with_defaults};
 use std::ops::RangeInclusive;
 
 /// Twelve requests, 10 ms apart, for a server that takes no time. A round trip takes 2 ms.
@@ -18,12 +18,15 @@ fn scenario(suffix: &str) -> String {
 }
 
 /// `changes` are as for `--set`, between spaces. `@` stands for the table of services, and `>` for the client's call.
+fn overrides(changes: &str) -> Vec<Override> {
+    let changes = changes.replace('>', "@client.call.server.").replace('@', "protocol.services.service.");
+    changes.split_whitespace().map(|change| Override::parse(change).unwrap()).collect()
+}
+
 fn load(text: &str, changes: &str) -> Result<Plan, String> {
     let (source, files) = (Source { name: "test".to_string(), bytes: text.as_bytes() }, Files::default());
-    let changes = changes.replace('>', "@client.call.server.").replace('@', "protocol.services.service.");
-    let overrides: Vec<Override> = changes.split_whitespace().map(|change| Override::parse(change).unwrap()).collect();
     let registry = Registry::new().and_family(&quorate_load::FAMILY);
-    let plan = parse_with(&registry, &source, &overrides, &files).map_err(|errors| errors.plain(&source, &files))?;
+    let plan = parse_with(&registry, &source, &overrides(changes), &files).map_err(|errors| errors.plain(&source, &files))?;
     check_with_protocol(&plan).map_err(|failure| failure.to_string())?;
     Ok(plan)
 }
@@ -305,6 +308,41 @@ fn copies_of_a_scenario_keep_its_tables() {
             assert_eq!(copy.links.settings().contacts, plan.links.settings().contacts);
             assert_eq!((&copy.options, &copy.drawn, copy.nodes), (&plan.options, &plan.drawn, plan.nodes));
         }
+    }
+}
+
+#[test]
+fn denied_retries_are_counted_for_the_called_service() {
+    let denied = "service.retries_denied(server)";
+    let cases = [
+        (">attempts=3", denied, 0.0),
+        (">attempts=3 >deadline=3ms", denied, 0.0),
+        // The budget pays for one retry of every fourth call, and no call gets its second.
+        (">attempts=3 >budget=ratio >max-tokens=1 >budget-percent=25", denied, 12.0),
+        (">attempts=3 >budget=ratio >max-tokens=1 >budget-percent=25", "service.retries_denied(client)", 0.0),
+        (">budget=ratio >max-tokens=1 >budget-percent=25 >attempts=2", denied, 9.0),
+        // Each call but the last wants to retry while the next one waits for its reply.
+        (">max-requests=1 >backoff=9ms >attempts=2", denied, 11.0),
+        // The limit denies the hedge, and the retry after the failure goes through.
+        (">hedging-delay=1ms >attempts=2 >max-requests=1", denied, 12.0),
+    ];
+    check(PAIR, "@server.failure-rate=1", &cases);
+}
+
+#[test]
+fn events_that_never_happen_get_a_warning() {
+    let source = Source { name: "test".to_string(), bytes: PAIR.as_bytes() };
+    for (changes, expected) in [
+        ("@server.drain-at=100s", Some("service.server.drain-at: the run ends at")),
+        ("@server.drain-at=99s", None),
+        ("@server.group.bad={failure-rate=1,at='2m'}", Some("service.server.group.bad.at: the run ends at")),
+        (">attempts=2 >retry-on=connect-failure", Some("service.client.call.server.retry-on: server never refuses")),
+        (">attempts=2 >retry-on=connect-failure @server.connections=true", None),
+        (">attempts=2 >retry-on=connect-failure @server.drain-at=1s", None),
+        (">attempts=2 >retry-on=error", None),
+    ] {
+        let warnings = risky_options(&load(PAIR, changes).unwrap(), &source, &overrides(changes)).concat();
+        assert!(expected.map_or(warnings.is_empty(), |text| warnings.contains(text)), "{changes}: {warnings}");
     }
 }
 

@@ -146,4 +146,8 @@ pub(crate) enum Event {
     #[fact(not_stored)]
     #[story("finished draining")]
     Drained,
+    /// A retry budget or max-requests denied a retry or a hedge.
+    #[fact(not_stored)]
+    #[story("made no further attempt at {service}, because the option {limit} denied it")]
+    RetryDenied { edge: usize, service: &'static str, limit: &'static str },
 }

@@ -63,6 +63,7 @@ struct Tally {
     last_timeout: Option<Time>,
     opening_count: u64,
     ejection_count: u64,
+    denied_retry_count: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
@@ -121,7 +122,9 @@ impl Tallies {
             }
             Event::Sent | Event::AttemptEnded { .. } => return,
             Event::TimedOut { callee } | Event::Ejected { callee } => settings.index_of(callee),
-            Event::CallEnded { edge, .. } | Event::BreakerOpened { edge, .. } => settings.service_of(node).edges[edge].callee,
+            Event::CallEnded { edge, .. } | Event::BreakerOpened { edge, .. } | Event::RetryDenied { edge, .. } => {
+                settings.service_of(node).edges[edge].callee
+            }
             _ => settings.index_of(node),
         };
         let period = period_of(settings, now);
@@ -141,6 +144,7 @@ impl Tallies {
             Event::CallEnded { is_success: true, .. } => tally.successes[period] += 1,
             Event::BreakerOpened { .. } => tally.opening_count += 1,
             Event::Ejected { .. } => tally.ejection_count += 1,
+            Event::RetryDenied { .. } => tally.denied_retry_count += 1,
             _ => {}
         });
         if let Event::Began { service_time, .. } = *event {
@@ -161,7 +165,7 @@ macro_rules! window_metrics {
 const WINDOW_METRICS: &[MetricInfo] = window_metrics!(
     ratio "errors", number "amplification", number "goodput", number "queue_max", count "requests", ratio "shed",
     seconds "wait", seconds "wait_urgent", seconds "wait_others", ratio "waited", number "busy_workers", number "imbalance",
-    count "timeouts", count "breaker_openings", count "ejections"
+    count "timeouts", count "breaker_openings", count "ejections", count "retries_denied"
 );
 
 /// Gives the measurements of the window their own names.
@@ -216,6 +220,9 @@ fn measure_service(service: &Service, tally: &Tally, operation_count: u64, durat
     share!("service.errors", ratio(tally.attempt_count.saturating_sub(tally.successful_attempt_count), tally.attempt_count));
     // `report` adds their values.
     group!(WINDOW_METRICS, Measurements::new());
+    /// Retries and hedges of calls to a service that a retry budget or max-requests denied
+    #[harm]
+    count!("service.retries_denied", tally.denied_retry_count);
 }
 
 impl Tally {

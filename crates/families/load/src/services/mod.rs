@@ -20,6 +20,7 @@ use messages::{Event, Msg};
 pub(crate) use options::{Mistake, layout};
 use replica::Replica;
 
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate_engine::{FactKind, MessageKind};
 
@@ -38,7 +39,7 @@ impl Declaration for Replica {
     const SOURCE: &'static str = "Mitzenmacher, How Useful Is Old Information?, 2000; Dean and Barroso, The Tail at Scale, 2013; \
         Bronson et al., Metastable Failures in Distributed Systems, 2021";
     const ADDED_EVENTS: &'static [&'static str] =
-        &["reset", "connection-refused", "draining", "declined", "resend", "connect", "connected", "drained"];
+        &["reset", "connection-refused", "draining", "declined", "resend", "connect", "connected", "drained", "retry-denied"];
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
     const TIMED_CHECKS: &'static [&'static str] =
         &["recovers", "retries-bounded", "breaker-holds", "durations-not-negative", "hedges-at-once"];
@@ -89,12 +90,15 @@ impl Declaration for Replica {
         "museum/negative-latency.toml",
     ];
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        options::cautions::ALL.into_iter().for_each(|caution| rules.add_caution(caution));
+    }
+
     fn nemesis_events(settings: &options::Settings) -> (&'static [FactKind], &'static [MessageKind]) {
-        let (facts, messages) = (Event::KINDS, Msg::KINDS);
-        if settings.services.iter().any(|service| service.options.connections || service.options.drains()) {
-            return (facts, messages);
-        }
-        quorate_harness::extension::without_added(facts, messages, Self::ADDED_EVENTS)
+        let has_shutdowns = settings.services.iter().any(|service| service.options.connections || service.options.drains());
+        let left_out = if has_shutdowns { &["retry-denied"] } else { Self::ADDED_EVENTS };
+        quorate_harness::extension::without_added(Event::KINDS, Msg::KINDS, left_out)
     }
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {

@@ -100,9 +100,19 @@ impl Ending {
 }
 
 impl Upstream {
-    fn grants_retry(&mut self, options: &CallOptions, progress: &mut Progress) -> bool {
-        self.budget.grants(options, self.pool.unanswered_count(), &mut progress.is_retrying)
+    fn grants_retry(&mut self, ctx: &mut Ctx<'_>, edge: usize, progress: &mut Progress) -> bool {
+        let options = &own_service(ctx).edges[edge].options;
+        let is_granted = self.budget.grants(options, self.pool.unanswered_count(), &mut progress.is_retrying);
+        if !is_granted {
+            report_denied_retry(ctx, edge, "budget");
+        }
+        is_granted
     }
+}
+
+fn report_denied_retry(ctx: &mut Ctx<'_>, edge: usize, limit: &'static str) {
+    let service = ctx.options().services[own_service(ctx).edges[edge].callee].name;
+    ctx.fact(Event::RetryDenied { edge, service, limit });
 }
 
 impl Caller {
@@ -146,6 +156,9 @@ impl Replica {
         let has_time = call.deadline.is_none_or(|deadline| now < deadline);
         let has_room = edge.options.max_requests == 0 || upstream.pool.unanswered_count() < edge.options.max_requests;
         let has_replica = !upstream.pool.usable.is_empty();
+        if has_time && !has_room && call.progress.attempt_count > 0 {
+            report_denied_retry(ctx, call.edge, "max-requests");
+        }
         if has_time && has_room && has_replica && upstream.breaker.admits(ctx.options(), &edge.options, now) {
             self.send_attempt(ctx, edge, id);
         } else if call.progress.unanswered_count == 0 {
@@ -187,9 +200,8 @@ impl Replica {
 
     pub(super) fn hedge(&mut self, ctx: &mut Ctx<'_>, id: u64) {
         let call = self.caller.calls.get_mut(&id).expect("the end of a call cancels its hedge");
-        let options = &own_service(ctx).edges[call.edge].options;
         call.progress.hedge = None;
-        if self.caller.upstreams[call.edge].grants_retry(options, &mut call.progress) {
+        if self.caller.upstreams[call.edge].grants_retry(ctx, call.edge, &mut call.progress) {
             self.attempt(ctx, id);
         } else if call.progress.unanswered_count == 0 {
             if !ctx.options().has(Mistake::HedgeHangs) {
@@ -280,7 +292,7 @@ impl Replica {
         let wait = progress.backoff.next_wait(ctx, options);
         let skips_budget = ending == Ending::Timeout && settings.has(Mistake::UnbudgetedRetries);
         let is_granted = call.deadline.is_none_or(|deadline| self.agenda.now + wait < deadline)
-            && (skips_budget || self.caller.upstreams[call.edge].grants_retry(options, progress));
+            && (skips_budget || self.caller.upstreams[call.edge].grants_retry(ctx, call.edge, progress));
         if is_granted {
             self.agenda.add(wait, Alarm::Retry { call: id });
         }

@@ -1,6 +1,7 @@
 //! The options of the protocol, and its planted mistakes.
 
 mod call;
+pub(super) mod cautions;
 mod graph;
 mod needs;
 mod presets;
