@@ -245,6 +245,27 @@ fn table(seeds: &str, measure: &str) -> String {
 }
 
 #[test]
+fn a_burst_that_outlasts_its_window_is_overload() {
+    let burst = "schema = 1\nname = 'burst'\nduration = '60s'\nnodes = 'auto'\nprotocol.services.service.app.service-time = '30ms'\n\
+                 [[workload.clients]]\nrate = '2000/s'\nuntil = '100ms'\n";
+    let (ample, fast) = ("protocol.services.service.app.workers=1000", "protocol.services.service.app.service-time=100us");
+    let random = "protocol.services.service.app.service-time={ exponential = { mean = '1s' } }";
+    for (settings, is_overloaded) in [
+        (vec![], true),
+        (vec!["duration=500ms"], true),
+        (vec!["workload.clients[0].timeout=200ms"], true),
+        (vec![random], true),
+        (vec![ample], false),
+        (vec![ample, random, "workload.clients[0].rate=20000/s", "workload.clients[0].until=10ms"], false),
+        (vec![fast, "network.client-latency=1s"], false),
+        (vec![fast, "faults=[{ at = '10ms', for = '1s', pause = 0 }]"], false),
+    ] {
+        let report = TestFolder::with("s.toml", burst).json(&[&args("run s.toml", &settings)[..], &["--seeds", "4"]].concat());
+        assert_eq!(number(&report["metrics"]["ops.overloaded"], "mean"), f64::from(is_overloaded), "{settings:?}");
+    }
+}
+
+#[test]
 fn overload_and_unanswered_operations_are_shown_with_the_results() {
     let heavy = SERVER.replace("2ms", "500us").replace("5s", "2s") + "timeout = \"300.25ms\"\n[window]\nwarm-up = \"200ms\"\n";
     let folder = TestFolder::with("s.toml", heavy + "[expect]\nfast = \"window.latency_p99 <= 1s\"\n");

@@ -18,6 +18,8 @@ const REQUESTS_MIN: usize = 20;
 /// A trend is sought over this many slices of equal length, each of which has [`BUCKETS`] buckets.
 const SLICES: usize = 4;
 const BUCKETS: usize = 5;
+/// Two responses in each slice rise by chance in 1 of 2,520 runs.
+const BURST_RESPONSES_MIN: usize = 2 * SLICES;
 /// From this utilisation on, a host or link has no capacity to spare.
 const SATURATION: f64 = 0.98;
 
@@ -63,7 +65,7 @@ pub(super) fn find_overload(run: &WindowedRun<'_>) -> Option<OverloadSign> {
             .or_else(|| stretch.growth(response_times.clone(), growth_min, OverloadSign::ResponseTimes))
     });
     let full_queue_sign = || hosts.queues.iter().chain(&links.queues).find_map(|queue| period.full_queue(queue));
-    growth_sign.or_else(full_queue_sign).or_else(|| period.refusals()).or_else(|| period.crashes())
+    growth_sign.or_else(full_queue_sign).or_else(|| period.refusals()).or_else(|| period.crashes()).or_else(|| period.burst())
 }
 
 /// The excess of load that chance explains among this many arrivals, as a share of them. The backlog of a queue that is loaded
@@ -129,6 +131,46 @@ impl<'w> Stretch<'w> {
         let step_min = growth_min / (SLICES - 1) as f64 / 2.0;
         let is_steady = levels.windows(2).all(|pair| rise(pair[0], pair[1]) >= step_min);
         (is_steady && rise(first, levels[SLICES - 1]) >= growth_min && last >= levels[SLICES - 2]).then(|| sign(first, last))
+    }
+
+    /// Finds a backlog that grows so fast that too few responses fall into the window to show a trend. The trend then shows in
+    /// the order of the requests, as far as they are answered before the run ends. An outage has the opposite trend, because its
+    /// first requests wait longest.
+    fn burst(self) -> Option<OverloadSign> {
+        let populations = &self.run.setup.populations;
+        if !populations.is_empty() && populations.iter().all(|clients| matches!(clients.load_model, LoadModel::Closed { .. })) {
+            return None;
+        }
+        let operations = &self.run.outcome.operations;
+        let served = operations.iter().filter(|operation| operation.status == OperationStatus::Ok);
+        let responses = served.filter_map(|operation| operation.invoked().zip(operation.completed()));
+        let late_responses = self.run.outcome.ledger.late_responses().iter();
+        let late_responses = late_responses.filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
+        let responses = responses.chain(late_responses).filter(|(requested, _)| (self.from..=self.until).contains(requested));
+        let timely_count = responses.clone().filter(|(_, answered)| *answered <= self.until).count();
+        if self.length() == 0 || 2 * timely_count >= self.requests().count() {
+            return None;
+        }
+        let mut responses: Vec<(Time, Time)> = responses.collect();
+        responses.sort_unstable();
+        if responses.len() < BURST_RESPONSES_MIN || responses.len() == timely_count {
+            return None;
+        }
+        // As in `growth`, a bucket counts with its longest delay. Here the buckets have equal numbers of responses.
+        let bucket_count = SLICES * BUCKETS.min(responses.len() / SLICES);
+        let longest = |bucket: usize| {
+            let [start, end] = [bucket, bucket + 1].map(|bucket| bucket * responses.len() / bucket_count);
+            responses[start..end].iter().map(|(requested, answered)| answered.since(*requested)).max().unwrap_or(0)
+        };
+        let mut buckets: Vec<Nanos> = (0..bucket_count).map(longest).collect();
+        let width = bucket_count / SLICES;
+        buckets.chunks_mut(width).for_each(<[Nanos]>::sort_unstable);
+        let median = |slice: usize| buckets[slice * width + (width - 1) / 2];
+        // Random latencies may exceed the window by far, so a slice must also exceed the longest delay of the slice before.
+        let is_steady = (1..SLICES).all(|slice| median(slice) > buckets[slice * width - 1]);
+        let growth_min = chance_share(responses.len() as f64) * self.length() as f64;
+        (is_steady && median(SLICES - 1).saturating_sub(median(0)) as f64 >= growth_min)
+            .then(|| OverloadSign::ResponseTimes(median(0), buckets[bucket_count - 1]))
     }
 
     /// Finds a queue that drops work until the end, and could not have served it with any length. A short queue also drops work
