@@ -2,6 +2,7 @@
 
 mod built_in;
 mod file;
+mod missing;
 mod pairs;
 
 use super::cells::ColumnChoice;
@@ -22,18 +23,29 @@ use quorate_engine::latency::Distribution;
 /// Marks a missing value.
 const NO_VALUE: &str = "-";
 
-/// Parses the matrix. A missing value is copied from the opposite direction.
-pub(crate) fn parse_matrix(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<Matrix> {
+/// Parses the matrix. A missing value is copied from the opposite direction. `has_fallback` says whether `[network]` has a `latency`.
+pub(crate) fn parse_matrix(value: &SpannedValue<'_>, cluster: &Cluster<'_>, has_fallback: bool) -> ParseResult<Matrix> {
     let tail_ratio = value.optional("tail", parse_tail_ratio)?;
     if let Some(column) = value.get("column").filter(|_| value.get("file").is_none()) {
         return Err(column.problem("has no effect without \"file\"; remove this key"));
     }
+    let mut has_pair_rows = false;
     let (matrix, source) = match (value.get("name"), value.get("file")) {
         (Some(name), _) => (parse_built_in(value, &name, tail_ratio)?, name),
-        (None, Some(file)) => (parse_file(value, &file.included()?, tail_ratio, cluster)?, file),
+        (None, Some(file)) => {
+            let measurements = parse_file(value, &file.included()?, cluster)?;
+            has_pair_rows = measurements.has_pair_rows;
+            (to_matrix(measurements, tail_ratio), file)
+        }
         (None, None) => (parse_inline(value, tail_ratio)?, value.require("regions")?),
     };
     check_coverage(&source, &matrix, cluster)?;
+    // A built-in matrix lacks at most the latency within a region, which the scenario could not add to it.
+    if !has_fallback && value.get("name").is_none() {
+        missing::check_pairs(value, &matrix, cluster)?;
+    } else if has_pair_rows {
+        missing::warn_of_missing_rows(&source, &matrix, cluster);
+    }
     Ok(matrix)
 }
 
@@ -77,21 +89,14 @@ fn check_coverage(value: &SpannedValue<'_>, matrix: &Matrix, cluster: &Cluster<'
 }
 
 /// Parses the matrix from a CSV file. Rejects inline keys that would duplicate the file's content.
-fn parse_file(
-    value: &SpannedValue<'_>,
-    file: &IncludedFile<'_>,
-    tail_ratio: Option<f64>,
-    cluster: &Cluster<'_>,
-) -> ParseResult<Matrix> {
+fn parse_file(value: &SpannedValue<'_>, file: &IncludedFile<'_>, cluster: &Cluster<'_>) -> ParseResult<Measurements> {
     if let Some(redundant_value) = ["regions", "one-way", "rtt"].iter().find_map(|key| value.get(key)) {
         return Err(redundant_value.problem("the file already provides this; remove either this key or \"file\""));
     }
     let figures =
         value.optional("figures", |figures| ValueFormat::parse(figures.text()?).map_err(|message| figures.problem(message)))?;
     let column = value.optional("column", ColumnChoice::parse)?;
-    let measurements =
-        file.parse(|text, warnings| parse_measurements(text, figures, column.as_ref(), cluster.regions, warnings))?;
-    Ok(to_matrix(measurements, tail_ratio))
+    file.parse(|text, warnings| parse_measurements(text, figures, column.as_ref(), cluster.regions, warnings))
 }
 
 fn parse_built_in(value: &SpannedValue<'_>, name: &SpannedValue<'_>, tail_ratio: Option<f64>) -> ParseResult<Matrix> {

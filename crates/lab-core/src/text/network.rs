@@ -10,7 +10,7 @@ use super::schema::words::ROUTINGS;
 use super::spanned_value::SpannedValue;
 use super::topology::parse_topology;
 use crate::plan::{
-    ChangeEntry, ChangeKind, DEFAULT_CLASS, InvalidLinks, LINKS_MAX, LinkEntry, LinkOptions, LinkSelection, Matrix, NetworkPlan,
+    ChangeEntry, ChangeKind, DEFAULT_CLASS, InvalidLinks, LINKS_MAX, LinkEntry, LinkOptions, LinkSelection, NetworkPlan,
     REGION_CLASSES,
 };
 use crate::units::quoted;
@@ -51,11 +51,8 @@ pub(crate) fn parse_network(
     network.routing = problems.optional(&section, "routing", |routing| routing.choice(ROUTINGS)).unwrap_or(Routing::FewestHops);
     parse_link_options(&section, problems).apply(&mut network.link);
     network.client_latency = problems.optional(&section, "client-latency", parse_random_duration);
-    network.matrix = problems.optional(&section, "matrix", |value| {
-        let matrix = parse_matrix(value, cluster)?;
-        check_all_links_have_latency(value, &section, &matrix, cluster)?;
-        Ok(matrix)
-    });
+    network.matrix =
+        problems.optional(&section, "matrix", |value| parse_matrix(value, cluster, section.get("latency").is_some()));
     for value in section.list_at("links") {
         network.links.extend(parse_link_entry(&value, cluster, problems));
     }
@@ -130,33 +127,6 @@ pub(super) fn check_entry_count(count: usize, node_count: u32, entries: &str) ->
     Err(format!(
         "too many {entries}; write at most {ENTRIES_MAX}, or {CLASS_ENTRIES_MAX} if there are more than {NODES_MAX} nodes"
     ))
-}
-
-/// Fails if some link has no latency: the matrix has no value for it, and `[network]` has no fallback `latency`.
-fn check_all_links_have_latency(
-    value: &SpannedValue<'_>,
-    section: &SpannedValue<'_>,
-    matrix: &Matrix,
-    cluster: &Cluster<'_>,
-) -> ParseResult<()> {
-    // A built-in matrix lacks at most the latency within a region, which the scenario could not add to it.
-    if section.get("latency").is_some() || value.get("name").is_some() {
-        return Ok(());
-    }
-    let regions = cluster.regions.iter().filter(|region| !region.nodes.is_empty());
-    let regions: Vec<_> = regions.map(|region| (region, matrix.indices(&region.name))).collect();
-    for (from, from_indices) in &regions {
-        for (to, to_indices) in &regions {
-            let has_link = from.name != to.name || from.nodes.len() > 1;
-            if has_link && matrix.between(*from_indices, *to_indices).is_none() {
-                return Err(value.problem(format!(
-                    "no latency from {} to {}; add it, or write latency = \"1ms\" under [network]",
-                    from.name, to.name
-                )));
-            }
-        }
-    }
-    Ok(())
 }
 
 /// Parses the link properties that `value` sets. Invalid properties are reported and left unset.

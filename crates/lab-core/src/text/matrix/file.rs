@@ -23,6 +23,7 @@ pub(super) struct Measurements {
     pub(super) regions: Vec<String>,
     /// One-way latencies, indexed as `[sender][receiver]`.
     pub(super) one_way: Vec<Vec<Option<Nanos>>>,
+    pub(super) has_pair_rows: bool,
 }
 
 type Row<'a> = Vec<Cell<'a>>;
@@ -35,7 +36,7 @@ pub(super) fn parse_measurements(
     regions: &[Region],
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<Measurements, Diagnostic> {
-    let Measurements { regions: mut labels, one_way } = match (PairLayout::detect(text), column) {
+    let Measurements { regions: mut labels, one_way, has_pair_rows } = match (PairLayout::detect(text), column) {
         (Some(pairs), _) => pairs.read(text, figures, column, warnings)?,
         (None, None) => read_square(text, figures, regions.len(), warnings)?,
         (None, Some(_)) => {
@@ -55,7 +56,7 @@ pub(super) fn parse_measurements(
         }
         labels = regions.iter().map(|region| region.name.clone()).collect();
     }
-    Ok(Measurements { regions: labels, one_way })
+    Ok(Measurements { regions: labels, one_way, has_pair_rows })
 }
 
 fn read_square(
@@ -76,7 +77,7 @@ fn read_square(
     let numbers = NumberFormat::detect(table.rows.iter().copied().flatten(), separator, warnings)?;
     let parse_row = |row: &&[Cell<'_>]| row.iter().map(|cell| format.parse_value(cell, &numbers)).collect();
     let one_way: Vec<_> = table.rows.iter().map(parse_row).collect::<Result<_, _>>()?;
-    Ok(Measurements { regions: table.labels, one_way })
+    Ok(Measurements { regions: table.labels, one_way, has_pair_rows: false })
 }
 
 fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Row<'a>>, Option<char>), Diagnostic> {

@@ -79,7 +79,7 @@ impl<'a> PairLayout<'a> {
         let latency =
             |from: usize, to: usize| values.get(&(from, to)).map_or(Ok(None), |cell| format.parse_value(cell, &numbers));
         let one_way = order.iter().map(|from| order.iter().map(|to| latency(*from, *to)).collect()).collect::<Result<_, _>>()?;
-        Ok(Measurements { regions: order.iter().map(|index| labels[*index].clone()).collect(), one_way })
+        Ok(Measurements { regions: order.iter().map(|index| labels[*index].clone()).collect(), one_way, has_pair_rows: true })
     }
 
     /// The only column of values, or else the only one whose name speaks of latency.
