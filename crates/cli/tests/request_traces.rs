@@ -79,6 +79,11 @@ fn the_shapes_of_real_traces_are_read() {
         ("gap_s,key\n70,1\n0,2\n0.5,3\n", "speed = 2", "35s read 1, 35s read 2, 35.25s read 3"),
         ("time,key\n3,1\n1,2\n3,3\n2,4\n", "", "1s read 2, 2s read 4, 3s read 1, 3s read 3"),
         ("time,key\n100,1\n200,2\n", "origin = '150s'", "50s read 2"),
+        ("date,time,key\n2024-03-31,23:59:59.5,1\n2024-04-01,00:00:01,2\n", "", "0s read 1, 1.5s read 2"),
+        ("time,date,key\n23:59:59.5,20240331,1\n00:00:01,20240401,2\n", "time = 'time'", "0s read 1, 1.5s read 2"),
+        ("2024-03-31 23:59:59.5 GET 1\n2024-04-01 00:00:01 GET 2\n", "time = 1\nkey = 4", "0s read 1, 1.5s read 2"),
+        ("ts,key\n20240331235959,1\n20240401000001500,2\n20240401T000003Z,3\n", "", "0s read 1, 2.5s read 2, 4s read 3"),
+        ("ts_us,key\n20240331235959,1\n20240331236959,2\n", "", "0s read 1, 1ms read 2"),
     ] {
         assert_eq!(sent(&folder(rows, CACHE, &trace_with(keys))).join(", "), expected, "{rows}");
     }
@@ -93,6 +98,13 @@ fn doubtful_traces_get_an_error_or_a_warning() {
     for (rows, system, keys, status, message) in [
         ("1,7\n2,8\n", CACHE, "", 2, "t.csv:1:1: error: workload.trace.file: the trace has no column of times"),
         ("time,key\n1,7\nx,8\n", CACHE, "", 2, "t.csv:3:1: error: workload.trace.file: cannot read \"x\" as the time"),
+        ("2024-03-31 00:59:30 GET 1\n", CACHE, "", 2, "add time = 1 to the trace for the date in column 1"),
+        ("2024-03-31 00:59:30 GET 1\n", CACHE, "time = 1\nkey = 2", 2, "a part of the time, and cannot be the key"),
+        ("time,key\n00:59:30,7\n", CACHE, "", 2, "\"00:59:30\" is only a part of the time"),
+        ("date,time\n2024-03-31,00:59:30\n2024-03-31,x\n", CACHE, "", 2, "cannot read \"2024-03-31\" and \"x\""),
+        ("{\"time\":1}\n{\"time\":2}\n", CACHE, "", 2, "cannot be JSON or JSON Lines; convert it to CSV"),
+        ("time,key\n1,7\n", CACHE, "first-key = 4294967290", 2, "the keys go past the last one"),
+        ("time\n1\n", CACHE, "first-key = 5", 2, "the trace has no column of keys"),
         ("time,key\n1,7\n2\n", CACHE, "", 2, "the key is missing"),
         ("time,key\n1,a,b\n", CACHE, "", 2, "the first row has only 2 cells"),
         ("time,key\n", CACHE, "", 2, "the trace has no rows"),
@@ -115,12 +127,50 @@ fn doubtful_traces_get_an_error_or_a_warning() {
     }
     for (keys, message) in [
         ("trace = 't.csv'\nkeys = 5", "the trace has the key of each row"),
+        ("trace = 't.csv'\nkeys = { count = 5, first = 100 }", "write first-key = 100 in \"trace\""),
         ("trace = 't.csv'\nmix = { reads = 1 }", "the trace has the operation of each row"),
         ("trace = { file = 't.csv', speed = 2 }\nrate = '1/s'", "sets the pace"),
         ("rate = '1/s'\nkeys = { count = 2, first = 4294967295 }", "from 0 to 4294967294"),
     ] {
         check(&folder(KEYS, CACHE, &format!("[[workload.clients]]\n{keys}")).run(&["run", "s.toml"]), 2, &[message]);
     }
+}
+
+#[test]
+fn text_keys_are_numbered_across_traces() {
+    let clients = |keys: &str, more: &str| {
+        let rows: String = keys.split(' ').map(|key| format!("1,{key}\\n")).collect();
+        format!("[[workload.clients]]\ntrace = {{ file = \"gap_s,key\\n{rows}\"{more} }}\n")
+    };
+    let drawn = "[[workload.clients]]\nevery = '1s'\noperations = 1\nmix.reads = 1\nkeys = { count = 1, first = 4 }\n";
+    for (other, expected) in [
+        (clients("x y", ""), "0 1 2 3"),
+        (clients("c a", ""), "0 1 2 0"),
+        (clients("0 7", ""), "8 9 0 7"),
+        (clients("7 a", "") + &clients("7", ""), "8 9 7 8 7"),
+        (clients("a 7", ", first-key = 100"), "102 103 100 101"),
+        (clients("0 7", ", first-key = 100"), "108 109 100 107"),
+        (drawn.to_string(), "5 6 4"),
+    ] {
+        let folder = folder("", CACHE, &(clients("a b", "") + &other));
+        let original = sent(&folder);
+        let keys: Vec<&str> = original.iter().map(|sent| sent.rsplit(' ').next().unwrap()).collect();
+        assert_eq!(keys.join(" "), expected, "{other}");
+        folder.write("s.toml", folder.run(&["show", "s.toml"]).success());
+        assert_eq!(sent(&folder), original, "{other}");
+    }
+}
+
+#[test]
+fn copies_of_long_traces_keep_the_numbers_of_their_keys() {
+    let clients = |file: &str| format!("[[workload.clients]]\ntrace = \"{file}\"\nevery = '40s'\n");
+    let workload = ["key\\nc\\na\\n", "key\\n5\\n", "t.csv", "u.csv"].map(clients).concat();
+    let folder = folder(format!("key\n{}", "a\n".repeat(200_001)), CACHE, &workload);
+    folder.write("u.csv", format!("key\nb\n{}", "a\n".repeat(200_000)));
+    check(&folder.run(&["run", "s.toml", "--record", "r.toml"]), 0, &[]);
+    let recorded = folder.json(&["show", "r.toml"])["workload"]["clients"].take();
+    let short = &recorded[0]["sends"];
+    assert_eq!(json!([short[0]["read"], short[1]["read"], recorded[3]["trace"]["first-key"]]), json!([8, 6, 6]));
 }
 
 #[test]
@@ -275,4 +325,10 @@ fn a_matrix_may_have_a_row_for_each_pair() {
     ] {
         check(&show(rows, keys), 2, &[message]);
     }
+    let (rows, fallback) = ("from,to,rtt_ms\nnorth,east,90\neast,south,120\n", "[network]\nlatency = '1ms'");
+    let (misspelt, hint) = (format!("{rows}nroth,south,40\n"), "unknown region \"nroth\"; did you mean \"north\"?");
+    check(&show(rows, fallback), 0, &["where the file has no latency: from north to south; add a row"]);
+    check(&show(&misspelt, fallback), 0, &["from north to south", hint]);
+    check(&show(&misspelt, ""), 2, &["no latency from north to south", hint]);
+    assert_eq!(show(&format!("{rows}south,north,40\n"), fallback).stderr, "");
 }

@@ -18,6 +18,14 @@ impl Plan {
         self.request_trace(population).map_or(0, |trace| trace.rows_within(length))
     }
 
+    /// Whether the population's trace and another long one number their text keys together. A scenario that refers to the file
+    /// of either gets the same numbers only if it refers to both.
+    pub(crate) fn shares_key_numbers(&self, population: &Population) -> bool {
+        let first_key = |population: &Population| reference_table(self.request_trace(population)?)?.get("first-key").cloned();
+        let Some(own) = first_key(population) else { return false };
+        self.populations.iter().filter(|entry| first_key(&entry.population).as_ref() == Some(&own)).count() > 1
+    }
+
     pub(crate) fn set_request_trace(&mut self, population_index: usize, trace: RequestTrace) {
         let mut settings = self.links.settings().clone();
         settings.request_traces.insert(self.populations[population_index].population.number, Arc::new(trace));
@@ -27,7 +35,7 @@ impl Plan {
     /// Keeps those rows of a population's trace that are due, and for which `is_kept` holds.
     pub(crate) fn retain_rows(&mut self, population_index: usize, mut is_kept: impl FnMut() -> bool) {
         let population = &self.populations[population_index].population;
-        let Some(trace) = self.request_trace(population) else { return };
+        let Some(trace) = self.request_trace(population).filter(|_| !self.shares_key_numbers(population)) else { return };
         let rows: Vec<u32> = (0..self.rows_due(population) as u32).filter(|_| is_kept()).collect();
         // The rows of a long trace would not fit into a scenario, whereas its file serves for any number of first rows.
         let is_prefix = rows.len() == self.rows_due(population);

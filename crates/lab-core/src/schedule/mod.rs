@@ -86,7 +86,10 @@ const CONVERTED_ROWS_MAX: usize = 10_000;
 /// Whether a population keeps its trace in a schedule. `sends` have neither sizes nor service times.
 fn stays_trace(plan: &Plan, population: &Population, sent_count: usize) -> bool {
     let Some(trace) = plan.request_trace(population) else { return false };
-    sent_count > CONVERTED_ROWS_MAX || !trace.sizes.is_empty() || !trace.service_times.is_empty()
+    sent_count > CONVERTED_ROWS_MAX
+        || !trace.sizes.is_empty()
+        || !trace.service_times.is_empty()
+        || plan.shares_key_numbers(population)
 }
 
 pub(crate) fn with_margins(plan: Plan, margins: Option<WindowMargins>) -> Plan {

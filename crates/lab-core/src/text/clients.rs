@@ -5,12 +5,14 @@ use super::error::{ParseResult, Problems};
 use super::is_plain_name;
 use super::latency::{parse_latency, parse_random_duration};
 use super::nodes::{Cluster, parse_node_set};
-use super::request_trace::{check_entry, implied_mix, is_editing_session, parse_trace};
+use super::request_trace::{
+    check_entry, highest_drawn_key, highest_planned_key, implied_mix, is_editing_session, number_keys, parse_trace,
+};
 use super::schema::words::REPLICA_CHOICES;
 use super::sends::{mix_of_operations, parse_sends};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, SyntaxNode};
-use super::workload::OperationCount;
+use super::workload::{OperationCount, Workload};
 use crate::plan::PopulationEntry;
 use crate::units::{quoted, to_thousandths};
 use quorate_engine::collections::ChunkSet;
@@ -47,11 +49,11 @@ pub(crate) struct PopulationSettings {
 }
 
 /// Parses the entries in file order and adds their estimated operations to `total`. `client_rtt` is the mean round-trip time
-/// between a client and its home, the replica nearest to it.
+/// between a client and its home, the replica nearest to it. `others` is the rest of the workload.
 pub(super) fn parse_clients(
     workload: &SpannedValue<'_>,
     cluster: &Cluster<'_>,
-    contacts: Option<&NodeSet>,
+    others: &Workload,
     run_duration: Nanos,
     client_rtt: Nanos,
     total: &mut OperationCount,
@@ -59,6 +61,7 @@ pub(super) fn parse_clients(
 ) -> (Vec<PopulationEntry>, PopulationSettings) {
     let (mut entries, mut settings) = (Vec::new(), PopulationSettings::default());
     let mut used_numbers = ChunkSet::new();
+    let (mut traces, mut highest_key) = (Vec::new(), highest_planned_key(&others.planned_operations));
     // The requests under `workload.trace` stand for a last entry with only that key.
     let implied_entry = workload.get("trace").filter(|trace| !is_editing_session(trace)).map(|trace| {
         let only_trace = workload.node.entries().iter().filter(|entry| entry.key == "trace").cloned().collect();
@@ -70,17 +73,26 @@ pub(super) fn parse_clients(
             let is_timed = ["rate", "every", "think", "sends"].iter().all(|key| value.get(key).is_none());
             let trace = value.get("trace").filter(|_| value.get("sends").is_none());
             let trace = trace.map(|trace| parse_trace(&trace, is_timed)).transpose()?;
-            let entry = parse_entry(&value, index, trace.as_deref(), cluster, contacts, run_duration, &used_numbers)?;
-            total.add(&value, cluster, estimate_operations(&entry.population, trace.as_deref(), client_rtt))?;
+            let rows = trace.as_ref().map(|parsed| &*parsed.trace);
+            let entry = parse_entry(&value, index, rows, cluster, others.contacts.as_ref(), run_duration, &used_numbers)?;
+            total.add(&value, cluster, estimate_operations(&entry.population, rows, client_rtt))?;
             let first_key = value.optional("keys", parse_first_key)?.filter(|first_key| *first_key > 0);
             settings.first_keys.extend(first_key.map(|first_key| (entry.population.number, first_key)));
-            settings.traces.extend(trace.map(|trace| (entry.population.number, trace)));
+            if rows.is_none_or(|rows| rows.keys.is_empty()) {
+                highest_key = highest_key.max(highest_drawn_key(&entry, first_key.unwrap_or(0)));
+            }
+            traces.extend(trace.map(|trace| (entry.population.number, trace)));
             Ok(entry)
         };
         if let Some(entry) = problems.record(parse()) {
             used_numbers.insert(entry.population.number);
             entries.push(entry);
         }
+    }
+    if problems.record(number_keys(&mut traces, highest_key)).is_some() {
+        settings
+            .traces
+            .extend(traces.into_iter().filter_map(|(number, parsed)| Some((number, problems.record(parsed.finish())?))));
     }
     (entries, settings)
 }

@@ -79,12 +79,13 @@ pub(crate) fn parse_workload(
     let session = section.get("trace").filter(is_editing_session);
     let editing_session = session.as_ref().and_then(|trace| problems.record(parse_editing_session(trace, cluster, &mut total)));
     let contacts = problems.optional(&section, "contacts", |contacts| parse_node_set(contacts, cluster)).or(default_contacts);
+    let others = Workload { planned_operations, editing_session, contacts, ..Workload::default() };
     let (populations, population_settings) =
-        parse_clients(&section, cluster, contacts.as_ref(), run_duration, client_rtt, &mut total, problems);
+        parse_clients(&section, cluster, &others, run_duration, client_rtt, &mut total, problems);
     if let Some(trace) = session {
-        problems.record(check_no_other_writes(&trace, &planned_operations, &populations));
+        problems.record(check_no_other_writes(&trace, &others.planned_operations, &populations));
     }
-    Workload { planned_operations, editing_session, populations, population_settings, contacts }
+    Workload { populations, population_settings, ..others }
 }
 
 /// Parses the keys of an entry that are specific to its kind of operation.

@@ -1,6 +1,7 @@
 //! Finds the columns of a trace and their units, from the keys of the scenario and from the header.
 
 use super::OPERATION_WORDS;
+use super::values::{is_day, is_time_of_day};
 use crate::text::cells::numbers::{time_unit, words};
 use crate::text::cells::{Cell, ColumnChoice, Diagnostic};
 use crate::text::error::ParseResult;
@@ -117,6 +118,15 @@ pub(super) struct Layout {
     pub(super) has_header: bool,
     /// In the order of their roles.
     pub(super) columns: Vec<Column>,
+    /// The indices of the day and of the time of day, if the time takes two columns.
+    pub(super) split_time: Option<[usize; 2]>,
+}
+
+/// The indices of a day and a time of day that stand side by side in the row, if `index` is one of them.
+fn find_split_time(row: &[Cell<'_>], index: usize) -> Option<[usize; 2]> {
+    let text = |index: usize| row.get(index).map_or("", |cell| cell.text);
+    let pairs = [index + 1, index.saturating_sub(1)].into_iter().flat_map(|other| [[index, other], [other, index]]);
+    pairs.into_iter().find(|[day, time]| is_day(text(*day)) && is_time_of_day(text(*time)))
 }
 
 impl Choices {
@@ -157,15 +167,22 @@ impl Choices {
         own.or_else(|| usual().map(|(operation, _)| Some(*operation)))
     }
 
-    /// Finds the columns, given the first row of the file.
-    pub(super) fn layout(&self, first_row: &[Cell<'_>], warnings: &mut Vec<Diagnostic>) -> Result<Layout, Diagnostic> {
+    /// Finds the columns, given the first row of the file and a `sample` of its requests.
+    pub(super) fn layout(
+        &self,
+        first_row: &[Cell<'_>],
+        sample: &[Cell<'_>],
+        warnings: &mut Vec<Diagnostic>,
+    ) -> Result<Layout, Diagnostic> {
         let has_header = self.is_header(first_row);
         let mut columns: Vec<Column> = Vec::new();
         for ((role, ..), (choice, unit)) in ROLES.into_iter().zip(&self.columns) {
             let has_times = columns.first().is_some_and(|column| column.role == Role::Time);
             let index = match choice {
                 Choice::Column(choice) => Some(choice.find(first_row, role.key())?),
-                Choice::Automatic if has_header && !(role == Role::Gap && has_times) => self.find_by_name(role, first_row)?,
+                Choice::Automatic if has_header && !(role == Role::Gap && has_times) => {
+                    self.find_by_name(role, first_row, sample)?
+                }
                 _ => None,
             };
             let Some(index) = index else { continue };
@@ -176,10 +193,18 @@ impl Choices {
             }
             columns.push(Column { role, index, unit: unit.or(header_unit) });
         }
-        self.check_complete(&columns, &first_row[0])?;
+        self.check_complete(&columns, first_row, sample)?;
+        let split_time =
+            columns.first().filter(|column| column.role == Role::Time).and_then(|time| find_split_time(sample, time.index));
+        let is_part_of_time = |index: usize| split_time.is_some_and(|indices| indices.contains(&index));
+        if let Some(column) = columns.iter().find(|column| column.role != Role::Time && is_part_of_time(column.index)) {
+            let advice = "the date and the time of day count as two columns";
+            let message = format!("this is a part of the time, and cannot be the {}; {advice}", column.role.key());
+            return Err(sample[column.index].diagnostic(message));
+        }
         let is_ignored = |(index, cell): &(usize, &Cell<'_>)| {
             let is_times = !self.is_timed && (Role::Time.is_named_by(cell.text) || Role::Gap.is_named_by(cell.text));
-            !cell.text.is_empty() && !is_times && columns.iter().all(|column| column.index != *index)
+            !cell.text.is_empty() && !is_times && !is_part_of_time(*index) && columns.iter().all(|column| column.index != *index)
         };
         let ignored: Vec<String> = first_row.iter().enumerate().filter(is_ignored).map(|(_, cell)| quoted(cell.text)).collect();
         let has_choices =
@@ -188,7 +213,7 @@ impl Choices {
             let advice = "to use one, name it as the trace's operation, key, size or service-time";
             warnings.push(first_row[0].diagnostic(format!("these columns are ignored: {}; {advice}", ignored.join(", "))));
         }
-        Ok(Layout { has_header, columns })
+        Ok(Layout { has_header, columns, split_time })
     }
 
     fn is_header(&self, row: &[Cell<'_>]) -> bool {
@@ -203,18 +228,24 @@ impl Choices {
     }
 
     /// Leaves out the columns that the scenario has chosen for another role.
-    fn find_by_name(&self, role: Role, header: &[Cell<'_>]) -> Result<Option<usize>, Diagnostic> {
+    fn find_by_name(&self, role: Role, header: &[Cell<'_>], sample: &[Cell<'_>]) -> Result<Option<usize>, Diagnostic> {
         let is_chosen = |index: usize| {
             self.columns
                 .iter()
                 .any(|(choice, _)| matches!(choice, Choice::Column(choice) if choice.find(header, "") == Ok(index)))
         };
         let mut found = (0..header.len()).filter(|index| role.is_named_by(header[*index].text) && !is_chosen(*index));
-        match (found.next(), found.next()) {
+        let first = found.next();
+        let split_time = first.filter(|_| role == Role::Time).and_then(|first| find_split_time(sample, first));
+        match (first, found.find(|index| split_time.is_none_or(|indices| !indices.contains(index)))) {
             (Some(first), Some(second)) => {
                 let (key, first_name, second_name) = (role.key(), quoted(header[first].text), quoted(header[second].text));
-                let message =
-                    format!("both {first_name} and {second_name} may be the {key}; add {key} = {first_name} to the trace");
+                let mut message = format!(
+                    "both {first_name} and {second_name} may be the {key}; add {key} = {first_name} or {key} = {second_name} to the trace"
+                );
+                if role == Role::Time {
+                    message += ". If they are parts of one time, write them side by side, as 2023-11-16 and 18:15:46.68";
+                }
                 Err(header[second].diagnostic(message))
             }
             (only, _) => Ok(only),
@@ -222,13 +253,22 @@ impl Choices {
     }
 
     /// Fails if the pace is missing, or if a key of the scenario describes a column that the trace lacks.
-    fn check_complete(&self, columns: &[Column], first_cell: &Cell<'_>) -> Result<(), Diagnostic> {
+    fn check_complete(&self, columns: &[Column], first_row: &[Cell<'_>], sample: &[Cell<'_>]) -> Result<(), Diagnostic> {
+        let first_cell = &first_row[0];
         let has = |key: &str| columns.iter().any(|column| column.role.unit_key() == Some(key) || column.role.key() == key);
         if self.is_timed && !has("time-unit") {
-            return Err(first_cell.diagnostic(
-                "the trace has no column of times; choose its columns by name or number, as in trace = { file = \"…\", time = 1, key = 2 }, \
-                 or give its clients a \"rate\"",
-            ));
+            let advice = match (0..sample.len()).find_map(|index| find_split_time(sample, index)) {
+                Some([day, time]) => format!(
+                    "add time = {0} to the trace for the date in column {0} and the time of day in column {1}, and choose its key or \
+                     other columns by number too",
+                    day + 1,
+                    time + 1
+                ),
+                None => "choose its columns by name or number, as in trace = { file = \"…\", time = 1, key = 2 }, or give its clients \
+                         a \"rate\". A time is a number or a date such as 2023-11-16 18:15:46.68; convert any other form"
+                    .to_string(),
+            };
+            return Err(first_cell.diagnostic(format!("the trace has no column of times; {advice}")));
         }
         let with_unit = ROLES.iter().zip(&self.columns).filter(|(_, (_, unit))| unit.is_some());
         let mut described = with_unit.filter_map(|((role, key, _), _)| Some((role.unit_key()?, *key)));

@@ -1,6 +1,7 @@
 //! Parses `trace`, a table of recorded requests that a population of clients replays. `layout` finds the columns, `rows` reads
-//! them, and this module turns the recorded times into those of the run.
+//! them, `keys` numbers their keys, and this module turns the recorded times into those of the run.
 
+mod keys;
 mod layout;
 mod rows;
 mod unused;
@@ -13,6 +14,8 @@ use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use super::written::to_json;
 use crate::report::escape::one_line;
+use keys::KeyName;
+pub(super) use keys::{highest_drawn_key, highest_planned_key, number_keys};
 use layout::Choices;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::{Nanos, SECOND, format_duration};
@@ -61,14 +64,56 @@ pub(super) fn is_editing_session(value: &SpannedValue<'_>) -> bool {
         Ok(text) if is_inline(text) => value.inline_json().is_some(),
         Ok(path) => {
             let starts_as_json = |bytes: &[u8]| matches!(bytes.trim_ascii_start().first(), Some(b'{' | b'['));
-            path.contains(".json") || value.included_up_to(TRACE_BYTES_MAX).map_or(true, |file| starts_as_json(file.bytes()))
+            let is_session = |bytes: &[u8]| (path.contains(".json") || starts_as_json(bytes)) && !is_json_lines(bytes);
+            value.included_up_to(TRACE_BYTES_MAX).map_or(true, |file| is_session(file.bytes()))
         }
         Err(_) => false,
     }
 }
 
+/// Whether the first two lines each hold an object, which no JSON document does.
+fn is_json_lines(bytes: &[u8]) -> bool {
+    let lines = bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii).take(2);
+    lines.filter(|line| line.starts_with(b"{") && line.ends_with(b"}")).count() == 2
+}
+
+/// A trace whose keys are not final until [`number_keys`] has seen all traces of the scenario.
+pub(super) struct ParsedTrace<'a> {
+    pub(super) trace: Arc<RequestTrace>,
+    /// What the keys stand for, by index. Empty if the keys are the recorded numbers.
+    key_names: Vec<KeyName<'a>>,
+    first_key: Option<u32>,
+    value: SpannedValue<'a>,
+    /// The scenario's table, without its speed.
+    written: serde_json::Value,
+    file_name: Option<&'a str>,
+}
+
+impl ParsedTrace<'_> {
+    /// Whether a scenario that quorate writes refers to the file.
+    fn is_long(&self) -> bool {
+        self.file_name.is_some() && self.trace.row_count > LISTED_ROWS_MAX
+    }
+
+    /// Checks the digest, and completes the reference to the file of a long trace.
+    pub(super) fn finish(mut self) -> ParseResult<Arc<RequestTrace>> {
+        if self.trace.reference.is_some() {
+            return Ok(self.trace);
+        }
+        let digest = digest(&self.trace);
+        if let Some(expected) = self.value.get("digest").filter(|expected| expected.text().ok() != Some(&digest)) {
+            return Err(expected.problem(format!("the rows have the digest \"{digest}\"; restore the file, or remove this key")));
+        }
+        if self.is_long() {
+            (self.written["file"], self.written["digest"]) = (self.file_name.into(), digest.into());
+            Arc::make_mut(&mut self.trace).reference = Some(self.written.to_string());
+        }
+        Ok(self.trace)
+    }
+}
+
 /// Parses a trace. Unless it `is_timed`, the clients have a pace of their own, and the recorded times are unused.
-pub(super) fn parse_trace(value: &SpannedValue<'_>, is_timed: bool) -> ParseResult<Arc<RequestTrace>> {
+pub(super) fn parse_trace<'a>(value: &SpannedValue<'a>, is_timed: bool) -> ParseResult<ParsedTrace<'a>> {
     let mut timing_keys = ["time", "gap", "time-unit", "origin", "spread", "speed"].into_iter().filter_map(|key| value.get(key));
     if let Some(key) = timing_keys.find(|key| !is_timed && !matches!(key.node.content, Content::Boolean(false))) {
         return Err(key.problem("has no effect, because \"rate\", \"every\" or \"think\" sets the pace; remove one of the keys"));
@@ -78,16 +123,19 @@ pub(super) fn parse_trace(value: &SpannedValue<'_>, is_timed: bool) -> ParseResu
     written.as_object_mut().and_then(|table| table.shift_remove("speed"));
     if let Some(known) = value.context.files.known_trace(&written.to_string()) {
         let is_same = known.speed_ppm == speed_ppm;
-        return Ok(if is_same { known.clone() } else { Arc::new(RequestTrace { speed_ppm, ..RequestTrace::clone(known) }) });
+        let trace = if is_same { known.clone() } else { Arc::new(RequestTrace { speed_ppm, ..RequestTrace::clone(known) }) };
+        return Ok(ParsedTrace { trace, key_names: Vec::new(), first_key: None, value: value.clone(), written, file_name: None });
     }
     let choices = Choices::parse(value, is_timed)?;
     let (origin, spread) = (value.optional("origin", parse_origin)?, value.optional("spread", SpannedValue::boolean)?);
-    let read = |text: &str, warnings: &mut Vec<Diagnostic>| {
-        let rows = read_rows(text, &choices, warnings)?;
+    let mut key_names = Vec::new();
+    let read = |text: &'a str, warnings: &mut Vec<Diagnostic>| {
+        let rows;
+        (rows, key_names) = read_rows(text, &choices, warnings)?;
         arrange(rows, origin, spread, warnings)
     };
     let source = if value.is_table() { value.require("file")? } else { value.clone() };
-    let (mut trace, file_name) = match source.text().ok().filter(|text| is_inline(text)) {
+    let (trace, file_name) = match source.text().ok().filter(|text| is_inline(text)) {
         Some(text) => (parse_inline(&source, text, read)?, None),
         None => {
             let file = source.included_up_to(TRACE_BYTES_MAX)?;
@@ -99,22 +147,19 @@ pub(super) fn parse_trace(value: &SpannedValue<'_>, is_timed: bool) -> ParseResu
             "has no operations, keys or service times to replay; to replay its times, remove \"rate\", \"every\" or \"think\"",
         ));
     }
-    let digest = digest(&trace);
-    if let Some(expected) = value.get("digest").filter(|expected| expected.text().ok() != Some(&digest)) {
-        return Err(expected.problem(format!("the rows have the digest \"{digest}\"; restore the file, or remove this key")));
-    }
-    if let Some(file_name) = file_name.filter(|_| trace.row_count > LISTED_ROWS_MAX) {
-        (written["file"], written["digest"]) = (file_name.into(), digest.into());
-        trace.reference = Some(written.to_string());
-    }
-    Ok(Arc::new(RequestTrace { speed_ppm, ..trace }))
+    let first_key = value.optional("first-key", |first_key| match trace.keys.is_empty() {
+        true => Err(first_key.problem("has no effect, because the trace has no column of keys; remove this key")),
+        false => first_key.integer(0..=u32::MAX),
+    })?;
+    let trace = Arc::new(RequestTrace { speed_ppm, ..trace });
+    Ok(ParsedTrace { trace, key_names, first_key, value: value.clone(), written, file_name })
 }
 
 /// Reads rows that the scenario lists. Their positions in the scenario are unknown, so a message names the line within the text.
-fn parse_inline(
+fn parse_inline<'a>(
     source: &SpannedValue<'_>,
-    text: &str,
-    read: impl FnOnce(&str, &mut Vec<Diagnostic>) -> Result<RequestTrace, Diagnostic>,
+    text: &'a str,
+    read: impl FnOnce(&'a str, &mut Vec<Diagnostic>) -> Result<RequestTrace, Diagnostic>,
 ) -> ParseResult<RequestTrace> {
     let locate = |found: Diagnostic| format!("line {}: {}", line_column(text.as_bytes(), found.span.start).0, found.message);
     let mut warnings = Vec::new();
@@ -136,7 +181,9 @@ fn parse_speed(value: &SpannedValue<'_>) -> ParseResult<u64> {
 
 fn parse_origin(value: &SpannedValue<'_>) -> ParseResult<Nanos> {
     match &value.node.content {
-        Content::Text(text) | Content::Date(text) => values::parse_date(text).map_or_else(|| value.duration(), Ok),
+        Content::Text(text) | Content::Date(text) => {
+            values::parse_date(text).or_else(|| values::parse_compact_date(text)).map_or_else(|| value.duration(), Ok)
+        }
         _ => value.duration(),
     }
 }
@@ -252,7 +299,12 @@ pub(super) fn check_entry(entry: &SpannedValue<'_>, trace: &RequestTrace, mix: &
         [("mix", "operation", !trace.operations.is_empty()), ("keys", "key", !trace.keys.is_empty())]
     {
         if let Some(value) = entry.get(key).filter(|_| is_recorded) {
-            let advice = format!("remove this key, or write {column} = false in \"trace\"");
+            let advice = match value.get("first") {
+                Some(first) => {
+                    format!("for a range of their own, remove this key and write first-key = {} in \"trace\"", first.describe())
+                }
+                None => format!("remove this key, or write {column} = false in \"trace\""),
+            };
             return Err(value.problem(format!("has no effect, because the trace has the {column} of each row; {advice}")));
         }
     }

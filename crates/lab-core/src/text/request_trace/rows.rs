@@ -1,11 +1,11 @@
 //! Reads the rows of a trace into columns, one row at a time.
 
+use super::keys::{KeyName, KeyNames};
 use super::layout::{Choices, Column, Layout, Role};
-use super::values::{parse_date, parse_scaled, unit_of_clock};
+use super::values::{is_day, is_time_of_day, parse_compact_date, parse_date, parse_day_and_time, parse_scaled, unit_of_clock};
 use crate::text::cells::numbers::{self, MarkExamples, NumberFormat};
 use crate::text::cells::{self, Cell, Diagnostic, Repeated, SPACES, Shape};
 use crate::units::quoted;
-use quorate_engine::collections::HashMap;
 use quorate_engine::time::Nanos;
 use quorate_engine::workload::{RecordedOperation, RequestTrace};
 
@@ -16,12 +16,22 @@ pub(super) struct Rows {
     pub(super) has_gaps: bool,
 }
 
-pub(super) fn read_rows(text: &str, choices: &Choices, warnings: &mut Vec<Diagnostic>) -> Result<Rows, Diagnostic> {
+/// Also returns what the keys stand for, unless they are all numbers.
+pub(super) fn read_rows<'a>(
+    text: &'a str,
+    choices: &Choices,
+    warnings: &mut Vec<Diagnostic>,
+) -> Result<(Rows, Vec<KeyName<'a>>), Diagnostic> {
+    if super::is_json_lines(text.as_bytes()) || text.trim_start_matches(['[', ' ', '\r', '\n']).starts_with("{\"") {
+        let advice = "convert it to CSV with a header such as time,operation,key";
+        return Err(Diagnostic::new(0..0, format!("a trace of requests cannot be JSON or JSON Lines; {advice}")));
+    }
     let shape = detect_shape(text);
-    let Some(first_row) = cells::first_records(text, shape, 1)?.0.pop() else {
+    let first_rows = cells::first_records(text, shape, 2)?.0;
+    let Some(first_row) = first_rows.first() else {
         return Err(Diagnostic::new(0..0, "the file is empty; start with a header such as time,operation,key"));
     };
-    let layout = choices.layout(&first_row, warnings)?;
+    let layout = choices.layout(first_row, &first_rows[first_rows.len() - 1], warnings)?;
     let read = |formats: &[NumberFormat], warnings: &mut Vec<Diagnostic>| {
         let mut reader = Reader::new(choices, &layout, formats.to_vec(), first_row.len());
         let mut is_header = layout.has_header;
@@ -48,7 +58,7 @@ pub(super) fn read_rows(text: &str, choices: &Choices, warnings: &mut Vec<Diagno
     trace.keys.shrink_to_fit();
     trace.sizes.shrink_to_fit();
     trace.service_times.shrink_to_fit();
-    Ok(Rows { trace, has_gaps: layout.columns.iter().any(|column| column.role == Role::Gap) })
+    Ok((Rows { trace, has_gaps: layout.columns.iter().any(|column| column.role == Role::Gap) }, reader.key_names))
 }
 
 /// In a single column, spaces and commas belong to the value, as in `gap (ms)` and `0,5`.
@@ -72,7 +82,9 @@ struct Reader<'c, 'a> {
     clock: Nanos,
     /// The unit of times for which nothing states one. The first row decides.
     guessed_unit: Option<Nanos>,
-    key_numbers: KeyNumbers<'a>,
+    split_time: Option<[usize; 2]>,
+    key_indices: KeyNames<'a>,
+    key_names: Vec<KeyName<'a>>,
     unsorted: Repeated,
 }
 
@@ -87,7 +99,9 @@ impl<'c, 'a> Reader<'c, 'a> {
             trace: RequestTrace::default(),
             clock: 0,
             guessed_unit: None,
-            key_numbers: KeyNumbers::default(),
+            split_time: layout.split_time,
+            key_indices: KeyNames::default(),
+            key_names: Vec::new(),
             unsorted: Repeated::default(),
         }
     }
@@ -109,7 +123,7 @@ impl<'c, 'a> Reader<'c, 'a> {
                 role if cell.text.is_empty() => {
                     return Err(cell.diagnostic(format!("the {} is missing; write it, or remove the row", role.key())));
                 }
-                Role::Time => time = Some(self.time(position, cell)?),
+                Role::Time => time = Some(self.time(position, cell, row)?),
                 Role::Gap => {
                     self.clock = self.clock.saturating_add(self.number(position, cell, None)?);
                     time = Some(self.clock);
@@ -121,7 +135,7 @@ impl<'c, 'a> Reader<'c, 'a> {
                     }
                     None => return Ok(()),
                 },
-                Role::Key => self.key_numbers.push(cell.text, &mut self.trace.keys),
+                Role::Key => self.key_indices.push(cell.text, &mut self.trace.keys, &mut self.key_names),
                 Role::Size => {
                     let size = u32::try_from(self.number(position, cell, Some(1))?);
                     self.trace.sizes.push(size.map_err(|_| cell.diagnostic("this size is too large; write less than 4 GiB"))?);
@@ -137,9 +151,21 @@ impl<'c, 'a> Reader<'c, 'a> {
         Ok(())
     }
 
-    fn time(&mut self, position: usize, cell: &Cell<'a>) -> Result<Nanos, Diagnostic> {
-        let time = match parse_date(cell.text) {
+    fn time(&mut self, position: usize, cell: &Cell<'a>, row: &[Cell<'a>]) -> Result<Nanos, Diagnostic> {
+        let has_no_unit = self.columns[position].unit.or(self.guessed_unit).is_none();
+        let date = match self.split_time.map(|indices| indices.map(|index| row.get(index).map_or("", |cell| cell.text))) {
+            Some([day, time]) => Some(parse_day_and_time(day, time).ok_or_else(|| {
+                let (day, time) = (quoted(day), quoted(time));
+                cell.diagnostic(format!("cannot read {day} and {time} as the time; write them as 2023-11-16 and 18:15:46.68"))
+            })?),
+            None => parse_date(cell.text).or_else(|| has_no_unit.then(|| parse_compact_date(cell.text))?),
+        };
+        let time = match date {
             Some(date) => date,
+            None if is_time_of_day(cell.text) || cell.text.contains(['-', '/']) && is_day(cell.text) => {
+                let advice = "put a date such as 2023-11-16 and a time of day such as 18:15:46.68 in one cell, or side by side";
+                return Err(cell.diagnostic(format!("{} is only a part of the time; {advice}", quoted(cell.text))));
+            }
             None => {
                 self.guessed_unit = self.guessed_unit.or_else(|| unit_of_clock(cell.text));
                 self.number(position, cell, self.guessed_unit)?
@@ -186,37 +212,4 @@ fn unknown_operation(cell: &Cell<'_>) -> Diagnostic {
     cell.diagnostic(format!(
         "unknown operation {word}; add reads = [{word}] to the trace, or list it in updates, removes or skip"
     ))
-}
-
-/// Keeps keys that are all 32-bit numbers. Otherwise it numbers the keys from 0, in the order of their first rows.
-#[derive(Default)]
-struct KeyNumbers<'a> {
-    is_renumbering: bool,
-    of_numbers: HashMap<u32, u32>,
-    of_texts: HashMap<&'a str, u32>,
-}
-
-impl<'a> KeyNumbers<'a> {
-    fn push(&mut self, text: &'a str, keys: &mut Vec<u32>) {
-        // `07` and `+7` are other keys than `7`.
-        let number = text.parse::<u32>().ok().filter(|_| text == "0" || !text.starts_with(['0', '+']));
-        if number.is_none() && !std::mem::replace(&mut self.is_renumbering, true) {
-            keys.iter_mut().for_each(|key| *key = self.renumber(*key));
-        }
-        let next = self.count();
-        keys.push(match number {
-            Some(number) if self.is_renumbering => self.renumber(number),
-            Some(number) => number,
-            None => *self.of_texts.entry(text).or_insert(next),
-        });
-    }
-
-    fn renumber(&mut self, number: u32) -> u32 {
-        let next = self.count();
-        *self.of_numbers.entry(number).or_insert(next)
-    }
-
-    fn count(&self) -> u32 {
-        (self.of_numbers.len() + self.of_texts.len()) as u32
-    }
 }

@@ -45,6 +45,34 @@ pub(super) fn parse_date(text: &str) -> Option<Nanos> {
     Some(minutes * 60 * SECOND + nanos)
 }
 
+/// Parses a date without separators, such as `20231116181546`, `20231116181546680` or `20231116T181546.68Z`.
+pub(super) fn parse_compact_date(text: &str) -> Option<Nanos> {
+    let (day, time) = text.split_at_checked(8).filter(|(day, _)| is_digits(day))?;
+    let (time, rest) = time.trim_start_matches(['T', ' ']).split_at_checked(6).filter(|(time, _)| is_digits(time))?;
+    let point = if rest.len() == 3 && is_digits(rest) { "." } else { "" };
+    // Any other number of digits is a count of some unit.
+    if point.is_empty() && rest.starts_with(|first: char| first.is_ascii_digit()) {
+        return None;
+    }
+    parse_day_and_time(day, &format!("{}:{}:{}{point}{rest}", &time[..2], &time[2..4], &time[4..]))
+}
+
+/// Parses a day such as `2023-11-16` or `20231116` with a time of day such as `18:15:46.68`.
+pub(super) fn parse_day_and_time(day: &str, time: &str) -> Option<Nanos> {
+    match day.len() == 8 && is_digits(day) {
+        true => parse_date(&format!("{}-{}-{} {time}", &day[..4], &day[4..6], &day[6..])),
+        false => parse_date(&format!("{day} {time}")),
+    }
+}
+
+pub(super) fn is_day(text: &str) -> bool {
+    parse_day_and_time(text, "00:00").is_some()
+}
+
+pub(super) fn is_time_of_day(text: &str) -> bool {
+    text.contains(':') && parse_day_and_time("2000-01-01", text).is_some()
+}
+
 fn field(text: &str, min: u64, max: u64) -> Option<u64> {
     text.parse().ok().filter(|number| is_digits(text) && (min..=max).contains(number))
 }

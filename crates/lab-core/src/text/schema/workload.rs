@@ -164,6 +164,8 @@ const TRACE: &[Key] = &[
     key("updates", types::OPERATION_WORDS, "Further words for updates."),
     key("removes", types::OPERATION_WORDS, "Further words for removals."),
     key("skip", types::OPERATION_WORDS, "Operations whose rows are left out."),
+    key("first-key", types::INTEGER,
+        "Number that is added to numeric keys, and from which other keys are numbered. Default: numbers stay, and texts go above all other keys."),
     key("speed", types::NUMBER, "Factor by which the requests arrive faster than recorded. Service times stay. Default: as recorded."),
     key("spread", types::FLAG, "Whether rows with the same time are spaced evenly over one tick of the recording's clock. Default: no."),
     key("origin", types::TRACE_ORIGIN,
