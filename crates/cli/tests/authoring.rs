@@ -149,6 +149,18 @@ fn show_applies_overrides_and_rejects_the_same_errors_as_run() {
     check(&run(&["show", &scenario("gossip/pussh.toml")]), 4, &["did you mean"]);
 }
 
+/// Removes what a description says about the protocol `program`, which only the command has.
+fn remove_program(description: &mut Value) {
+    match description {
+        Value::Array(items) => {
+            items.retain(|item| item != "program" && item["protocols"] != serde_json::json!(["program"]));
+            items.iter_mut().for_each(remove_program);
+        }
+        Value::Object(fields) => fields.values_mut().for_each(remove_program),
+        _ => {}
+    }
+}
+
 #[test]
 fn every_listed_name_can_be_described() {
     let overview = json(&["describe", "--format", "json"]);
@@ -174,8 +186,7 @@ fn every_listed_name_can_be_described() {
     for name in expected {
         let topics: Value = find(&registry, name).iter().map(|topic| topic.to_json(&registry)).collect();
         let mut described = json(&["describe", name, "--format", "json"]);
-        // Only the command has the protocol `program`.
-        described.as_array_mut().unwrap().retain(|topic| topic["protocols"] != serde_json::json!(["program"]));
+        remove_program(&mut described);
         assert_eq!(described, topics);
     }
     for topic in TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(&registry)).map(|topic| topic.to_json(&registry)) {
