@@ -12,7 +12,7 @@ SCENARIO = Path(__file__).resolve().parents[2] / "examples/sessions/scenario.tom
 
 
 def violated_checks(*arguments: str) -> tuple[int, list[str]]:
-    server = json.dumps([sys.executable, "service.py", "{all:{name}}", *arguments])
+    server = json.dumps([sys.executable, "sessions.py", "{all:{name}}", *arguments])
     command = [os.environ["QUORATE_COMMAND"], "run", str(SCENARIO), "--allow-programs", "--seed", "2", "--format", "json"]
     result = subprocess.run([*command, "--set", f"protocol.program.server={server}"], capture_output=True, check=False)
     return result.returncode, [check["name"] for check in json.loads(result.stdout)["checks"] if check["verdict"] == "violation"]

@@ -1,6 +1,6 @@
 """An HTTP service of login sessions. Each replica pushes all that it knows to its peers twice a second.
 
-usage: service.py PEER,PEER,... [--keep-tombstones]
+usage: sessions.py PEER,PEER,... [--keep-tombstones]
 
 A logout leaves a tombstone, which wins over the session. The mistake: without --keep-tombstones, a replica drops its tombstones
 after GRACE seconds. A peer that was cut off for longer still has the session, and hands it back to all others.
