@@ -2,9 +2,9 @@
 
 use super::Test;
 use crate::cluster::Shared;
+use crate::envelope::shorten;
 use crate::judge::format_time;
 use crate::output::{Output, Stream};
-use quorate_check::visible::one_line;
 use quorate_engine::Time;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::format_duration;
@@ -39,7 +39,7 @@ impl Progress {
             let lines = self.output.add(stream, bytes).into_iter().chain(slice.end.as_ref().map(|_| self.output.finish(stream)));
             let last_lines = &mut self.last_lines[stream as usize];
             for line in lines.filter(|line| !line.trim().is_empty()).map(|line| line.replace(folder, ".")) {
-                last_lines.push_back(shorten(&line));
+                last_lines.push_back(shorten(&line, LINE_LENGTH_MAX));
                 all_lines.push(line);
             }
             last_lines.drain(..last_lines.len().saturating_sub(LINES_MAX));
@@ -52,7 +52,7 @@ impl Progress {
         let mut text = String::new();
         for (stream, caption) in [(Stream::Messages, "output"), (Stream::Errors, "error")] {
             let lines = &mut self.last_lines[stream as usize];
-            lines.extend(Some(shorten(&self.output.finish(stream))).filter(|line| !line.trim().is_empty()));
+            lines.extend(Some(shorten(&self.output.finish(stream), LINE_LENGTH_MAX)).filter(|line| !line.trim().is_empty()));
             if !lines.is_empty() {
                 text += &format!("\nIts standard {caption} ends with:");
                 text.extend(lines.iter().map(|line| format!("\n  | {line}")));
@@ -63,20 +63,13 @@ impl Progress {
     }
 }
 
-fn shorten(line: &str) -> String {
-    match line.char_indices().nth(LINE_LENGTH_MAX) {
-        Some((end, _)) => format!("{}…", one_line(&line[..end])),
-        None => one_line(line).into_owned(),
-    }
-}
-
 pub(crate) fn judge_tests(tests: &mut [Test], shared: &Shared, outcome: &Outcome) -> Vec<(&'static str, Finding)> {
     tests.iter_mut().map(|test| (test.name, test.judge(shared.name(test.node), outcome).on(test.node))).collect()
 }
 
 impl Test {
     fn judge(&mut self, node_name: &str, outcome: &Outcome) -> Finding {
-        let (output, command) = (self.progress.quote(), shorten(&self.client.words.join(" ")));
+        let (output, command) = (self.progress.quote(), shorten(&self.client.words.join(" "), LINE_LENGTH_MAX));
         let started = format_time(Time(self.progress.started.unwrap_or_default()));
         let subject = format!("{command}, started on {node_name} at {started},");
         let violated = |at: u64, words: &str| {
