@@ -234,6 +234,12 @@ fn a_check_that_cannot_judge_does_not_hold() {
     assert_says(&misspelled.line("run s.toml --allow-programs"), 3, &["has no field seat"]);
     let idle = TICKETS.replace("sum(reserve.request.seats) <= 30", "all(r.start < 0 for r in reserve if r.node == 'node-0')");
     assert_says(&with(&idle, "right").line("run s.toml --allow-programs"), 3, &["never-oversold"]);
+    for (seats, status) in [(2, 3), (11, 0)] {
+        let update = format!("workload.updates = {{ at = \"1s\", from = 0, body = {{ type = \"reserve\", seats = {seats} }} }}");
+        let listed = idle.replace(r#"workload.clients = [{ count = 3, rate = "10/s", until = "3s", timeout = "1s" }]"#, &update);
+        let listed = listed.replace("converges = \"sold\"", "read-only = true").replace("agreement =", "# agreement =");
+        check(&with(&listed, "right").line("run s.toml --allow-programs"), status, &[]);
+    }
     let unanswered = TICKETS.replace("operation.reserve", "operation.book").replace("sum(reserve", "sum(book");
     assert_says(&with(&unanswered, "right").line("run s.toml --allow-programs"), 1, &["no book succeeded"]);
 }

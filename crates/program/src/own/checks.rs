@@ -71,20 +71,18 @@ impl OwnCheck {
 
     /// `entries` is the result of [`history::entries`].
     pub(crate) fn judge(&self, shared: &Shared, run: &Run<'_>, entries: &[Value]) -> Result<Finding, OptionError> {
-        let answered = entries.iter().filter(|entry| entry["outcome"] != history::UNKNOWN).count();
         let expression = match &self.form {
             Form::Expression(expression) => expression,
             Form::Command(words) => {
                 let finding = checker::run(shared, self.name, words, entries)?;
-                return Ok(finding.with_cases(answered));
+                return Ok(finding.with_cases(entries.iter().filter(|entry| entry["outcome"] != history::UNKNOWN).count()));
             }
         };
-        let has_generated = run.setup.populations.iter().any(is_generated);
+        let is_listed = shared.options.operations.has_listed() && !run.setup.populations.iter().any(is_generated);
+        let refused = entries.iter().filter(|entry| entry["outcome"] == history::FAILED).count();
         Ok(match expression.judge(entries) {
             // A right program may refuse all of the few requests of a shrunk run.
-            Ok(0) | Err(Failure::Empty(_)) if shared.options.operations.has_listed() && answered > 0 && !has_generated => {
-                Finding::default().with_cases(answered)
-            }
+            Ok(0) | Err(Failure::Empty(_)) if is_listed && refused > 0 => Finding::default().with_cases(refused),
             Ok(0) => Finding::nothing_seen("no operation is of the types, outcomes and conditions that the expression names"),
             Ok(cases) => Finding::default().with_cases(cases),
             Err(Failure::Empty(reason)) => Finding::nothing_seen(reason),

@@ -121,7 +121,8 @@ impl<'a> Evaluator<'a> {
     pub(super) fn is_vacuous(&mut self, term: &'a Term) -> Result<bool, Failure> {
         match &term.kind {
             Kind::Binary("and", left, right) => Ok(self.is_vacuous(left)? && self.is_vacuous(right)?),
-            Kind::Call(Function::All | Function::Unique, list) => Ok(self.items(list)?.is_empty()),
+            Kind::Call(Function::All | Function::Any | Function::Unique, list) => Ok(self.items(list)?.is_empty()),
+            Kind::Not(inner) if matches!(inner.kind, Kind::Call(Function::Any, _)) => self.is_vacuous(inner),
             _ => Ok(false),
         }
     }

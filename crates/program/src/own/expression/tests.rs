@@ -38,6 +38,7 @@ fn expressions_hold_fail_or_say_what_is_wrong() {
         ("2 + 3 * 4 - -7 // 2 == 18 and -7 % 3 == 2 and 1 / 2 == 0.5 and abs(-3) == max(1, 3) and not 2 < 1", "holds for 0"),
         ("sum(r.request.seats > 7 for r in reserve) == 2 or 1 / 0 == 0", "holds for 3"),
         ("all(c.reply.x for c in cancel)", "holds for 0"),
+        ("not any(r.start > 0 for r in reserve if r.node == 'node-0')", "holds for 0"),
         ("all(h.start < 0 for h in history if h.type == 'reserv')", "holds for 0"),
         (
             "set(reserve.reply.ticket) <= set(get_status[0].reply.rows) < set([1, 2, 3]) and len(set([1, 2]) - set([2])) == 1",
