@@ -11,6 +11,8 @@
 pub mod actions;
 mod activations;
 pub mod actor;
+#[doc(hidden)]
+pub mod attachment;
 mod branch;
 mod choices;
 pub mod clock;

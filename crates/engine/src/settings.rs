@@ -80,6 +80,9 @@ pub struct Settings {
     pub faults_before_branches: Vec<Vec<ScheduledFault>>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
+    /// What each seed of a scenario draws, or what this seed has drawn.
+    #[doc(hidden)]
+    pub draws: crate::attachment::Attachment,
 }
 
 /// How a group of hosts serves one kind of message.

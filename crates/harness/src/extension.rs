@@ -10,7 +10,7 @@ use crate::parts::PartTable;
 use crate::registry::{Job, Protocol, ReportDetail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Setup;
-use quorate_engine::{FactKind, MessageKind};
+use quorate_engine::{Actor, FactKind, MessageKind};
 use std::sync::{Arc, OnceLock};
 
 static MARK: [&str; 1] = ["this entry answers Protocol::extension"];
@@ -40,6 +40,8 @@ pub struct Extension {
     pub counts_values: Option<fn(&Job<'_>) -> bool>,
     /// See [`Declaration::ADDED_EVENTS`].
     pub added_events: &'static [&'static str],
+    /// The names of the [checks of actions](quorate_engine::actions).
+    pub action_checks: Vec<&'static str>,
 }
 
 /// The facts and kinds of message before the first of the `added` ones.
@@ -81,6 +83,7 @@ pub(crate) fn answer_for<D: Declaration>(job: &Job<'_>) -> bool {
         timed_checks,
         undecided_metric,
         added_events: D::ADDED_EVENTS,
+        action_checks: D::Actor::ACTION_CHECKS.iter().map(|check| check.name()).collect(),
         uses_recorded_service_times: D::USES_RECORDED_SERVICE_TIMES,
         counts_values: Some(crate::run::counts_values::<D>),
         ..Extension::default()

@@ -19,6 +19,7 @@ pub mod hash_ring;
 pub mod history;
 #[doc(hidden)]
 pub mod hosted;
+pub mod invariants;
 pub mod journal;
 pub mod judge;
 pub mod links;

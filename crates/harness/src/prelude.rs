@@ -20,7 +20,9 @@ pub use crate::version_vector::VersionVector;
 pub use quorate_check::Verdict;
 pub use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 pub use quorate_derive::{Choice, Fact, Message, Metric, Options, Timer, Variant, Wire, metrics};
-pub use quorate_engine::actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim, PromiseResult, require_durable};
+pub use quorate_engine::actions::{
+    ActionCheck, DurableState, Invariant, LeaderActions, LeaderClaim, PromiseResult, require_durable,
+};
 #[doc(hidden)]
 pub use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 pub use quorate_engine::convergence::UpdateGuarantee;

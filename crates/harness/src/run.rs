@@ -12,6 +12,7 @@ use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Replayed, Repor
 use crate::{history, judge, observed, roles};
 use quorate_check::history::History;
 use quorate_check::{Verdict, eventual};
+use quorate_engine::collections::CompactSort;
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::finding::Status;
 use quorate_engine::monitor::UNIQUE_UPDATES;
@@ -160,6 +161,9 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
     let history = |report: &Report| history::history(&D::history(options), &view, &report.outcome.operations);
     check_guarantees(&mut report, D::GUARANTEES, &history);
     D::report(&view, &mut report);
+    // Reports name the harm before the step that led to it.
+    let is_invariant = |name| D::Actor::ACTION_CHECKS.iter().any(|check| check.is_invariant() && check.name() == name);
+    list_last(&mut report, &is_invariant);
     let on_facts = if D::Actor::monitor_sees_messages(options) { &[] } else { <D::Actor as Actor>::Monitor::PROPERTIES };
     let tolerates_liars = D::fault_model(options, job.setup.nodes).tolerates(FaultClass::Byzantine);
     judge::apply_rules(
@@ -172,6 +176,10 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
     report.outcome.ledger.declare_marks(D::MARKS);
     attach_history(job, &mut report, &history);
     report
+}
+
+fn list_last(report: &mut Report, is_last: &dyn Fn(&'static str) -> bool) {
+    report.checks.compact_sort_by_key(|check| is_last(check.name));
 }
 
 fn final_digests<A: Actor>(run: &RunView<'_, A>) -> Vec<eventual::Replica> {

@@ -8,17 +8,20 @@
 //! |---|---|---|
 //! | [`DURABLE_PROMISES`] | [`DurableState`] | sends a promise whose records are not on its disk |
 //! | [`LEADER_ACTIONS`] | [`LeaderActions`] | acts as a leader that it has not announced to be, or is no longer |
+//! | of its own | [`Invariant`] | sends or answers what the invariant forbids |
 //!
 //! Byzantine nodes are exempt. Each check reports only the first violation of each node.
 
 #![warn(missing_docs)]
 
+mod invariants;
 mod leaders;
 mod promises;
 
 use crate::actor::{Actor, Leadership};
 use crate::id::{NodeId, OpId};
 use crate::time::Time;
+pub use invariants::{Input, Invariant, Step};
 pub use leaders::{LeaderActions, LeaderClaim};
 pub use promises::{DurableState, PromiseResult, require_durable};
 use std::collections::BTreeMap;
@@ -34,7 +37,12 @@ pub const LEADER_ACTIONS: &str = "leader-actions";
 pub struct ActionCheck<A: Actor> {
     name: &'static str,
     summary: &'static str,
-    new_checker: fn() -> Box<dyn Checker<A>>,
+    constructor: Constructor<A>,
+}
+
+enum Constructor<A: Actor> {
+    Checker(fn() -> Box<dyn Checker<A>>),
+    Invariant(fn() -> Box<dyn Invariant<A>>),
 }
 
 impl<A: Actor> ActionCheck<A> {
@@ -43,7 +51,7 @@ impl<A: Actor> ActionCheck<A> {
         ActionCheck {
             name: DURABLE_PROMISES,
             summary: "a node sends a vote, an acknowledgement or another promise only when the records that keep it are on its disk",
-            new_checker: || Box::new(promises::PromiseChecker::<D>::default()),
+            constructor: Constructor::Checker(|| Box::new(promises::PromiseChecker::<D>::default())),
         }
     }
 
@@ -52,8 +60,18 @@ impl<A: Actor> ActionCheck<A> {
         ActionCheck {
             name: LEADER_ACTIONS,
             summary: "a node acts as the leader only between its election and its stepping down, and serves nothing under a lease or term that had ended before the request",
-            new_checker: || Box::new(leaders::LeaderChecker::<L>::new()),
+            constructor: Constructor::Checker(|| Box::new(leaders::LeaderChecker::<L>::new())),
         }
+    }
+
+    /// Checks an invariant of the protocol. `summary` states it, such as `a node's term never falls`.
+    pub const fn invariant<I: Invariant<A> + Default>(name: &'static str, summary: &'static str) -> ActionCheck<A> {
+        ActionCheck { name, summary, constructor: Constructor::Invariant(|| Box::new(I::default())) }
+    }
+
+    /// Whether [`ActionCheck::invariant`] has declared the check.
+    pub const fn is_invariant(&self) -> bool {
+        matches!(self.constructor, Constructor::Invariant(_))
     }
 
     /// The name in reports.
@@ -84,6 +102,13 @@ pub struct Reply<'a, A: Actor> {
     pub(crate) invoked_at: Time,
 }
 
+impl<A: Actor> Reply<'_, A> {
+    /// When the client began the operation.
+    pub fn invoked_at(&self) -> Time {
+        self.invoked_at
+    }
+}
+
 /// The state of one check during a run. An error completes the sentence "n1 sends MESSAGE to n2, but …".
 pub(crate) trait Checker<A: Actor> {
     fn boxed_clone(&self) -> Box<dyn Checker<A>>;
@@ -99,23 +124,35 @@ pub(crate) trait Checker<A: Actor> {
 
 /// The checks of one run, each with its name.
 #[doc(hidden)]
-pub struct Checkers<A: Actor>(pub(crate) Vec<(&'static str, Box<dyn Checker<A>>)>);
+pub struct Checkers<A: Actor> {
+    pub(crate) shared: Vec<(&'static str, Box<dyn Checker<A>>)>,
+    pub(crate) invariants: Vec<(&'static str, Box<dyn Invariant<A>>)>,
+}
 
 impl<A: Actor> Checkers<A> {
     pub(crate) fn declared() -> Checkers<A> {
-        Checkers(A::ACTION_CHECKS.iter().map(|check| (check.name, (check.new_checker)())).collect())
+        let mut checkers = Checkers { shared: Vec::new(), invariants: Vec::new() };
+        for check in A::ACTION_CHECKS {
+            match check.constructor {
+                Constructor::Checker(new) => checkers.shared.push((check.name, new())),
+                Constructor::Invariant(new) => checkers.invariants.push((check.name, new())),
+            }
+        }
+        checkers
     }
 }
 
 impl<A: Actor> Clone for Checkers<A> {
     fn clone(&self) -> Checkers<A> {
-        Checkers(self.0.iter().map(|(name, checker)| (*name, checker.boxed_clone())).collect())
+        assert!(self.invariants.is_empty(), "only a search copies a world, and it has no invariants");
+        let shared = self.shared.iter().map(|(name, checker)| (*name, checker.boxed_clone())).collect();
+        Checkers { shared, invariants: Vec::new() }
     }
 }
 
 /// The entry of `node`. The list grows on demand.
 #[inline]
-fn entry_of<T: Default>(by_node: &mut Vec<T>, node: NodeId) -> &mut T {
+pub(crate) fn entry_of<T: Default>(by_node: &mut Vec<T>, node: NodeId) -> &mut T {
     if by_node.len() <= node.index() {
         by_node.resize_with(node.index() + 1, T::default);
     }

@@ -3,15 +3,52 @@
 use super::actor::ErasedActor;
 use super::protocol::ErasedProtocol;
 use super::values::{ErasedMessage, ErasedValue};
-use crate::actions::{Checker, Checkers, Reply};
+use crate::actions::{Checker, Checkers, Input, Invariant, Reply, Step};
 use crate::actor::{Actor, Leadership};
 use crate::id::NodeId;
 use crate::time::Time;
 use std::hash::Hasher;
 
 pub(super) fn erased_checkers<A: Actor>() -> Checkers<ErasedActor> {
-    let erase = |(name, checker)| (name, Box::new(TypedChecker::<A>(checker)) as Box<dyn Checker<ErasedActor>>);
-    Checkers(Checkers::<A>::declared().0.into_iter().map(erase).collect())
+    let Checkers { shared, invariants } = Checkers::<A>::declared();
+    let erase_checker = |(name, checker)| (name, Box::new(TypedChecker::<A>(checker)) as Box<dyn Checker<ErasedActor>>);
+    let erase_invariant = |(name, invariant)| (name, Box::new(TypedInvariant::<A>(invariant)) as Box<dyn Invariant<ErasedActor>>);
+    Checkers {
+        shared: shared.into_iter().map(erase_checker).collect(),
+        invariants: invariants.into_iter().map(erase_invariant).collect(),
+    }
+}
+
+fn typed_reply<'a, A: Actor>(reply: &Reply<'a, ErasedActor>) -> Reply<'a, A> {
+    let Reply { from, operation, request, response, added_options, invoked_at } = *reply;
+    Reply { from, operation, request: request.get(), response: response.get(), added_options, invoked_at }
+}
+
+fn typed_step<'a, A: Actor>(step: &Step<'a, ErasedActor>) -> Step<'a, A> {
+    let Step { at, node, nodes, options, added_options, byzantine } = *step;
+    Step { at, node, nodes, options: &options.typed::<A>().options, added_options, byzantine }
+}
+
+struct TypedInvariant<A: Actor>(Box<dyn Invariant<A>>);
+
+impl<A: Actor> Invariant<ErasedActor> for TypedInvariant<A> {
+    fn note(&mut self, step: &Step<'_, ErasedActor>, input: &Input<'_, ErasedActor>) {
+        let input = match *input {
+            Input::Message(from, message) => Input::Message(from, message.get()),
+            Input::Request(operation, request) => Input::Request(operation, request.get()),
+            Input::Durable(record) => Input::Durable(record.get()),
+            Input::Restart { has_lost_records } => Input::Restart { has_lost_records },
+        };
+        self.0.note(&typed_step(step), &input);
+    }
+
+    fn check_message(&mut self, step: &Step<'_, ErasedActor>, to: NodeId, message: &ErasedMessage) -> Result<(), String> {
+        self.0.check_message(&typed_step(step), to, message.get())
+    }
+
+    fn check_reply(&mut self, step: &Step<'_, ErasedActor>, reply: &Reply<'_, ErasedActor>) -> Result<(), String> {
+        self.0.check_reply(&typed_step(step), &typed_reply(reply))
+    }
 }
 
 struct TypedChecker<A: Actor>(Box<dyn Checker<A>>);
@@ -48,9 +85,7 @@ impl<A: Actor> Checker<ErasedActor> for TypedChecker<A> {
     }
 
     fn check_reply(&self, protocol: &ErasedProtocol, reply: &Reply<'_, ErasedActor>) -> Result<(), String> {
-        let Reply { from, operation, request, response, added_options, invoked_at } = *reply;
-        let reply = Reply { from, operation, request: request.get(), response: response.get(), added_options, invoked_at };
-        self.0.check_reply(&protocol.typed::<A>().options, &reply)
+        self.0.check_reply(&protocol.typed::<A>().options, &typed_reply(reply))
     }
 
     fn hash_state(&self, hasher: &mut dyn Hasher) {

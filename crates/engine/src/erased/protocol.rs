@@ -44,7 +44,8 @@ impl ErasedProtocol {
             new_checkers: erased_checkers::<A>,
             monitor_sees_messages: A::monitor_sees_messages(&options),
             monitored_checks: || {
-                A::Monitor::PROPERTIES.iter().copied().chain(A::ACTION_CHECKS.iter().map(|check| check.name())).collect()
+                let shared = A::ACTION_CHECKS.iter().filter(|check| !check.is_invariant());
+                A::Monitor::PROPERTIES.iter().copied().chain(shared.map(|check| check.name())).collect()
             },
             functions: Rc::new(TypedProtocol::<A> { options, effects: RefCell::default() }),
         }

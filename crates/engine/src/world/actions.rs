@@ -1,7 +1,7 @@
 //! Shows messages, replies and durable records to the [checks of actions](crate::actions).
 
 use super::World;
-use crate::actions::{Checker, Checkers, Reply};
+use crate::actions::{Checker, Checkers, Input, Reply, Step, entry_of};
 use crate::actor::Actor;
 use crate::collections::ChunkSet;
 use crate::context::Effect;
@@ -14,6 +14,21 @@ use std::fmt::Debug;
 /// Evidence shows at most this many characters of a message, which may hold a whole log.
 const SHOWN_CHARS_MAX: usize = 200;
 
+/// The current [`Step`] of a node. A method would borrow the whole world.
+macro_rules! step {
+    ($world:expr, $node:expr) => {
+        $crate::actions::Step {
+            at: $world.now,
+            node: $node,
+            nodes: $world.setup.nodes,
+            options: &$world.options,
+            added_options: &$world.setup.settings().added_options,
+            byzantine: $world.byzantine.ever_byzantine(),
+        }
+    };
+}
+pub(super) use step;
+
 #[derive(Clone)]
 pub(crate) struct Actions<A: Actor> {
     /// Whether a check or the monitor needs to see what nodes send.
@@ -21,38 +36,73 @@ pub(crate) struct Actions<A: Actor> {
     checkers: Checkers<A>,
     /// The checks that each node has violated. A node that breaks a rule usually breaks it with every message.
     violated: ChunkSet<(NodeId, &'static str)>,
+    /// For each node, the number of its durable records. Empty without invariants.
+    durable_counts: Vec<usize>,
 }
 
 impl<A: Actor> Actions<A> {
     pub(super) fn new(options: &A::Options) -> Actions<A> {
         let checkers = A::new_checkers(options);
-        Actions { is_watched: !checkers.0.is_empty() || A::monitor_sees_messages(options), checkers, violated: ChunkSet::new() }
+        let is_watched = !checkers.shared.is_empty() || !checkers.invariants.is_empty() || A::monitor_sees_messages(options);
+        Actions { is_watched, checkers, violated: ChunkSet::new(), durable_counts: Vec::new() }
+    }
+
+    /// A search cannot tell the states of invariants apart.
+    pub(crate) fn remove_invariants(&mut self) {
+        self.checkers.invariants.clear();
+    }
+
+    #[inline(always)]
+    pub(super) fn has_invariants(&self) -> bool {
+        A::MAY_WATCH_ACTIONS && !self.checkers.invariants.is_empty()
+    }
+
+    #[inline(never)]
+    pub(super) fn note(&mut self, step: &Step<'_, A>, input: &Input<'_, A>) {
+        self.checkers.invariants.iter_mut().for_each(|(_, invariant)| invariant.note(step, input));
+    }
+
+    pub(super) fn note_restart(&mut self, step: &Step<'_, A>, record_count: usize) {
+        self.for_each(|checker| checker.on_restart(step.node, record_count));
+        if self.has_invariants() {
+            let durable_count = std::mem::replace(entry_of(&mut self.durable_counts, step.node), record_count);
+            self.note(step, &Input::Restart { has_lost_records: record_count < durable_count });
+        }
     }
 
     #[inline]
     pub(crate) fn for_each(&mut self, mut notify: impl FnMut(&mut dyn Checker<A>)) {
         if A::MAY_WATCH_ACTIONS {
-            self.checkers.0.iter_mut().for_each(|(_, checker)| notify(&mut **checker));
+            self.checkers.shared.iter_mut().for_each(|(_, checker)| notify(&mut **checker));
         }
     }
 
     /// Adds a checker that only listens, unless the protocol has no checks of actions.
     pub(crate) fn add_listener(&mut self, listener: Box<dyn Checker<A>>) {
-        if !self.checkers.0.is_empty() {
-            self.checkers.0.push(("", listener));
+        if !self.checkers.shared.is_empty() {
+            self.checkers.shared.push(("", listener));
         }
     }
 
     pub(crate) fn hash_state(&self, hasher: &mut dyn std::hash::Hasher) {
-        self.checkers.0.iter().for_each(|(_, checker)| checker.hash_state(hasher));
+        self.checkers.shared.iter().for_each(|(_, checker)| checker.hash_state(hasher));
     }
 }
 
-/// Tells the monitor and the checks that `records` of `node` have become durable.
+/// Tells the monitor and the checks that `records` of the step's node have become durable.
 #[inline]
-pub(super) fn report_durable<A: Actor>(monitor: &mut A::Monitor, actions: &mut Actions<A>, node: NodeId, records: &[A::Record]) {
-    monitor.durable(node, records);
-    actions.for_each(|checker| checker.on_durable(node, records));
+pub(super) fn report_durable<A: Actor>(
+    monitor: &mut A::Monitor,
+    actions: &mut Actions<A>,
+    step: &Step<'_, A>,
+    records: &[A::Record],
+) {
+    monitor.durable(step.node, records);
+    actions.for_each(|checker| checker.on_durable(step.node, records));
+    if actions.has_invariants() && !records.is_empty() {
+        *entry_of(&mut actions.durable_counts, step.node) += records.len();
+        records.iter().for_each(|record| actions.note(step, &Input::Durable(record)));
+    }
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
@@ -86,15 +136,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if to.0 >= self.setup.nodes {
             return;
         }
-        for position in 0..self.actions.checkers.0.len() {
-            let (property, checker) = &mut self.actions.checkers.0[position];
+        for position in 0..self.actions.checkers.shared.len() {
+            let (property, checker) = &mut self.actions.checkers.shared[position];
             let (property, message) = (*property, message_of(&self.effects[index]));
             checker.on_send(self.now, from, to);
-            if let Err(reason) = checker.check_message(&self.options, from, to, message)
-                && self.is_new_violation(from, property)
-            {
-                let evidence = format!("{from} sends {} to {to}, but {reason}", abbreviate(message_of(&self.effects[index])));
-                self.record_violation(from, PropertyViolation { property, evidence });
+            if let Err(reason) = checker.check_message(&self.options, from, to, message) {
+                self.blame_message(from, to, index, property, &reason);
+            }
+        }
+        for position in 0..self.actions.checkers.invariants.len() {
+            let (property, ref mut invariant) = self.actions.checkers.invariants[position];
+            if let Err(reason) = invariant.check_message(&step!(self, from), to, message_of(&self.effects[index])) {
+                self.blame_message(from, to, index, property, &reason);
             }
         }
         if A::monitor_sees_messages(&self.options) {
@@ -102,22 +155,34 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
+    #[cold]
+    fn blame_message(&mut self, from: NodeId, to: NodeId, index: usize, property: &'static str, reason: &str) {
+        if self.is_new_violation(from, property) {
+            let evidence = format!("{from} sends {} to {to}, but {reason}", abbreviate(message_of(&self.effects[index])));
+            self.record_violation(from, PropertyViolation { property, evidence });
+        }
+    }
+
     fn check_reply(&mut self, from: NodeId, operation: OpId, index: usize) {
-        for position in 0..self.actions.checkers.0.len() {
-            let Effect::Reply(_, response) = &self.effects[index] else { unreachable!("the effect was matched before") };
-            let request = &self.operations.exchanges[operation.index()].0;
-            let invoked_at = self.operations.outcomes[operation.index()].invoked().unwrap_or(self.now);
-            let (property, ref checker) = self.actions.checkers.0[position];
-            let added_options = &self.setup.settings().added_options;
-            let reply = Reply { from, operation, request, response, added_options, invoked_at };
-            let Err(reason) = checker.check_reply(&self.options, &reply) else {
-                continue;
-            };
+        let Effect::Reply(_, response) = &self.effects[index] else { unreachable!("the effect was matched before") };
+        let request = &self.operations.exchanges[operation.index()].0;
+        let invoked_at = self.operations.outcomes[operation.index()].invoked().unwrap_or(self.now);
+        let step = step!(self, from);
+        let reply = Reply { from, operation, request, response, added_options: step.added_options, invoked_at };
+        let Checkers { shared, invariants } = &mut self.actions.checkers;
+        let shared = shared.iter().map(|(property, checker)| (*property, checker.check_reply(step.options, &reply)));
+        let invariants = invariants.iter_mut().map(|(property, invariant)| (*property, invariant.check_reply(&step, &reply)));
+        let mut violations = Vec::new();
+        for (property, result) in shared.chain(invariants) {
+            let Err(reason) = result else { continue };
             let (request, response) = (abbreviate(request), abbreviate(response));
-            if self.is_new_violation(from, property) {
-                let evidence =
-                    format!("{from} answers {response} to the client of operation {} {request}, but {reason}", operation.0);
-                self.record_violation(from, PropertyViolation { property, evidence });
+            let evidence =
+                format!("{from} answers {response} to the client of operation {} {request}, but {reason}", operation.0);
+            violations.push(PropertyViolation { property, evidence });
+        }
+        for violation in violations {
+            if self.is_new_violation(from, violation.property) {
+                self.record_violation(from, violation);
             }
         }
     }

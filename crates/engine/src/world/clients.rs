@@ -4,11 +4,13 @@
 //! latency, or none. If clients are placed at sites (regions), messages to and from any other replica also cross the link between
 //! that replica and the home. `depth` is the number of messages in the chain that led to an event.
 
+use super::actions::step;
 use super::byzantine::DelayedSend;
 use super::operations::{ClientReply, ReplyBody};
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use super::{StepEntry, World};
+use crate::actions::Input;
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -255,6 +257,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 request
             }
         };
+        if self.actions.has_invariants() {
+            self.actions.note(&step!(self, id), &Input::Request(operation, &request));
+        }
         if self.byzantine.twins.contains(id) {
             return self.pass_request_to_twins(id, depth, operation, request);
         }

@@ -2,9 +2,11 @@
 //! node that is down drops them. Throughout, `depth` is the causal depth: the number of messages in the chain that led to the
 //! event. A *trigger* is a condition, such as the receipt of a message, that starts a fault.
 
+use super::actions::step;
 use super::hosts::{Envelope, WorkItem};
 use super::send::counted_class;
 use super::{Deferred, NodeStatus, World};
+use crate::actions::Input;
 use crate::actor::{Actor, Message, Timer, TimerRole};
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -45,6 +47,9 @@ impl<A: Actor, O: Observer> World<A, O, TimedSchedule<A::Message>> {
         let (from, to, depth) = (NodeId(self.ranks.id(key.rank())), NodeId(destination), tag.depth());
         self.nodes[to.index()].count_delivery(&mut self.observer, key, LinkClass::FIRST, depth, self.schedule.message(&payload));
         self.events += 1;
+        if self.actions.has_invariants() {
+            self.actions.note(&step!(self, to), &Input::Message(from, self.schedule.message(&payload)));
+        }
         // Besides checking invariants, this lets the compiler count the effects of an inlined handler.
         assert!(self.effects.is_empty(), "the effects of the previous handler were not applied");
         assert!(self.effects.capacity() > 0, "`World::new` makes room for effects");
@@ -82,6 +87,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(always)]
     pub(super) fn deliver(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
         self.record_delivery(envelope.key, envelope.class, envelope.origin, to, depth, &envelope.message);
+        if self.actions.has_invariants() {
+            self.actions.note(&step!(self, to), &Input::Message(envelope.origin, &envelope.message));
+        }
         if !self.byzantine.is_honest(to) {
             return self.deliver_to_byzantine(envelope, to, depth);
         }

@@ -4,7 +4,7 @@
 //! therefore has to reschedule only that one event. `depth` is the number of messages in the chain that led to an event, and a
 //! node's `incarnation` is its crash count.
 
-use super::actions::report_durable;
+use super::actions::{report_durable, step};
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actor::Actor;
@@ -201,7 +201,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let disk = &mut self.disks.by_node[id.index()];
         let durable_before = disk.durable_count();
         disk.complete_sync(u64::from(upto));
-        report_durable(&mut self.monitor, &mut self.actions, id, disk.durable_since(durable_before));
+        report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), disk.durable_since(durable_before));
         self.notify_triggers(id, NodeAction::Synced);
         if self.nodes[id.index()].status == NodeStatus::Paused {
             let event = Event::Synced(incarnation, upto);
@@ -232,7 +232,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let disk = &mut self.disks.by_node[id.index()];
         let durable_before = disk.durable_count();
         let (lost, interrupted) = disk.crash(kept_bytes, fault);
-        report_durable(&mut self.monitor, &mut self.actions, id, disk.durable_since(durable_before));
+        report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), disk.durable_since(durable_before));
         self.disks.totals.writes_cut += interrupted;
         self.record_lost_records(lost, fault);
     }
@@ -248,12 +248,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Cuts the log down to its readable records. Returns (damage found, whether the disk was replaced since the last start).
     pub(super) fn read_disk(&mut self, id: NodeId) -> (Option<Damage>, bool) {
         let Some(disk) = self.disks.by_node.get_mut(id.index()) else {
-            self.actions.for_each(|checker| checker.on_restart(id, 0));
+            self.actions.note_restart(&step!(self, id), 0);
             return (None, false);
         };
         let report = disk.recover();
         let (record_count, is_new) = (disk.records().len(), disk.is_new_at_start());
-        self.actions.for_each(|checker| checker.on_restart(id, record_count));
+        self.actions.note_restart(&step!(self, id), record_count);
         self.disks.totals.torn += report.torn;
         self.disks.totals.corrupt += report.corrupt;
         self.record_lost_records(report.lost, report.fault);
@@ -289,7 +289,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn wipe_disk(&mut self, id: NodeId, fault: Option<usize>) -> bool {
         // A running node will still be told that its pending writes are durable, so tell the monitor the same.
         let durable_count = self.disk(id).durable_count();
-        report_durable(&mut self.monitor, &mut self.actions, id, &self.disks.by_node[id.index()].records()[durable_count..]);
+        report_durable(
+            &mut self.monitor,
+            &mut self.actions,
+            &step!(self, id),
+            &self.disks.by_node[id.index()].records()[durable_count..],
+        );
         let Some(lost) = self.disk(id).wipe() else { return false };
         self.disks.totals.wiped += 1;
         self.record_lost_records(lost, fault);

@@ -366,7 +366,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         for node in (0..self.setup.nodes).filter(|node| !absent.contains(NodeId(*node))) {
             let records = self.initial_records(NodeId(node));
-            report_durable(&mut self.monitor, &mut self.actions, NodeId(node), &records);
+            report_durable(&mut self.monitor, &mut self.actions, &actions::step!(self, NodeId(node)), &records);
             self.run_handler(NodeId(node), 0, |actor, ctx| actor.recover(ctx, &records));
         }
     }

@@ -65,6 +65,7 @@ impl ErasedJob<'_> {
     /// A world whose nodes have not started.
     pub(super) fn new_world(&self) -> SearchWorld {
         let mut world = SearchWorld::new(self.setup, &self.protocol, self.workload.clone());
+        world.actions.remove_invariants();
         world.timeline.clear();
         // This creates the disks of all nodes.
         world.set_initial_records(NodeId(0), Vec::new());
