@@ -14,7 +14,7 @@ use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::time::{MICROSECOND, Nanos, SECOND, format_duration};
 use quorate_engine::{Actor, Context};
-pub use rules::{Caution, IdleOption, OptionRules, Preset};
+pub use rules::{Caution, IdleOption, OptionRules, Preset, Promise};
 use std::fmt;
 pub use tables::{Tables, fields_of_table, metric_of_table, table_keys};
 pub use types::{OptionType, OptionValue};

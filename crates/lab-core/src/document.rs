@@ -3,13 +3,13 @@
 use serde_json::{Map, Value};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Step {
+pub(crate) enum Step {
     Key(String),
     Index(usize),
 }
 
 /// Splits the key of an override. The parser of scenarios has already validated it.
-pub(super) fn parse_path(key: &str) -> Vec<Step> {
+pub(crate) fn parse_path(key: &str) -> Vec<Step> {
     let step = |part: &str| match part.strip_suffix(']').and_then(|digits| digits.parse().ok()) {
         Some(index) => Step::Index(index),
         None => Step::Key(part.to_string()),
@@ -17,7 +17,7 @@ pub(super) fn parse_path(key: &str) -> Vec<Step> {
     key.trim().split(['.', '[']).map(step).collect()
 }
 
-pub(super) fn format_path(path: &[Step]) -> String {
+pub(crate) fn format_path(path: &[Step]) -> String {
     let part = |step: &Step| match step {
         Step::Key(key) => format!(".{key}"),
         Step::Index(index) => format!("[{index}]"),
@@ -25,7 +25,7 @@ pub(super) fn format_path(path: &[Step]) -> String {
     path.iter().map(part).collect::<String>().trim_start_matches('.').to_string()
 }
 
-pub(super) fn get<'a>(document: &'a Value, path: &[Step]) -> Option<&'a Value> {
+pub(crate) fn get<'a>(document: &'a Value, path: &[Step]) -> Option<&'a Value> {
     path.iter().try_fold(document, |value, step| match step {
         Step::Key(key) => value.get(key),
         Step::Index(index) => value.get(index),
@@ -33,7 +33,7 @@ pub(super) fn get<'a>(document: &'a Value, path: &[Step]) -> Option<&'a Value> {
 }
 
 /// Returns the value at `path`, and creates missing tables on the way. Returns `None` if the document has another shape.
-pub(super) fn entry<'a>(document: &'a mut Value, path: &[Step]) -> Option<&'a mut Value> {
+pub(crate) fn entry<'a>(document: &'a mut Value, path: &[Step]) -> Option<&'a mut Value> {
     path.iter().try_fold(document, |value, step| match step {
         Step::Key(key) => Some(value.as_object_mut()?.entry(key).or_insert_with(|| Map::new().into())),
         Step::Index(index) => value.get_mut(index),
@@ -41,7 +41,7 @@ pub(super) fn entry<'a>(document: &'a mut Value, path: &[Step]) -> Option<&'a mu
 }
 
 /// Removes the key at `path`, if it exists.
-pub(super) fn remove(document: &mut Value, path: &[Step]) {
+pub(crate) fn remove(document: &mut Value, path: &[Step]) {
     if let (Some((Step::Key(key), parent)), Some(_)) = (path.split_last(), get(document, path))
         && let Some(Value::Object(table)) = entry(document, parent)
     {
@@ -50,7 +50,7 @@ pub(super) fn remove(document: &mut Value, path: &[Step]) {
 }
 
 /// Adapts a path to the document. A scenario may write a list with one entry as a plain table, and the other way round.
-pub(super) fn adapt_path(document: &Value, path: &[Step]) -> Vec<Step> {
+pub(crate) fn adapt_path(document: &Value, path: &[Step]) -> Vec<Step> {
     let mut adapted = Vec::new();
     for step in path {
         match (get(document, &adapted), step) {

@@ -6,6 +6,8 @@ pub mod arithmetic;
 pub mod bundle;
 pub mod compare;
 pub mod describe;
+mod document;
+pub mod draw;
 pub mod expect;
 pub mod explore;
 pub mod figures;

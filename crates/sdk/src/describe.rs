@@ -10,6 +10,7 @@ use crate::output::{CliError, Status, print_as};
 use crate::planted;
 use crate::tables;
 use quorate_check::checks::CHECKS;
+use quorate_harness::options::Promise;
 use quorate_harness::options::{Field, FieldKind, fields_of_table, table_keys};
 use quorate_harness::registry::{MetricInfo, Protocol, Registry, Variant};
 use quorate_lab::describe::{
@@ -164,6 +165,11 @@ fn append_protocol_page(text: &mut String, protocol: &'static Protocol) {
     });
     append_section(text, "Variants with a planted mistake: --set variant=NAME", variants);
     append_section(text, "Checks", protocol.checks.iter().map(|check| (check.name, sentence(check.summary))));
+    let rules = protocol.extension().options;
+    let subjects =
+        |promise: &Promise| if promise.subjects.is_empty() { "Every check".to_string() } else { promise.subjects.join(", ") };
+    let promises = rules.promises().iter().map(|promise| ("-", format!("{}: needs {}.", subjects(promise), promise.needs)));
+    append_section(text, "Promises: draw = true chooses no values that break one", promises);
     let facts = protocol.facts.iter().map(|fact| {
         let leader_note = if fact.leads { " Marks the node as the \"leader\"." } else { "" };
         (fact.name, format!("{}{leader_note}", sentence(fact.summary)))

@@ -65,6 +65,7 @@ pub(crate) fn run_one(
     out: Option<NewResult>,
     guide: Option<&Guide<'_>>,
 ) -> Result<Status, CliError> {
+    let plan = &*plan.for_seed(seed);
     let mut report = run_seed(flags, plan, seed, ReportDetail::Evidence)?;
     let history = take_history(&mut report);
     let failure = (report.verdict == VerdictStatus::Failed).then_some((seed, report.outcome.digest));

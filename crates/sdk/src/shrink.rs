@@ -138,6 +138,9 @@ fn next_steps(reduction: &Reduction, out: &Path, is_first_failure: bool) -> Stri
     steps.push(("Faults", why));
     let mut text = String::new();
     append_wrapped(&mut text, &format!("  {:<LABEL_WIDTH$}", "Control"), &describe_controls(reduction, CONTROLS_SHOWN));
+    if !reduction.drawn.is_empty() {
+        append_wrapped(&mut text, &format!("  {:<LABEL_WIDTH$}", "Drawn"), &reduction.drawn.join("; "));
+    }
     text.extend(steps.iter().map(|(label, words)| format!("  {label:<LABEL_WIDTH$}{}\n", wrap_command(words, 2 + LABEL_WIDTH))));
     text
 }
@@ -210,6 +213,9 @@ fn header_comment(reduction: &Reduction, story: &[Sentence], name: &str, seed: u
     let mut text = format!("# Shrunk from {}, seed {seed}: {}\n", one_line(name), headline(reduction));
     let mut controls = String::new();
     append_wrapped(&mut controls, "Control: ", &describe_controls(reduction, usize::MAX));
+    if !reduction.drawn.is_empty() {
+        append_wrapped(&mut controls, "Drawn: ", &reduction.drawn.join("; "));
+    }
     text.extend(controls.lines().map(|line| format!("# {line}\n")));
     if let Some(sets) = reduction.holds_with.first() {
         text += &format!("# It holds with {}\n", set_flags(sets).join(" "));
@@ -232,6 +238,7 @@ fn to_json(reduction: &Reduction, original_seed: u64, story: &[Sentence], scenar
         "holds_with": reduction.holds_with,
         "controls": reduction.controls,
         "controls_guessed": reduction.is_guessed,
+        "drawn": reduction.drawn,
         "notes": reduction.notes,
         "story": story.iter().map(|sentence| json!({ "at_ns": sentence.at.0, "text": sentence.text })).collect::<Vec<_>>(),
         "scenario": scenario,

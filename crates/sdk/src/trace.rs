@@ -22,6 +22,7 @@ pub(crate) fn write_trace(registry: &Registry, flags: &TraceFlags) -> Result<Sta
             (plan, seed, None)
         }
     };
+    let plan = plan.for_seed(seed);
     let run_error = |failure| match flags.cell {
         Some(_) => classify_failure(&failure, format!("{}, seed {seed}: {failure}", plan.summary)),
         None => run_error(&flags.file, &flags.set, seed, &failure),

@@ -17,7 +17,7 @@ use serde_json::{Map, Value, json};
 const OPERATIONS_MIN: usize = 20;
 
 pub(crate) fn run(scenario: &Scenario<'_>, seed: u64, emit: &mut dyn FnMut(Value)) -> Result<(), Problems> {
-    let plan = &scenario.plan;
+    let plan = &*scenario.plan.for_seed(seed);
     let report = run_seed(plan, seed, Verify::IfExpected).map_err(|failure| scenario.locate(seed, &failure))?;
     let (overview, command) = (report.overview(), scenario.command("run", seed));
     let key_metric = |metric: &KeyMetric| {
@@ -79,7 +79,7 @@ fn section_json(section: &Section) -> Value {
 
 /// Draws the same picture as `quorate trace`.
 fn draw_diagram(scenario: &Scenario<'_>, report: &RunReport<'_>) -> Result<Value, Problems> {
-    let (request, plan, seed) = (scenario.request, &scenario.plan, report.seed);
+    let (request, plan, seed) = (scenario.request, report.plan, report.seed);
     let nodes = request.nodes(plan.nodes)?;
     let selection = match request.time_range()? {
         Some((from, until)) => TraceSelection { from, until, nodes, ..TraceSelection::default() },

@@ -1,4 +1,4 @@
-//! The conditions, presets and warnings of a protocol's options, which [`Field`] has no room for.
+//! The conditions, presets, warnings and promises of a protocol's options, which [`Field`] has no room for.
 
 use super::conditions::{Condition, Scope};
 use super::{Field, OptionError, OptionValue, Options, Values, fields_of_table};
@@ -18,6 +18,19 @@ pub struct OptionRules {
     conditions: Vec<(&'static str, Condition)>,
     presets: Vec<(&'static str, Preset)>,
     cautions: Vec<Caution>,
+    promises: Vec<Promise>,
+    undrawn: Vec<&'static str>,
+    runs_on_any_topology: bool,
+}
+
+/// A combination of options, sizes and faults that the protocol needs in order to keep its guarantees.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Promise {
+    /// The checks and metrics that depend on it. Empty for all.
+    pub subjects: Vec<&'static str>,
+    /// The condition, on the protocol's own options and on the run.
+    pub needs: Condition,
 }
 
 /// An option whose condition is not met.
@@ -66,6 +79,42 @@ impl OptionRules {
         &self.cautions
     }
 
+    /// Declares that these checks hold, and that these metrics stay at their ideal, only if the condition is met. A scenario
+    /// that meets it draws no values that do not.
+    pub fn promise(&mut self, subjects: &[&'static str], needs: Condition) {
+        self.promises.push(Promise { subjects: subjects.to_vec(), needs });
+    }
+
+    /// Like [`OptionRules::promise`], for all checks and metrics.
+    pub fn assume(&mut self, needs: Condition) {
+        self.promise(&[], needs);
+    }
+
+    /// The conditions under which the protocol keeps its guarantees.
+    pub fn promises(&self) -> &[Promise] {
+        &self.promises
+    }
+
+    /// Keeps these options out of a scenario's draws, unless it names them. They choose what is simulated, or make runs slow.
+    pub fn never_draw(&mut self, options: &[&'static str]) {
+        self.undrawn.extend(options);
+    }
+
+    /// Whether `draw = true` includes the option with this [`Field::name`].
+    pub fn is_drawn(&self, option: &str) -> bool {
+        !self.undrawn.contains(&option)
+    }
+
+    /// Declares that the protocol keeps its promises on any connected graph, so that scenarios draw their topology.
+    pub fn allow_any_topology(&mut self) {
+        self.runs_on_any_topology = true;
+    }
+
+    /// Whether [`OptionRules::allow_any_topology`] was called.
+    pub fn allows_any_topology(&self) -> bool {
+        self.runs_on_any_topology
+    }
+
     /// The condition of an option, by its [`Field::name`].
     pub fn condition(&self, option: &str) -> Option<&Condition> {
         self.conditions.iter().find(|(name, _)| *name == option).map(|(_, condition)| condition)
@@ -87,17 +136,37 @@ impl OptionRules {
         found
     }
 
-    /// The options of a run whose conditions are not met, whether or not the scenario sets them.
-    pub fn idle_options(&self, fields: &[Field], job: &Job<'_>) -> Vec<IdleOption> {
-        let mut values = job.options.clone();
-        self.preset_values(fields, job.options).into_iter().for_each(|(path, value)| values.set_value(path, value));
-        for field in fields.iter().filter(|field| field.table_key().is_some()) {
-            for path in tables_with(field.name, job.options).map(|prefix| path_in(&prefix, field)) {
-                if values.get(path).is_none() {
-                    values.set_value(path, field.default_value());
-                }
+    /// Each option of a run with its path and value, also where a preset or the default of a table gives that.
+    pub fn effective_options<'f>(&self, fields: &'f [Field], values: &Values) -> Vec<(&'static str, &'f Field, OptionValue)> {
+        let presets = self.preset_values(fields, values);
+        let mut options = Vec::new();
+        for field in fields {
+            for path in tables_with(field.name, values).map(|prefix| path_in(&prefix, field)) {
+                let preset = || presets.iter().find(|(other, _)| *other == path).map(|(_, value)| value.clone());
+                options.push((path, field, values.get(path).or_else(preset).unwrap_or_else(|| field.default_value())));
             }
         }
+        options
+    }
+
+    fn with_effective_values(&self, fields: &[Field], given: &Values) -> Values {
+        let mut values = given.clone();
+        if !given.table_paths().is_empty() || !self.presets.is_empty() {
+            let omitted = self.effective_options(fields, given).into_iter().filter(|(path, ..)| given.get(path).is_none());
+            omitted.for_each(|(path, _, value)| values.set_value(path, value));
+        }
+        values
+    }
+
+    /// For each of the [promises](OptionRules::promises), whether the run meets its condition.
+    pub fn kept_promises(&self, fields: &[Field], job: &Job<'_>) -> Vec<bool> {
+        let scope = Scope { values: &self.with_effective_values(fields, job.options), table: "", job };
+        self.promises.iter().map(|promise| promise.needs.is_met(&scope)).collect()
+    }
+
+    /// The options of a run whose conditions are not met, whether or not the scenario sets them.
+    pub fn idle_options(&self, fields: &[Field], job: &Job<'_>) -> Vec<IdleOption> {
+        let values = self.with_effective_values(fields, job.options);
         let (mut idle, presets) = (Vec::new(), self.preset_defaults(fields, job.options));
         for (field, condition) in fields.iter().filter_map(|field| Some((field, self.condition(field.name)?))) {
             for table in tables_with(field.name, job.options) {
@@ -122,6 +191,9 @@ fn tables_with(option: &str, values: &Values) -> impl Iterator<Item = String> {
 }
 
 fn path_in(prefix: &str, field: &Field) -> &'static str {
+    if prefix.is_empty() {
+        return field.name;
+    }
     intern(&format!("{prefix}{}", field.name.rsplit('.').next().unwrap_or(field.name)))
 }
 

@@ -84,6 +84,7 @@ fn protocol_json(protocol: &Protocol) -> Value {
         "catalogue": protocol.catalogue,
         "options": protocol.options.iter().map(option).collect::<Vec<_>>(),
         "variants": protocol.variants.iter().map(variant).collect::<Vec<_>>(),
+        "promises": rules.promises().iter().map(|promise| json!({ "subjects": promise.subjects, "needs": promise.needs.to_string() })).collect::<Vec<_>>(),
         "checks": protocol.checks.iter().map(check).collect::<Vec<_>>(),
         "kinds": protocol.kinds.iter().map(|kind| json!({ "name": kind.name, "role": kind.role.name() })).collect::<Vec<_>>(),
         "records": protocol.records,

@@ -124,7 +124,7 @@ fn format_list(items: &[Value], indent: usize) -> String {
 }
 
 /// Formats a value on a single line.
-pub(super) fn format_inline(value: &Value) -> String {
+pub(crate) fn format_inline(value: &Value) -> String {
     match value {
         Value::String(text) => format_text(text),
         Value::Array(items) => format!("[{}]", items.iter().map(format_inline).collect::<Vec<_>>().join(", ")),

@@ -21,6 +21,7 @@ pub use glossary::explain_types;
 pub use json_schema::{json_schema, table_schema};
 pub use keys::{KeyEntry, child_keys, keys, meaning_and_default};
 pub use kind::TopicKind;
+pub(crate) use layout::format_inline;
 pub(crate) use layout::format_scenario;
 pub use layout::plan_to_toml;
 pub use option::{option_default, option_needs, option_takes, option_text};

@@ -108,6 +108,7 @@ impl Search {
     /// # Errors
     /// Fails if the scenario cannot be searched.
     pub fn new(plan: &Plan, request: &ExploreRequest, proceed: Proceed) -> Result<Search, RunFailure> {
+        let plan = &*plan.for_seed(request.seed);
         let (bounds, mut exploration) = bounds_of(plan.links.settings());
         if !exploration.allows_restarts && !exploration.judges_final_states {
             let message = "a search without restarts finds blocked nodes in final states; remove final-states = false";

@@ -65,7 +65,7 @@ pub struct Guide<'p> {
 impl Trial {
     /// The scenario whose run with [`Trial::seed`] is this run.
     pub fn plan(&self, scenario: &Plan) -> Plan {
-        let mut plan = scenario.clone();
+        let mut plan = scenario.for_seed(self.seed).into_owned();
         plan.set_branches(self.branches.clone());
         plan
     }
@@ -75,6 +75,7 @@ impl Trial {
     /// # Errors
     /// Like [`crate::run::run_seed`].
     pub fn run(&self, scenario: &Plan, verify: Verify) -> Result<TrialResult, RunFailure> {
+        let scenario = &*scenario.for_seed(self.seed);
         let mut settings = scenario.links.settings().clone().with_branches(self.branches.clone());
         settings.records_features = true;
         let plan = Plan { links: scenario.links.clone().with_settings(settings), ..scenario.clone() };

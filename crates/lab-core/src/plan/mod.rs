@@ -224,7 +224,21 @@ impl Plan {
         }
     }
 
-    /// Builds the engine setup for the run with this seed.
+    /// Reuses the sampling tables of the distributions that `other` has too, because building them takes longer than a short run.
+    pub(crate) fn share_sampling_tables(&mut self, other: &Plan) {
+        let links = other.links.clone().with_settings(self.links.settings().clone());
+        if self.links == links {
+            self.links = links;
+        }
+        if self.disks == other.disks {
+            self.disks = other.disks.clone();
+        }
+        if self.hosts == other.hosts {
+            self.hosts = other.hosts.clone();
+        }
+    }
+
+    /// Builds the engine setup for the run with this seed. The key `draw` has no effect here; see [`Plan::for_seed`].
     pub fn setup(&self, seed: u64) -> Setup {
         let populations = self.populations_of(seed);
         Setup {

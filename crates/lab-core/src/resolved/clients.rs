@@ -105,7 +105,7 @@ fn mix_json(mix: &OperationMix) -> Value {
     })
 }
 
-fn keys_json(keys: &KeyDistribution, first_key: u32) -> Value {
+pub(crate) fn keys_json(keys: &KeyDistribution, first_key: u32) -> Value {
     let (count, skew) = match keys {
         KeyDistribution::Uniform { keys } if first_key == 0 => return (*keys).into(),
         KeyDistribution::Uniform { keys } => (*keys, None),

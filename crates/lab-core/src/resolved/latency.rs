@@ -5,7 +5,7 @@ use quorate_engine::latency::{Component, Distribution, RandomDuration};
 use quorate_engine::time::format_duration;
 use serde_json::{Value, json};
 
-pub(super) fn random_duration_json(duration: &RandomDuration) -> Value {
+pub(crate) fn random_duration_json(duration: &RandomDuration) -> Value {
     latency_json(duration.distribution())
 }
 

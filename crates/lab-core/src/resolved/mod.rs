@@ -11,13 +11,15 @@ mod schedule;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
+use crate::draw::Draws;
 use crate::plan::{OperationEntry, Plan, SCHEMA};
 use crate::schedule::bodies::body_of;
 use crate::text::explore::{bounds_of, explore_json};
 use crate::text::schema::words::{STOP_CONDITIONS, TIE_BREAKS, keyword_for};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
 use crate::units::{float_to_rational, format_signed_duration};
-use latency::random_duration_json;
+pub(crate) use clients::keys_json;
+pub(crate) use latency::random_duration_json;
 use quorate_engine::clock::Spread;
 use quorate_engine::id::NodeSet;
 use quorate_engine::meter::WindowMargins;
@@ -28,6 +30,7 @@ use quorate_harness::hosted::{self, BODIES};
 use quorate_harness::options::{self, OptionValue};
 use quorate_harness::registry::ClientOperation;
 use serde_json::{Map, Value, json};
+pub(crate) use topology::topology_json;
 
 /// A builder for a JSON object. Keys keep their insertion order.
 #[derive(Default)]
@@ -136,6 +139,7 @@ impl Plan {
                     .as_ref()
                     .map(|nemesis| nemesis::nemesis_json(nemesis, self.links.settings().nemesis.as_ref(), self.duration)),
             )
+            .with_some("draw", self.draws().map(draws_json))
             .with("workload", workload_json(self))
             .with_some("window", self.window_margins().map(window_json))
             .with_some("monitoring", self.monitoring().map(monitoring::monitoring_json))
@@ -180,6 +184,12 @@ pub(crate) fn option_json(value: &OptionValue) -> Value {
         OptionValue::Data(data) => data.clone(),
         other => unreachable!("scenarios have no syntax for {other:?}"),
     }
+}
+
+/// Names every key, because the written scenario sets all options, and would draw no choice otherwise.
+fn draws_json(draws: &Draws) -> JsonTable {
+    let listed = draws.listed.iter().map(|(key, values)| (key, values.clone().into()));
+    JsonTable::default().with("only", draws.keys.clone()).with_entries("among", listed)
 }
 
 fn window_json(margins: WindowMargins) -> Value {
@@ -244,7 +254,7 @@ fn ppm_json(ppb: i64) -> Value {
 }
 
 /// Serializes a node set in scenario syntax: a number, a range, or a list of numbers and ranges.
-fn nodes_json(set: &NodeSet) -> Value {
+pub(crate) fn nodes_json(set: &NodeSet) -> Value {
     items_and_nodes_json(Vec::new(), set)
 }
 

@@ -5,7 +5,7 @@ use crate::text::schema::words::{GROUP_LINKS, keyword_for};
 use quorate_engine::topology::{EdgeDensity, RandomGraphModel, Topology};
 use serde_json::{Value, json};
 
-pub(super) fn topology_json(topology: &Topology) -> Value {
+pub(crate) fn topology_json(topology: &Topology) -> Value {
     let options = match *topology {
         Topology::Mesh | Topology::Line => return topology.name().into(),
         Topology::Star { hub } => JsonTable::default().with("hub", hub.0),

@@ -87,7 +87,7 @@ pub enum Verify {
 /// The results of one run, with its verdicts.
 #[derive(Clone, Debug)]
 pub struct RunReport<'p> {
-    /// The plan that was run.
+    /// The plan that was run. If it has the key `draw`, [`Plan::for_seed`] gives the sizes and options of this run.
     pub plan: &'p Plan,
     /// The seed of the run.
     pub seed: u64,
@@ -172,6 +172,7 @@ pub fn run_seed(plan: &Plan, seed: u64, verify: Verify) -> Result<RunReport<'_>,
 /// # Errors
 /// Like [`run_seed`].
 pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure> {
+    let plan = &*plan.for_seed(seed);
     let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, plan.protocol.run)?;
     // Sweeps and searches keep many results, and show no parts.
     run.slices.truncate(plan.slices.len());
@@ -183,7 +184,8 @@ pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure>
 /// # Errors
 /// Like [`run_seed`].
 pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
-    measure_run(plan, seed, verify, detail, plan.protocol.run).map(|run| add_verdicts(plan, run))
+    let drawn = plan.for_seed(seed);
+    Ok(add_verdicts(&drawn, measure_run(&drawn, seed, verify, detail, plan.protocol.run)?).with_plan(plan))
 }
 
 /// Runs one seed and records a trace of the selected events. The report equals that of [`run_seed`].
@@ -191,8 +193,8 @@ pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: Repo
 /// # Errors
 /// Like [`run_seed`].
 pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
-    let mut trace = None;
-    let run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Evidence, |job| {
+    let (drawn, mut trace) = (plan.for_seed(seed), None);
+    let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, |job| {
         let (report, recorded) = (plan.protocol.trace)(job, selection)?;
         trace = Some(recorded);
         Ok(report)
@@ -200,7 +202,7 @@ pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(
     let mut trace = trace.expect("a successful traced run sets the trace");
     let violations = run.findings().filter(|finding| finding.status == Status::Violated);
     trace.blamed_operations = violations.flat_map(|finding| finding.operations).collect();
-    Ok((add_verdicts(plan, run), trace))
+    Ok((add_verdicts(&drawn, run).with_plan(plan), trace))
 }
 
 /// Adds the verdicts on the expectations, and the overall verdict.
@@ -299,13 +301,9 @@ fn run_with_checks(
 ) -> Result<Report, RunFailure> {
     let mut report = run_protocol(plan, || run(job))?;
     expected_checks::judge(plan, job, &mut report);
-    report.checks.compact_sort_by_key(|check| is_action_check(check.name));
+    // Reports name the harm before the message that led to it.
+    report.checks.compact_sort_by_key(|check| [DURABLE_PROMISES, LEADER_ACTIONS].contains(&check.name));
     Ok(report)
-}
-
-/// Whether a check judges what a node sends, rather than the harm that follows. Reports name the harm first.
-pub(crate) fn is_action_check(name: &str) -> bool {
-    [DURABLE_PROMISES, LEADER_ACTIONS].contains(&name)
 }
 
 /// Runs one seed and returns only the engine's outcome.
@@ -313,6 +311,7 @@ pub(crate) fn is_action_check(name: &str) -> bool {
 /// # Errors
 /// Like [`run_seed`].
 pub fn simulate(plan: &Plan, seed: u64) -> Result<Outcome, RunFailure> {
+    let plan = &*plan.for_seed(seed);
     let setup = plan.setup(seed);
     let options = plan.options_of(seed);
     run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &options))).map(|report| report.outcome)
@@ -328,6 +327,7 @@ pub fn record_seed(plan: &Plan, seed: u64) -> Result<(Outcome, Record), RunFailu
 
 /// Like [`record_seed`], with the protocol's section of the report.
 pub(crate) fn record_with_evidence(plan: &Plan, seed: u64) -> Result<(Outcome, Record, serde_json::Value), RunFailure> {
+    let plan = &*plan.for_seed(seed);
     let setup = Setup { records: true, ..plan.setup(seed) };
     let report = run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &plan.options_of(seed))))?;
     let mut outcome = report.outcome;
@@ -357,6 +357,16 @@ pub fn check_with_protocol(plan: &Plan) -> Result<(), RunFailure> {
 }
 
 impl RunReport<'_> {
+    fn with_plan(self, plan: &Plan) -> RunReport<'_> {
+        let RunReport { plan: _, seed, verdict, expectations, checks, metrics, slices, outcome, evidence, history } = self;
+        RunReport { plan, seed, verdict, expectations, checks, metrics, slices, outcome, evidence, history }
+    }
+
+    /// If the plan draws, renders the report with the scenario that the seed has drawn.
+    pub(crate) fn as_drawn<T>(&self, render: impl FnOnce(&RunReport<'_>) -> T) -> Option<T> {
+        self.plan.draws().map(|_| render(&self.clone().with_plan(&self.plan.for_seed(self.seed))))
+    }
+
     /// The results of the checks as data, in the order of [`RunReport::checks`].
     pub fn findings(&self) -> impl Iterator<Item = Finding> {
         self.checks.iter().map(|check| finding_of(check, &self.outcome))
@@ -427,8 +437,8 @@ impl RunResults for RunReport<'_> {
         if self.plan.window_margins().is_none() {
             return Cow::Owned(all);
         }
-        let setup = self.plan.setup(self.seed);
-        Cow::Owned(all.with_window(Latencies::of(WindowedRun::new(self.plan, &setup, &self.outcome).latencies())))
+        let plan = self.plan.for_seed(self.seed);
+        Cow::Owned(all.with_window(Latencies::of(WindowedRun::new(&plan, &plan.setup(self.seed), &self.outcome).latencies())))
     }
 }
 

@@ -33,6 +33,7 @@ pub enum ScheduleScope {
 /// # Errors
 /// Fails if the original run cannot finish.
 pub fn write_out(plan: &Plan, seed: u64, scope: ScheduleScope) -> Result<Plan, RunFailure> {
+    let plan = &*plan.for_seed(seed);
     let (outcome, record, evidence) = record_with_evidence(plan, seed)?;
     let (mut bodies, sent) = (bodies::Bodies::of(plan), &evidence[BODIES]);
     let mut operations = vec![Vec::new(); plan.populations.len()];
@@ -129,15 +130,6 @@ pub(crate) fn rebuild(plan: &Plan) -> Result<Plan, Errors> {
         return rebuild(&with_margins(plan.clone(), None));
     }
     let mut rebuilt = parse_json_scenario(plan, &plan.to_json())?;
-    // Reuse the sampling tables of unchanged distributions, because building them takes longer than a short run.
-    if rebuilt.links == plan.links {
-        rebuilt.links = plan.links.clone();
-    }
-    if rebuilt.disks == plan.disks {
-        rebuilt.disks = plan.disks.clone();
-    }
-    if rebuilt.hosts == plan.hosts {
-        rebuilt.hosts = plan.hosts.clone();
-    }
+    rebuilt.share_sampling_tables(plan);
     Ok(rebuilt)
 }

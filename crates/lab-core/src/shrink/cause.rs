@@ -5,6 +5,7 @@ use super::expressions::scenario_with_expressions;
 use super::failure::{Failure, Recurrence, Symptom, run};
 use super::simplify::keep_only_property;
 use super::{FindFirst, Request, remove_idle_clients};
+use crate::draw::DrawnValue;
 use crate::expect::VerdictStatus;
 use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::run::{RunFailure, RunReport, status_of_check};
@@ -20,6 +21,8 @@ pub(super) struct Cause {
     pub(super) failure: Failure,
     /// The scenario as it was written, with the overrides.
     written: Value,
+    /// The values that the seed has drawn.
+    pub(super) drawn: Vec<DrawnValue>,
     pub(super) cures: Vec<Cure>,
     /// Whether the controls are guesses, because no override explains the failure.
     pub(super) is_guessed: bool,
@@ -41,6 +44,7 @@ impl Cause {
         request: &Request<'_>,
         find_first: &FindFirst<'_>,
     ) -> Result<(Cause, Plan), RunFailure> {
+        let drawn = plan.drawn_values().to_vec();
         let (mut failure, mut plan) = Failure::find(plan, seed, request.property)?;
         keep_only_property(&mut plan, &failure);
         // An event that comes too late for the run leaves its metric without a value. A longer run measures how late it is.
@@ -57,6 +61,7 @@ impl Cause {
         let mut cause = Cause {
             failure,
             written: written.unwrap_or_default(),
+            drawn,
             cures: Vec::new(),
             is_rare: false,
             is_guessed: false,

@@ -1,7 +1,7 @@
 //! A *control* is a change under which the original run holds, such as undoing a `--set`. A smaller run has the same
 //! cause only if it holds under the control too. Controls apply to the scenario as it will be written, just as `--set` would.
 
-use super::document::{self, Step};
+use crate::document::{self, Step};
 use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::schedule::{parse_json_scenario, rebuild};
 use crate::text::{Override, RIGHT_VARIANT};

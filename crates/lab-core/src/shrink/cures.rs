@@ -94,6 +94,8 @@ impl Cause {
         let mut controls = Control::undoing(request.overrides, &scenario_as_written(source, &[]).unwrap_or_default());
         // A few scripted messages explain a violation better than a lossy network does.
         controls.retain(|control| self.failure.depends_on_end || !control.changes_only("network"));
+        // The small run draws nothing.
+        controls.retain(|control| !control.changes_only("draw"));
         controls
     }
 

@@ -1,7 +1,7 @@
 //! Puts the expressions of the original file back into a shrunk scenario, so that its parameters still take effect. A plan has
 //! only evaluated values. An expression replaces a value wherever the scenario then still parses to the same plan.
 
-use super::document::{self, Step};
+use crate::document::{self, Step};
 use crate::plan::Plan;
 use crate::schedule::parse_json_scenario;
 use serde_json::Value;

@@ -81,6 +81,7 @@ impl Failure {
     /// Runs the seed and confirms that `property` fails, or else takes the property that failed first. Also returns the plan in
     /// which that failure is to be sought: an expectation on a rate is replaced by its condition.
     pub(crate) fn find(plan: &Plan, seed: u64, property: Option<&str>) -> Result<(Failure, Plan), RunFailure> {
+        let plan = &*plan.for_seed(seed);
         let report = run(plan, seed)?;
         let failed_condition = |expectation: &Expectation| {
             expectation_of_one_run(expectation).filter(|condition| condition.judge_one(&report).standing == VerdictStatus::Failed)

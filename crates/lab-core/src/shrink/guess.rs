@@ -1,7 +1,7 @@
 //! Lists the changes that might cure a failure of unknown cause, the most likely first.
 
 use super::control::Control;
-use super::document;
+use crate::document;
 use crate::plan::Plan;
 use crate::resolved::option_json;
 use quorate_engine::time::SECOND;
@@ -102,25 +102,11 @@ fn active_options(plan: &Plan) -> Vec<ActiveOption> {
     }
     let (fields, rules) = (plan.protocol.0.options, plan.protocol.extension().options);
     let idle = rules.idle_options(fields, &plan.job(&plan.setup(plan.seed), &plan.options));
-    let presets = rules.preset_values(fields, &plan.options);
-    let mut active = Vec::new();
-    for field in fields {
-        for path in paths_of(field, plan).iter().filter(|path| idle.iter().all(|option| option.path != *path)) {
-            let preset = || presets.iter().find(|(other, _)| other == path).map(|(_, value)| value.clone());
-            let value = plan.options.get(path).or_else(preset).unwrap_or_else(|| field.default_value());
-            active.push(ActiveOption { key: format!("protocol.{}.{path}", plan.protocol.name), field, value });
-        }
-    }
-    active
-}
-
-/// The field's name, or its path in each table that it belongs to: `service.api.workers` for `service.NAME.workers`.
-fn paths_of(field: &Field, plan: &Plan) -> Vec<String> {
-    let Some((pattern, name)) = field.name.rsplit_once('.').filter(|_| field.table_key().is_some()) else {
-        return vec![field.name.to_string()];
-    };
-    let tables = plan.options.table_paths().iter().filter(|table| table.split('.').step_by(2).eq(pattern.split('.').step_by(2)));
-    tables.map(|table| format!("{table}.{name}")).collect()
+    let active = rules
+        .effective_options(fields, &plan.options)
+        .into_iter()
+        .filter(|(path, ..)| idle.iter().all(|option| option.path != *path));
+    active.map(|(path, field, value)| ActiveOption { key: plan.option_key(path), field, value }).collect()
 }
 
 fn half_and_double(value: &Value) -> Vec<Value> {

@@ -11,7 +11,6 @@ mod condition;
 mod control;
 mod cures;
 mod cut;
-mod document;
 mod expressions;
 mod failure;
 mod guess;
@@ -26,7 +25,6 @@ mod trials;
 
 use crate::expect::VerdictStatus;
 use crate::plan::{FaultAction, Plan};
-use crate::run::is_action_check;
 use crate::run::{RunFailure, RunReport};
 use crate::schedule::parse_json_scenario;
 use crate::text::{Override, Source};
@@ -140,6 +138,8 @@ fn count_listed(plan: &Plan) -> usize {
 /// expectation. `converges` comes last among the checks, because its failure is often a consequence of another. The checks of
 /// actions come after all these, because a story of the harm says more than one of a message that left too early.
 pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
+    let action_checks = report.plan.protocol.extension().action_checks;
+    let is_action_check = |name: &str| action_checks.contains(&name);
     let mut violations = report.outcome.violations.iter().map(|violation| violation.broken.property);
     let violation = violations.clone().find(|name| !is_action_check(name));
     let failed_checks = report.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
@@ -174,6 +174,7 @@ pub fn shrink_with(
     runs_max: u64,
     find_first: &FindFirst<'_>,
 ) -> Result<Shrunk, RunFailure> {
+    let plan = &*plan.for_seed(seed);
     let (cause, start) = Cause::find(plan, seed, &Request { property, runs_max, ..Request::default() }, find_first)?;
     Ok(search(plan, &start, &cause, runs_max, find_first, &|_| {}))
 }
@@ -195,6 +196,7 @@ pub fn reduce_with_progress(
     find_first: &FindFirst<'_>,
     on_progress: &dyn Fn(&Shrunk),
 ) -> Result<Reduction, RunFailure> {
+    let plan = &*plan.for_seed(seed);
     let (cause, start) = Cause::find(plan, seed, request, find_first)?;
     Ok(Reduction::new(search(plan, &start, &cause, request.runs_max, find_first, on_progress), &cause, request.program_folder))
 }

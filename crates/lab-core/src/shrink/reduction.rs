@@ -2,7 +2,9 @@
 
 use super::cause::Cause;
 use super::failure::{Symptom, run};
+use super::simplify::{has_drawn_value, is_default};
 use super::{Shrunk, concise, count_closed_clients};
+use crate::draw::DrawnValue;
 use crate::expect::VerdictStatus;
 use crate::plan::Plan;
 use crate::schedule::{ScheduleScope, parse_json_scenario, write_out};
@@ -31,6 +33,8 @@ pub struct Reduction {
     pub holds_with: Vec<Vec<String>>,
     /// The changes under which both runs hold, in words. They include those of `holds_with`, and the removal of single faults.
     pub controls: Vec<String>,
+    /// The drawn values that shrinking could not replace by the default or by the scenario's value, in words.
+    pub drawn: Vec<String>,
     /// Whether the controls are guesses, because neither the variant nor an override explains the failure.
     pub is_guessed: bool,
     /// Sentences that say why the result may not show the cause.
@@ -65,12 +69,15 @@ impl Reduction {
         holds_with.dedup();
         let explicit = write_out(plan, plan.seed, ScheduleScope::Plan).map(|plan| Shrunk { plan, ..shrunk.clone() });
         let explicit = explicit.as_ref().unwrap_or(&shrunk);
+        let resolved = plan.to_json();
+        let drawn = cause.drawn.iter().filter(|drawn| has_drawn_value(&resolved, drawn) && !is_default(plan, drawn));
         Reduction {
             scenario: text,
             faults: explicit.faults(),
             operations: explicit.operations(),
             holds_with,
             controls,
+            drawn: drawn.map(DrawnValue::comparison).collect(),
             is_guessed: cause.is_guessed,
             notes: notes(cause, plan),
             is_cut_off: cause.failure.depends_on_end && cause.failure.is_cut_off,

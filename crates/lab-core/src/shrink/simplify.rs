@@ -1,8 +1,12 @@
 //! Shrinking passes that simplify values: they try ideal hosts and links, default options, and rounded times.
 
 use super::{Failure, Shrinker, is_degradation};
+use crate::document;
+use crate::draw::DrawnValue;
 use crate::expect::{Claim, Expectation};
 use crate::plan::{Ci, NetworkPlan, Plan, PopulationEntry};
+use crate::resolved::option_json;
+use crate::schedule::parse_json_scenario;
 use crate::text::NO_BACKOFF;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::id::NodeSet;
@@ -14,6 +18,8 @@ use quorate_engine::time::{MILLISECOND, Nanos, Time};
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::{ClientOperation, ListedOperation, LoadModel, Population};
 use quorate_harness::hosted::BODIES;
+use quorate_harness::options::Field;
+use serde_json::Value;
 use std::sync::Arc;
 
 /// If a bound needs more times than this, they are not rounded one by one.
@@ -100,6 +106,9 @@ impl Shrinker<'_> {
         for (path, _) in options.iter_all().filter(|(path, _)| !keeps_options && options.is_in_table(path)) {
             has_changed |= self.try_change(seed_count, |plan| plan.options.remove(path));
         }
+        for drawn in &cause.drawn {
+            has_changed |= self.try_change(seed_count, |plan| undo_draw(plan, drawn));
+        }
         has_changed |= self.try_change(seed_count, |plan| {
             plan.populations.iter_mut().for_each(|entry| (entry.population.retries, entry.population.timeout) = (None, None));
         });
@@ -129,6 +138,30 @@ impl Shrinker<'_> {
             }
         }
         has_changed | self.try_change(seed_count, round_message_delays)
+    }
+}
+
+/// Whether the scenario has a drawn value of an option, or of the topology.
+pub(super) fn has_drawn_value(scenario: &Value, drawn: &DrawnValue) -> bool {
+    (drawn.key.starts_with("protocol.") || drawn.key.starts_with("network."))
+        && document::get(scenario, &document::parse_path(&drawn.key)) == Some(&drawn.value)
+}
+
+pub(super) fn is_default(plan: &Plan, drawn: &DrawnValue) -> bool {
+    let is_default_of =
+        |field: &Field| plan.option_key(field.name) == drawn.key && option_json(&field.default_value()) == drawn.value;
+    plan.protocol.options.iter().any(is_default_of)
+}
+
+/// Puts back the value that the scenario has without the draw.
+fn undo_draw(plan: &mut Plan, drawn: &DrawnValue) {
+    let mut scenario = plan.to_json();
+    if has_drawn_value(&scenario, drawn)
+        && !is_default(plan, drawn)
+        && let Some(place) = document::entry(&mut scenario, &document::parse_path(&drawn.key))
+    {
+        *place = drawn.instead_of.clone();
+        parse_json_scenario(plan, &scenario).into_iter().for_each(|undone| *plan = undone);
     }
 }
 

@@ -12,10 +12,10 @@ pub(super) fn parse_data(value: &SpannedValue<'_>) -> ParseResult<Value> {
     if !value.is_table() {
         return Err(value.problem(format!("expected a table, such as {{ seats = 2 }}, found {}", value.describe())));
     }
-    to_json(value)
+    parse_any(value)
 }
 
-fn to_json(value: &SpannedValue<'_>) -> ParseResult<Value> {
+pub(super) fn parse_any(value: &SpannedValue<'_>) -> ParseResult<Value> {
     let number = |number: Option<Number>| {
         number.map(Value::Number).ok_or_else(|| value.problem("JSON has no such number; write a finite one of at most 64 bits"))
     };
@@ -24,7 +24,7 @@ fn to_json(value: &SpannedValue<'_>) -> ParseResult<Value> {
         Content::Integer(integer) => number(integer.and_then(Number::from_i128)),
         Content::Float(float) => number(Number::from_f64(*float)),
         Content::Boolean(flag) => Ok((*flag).into()),
-        Content::List(_) => value.items().iter().map(to_json).collect(),
+        Content::List(_) => value.items().iter().map(parse_any).collect(),
         Content::Table(_) => value.entries().map(|(key, inner)| Ok((key, entry_to_json(key, &inner)?))).collect(),
     }
 }
@@ -32,10 +32,10 @@ fn to_json(value: &SpannedValue<'_>) -> ParseResult<Value> {
 fn entry_to_json(key: &str, value: &SpannedValue<'_>) -> ParseResult<Value> {
     let bound = |bound: &SpannedValue<'_>| match bound.node.content {
         Content::Text(_) => bound.integer(i64::MIN..=i64::MAX).map(Value::from),
-        _ => to_json(bound),
+        _ => parse_any(bound),
     };
     match value.list() {
         Some(bounds) if key == RANGE => bounds.iter().map(bound).collect(),
-        _ => to_json(value),
+        _ => parse_any(value),
     }
 }

@@ -180,3 +180,15 @@ mod tests {
         assert_eq!(line_column(b"a\n\xff\xfeb", 4), (2, 3));
     }
 }
+
+impl Errors {
+    pub(crate) fn of_message(source: &str, message: String) -> Errors {
+        Errors::new(source, vec![*Problem::without_position(message)])
+    }
+
+    /// The first problem, with its key.
+    pub(crate) fn first_message(&self) -> String {
+        let Problem { path, message, .. } = &self.problems[0];
+        if path.is_empty() { message.clone() } else { format!("{path}: {message}") }
+    }
+}

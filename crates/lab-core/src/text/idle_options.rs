@@ -13,6 +13,9 @@ use quorate_harness::options::{Caution, IdleOption};
 #[doc(hidden)]
 pub const BUILT_IN_PREFIX: &str = "built-in:";
 
+/// If a scenario draws its options, one that has no effect in this many seeds gets a warning.
+const DRAWN_SEEDS: u64 = 64;
+
 /// Returns the path and the warning of each option that is written, and whose condition no seed meets. A built-in scenario may
 /// have options for its variants, which the user cannot remove.
 pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<(&'static str, String)> {
@@ -26,6 +29,13 @@ pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) ->
         idle.retain(|option| is_deliberate(option, &section, plan));
         for combination in 1..plan.option_combinations() {
             let others = if idle.is_empty() { break } else { idle_in(combination) };
+            idle.retain(|option| others.iter().any(|other| other.path == option.path));
+        }
+        // A drawn option may meet the condition of another.
+        for seed in (0..DRAWN_SEEDS).filter(|_| plan.draws().is_some()) {
+            let drawn = if idle.is_empty() { break } else { plan.for_seed(seed) };
+            let others = rules
+                .idle_options(plan.protocol.options, &drawn.job(&setup_with_all_populations(&drawn), &drawn.options_of(seed)));
             idle.retain(|option| others.iter().any(|other| other.path == option.path));
         }
         let warning = |IdleOption { path, needs, .. }: &IdleOption| {

@@ -20,6 +20,7 @@ mod comparison;
 mod copy;
 mod data;
 mod disks;
+mod draw;
 mod editing_session;
 mod error;
 mod expectations;
@@ -242,7 +243,16 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
     let unlinked = plan.network.unlinked_warning(plan.nodes).map(|message| warning("network", "topology", message));
     let idle = idle_options(plan, source, overrides).into_iter().map(|(_, warning)| warning);
     let risky = risky_options(plan, source, overrides);
-    never_failing.chain(unlinked).chain(idle).chain(risky).chain(unused_settings(plan, source, overrides, &[])).collect()
+    let no_draws = plan.draws().filter(|draws| draws.names().next().is_none());
+    let no_draws =
+        no_draws.map(|_| format!("{}: warning: draw: this has no effect, because no key is left to draw", source.name));
+    never_failing
+        .chain(no_draws)
+        .chain(unlinked)
+        .chain(idle)
+        .chain(risky)
+        .chain(unused_settings(plan, source, overrides, &[]))
+        .collect()
 }
 
 /// Warns of a bound on the convergence of a program whose nodes are not read repeatedly after the updates.

@@ -243,7 +243,8 @@ fn extract_from_seeds<T: Send>(
     }
     run_jobs(threads, seeds, "seeds", |index| {
         let seed = first_seed + index;
-        let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics);
+        let plan = plan.for_seed(seed);
+        let report = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics);
         report.map(|report| extract(&report)).map_err(|failure| run_error(seed, &failure))
     })
 }

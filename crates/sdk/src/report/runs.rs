@@ -94,7 +94,8 @@ pub(crate) fn page(
     let failing_run = failed_cases.map(|case| Reproduction::of_case(report, case)).find(|runs| runs.seeds == 1);
     let failing_seed = failing_run.as_ref().map(|run| run.seed);
     let seed = failing_seed.unwrap_or(report.first_seed);
-    let traced_run = TracedRun::record(plan, seed).map_err(|failure| run_error(seed, &failure))?;
+    let drawn_plan = plan.for_seed(seed);
+    let traced_run = TracedRun::record(&drawn_plan, seed).map_err(|failure| run_error(seed, &failure))?;
     let last_seed = report.first_seed + (report.seeds - 1);
     let seeds_text = if report.seeds == 1 {
         format!("seed {last_seed}")
@@ -157,7 +158,7 @@ pub(crate) fn page(
         facts,
         text: (caption, plan_to_toml(&saved_plan)),
     };
-    let subtitle = format!("{} {}", plan.summary, describe_setting(plan, Some(seed)));
+    let subtitle = format!("{} {}", plan.summary, describe_setting(&drawn_plan, Some(seed)));
     Ok(render_page(&plan.name, subtitle.trim(), &above, &(below + &source.to_html()), Some(&traced_run)))
 }
 

@@ -2,6 +2,7 @@
 
 use super::monitoring::monitoring_json;
 use super::{SCHEMA, expectations_json, into_map, metrics_json};
+use crate::draw::DrawnValue;
 use crate::monitoring::SampledRun;
 use crate::plan::Plan;
 use crate::report::access::{self, OperationCounts};
@@ -26,6 +27,9 @@ const LISTED_MAX: usize = 100;
 
 impl RunReport<'_> {
     pub fn to_json(&self) -> Value {
+        if let Some(result) = self.as_drawn(|run| run.to_json()) {
+            return result;
+        }
         let plan = self.plan;
         let outcome = &self.outcome;
         let sides = Sides::of(plan.nodes, outcome);
@@ -59,6 +63,10 @@ impl RunReport<'_> {
             "ended": { "at": outcome.ended.seconds(), "because": outcome.stopped.name(), "events": outcome.events },
             "verified": { "digests": outcome.verified, "wrong": outcome.mismatches.len() },
         });
+        if !plan.drawn_values().is_empty() {
+            let to_json = |drawn: &DrawnValue| json!({ "key": drawn.key, "value": drawn.value, "instead_of": drawn.instead_of });
+            report["drawn"] = plan.drawn_values().iter().map(to_json).collect();
+        }
         if let Some(monitoring) = monitoring_json(SampledRun::of(self)) {
             report["monitoring"] = monitoring;
         }

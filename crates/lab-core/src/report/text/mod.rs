@@ -4,6 +4,7 @@
 mod availability;
 mod cost;
 pub(crate) mod curve;
+mod draws;
 mod faults;
 mod hosted;
 mod key_metrics;

@@ -24,6 +24,7 @@ impl MultiRunReport<'_> {
         let mut text = qualified_headline(style, self.verdict, self.caveat(), &self.subject(), &self.reason());
         text += &scenario_lines(self.plan, None);
         text += &self.verdicts(style);
+        text.extend(self.draws_section().map(|section| section.to_text(style)));
         text.extend(marks.section().map(|section| section.to_text(style)));
         text += &self.metrics().to_text(style);
         text += &format!("\ndigest {} over all runs in seed order\n", self.digest);

@@ -26,9 +26,13 @@ use serde_json::Value;
 impl RunReport<'_> {
     /// Renders the full report. `replay_command` is the command line that replays this seed.
     pub fn to_text(&self, style: Style, replay_command: &str) -> String {
+        if let Some(result) = self.as_drawn(|run| run.to_text(style, replay_command)) {
+            return result;
+        }
         let subject = format!("{}, seed {}", self.plan.name, self.seed);
         let mut text = qualified_headline(style, self.verdict, self.caveat(), &subject, &self.reason());
         text += &scenario_lines(self.plan, Some(self.seed));
+        text.extend(super::draws::section(self.plan).map(|section| section.to_text(style)));
         text += &self.convergence().to_text(style);
         text += &cost::section(&self.outcome).to_text(style);
         text += &faults::sections(self.plan, &self.outcome).iter().map(|faults| faults.to_text(style)).collect::<String>();

@@ -75,6 +75,9 @@ impl Overview {
 impl RunReport<'_> {
     /// Renders the short report, which fits on one screen.
     pub fn to_summary(&self, style: Style) -> String {
+        if let Some(result) = self.as_drawn(|run| run.to_summary(style)) {
+            return result;
+        }
         let parts = self.part_tables();
         let overview = self.overview_beside(&parts);
         let mut text = overview.to_text(style, self.verdict, self.caveat(), &format!("{}, seed {}", self.plan.name, self.seed));
@@ -87,6 +90,9 @@ impl RunReport<'_> {
 
     /// Collects the content of the short report without laying it out.
     pub fn overview(&self) -> Overview {
+        if let Some(result) = self.as_drawn(|run| run.overview()) {
+            return result;
+        }
         let parts = self.part_tables();
         self.overview_beside(&parts).with_worst_part(&parts, |name| self.metric(name))
     }
@@ -97,6 +103,7 @@ impl RunReport<'_> {
             describe_held(self.plan, 1, &describe_held_counts(&self.expectations, &self.check_results(), self.caveat()))
         });
         let mut facts = vec![("Protocol", describe_protocol(self.plan) + &self.describe_first_leader())];
+        facts.extend(super::draws::fact(self.plan));
         facts.extend(unpromised_fact(self.findings().filter(|finding| finding.status == Status::Unpromised)));
         facts.extend(self.obstacle_of_bound().map(|obstacle| ("Obstacle", obstacle)));
         // If `converges` failed, its evidence already describes the replicas' states in more detail.
@@ -266,6 +273,7 @@ impl MultiRunReport<'_> {
         let placed = self.plan.links.settings().first_leader;
         let placed = placed.map_or_else(String::new, |node| format!("; first leader placed on {}", locate(self.plan, node)));
         let mut facts = vec![("Protocol", describe_protocol(self.plan) + &placed)];
+        facts.extend(self.draws_fact());
         let bounds =
             self.checks.iter().filter(|check| check.unpromised_violation().is_none()).filter_map(|check| check.failures_below);
         let never_failed_count = bounds.clone().count();

@@ -39,6 +39,8 @@ pub const SCENARIO: &[Key] = &[
     key("clocks", types::table("[clocks] or [[clocks]]"), "Errors of the nodes' clocks. Default: exact clocks.").table_or_tables(CLOCKS),
     key("faults", types::table("[[faults]]"), "Faults that start at a fixed time or on a trigger event.").tables(FAULT),
     key("nemesis", types::table("[nemesis]"), "Random faults, drawn from the seed.").table(NEMESIS),
+    key("draw", types::DRAW,
+        "Lets the seeds draw the options, the numbers of nodes, clients and keys, the topology and the workload, around the scenario's values. Default: false.").value_or_table(DRAW),
     key("workload", types::table("[workload]"), "Operations that clients send.").table(WORKLOAD),
     key("window", types::table("[window]"),
         "The measurement window of ops.goodput, ops.offered, ops.unanswered, ops.overloaded, the utilisations and window.*. Default: the time in which clients are active.").table(WINDOW),
@@ -87,6 +89,14 @@ pub(super) const SPREAD: &[Key] = &[
 ];
 const NORMAL: &[Key] =
     &[key("mean", types::VALUE, "The mean.").required(), key("stddev", types::VALUE, "The standard deviation.").required()];
+
+const DRAW: &[Key] = &[
+    key("only", types::DRAWN_KEYS,
+        "The keys to draw. A table such as \"workload\" stands for its keys, and \"durations\" for the options that take one. A key that is named in full is drawn even if it is a choice that the scenario makes. Default: all."),
+    key("except", types::DRAWN_KEYS, "The keys that keep their values, written like those of `only`. Default: none."),
+    key("among", types::table("{ \"network.loss\" = [0.01, 0.1] }"),
+        "The values to draw from for any further keys, each as \"KEY\" = [VALUE, …].").with_shape(ValueShape::Names),
+];
 
 const WINDOW: &[Key] = &[
     key("warm-up", types::DURATION, "Time after the start of the first clients that is not measured. Default: 0."),

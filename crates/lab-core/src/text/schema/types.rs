@@ -155,6 +155,7 @@ types! {
     QUANTITY_NAMES = plain("[\"time\", …]", List(&Text));
     CHECK_NAMES = plain("[\"converges\", …]", List(&Text));
     OPERATION_WORDS = plain("[\"get\", …]", List(&Text));
+    DRAWN_KEYS = plain("[\"nodes\", …]", List(&Text));
     PROTOCOL_NAMES = plain("[\"raft\", …]", List(&Text));
 
     EVERYTHING = word!("all");
@@ -195,6 +196,7 @@ types! {
     OVERFLOW = one_of![word!("shed"), word!("crash"), table("{ crash = { restart-after = \"2s\" } }")];
     KEY_SPACE = one_of![INTEGER, table("{ count = 1000, zipf = 0.99 }")];
     TRACE = one_of![PATH, table("{ file = \"requests.csv\", speed = 2 }")];
+    DRAW = one_of![FLAG, table("{ except = [\"nodes\"] }")];
     BACKOFF = one_of![DURATION, table("{ first = \"10ms\", most = \"1s\" }")];
     TRIGGER = one_of![FACT, table("{ fact = \"wrote\", nth = 2 }")];
     CRASH = one_of![NODES, table("{ nodes = NODES, tail = \"torn\" }")];

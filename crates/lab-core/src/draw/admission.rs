@@ -1,0 +1,72 @@
+//! Decides whether a drawn scenario may stand in for the written one.
+
+use crate::plan::Plan;
+use crate::run::check_with_protocol;
+use quorate_harness::options::{OptionRules, Promise};
+use quorate_harness::registry::Job;
+
+/// What the written scenario gets from its protocol in one seed.
+pub(super) struct Admission<'p> {
+    written: &'p Plan,
+    seed: u64,
+    rules: OptionRules,
+    /// For each promise and then for each caution, whether a drawn scenario has to satisfy it.
+    required: Vec<bool>,
+}
+
+impl<'p> Admission<'p> {
+    pub(super) fn new(written: &'p Plan, seed: u64) -> Admission<'p> {
+        let rules = written.protocol.extension().options;
+        let mut required = satisfied(&rules, written, seed);
+        for (is_required, promise) in required.iter_mut().zip(rules.promises()) {
+            *is_required &= concerns(promise, written);
+        }
+        Admission { written, seed, rules, required }
+    }
+
+    pub(super) fn admits(&self, drawn: &Plan) -> bool {
+        // All seeds are judged by the same bounds, so a key that a bound uses must keep its value.
+        drawn.expectations == self.written.expectations
+            // Starting a program takes as long as many runs. A panic is a finding, which the run will report.
+            && (drawn.is_hosted() || check_with_protocol(drawn).err().is_none_or(|failure| failure.is_panic))
+            && satisfied(&self.rules, drawn, self.seed).iter().zip(&self.required).all(|(is_met, is_required)| *is_met || !is_required)
+    }
+
+    /// The keys of the options that have no effect in the drawn scenario.
+    pub(super) fn idle_keys(&self, drawn: &Plan) -> Vec<String> {
+        let idle = with_job(drawn, self.seed, |job| self.rules.idle_options(drawn.protocol.options, job));
+        idle.iter().map(|option| drawn.option_key(option.path)).collect()
+    }
+}
+
+/// The promises of the protocol whose conditions the run with this seed does not meet. The plan must draw nothing.
+pub fn broken_promises(plan: &Plan, seed: u64) -> Vec<Promise> {
+    let rules = plan.protocol.extension().options;
+    let promises = rules.promises().iter().zip(satisfied(&rules, plan, seed));
+    promises.filter(|(_, is_kept)| !is_kept).map(|(promise, _)| promise.clone()).collect()
+}
+
+fn satisfied(rules: &OptionRules, plan: &Plan, seed: u64) -> Vec<bool> {
+    if rules.promises().is_empty() && rules.cautions().is_empty() {
+        return Vec::new();
+    }
+    with_job(plan, seed, |job| {
+        let cautions = rules.cautions().iter().map(|caution| caution(job).is_none());
+        rules.kept_promises(plan.protocol.options, job).into_iter().chain(cautions).collect()
+    })
+}
+
+fn with_job<T>(plan: &Plan, seed: u64, inspect: impl FnOnce(&Job<'_>) -> T) -> T {
+    inspect(&plan.job(&plan.setup(seed), &plan.options_of(seed)))
+}
+
+/// Whether the scenario judges anything that depends on the promise.
+fn concerns(promise: &Promise, plan: &Plan) -> bool {
+    let is_judged = |subject: &&str| {
+        let mut claims = plan.expectations.iter().map(|expectation| &expectation.claim);
+        plan.protocol.checks.iter().any(|check| check.name == *subject)
+            || claims
+                .any(|claim| claim.check() == Some(*subject) || claim.metric().is_some_and(|metric| *metric.name == **subject))
+    };
+    promise.subjects.is_empty() || promise.subjects.iter().any(is_judged)
+}

@@ -1,0 +1,217 @@
+//! Lets each seed draw the scenario itself: its options, sizes, topology and workload.
+//!
+//! [`Plan::for_seed`] writes the plan as JSON, puts drawn values in, and parses the result. So a drawn scenario is validated like
+//! any other. A value is left out if the scenario or the protocol refuses it, or if it would break a promise (`admission`).
+
+mod admission;
+mod keys;
+mod node_sets;
+mod values;
+
+use crate::describe::format_inline;
+use crate::document::{self, Step};
+use crate::plan::Plan;
+use crate::text::{Errors, Files, Source, parse_with};
+use admission::Admission;
+#[doc(hidden)]
+pub use admission::broken_promises;
+pub(crate) use keys::{DrawableKey, drawable_keys};
+use quorate_engine::attachment::Attachment;
+use quorate_engine::collections::CompactSort;
+use quorate_harness::registry::Registry;
+use serde_json::Value;
+use std::borrow::Cow;
+use values::Dice;
+
+/// The quarters of the keys that a seed draws, by its remainder modulo 4. The default seed, 1, runs the scenario as written.
+const QUARTERS_DRAWN: [u64; 4] = [3, 0, 1, 2];
+
+/// The keys that the seeds of a scenario draw.
+#[derive(Clone, Debug)]
+pub(crate) struct Draws {
+    /// Those whose values follow from their declarations, as [`DrawableKey::name`] has them.
+    pub(crate) keys: Vec<String>,
+    /// Those whose values the scenario lists.
+    pub(crate) listed: Vec<(String, Vec<Value>)>,
+    pub(crate) registry: Registry,
+}
+
+impl PartialEq for Draws {
+    fn eq(&self, other: &Draws) -> bool {
+        self.keys == other.keys && self.listed == other.listed
+    }
+}
+
+/// A value that a seed has drawn.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct DrawnValue {
+    /// The key in the scenario, such as `protocol.raft.heartbeat`.
+    pub key: String,
+    /// The value in this run, as a scenario in JSON has it.
+    pub value: Value,
+    /// The value in a run without draws. Null if there is none.
+    pub instead_of: Value,
+}
+
+impl DrawnValue {
+    /// The key without `protocol.NAME.` or `workload.`, and the value.
+    pub(crate) fn assignment(&self) -> String {
+        format!("{} = {}", short_key(&self.key), format_value(&self.value))
+    }
+
+    /// The assignment, with the value that it replaces.
+    pub(crate) fn comparison(&self) -> String {
+        match &self.instead_of {
+            Value::Null => self.assignment(),
+            other => format!("{} instead of {}", self.assignment(), format_value(other)),
+        }
+    }
+}
+
+pub(crate) fn short_key(key: &str) -> &str {
+    let option = key.strip_prefix("protocol.").and_then(|rest| Some(rest.split_once('.')?.1));
+    option.or(key.strip_prefix("workload.")).unwrap_or(key)
+}
+
+pub(crate) fn format_value(value: &Value) -> String {
+    value.as_str().map_or_else(|| format_inline(value), str::to_string)
+}
+
+/// A drawn value, with the places in the document that it changes.
+struct Change {
+    drawn: DrawnValue,
+    /// Null removes a key.
+    edits: Vec<(Vec<Step>, Value)>,
+}
+
+impl Change {
+    fn new(key: &str, value: Value, instead_of: Value) -> Change {
+        let edits = vec![(document::parse_path(key), value.clone())];
+        Change { drawn: DrawnValue { key: key.to_string(), value, instead_of }, edits }
+    }
+
+    /// The change of a key whose values the scenario lists.
+    fn listed(document: &Value, key: &str, value: &Value) -> Change {
+        let path = document::adapt_path(document, &document::parse_path(key));
+        let instead_of = document::get(document, &path).cloned().unwrap_or_default();
+        Change { edits: vec![(path, value.clone())], ..Change::new(key, value.clone(), instead_of) }
+    }
+}
+
+impl Plan {
+    /// The scenario that this seed runs: the plan itself, unless it has the key `draw`. The result draws nothing more.
+    ///
+    /// The functions of [`crate::run`] call this themselves. Call it before [`Plan::setup`], or before you change the plan of one seed.
+    pub fn for_seed(&self, seed: u64) -> Cow<'_, Plan> {
+        let Some(draws) = self.draws() else { return Cow::Borrowed(self) };
+        let written = self.clone().with_attachment(Attachment::default());
+        Cow::Owned(draws.draw(&written, seed).unwrap_or(written))
+    }
+
+    /// The values that [`Plan::for_seed`] has drawn for this plan.
+    pub fn drawn_values(&self) -> &[DrawnValue] {
+        self.links.settings().draws.get::<Vec<DrawnValue>>().map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn draws(&self) -> Option<&Draws> {
+        self.links.settings().draws.get()
+    }
+
+    pub(crate) fn with_attachment(self, attachment: Attachment) -> Plan {
+        let mut settings = self.links.settings().clone();
+        settings.draws = attachment;
+        Plan { links: self.links.with_settings(settings), ..self }
+    }
+}
+
+impl Draws {
+    /// The names of all keys.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.keys.iter().chain(self.listed.iter().map(|(key, _)| key)).map(String::as_str)
+    }
+
+    /// Returns `None` if the seed changes nothing.
+    fn draw(&self, written: &Plan, seed: u64) -> Option<Plan> {
+        let quarters = QUARTERS_DRAWN[(seed % 4) as usize];
+        if quarters == 0 {
+            return None;
+        }
+        let mut base = Plan { options: written.options_of(seed), drawn: Vec::new(), ..written.clone() };
+        // A branch must start from the scenario that the seed has without it.
+        base.set_branches(Vec::new());
+        let document = base.to_json();
+        let changes = self.propose(&base, &document, seed, quarters);
+        if changes.is_empty() {
+            return None;
+        }
+        let admission = Admission::new(&base, seed);
+        let admit = |changes: &[&Change]| self.apply(&base, &document, changes).ok().filter(|plan| admission.admits(plan));
+        let mut kept: Vec<&Change> = changes.iter().collect();
+        let mut plan = admit(&kept);
+        if plan.is_none() {
+            // In a random order, so that no key always loses against another.
+            let mut candidates = std::mem::take(&mut kept);
+            candidates.compact_sort_by_key(|change| Dice::new(seed, &change.drawn.key).rank());
+            for candidate in candidates {
+                kept.push(candidate);
+                match admit(&kept) {
+                    Some(admitted) => plan = Some(admitted),
+                    None => drop(kept.pop()),
+                }
+            }
+        }
+        let mut plan = Plan { slices: written.slices.clone(), ..plan? };
+        plan.set_branches(written.branches().to_vec());
+        let idle = admission.idle_keys(&plan);
+        let is_shown =
+            |drawn: &&DrawnValue| kept.iter().any(|change| change.drawn.key == drawn.key) && !idle.contains(&drawn.key);
+        let shown: Vec<DrawnValue> = changes.iter().map(|change| &change.drawn).filter(is_shown).cloned().collect();
+        Some(plan.with_attachment(Attachment::new(shown)))
+    }
+
+    fn propose(&self, base: &Plan, document: &Value, seed: u64, quarters: u64) -> Vec<Change> {
+        let dice_of = |key: &str| {
+            let mut dice = Dice::new(seed, key);
+            (dice.below(4) < quarters).then_some(dice)
+        };
+        let listed =
+            self.listed.iter().filter_map(|(key, values)| Some(Change::listed(document, key, dice_of(key)?.pick(values))));
+        let declared = drawable_keys(base).into_iter().filter(|key| self.keys.contains(&key.name));
+        let declared = declared.filter_map(|key| Some(key.draw(base, &mut dice_of(&key.name)?)));
+        listed.chain(declared).filter(|change| change.drawn.value != change.drawn.instead_of).collect()
+    }
+
+    /// Parses the scenario with one of the listed values.
+    pub(crate) fn try_listed(&self, plan: &Plan, key: &str, value: &Value) -> Result<Plan, Errors> {
+        let document = plan.to_json();
+        self.apply(plan, &document, &[&Change::listed(&document, key, value)])
+    }
+
+    fn apply(&self, base: &Plan, document: &Value, changes: &[&Change]) -> Result<Plan, Errors> {
+        let mut document = document.clone();
+        let nodes = changes.iter().find(|change| change.drawn.key == keys::NODES).and_then(|change| change.drawn.value.as_u64());
+        match (self.registry.layout(base.protocol.0, &base.options), nodes) {
+            (Some(roles), _) => node_sets::follow_roles(&mut document, &roles, base.nodes),
+            (None, Some(nodes)) => node_sets::follow_size(&mut document, base.nodes, nodes),
+            (None, None) => {}
+        }
+        let mut edits: Vec<&(Vec<Step>, Value)> = changes.iter().flat_map(|change| &change.edits).collect();
+        edits.compact_sort_by_key(|(path, _)| path.len());
+        for (path, value) in edits {
+            if value.is_null() {
+                document::remove(&mut document, path);
+                continue;
+            }
+            let Some(place) = document::entry(&mut document, path) else {
+                return Err(Errors::of_message(&base.name, format!("the scenario has no {}", document::format_path(path))));
+            };
+            *place = value.clone();
+        }
+        let text = document.to_string();
+        let mut plan =
+            parse_with(&self.registry, &Source { name: base.name.clone(), bytes: text.as_bytes() }, &[], &Files::of_plan(base))?;
+        plan.share_sampling_tables(base);
+        Ok(plan)
+    }
+}

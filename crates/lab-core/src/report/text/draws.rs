@@ -1,0 +1,80 @@
+//! Describes the values that seeds have drawn.
+
+use super::numbers::{count_with_noun, format_count};
+use crate::draw::{DrawnValue, format_value, short_key};
+use crate::plan::Plan;
+use crate::report::section::{Part, Section};
+use crate::run::MultiRunReport;
+
+/// The short report names values up to this length in all.
+const SHORT_CHARS_MAX: usize = 140;
+
+/// The full report of many runs counts the draws of at most this many seeds.
+const COUNTED_SEEDS_MAX: u64 = 400;
+
+/// How many different values of a key it lists.
+const LISTED_VALUES_MAX: usize = 6;
+
+/// The line of a short report, as (label, sentence).
+pub(super) fn fact(plan: &Plan) -> Option<(&'static str, String)> {
+    (!plan.drawn_values().is_empty()).then(|| ("Drawn", abbreviate(plan.drawn_values())))
+}
+
+fn abbreviate(values: &[DrawnValue]) -> String {
+    let mut named: Vec<String> = values.iter().map(DrawnValue::assignment).collect();
+    while named.len() > 1 && named.join(", ").len() > SHORT_CHARS_MAX {
+        named.pop();
+    }
+    match values.len() - named.len() {
+        0 => named.join(", "),
+        more => format!("{}, and {more} more", named.join(", ")),
+    }
+}
+
+pub(super) fn section(plan: &Plan) -> Option<Section> {
+    let parts: Vec<Part> =
+        plan.drawn_values().iter().map(|drawn| Part::Paragraph("  ".to_string(), drawn.comparison())).collect();
+    (!parts.is_empty()).then_some(Section { heading: "Drawn by this seed", parts })
+}
+
+impl MultiRunReport<'_> {
+    pub(super) fn draws_fact(&self) -> Option<(&'static str, String)> {
+        let keys = count_with_noun(self.plan.draws()?.names().count() as u64, "key");
+        let sentence = match self.first_failed_seed.map(|seed| (seed, self.plan.for_seed(seed))) {
+            Some((seed, plan)) if plan.drawn_values().is_empty() => format!("{keys}; seed {seed} runs the scenario as written"),
+            Some((seed, plan)) => format!("{keys}; seed {seed} has {}", abbreviate(plan.drawn_values())),
+            None => format!("{keys}; the metrics mix all drawn scenarios"),
+        };
+        Some(("Drawn", sentence))
+    }
+
+    /// For each key, how many seeds gave it another value, and the first of those values.
+    pub(super) fn draws_section(&self) -> Option<Section> {
+        let mut keys: Vec<(&str, u64, Vec<String>)> = self.plan.draws()?.names().map(|key| (key, 0, Vec::new())).collect();
+        let seed_count = self.seeds.min(COUNTED_SEEDS_MAX);
+        for seed in (0..seed_count).map(|index| self.first_seed + index) {
+            for drawn in self.plan.for_seed(seed).drawn_values() {
+                let Some((_, count, values)) = keys.iter_mut().find(|(key, ..)| *key == drawn.key) else { continue };
+                *count += 1;
+                values.extend(Some(format_value(&drawn.value)).filter(|value| !values.contains(value)));
+            }
+        }
+        let line = |(key, count, values): (&str, u64, Vec<String>)| {
+            let shown = if values.iter().any(|value| value.starts_with('{')) { 1 } else { values.len().min(LISTED_VALUES_MAX) };
+            let more = if shown < values.len() { ", …" } else { "" };
+            match count {
+                0 => Part::Paragraph(format!("  {:>5}  ", "never"), short_key(key).to_string()),
+                _ => Part::Paragraph(
+                    format!("  {:>5}  ", format_count(count)),
+                    format!("{}: {}{more}", short_key(key), values[..shown].join(", ")),
+                ),
+            }
+        };
+        let note = format!(
+            "Among the first {}. A value does not count if it was refused, or had no effect.",
+            count_with_noun(seed_count, "seed")
+        );
+        let parts = keys.into_iter().map(line).chain([Part::Paragraph("  ".to_string(), note)]).collect();
+        Some(Section { heading: "Seeds that drew each key", parts })
+    }
+}
