@@ -1,14 +1,15 @@
 //! Decides whether a drawn scenario may stand in for the written one.
 
 use crate::plan::Plan;
-use crate::run::check_with_protocol;
-use quorate_harness::options::{OptionRules, Promise};
+use crate::run::{validate_options, validation_setup};
+use quorate_engine::setup::Setup;
+use quorate_harness::options::{OptionRules, Promise, Values};
 use quorate_harness::registry::Job;
 
 /// What the written scenario gets from its protocol in one seed.
 pub(super) struct Admission<'p> {
     written: &'p Plan,
-    seed: u64,
+    pub(super) seed: u64,
     rules: OptionRules,
     /// For each promise and then for each caution, whether a drawn scenario has to satisfy it.
     required: Vec<bool>,
@@ -17,7 +18,7 @@ pub(super) struct Admission<'p> {
 impl<'p> Admission<'p> {
     pub(super) fn new(written: &'p Plan, seed: u64) -> Admission<'p> {
         let rules = written.protocol.extension().options;
-        let mut required = satisfied(&rules, written, seed);
+        let mut required = with_job(written, seed, |job| satisfied(&rules, written, job));
         for (is_required, promise) in required.iter_mut().zip(rules.promises()) {
             *is_required &= concerns(promise, written);
         }
@@ -26,10 +27,12 @@ impl<'p> Admission<'p> {
 
     pub(super) fn admits(&self, drawn: &Plan) -> bool {
         // All seeds are judged by the same bounds, so a key that a bound uses must keep its value.
-        drawn.expectations == self.written.expectations
-            // Starting a program takes as long as many runs. A panic is a finding, which the run will report.
-            && (drawn.is_hosted() || check_with_protocol(drawn).err().is_none_or(|failure| failure.is_panic))
-            && satisfied(&self.rules, drawn, self.seed).iter().zip(&self.required).all(|(is_met, is_required)| *is_met || !is_required)
+        drawn.expectations == self.written.expectations && self.trial(drawn).admits(&drawn.options)
+    }
+
+    pub(super) fn trial<'a>(&'a self, plan: &'a Plan) -> Trial<'a> {
+        let setup = plan.setup(self.seed);
+        Trial { admission: self, plan, validation: validation_setup(plan, setup.clone()), setup }
     }
 
     /// The keys of the options that have no effect in the drawn scenario.
@@ -39,21 +42,37 @@ impl<'p> Admission<'p> {
     }
 }
 
+/// Tries options in one drawn scenario.
+pub(super) struct Trial<'a> {
+    admission: &'a Admission<'a>,
+    plan: &'a Plan,
+    setup: Setup,
+    validation: Setup,
+}
+
+impl Trial<'_> {
+    pub(super) fn admits(&self, options: &Values) -> bool {
+        let Trial { admission: Admission { rules, required, .. }, plan, setup, validation } = self;
+        let keeps_promises = || {
+            let satisfied = satisfied(rules, plan, &plan.job(setup, options));
+            satisfied.iter().zip(required).all(|(is_met, is_required)| *is_met || !is_required)
+        };
+        // Starting a program takes as long as many runs. A panic is a finding, which the run will report.
+        (plan.is_hosted() || validate_options(plan, validation, options).err().is_none_or(|failure| failure.is_panic))
+            && keeps_promises()
+    }
+}
+
 /// The promises of the protocol whose conditions the run with this seed does not meet. The plan must draw nothing.
 pub fn broken_promises(plan: &Plan, seed: u64) -> Vec<Promise> {
     let rules = plan.protocol.extension().options;
-    let promises = rules.promises().iter().zip(satisfied(&rules, plan, seed));
+    let promises = rules.promises().iter().zip(with_job(plan, seed, |job| satisfied(&rules, plan, job)));
     promises.filter(|(_, is_kept)| !is_kept).map(|(promise, _)| promise.clone()).collect()
 }
 
-fn satisfied(rules: &OptionRules, plan: &Plan, seed: u64) -> Vec<bool> {
-    if rules.promises().is_empty() && rules.cautions().is_empty() {
-        return Vec::new();
-    }
-    with_job(plan, seed, |job| {
-        let cautions = rules.cautions().iter().map(|caution| caution(job).is_none());
-        rules.kept_promises(plan.protocol.options, job).into_iter().chain(cautions).collect()
-    })
+fn satisfied(rules: &OptionRules, plan: &Plan, job: &Job<'_>) -> Vec<bool> {
+    let cautions = rules.cautions().iter().map(|caution| caution(job).is_none());
+    rules.kept_promises(plan.protocol.options, job).into_iter().chain(cautions).collect()
 }
 
 fn with_job<T>(plan: &Plan, seed: u64, inspect: impl FnOnce(&Job<'_>) -> T) -> T {

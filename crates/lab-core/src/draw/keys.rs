@@ -1,6 +1,6 @@
 //! The keys of a scenario whose values can be drawn without a list, and how each is drawn.
 
-use super::Change;
+use super::change::Change;
 use super::values::{self, Dice};
 use crate::document;
 use crate::plan::Plan;
@@ -23,14 +23,16 @@ pub(crate) struct DrawableKey {
     pub(crate) paths: Vec<String>,
     /// Whether `draw = true` includes the key.
     pub(crate) is_offered: bool,
+    /// The key is drawn this many times less often than others.
+    pub(super) rarity: u64,
     kind: Kind,
 }
 
 enum Kind {
     Nodes,
     Topology,
-    /// With the value that the option has without a draw.
-    Option(OptionType, OptionValue),
+    /// With its path, and the value that it has without a draw.
+    Option(&'static str, OptionType, OptionValue),
     Keys,
     /// Like those below, with the index of a group of clients.
     Clients(usize),
@@ -46,7 +48,7 @@ impl Plan {
 }
 
 pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
-    let key = |name: String, kind, is_offered| DrawableKey { paths: vec![name.clone()], name, is_offered, kind };
+    let key = |name: String, kind, is_offered| DrawableKey { paths: vec![name.clone()], name, is_offered, rarity: 1, kind };
     let rules = plan.protocol.extension().options;
     let mut keys = vec![
         key(NODES.to_string(), Kind::Nodes, true),
@@ -58,7 +60,12 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     {
         let option_type = field.option_type();
         if !matches!(option_type, OptionType::Text | OptionType::Words | OptionType::Data) {
-            keys.push(key(plan.option_key(path), Kind::Option(option_type, value), rules.is_drawn(field.name)));
+            // Named tables repeat their options many times.
+            let rarity = if field.table_key().is_some() { 4 } else { 1 };
+            keys.push(DrawableKey {
+                rarity,
+                ..key(plan.option_key(path), Kind::Option(path, option_type, value), rules.is_drawn(field.name))
+            });
         }
     }
     for (index, population) in generating_populations(plan) {
@@ -97,12 +104,12 @@ fn weights(mix: &OperationMix) -> impl Iterator<Item = (&'static str, u64)> {
 impl DrawableKey {
     /// Whether the key selects a behaviour, and not an amount.
     pub(crate) fn is_choice(&self) -> bool {
-        matches!(self.kind, Kind::Option(OptionType::Choice(_) | OptionType::Flag, _))
+        matches!(self.kind, Kind::Option(_, OptionType::Choice(_) | OptionType::Flag, _))
     }
 
     /// Whether the key is an option that takes a duration.
     pub(crate) fn is_duration(&self) -> bool {
-        matches!(self.kind, Kind::Option(OptionType::Duration(..) | OptionType::Distribution, _))
+        matches!(self.kind, Kind::Option(_, OptionType::Duration(..) | OptionType::Distribution, _))
     }
 
     pub(super) fn draw(&self, plan: &Plan, dice: &mut Dice) -> Change {
@@ -111,8 +118,9 @@ impl DrawableKey {
         match &self.kind {
             Kind::Nodes => change(values::node_count(dice, plan.nodes.into()).into(), plan.nodes.into()),
             Kind::Topology => change(values::topology(dice), topology_json(&plan.network.topology)),
-            Kind::Option(option_type, value) => {
-                change(option_json(&draw_option(dice, *option_type, value, plan)), option_json(value))
+            Kind::Option(path, option_type, value) => {
+                let drawn = draw_option(dice, *option_type, value, plan);
+                Change { option: Some((path, drawn.clone())), ..change(option_json(&drawn), option_json(value)) }
             }
             Kind::Keys => self.draw_keys(plan, dice),
             Kind::Clients(index) => {

@@ -4,6 +4,7 @@
 //! any other. A value is left out if the scenario or the protocol refuses it, or if it would break a promise (`admission`).
 
 mod admission;
+mod change;
 mod keys;
 mod node_sets;
 mod values;
@@ -15,9 +16,11 @@ use crate::text::{Errors, Files, Source, parse_with};
 use admission::Admission;
 #[doc(hidden)]
 pub use admission::broken_promises;
+use change::{Change, Selection, with_options};
 pub(crate) use keys::{DrawableKey, drawable_keys};
 use quorate_engine::attachment::Attachment;
 use quorate_engine::collections::CompactSort;
+use quorate_harness::options::Values;
 use quorate_harness::registry::Registry;
 use serde_json::Value;
 use std::borrow::Cow;
@@ -78,27 +81,6 @@ pub(crate) fn format_value(value: &Value) -> String {
     value.as_str().map_or_else(|| format_inline(value), str::to_string)
 }
 
-/// A drawn value, with the places in the document that it changes.
-struct Change {
-    drawn: DrawnValue,
-    /// Null removes a key.
-    edits: Vec<(Vec<Step>, Value)>,
-}
-
-impl Change {
-    fn new(key: &str, value: Value, instead_of: Value) -> Change {
-        let edits = vec![(document::parse_path(key), value.clone())];
-        Change { drawn: DrawnValue { key: key.to_string(), value, instead_of }, edits }
-    }
-
-    /// The change of a key whose values the scenario lists.
-    fn listed(document: &Value, key: &str, value: &Value) -> Change {
-        let path = document::adapt_path(document, &document::parse_path(key));
-        let instead_of = document::get(document, &path).cloned().unwrap_or_default();
-        Change { edits: vec![(path, value.clone())], ..Change::new(key, value.clone(), instead_of) }
-    }
-}
-
 impl Plan {
     /// The scenario that this seed runs: the plan itself, unless it has the key `draw`. The result draws nothing more.
     ///
@@ -146,22 +128,8 @@ impl Draws {
             return None;
         }
         let admission = Admission::new(&base, seed);
-        let admit = |changes: &[&Change]| self.apply(&base, &document, changes).ok().filter(|plan| admission.admits(plan));
-        let mut kept: Vec<&Change> = changes.iter().collect();
-        let mut plan = admit(&kept);
-        if plan.is_none() {
-            // In a random order, so that no key always loses against another.
-            let mut candidates = std::mem::take(&mut kept);
-            candidates.compact_sort_by_key(|change| Dice::new(seed, &change.drawn.key).rank());
-            for candidate in candidates {
-                kept.push(candidate);
-                match admit(&kept) {
-                    Some(admitted) => plan = Some(admitted),
-                    None => drop(kept.pop()),
-                }
-            }
-        }
-        let mut plan = Plan { slices: written.slices.clone(), ..plan? };
+        let (kept, plan) = self.select(&changes, &base, &document, &admission)?;
+        let mut plan = Plan { slices: written.slices.clone(), ..plan };
         plan.set_branches(written.branches().to_vec());
         let idle = admission.idle_keys(&plan);
         let is_shown =
@@ -170,15 +138,47 @@ impl Draws {
         Some(plan.with_attachment(Attachment::new(shown)))
     }
 
+    /// Keeps as many changes as go together. Returns them with their scenario, or `None` if each is refused.
+    fn select<'c>(
+        &self,
+        changes: &'c [Change],
+        base: &Plan,
+        document: &Value,
+        admission: &Admission<'_>,
+    ) -> Option<(Vec<&'c Change>, Plan)> {
+        let layout = |options: &Values| self.registry.layout(base.protocol.0, options);
+        let base_layout = layout(&base.options);
+        let is_plain_option = |change: &&Change| {
+            change.option.is_some() && (base_layout.is_none() || layout(&with_options(&base.options, &[change])) == base_layout)
+        };
+        let mut ranked: Vec<&Change> = changes.iter().collect();
+        // In a random order, so that no key always loses against another.
+        ranked.compact_sort_by_key(|change| Dice::new(admission.seed, &change.drawn.key).rank());
+        let (options, others): (Vec<&Change>, Vec<&Change>) = ranked.into_iter().partition(is_plain_option);
+        let parse = |changes: &[&Change]| self.apply(base, document, changes).ok().filter(|plan| admission.admits(plan));
+        let mut selection = Selection::default();
+        selection.extend(&others, &parse);
+        // Options are many, and the protocol can judge them without a new parse.
+        let (stage, mut admitted) = (selection.result.as_ref().unwrap_or(base), Selection::default());
+        let trial = admission.trial(stage);
+        admitted.extend(&options, &|changes| trial.admits(&with_options(&stage.options, changes)).then_some(()));
+        selection.extend(&admitted.kept, &parse);
+        // A size that the written options refuse may suit the drawn ones.
+        let is_refused_size = |change: &&Change| change.drawn.key == keys::NODES && !selection.has(&change.drawn.key);
+        let sizes: Vec<&Change> = others.into_iter().filter(is_refused_size).filter(|_| !admitted.kept.is_empty()).collect();
+        selection.extend(&sizes, &parse);
+        Some((selection.kept, selection.result?))
+    }
+
     fn propose(&self, base: &Plan, document: &Value, seed: u64, quarters: u64) -> Vec<Change> {
-        let dice_of = |key: &str| {
+        let dice_of = |key: &str, rarity: u64| {
             let mut dice = Dice::new(seed, key);
-            (dice.below(4) < quarters).then_some(dice)
+            (dice.below(4 * rarity) < quarters).then_some(dice)
         };
         let listed =
-            self.listed.iter().filter_map(|(key, values)| Some(Change::listed(document, key, dice_of(key)?.pick(values))));
+            self.listed.iter().filter_map(|(key, values)| Some(Change::listed(document, key, dice_of(key, 1)?.pick(values))));
         let declared = drawable_keys(base).into_iter().filter(|key| self.keys.contains(&key.name));
-        let declared = declared.filter_map(|key| Some(key.draw(base, &mut dice_of(&key.name)?)));
+        let declared = declared.filter_map(|key| Some(key.draw(base, &mut dice_of(&key.name, key.rarity)?)));
         listed.chain(declared).filter(|change| change.drawn.value != change.drawn.instead_of).collect()
     }
 

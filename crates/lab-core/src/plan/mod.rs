@@ -236,6 +236,14 @@ impl Plan {
         if self.hosts == other.hosts {
             self.hosts = other.hosts.clone();
         }
+        if self.nemesis == other.nemesis {
+            self.nemesis = other.nemesis.clone();
+        }
+        for (entry, other) in self.populations.iter_mut().zip(&other.populations) {
+            if entry.population.load_model == other.population.load_model {
+                entry.population.load_model = other.population.load_model.clone();
+            }
+        }
     }
 
     /// Builds the engine setup for the run with this seed. The key `draw` has no effect here; see [`Plan::for_seed`].

@@ -64,6 +64,7 @@ use quorate_engine::script::Record;
 use quorate_engine::setup::Setup;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::judge::{Finding, Status, finding_of};
+use quorate_harness::options::Values;
 pub use quorate_harness::registry::ReportDetail;
 use quorate_harness::registry::{Check, ClientOperation, Job, JobError, Report};
 use quorate_harness::{hosted, settings};
@@ -341,19 +342,24 @@ pub(crate) fn record_with_evidence(plan: &Plan, seed: u64) -> Result<(Outcome, R
 /// # Errors
 /// The first rejected option or operation.
 pub fn check_with_protocol(plan: &Plan) -> Result<(), RunFailure> {
-    let mut setup = plan.setup(plan.seed);
-    setup.duration = 1;
-    setup.faults.clear();
-    setup.populations = plan.populations.iter().map(|entry| entry.population.clone()).collect();
-    for combination in 0..plan.option_combinations() {
-        let options = plan.options_of_combination(combination);
-        match run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &options))) {
-            // Ignore failures that point to no scenario key: they may be artefacts of the truncated run.
-            Err(failure) if failure.is_panic || !failure.path.is_empty() => return Err(failure),
-            _ => {}
-        }
+    let setup = validation_setup(plan, plan.setup(plan.seed));
+    (0..plan.option_combinations())
+        .try_for_each(|combination| validate_options(plan, &setup, &plan.options_of_combination(combination)))
+}
+
+/// Turns a setup of the plan into that of a 1 ns run with all groups of clients.
+pub(crate) fn validation_setup(plan: &Plan, setup: Setup) -> Setup {
+    let populations = plan.populations.iter().map(|entry| entry.population.clone()).collect();
+    Setup { duration: 1, faults: Vec::new(), populations, ..setup }
+}
+
+/// `setup` comes from [`validation_setup`].
+pub(crate) fn validate_options(plan: &Plan, setup: &Setup, options: &Values) -> Result<(), RunFailure> {
+    match run_protocol(plan, || (plan.protocol.run)(&plan.job(setup, options))) {
+        // Ignore failures that point to no scenario key: they may be artefacts of the truncated run.
+        Err(failure) if failure.is_panic || !failure.path.is_empty() => Err(failure),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 impl RunReport<'_> {

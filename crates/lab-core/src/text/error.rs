@@ -93,6 +93,16 @@ pub struct Errors {
 }
 
 impl Errors {
+    pub(crate) fn of_message(source: &str, message: String) -> Errors {
+        Errors::new(source, vec![*Problem::without_position(message)])
+    }
+
+    /// The first problem, with its key.
+    pub(crate) fn first_message(&self) -> String {
+        let Problem { path, message, .. } = &self.problems[0];
+        if path.is_empty() { message.clone() } else { format!("{path}: {message}") }
+    }
+
     /// Maximum number of problems to keep.
     pub const LISTED: usize = 50;
 
@@ -178,17 +188,5 @@ mod tests {
             assert_eq!(line_column(text, offset), expected, "{offset}");
         }
         assert_eq!(line_column(b"a\n\xff\xfeb", 4), (2, 3));
-    }
-}
-
-impl Errors {
-    pub(crate) fn of_message(source: &str, message: String) -> Errors {
-        Errors::new(source, vec![*Problem::without_position(message)])
-    }
-
-    /// The first problem, with its key.
-    pub(crate) fn first_message(&self) -> String {
-        let Problem { path, message, .. } = &self.problems[0];
-        if path.is_empty() { message.clone() } else { format!("{path}: {message}") }
     }
 }

@@ -33,7 +33,7 @@ fn abbreviate(values: &[DrawnValue]) -> String {
 
 pub(super) fn section(plan: &Plan) -> Option<Section> {
     let parts: Vec<Part> =
-        plan.drawn_values().iter().map(|drawn| Part::Paragraph("  ".to_string(), drawn.comparison())).collect();
+        plan.drawn_values().iter().map(|drawn| Part::Paragraph("  - ".to_string(), drawn.comparison())).collect();
     (!parts.is_empty()).then_some(Section { heading: "Drawn by this seed", parts })
 }
 
