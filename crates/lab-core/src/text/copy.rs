@@ -25,6 +25,10 @@ pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -
         resolved["workload"]["trace"] = entry.map_or(Value::Null, |mut entry| entry["trace"].take());
     }
     let mut scenario = copy_table(&root, &resolved, SCENARIO);
+    // The copy writes every option and every override, which would change what `draw = true` stands for.
+    if let Some(draws) = resolved.get("draw") {
+        scenario.insert("draw".to_string(), draws.clone());
+    }
     let written_matrix = root.get("network").and_then(|network| network.get("matrix"));
     // The rows of a matrix file can define the regions. A built-in matrix does so in the copy too, for any number of nodes.
     if let Some(regions) = resolved.get("regions").filter(|_| written_matrix.is_none_or(|matrix| matrix.get("name").is_none())) {
