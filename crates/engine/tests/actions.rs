@@ -1,6 +1,6 @@
 //! Tests the checks of actions on both engines and in exhaustive search, with a protocol whose requests are its effects.
 
-use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS, PromiseResult, Reply, require_durable};
+use quorate_engine::actions::{DURABLE_PROMISES, Input, Invariant, LEADER_ACTIONS, PromiseResult, Reply, Step, require_durable};
 use quorate_engine::explore::SearchBounds;
 use quorate_engine::fault::{Behaviour, Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
@@ -9,7 +9,8 @@ use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
 
 /// Each letter is an effect: `a` appends, `f` forces the log, `s`, `b` and `m` send, broadcast and multicast a promise, `r` replies
-/// with one, `E` and `D` announce election and deposition, `H` sends a heartbeat, and `L` replies as the latest leader.
+/// with one, `E` and `D` announce election and deposition, `H` sends a heartbeat, `L` replies as the latest leader, and
+/// `?` and `!` send and reply what the invariant forbids.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Script(&'static str);
 
@@ -49,8 +50,11 @@ impl Actor for Scripted {
     type Response = Script;
     type Monitor = ();
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
-        &[ActionCheck::durable_promises::<HasRecord>(), ActionCheck::leader_actions::<HasRecord>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[
+        ActionCheck::durable_promises::<HasRecord>(),
+        ActionCheck::leader_actions::<HasRecord>(),
+        ActionCheck::invariant::<Inputs>("inputs", ""),
+    ];
 
     fn new(_: NodeId, _: u32, (): &()) -> Scripted {
         Scripted
@@ -75,6 +79,8 @@ impl Actor for Scripted {
                 'H' => ctx.send(NodeId(1), Script("heartbeat")),
                 'k' => ctx.send(NodeId(0), Script("acknowledgement")),
                 'C' => ctx.reply(operation, Script("confirmed read")),
+                '?' => ctx.send(NodeId(1), Script("forbidden")),
+                '!' => ctx.reply(operation, Script("forbidden")),
                 _ => ctx.reply(operation, Script("read")),
             }
         }
@@ -109,6 +115,36 @@ impl LeaderActions<Scripted> for HasRecord {
             "confirmed read" => Some(LeaderClaim::ConfirmedBy(1)),
             _ => None,
         }
+    }
+}
+
+/// Its evidence lists all that it has been told.
+#[derive(Default)]
+struct Inputs(Vec<String>);
+
+impl Inputs {
+    fn judge(&self, script: &Script) -> Result<(), String> {
+        if script.0 == "forbidden" { Err(self.0.join(", ")) } else { Ok(()) }
+    }
+}
+
+impl Invariant<Scripted> for Inputs {
+    fn note(&mut self, step: &Step<'_, Scripted>, input: &Input<'_, Scripted>) {
+        self.0.push(match input {
+            Input::Message(from, message) => format!("{} gets {} from {from}", step.node, message.0),
+            Input::Request(_, request) => format!("{} is asked {}", step.node, request.0),
+            Input::Durable(record) => format!("{} stores {record}", step.node),
+            Input::Restart { has_lost_records } => format!("{} restarts with loss {has_lost_records}", step.node),
+            _ => unreachable!(),
+        });
+    }
+
+    fn check_message(&mut self, _: &Step<'_, Scripted>, _: NodeId, message: &Script) -> Result<(), String> {
+        self.judge(message)
+    }
+
+    fn check_reply(&mut self, _: &Step<'_, Scripted>, reply: &Reply<'_, Scripted>) -> Result<(), String> {
+        self.judge(reply.response)
     }
 }
 
@@ -182,4 +218,23 @@ fn a_search_finds_the_order_in_which_a_promise_overtakes_its_write() {
     let (violation, _) =
         erased::explore::<Scripted>(&setup(), &(), workload("af s"), &bounds).violation.expect("s may come first");
     assert_eq!(violation.broken.property, DURABLE_PROMISES);
+}
+
+#[test]
+fn an_invariant_sees_every_input_before_the_action_that_it_judges() {
+    let node = || NodeSet::one(NodeId(0));
+    let [crash, restart, wipe] = [Fault::Crash(node(), UnsyncedTail::Lost), Fault::Restart(node()), Fault::Wipe(node())];
+    for (words, faults, expected) in [
+        ("1k ??", vec![], "n1 is asked k, n0 gets acknowledgement from n1, n0 is asked ??"),
+        (
+            "afa !",
+            vec![crash.clone(), restart.clone()],
+            "n0 is asked afa, n0 stores 7, n0 restarts with loss false, n0 is asked !",
+        ),
+        ("af !", vec![crash, wipe, restart], "n0 is asked af, n0 stores 7, n0 restarts with loss true, n0 is asked !"),
+    ] {
+        let [violation] = &violations(words, &faults)[..] else { panic!("{words} must have one violation") };
+        assert_eq!((violation.property, violation.evidence.split_once(", but ").unwrap().1), ("inputs", expected));
+    }
+    assert_eq!(violations("a ?", &[Fault::Byzantine(node(), Behaviour::Silent)]), []);
 }

@@ -15,13 +15,14 @@ fn repository_root() -> PathBuf {
 }
 
 /// The pages whose code blocks are scenarios. The first block of the first page is the base into which fragments are merged.
-const PAGES: [&str; 9] = [
+const PAGES: [&str; 10] = [
     "scenarios.md",
     "network.md",
     "clocks-and-disks.md",
     "workloads.md",
     "faults.md",
     "random-faults.md",
+    "drawn-scenarios.md",
     "expectations.md",
     "reports.md",
     "monitoring.md",

@@ -8,6 +8,7 @@ mod common;
 mod consistency;
 mod disks;
 mod documentation;
+mod draw;
 mod errors;
 mod faults;
 mod files;

@@ -18,13 +18,14 @@ use quorate_lab::text::schema::{Key, SCENARIO, TABLE};
 const INLINE_KEYS_MAX: usize = 5;
 
 /// Maps a section of the format to the page that explains it, relative to the reference's folder.
-const TOPIC_PAGES: [(&str, &str); 9] = [
+const TOPIC_PAGES: [(&str, &str); 10] = [
     ("network", "network.md"),
     ("hosts", "clocks-and-disks.md"),
     ("disks", "clocks-and-disks.md"),
     ("clocks", "clocks-and-disks.md"),
     ("faults", "faults.md"),
     ("nemesis", "random-faults.md"),
+    ("draw", "drawn-scenarios.md"),
     ("workload", "workloads.md"),
     ("workload.clients", "workloads.md#client-populations"),
     ("ci", "ci.md"),
