@@ -35,10 +35,23 @@ impl<'p> Admission<'p> {
         Trial { admission: self, plan, validation: validation_setup(plan, setup.clone()), setup }
     }
 
-    /// The keys of the options that have no effect in the drawn scenario.
-    pub(super) fn idle_keys(&self, drawn: &Plan) -> Vec<String> {
-        let idle = with_job(drawn, self.seed, |job| self.rules.idle_options(drawn.protocol.options, job));
-        idle.iter().map(|option| drawn.option_key(option.path)).collect()
+    /// Undoes those of the drawn options that have no effect, so that a recorded run gets no warning of them. Returns their paths.
+    pub(super) fn undo_idle_options(&self, drawn: &mut Plan, mut paths: Vec<&'static str>) -> Vec<&'static str> {
+        let trial = self.trial(drawn);
+        let idle = self.rules.idle_options(drawn.protocol.options, &drawn.job(&trial.setup, &drawn.options));
+        paths.retain(|path| idle.iter().any(|option| option.path == *path));
+        let mut options = drawn.options.clone();
+        for path in &paths {
+            match self.written.options.get(path) {
+                Some(value) => options.set_value(path, value),
+                None => options.remove(path),
+            }
+        }
+        if paths.is_empty() || !trial.admits(&options) {
+            return Vec::new();
+        }
+        drawn.options = options;
+        paths
     }
 }
 

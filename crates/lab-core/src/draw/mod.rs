@@ -128,13 +128,14 @@ impl Draws {
             return None;
         }
         let admission = Admission::new(&base, seed);
-        let (kept, plan) = self.select(&changes, &base, &document, &admission)?;
+        let (mut kept, plan) = self.select(&changes, &base, &document, &admission)?;
         let mut plan = Plan { slices: written.slices.clone(), ..plan };
+        let undone =
+            admission.undo_idle_options(&mut plan, kept.iter().filter_map(|change| Some(change.option.as_ref()?.0)).collect());
+        kept.retain(|change| change.option.as_ref().is_none_or(|(path, _)| !undone.contains(path)));
         plan.set_branches(written.branches().to_vec());
-        let idle = admission.idle_keys(&plan);
-        let is_shown =
-            |drawn: &&DrawnValue| kept.iter().any(|change| change.drawn.key == drawn.key) && !idle.contains(&drawn.key);
-        let shown: Vec<DrawnValue> = changes.iter().map(|change| &change.drawn).filter(is_shown).cloned().collect();
+        let is_kept = |drawn: &&DrawnValue| kept.iter().any(|change| change.drawn.key == drawn.key);
+        let shown: Vec<DrawnValue> = changes.iter().map(|change| &change.drawn).filter(is_kept).cloned().collect();
         Some(plan.with_attachment(Attachment::new(shown)))
     }
 
