@@ -12,6 +12,7 @@ use quorate_lab::plan::Plan;
 use quorate_lab::run::{Verify, run_seed, simulate};
 use quorate_lab::schedule::{ScheduleScope, write_out};
 use quorate_lab::shrink::shrink;
+use quorate_lab::text::{Override, Source, with_defaults};
 use std::collections::BTreeSet;
 
 const SCENARIO: &str = include_str!("data/triggered.toml");
@@ -181,4 +182,11 @@ fn wrong_patterns_and_presets_are_refused() {
         Case("quiet = \"3s\"", "swarm = true"),
     ];
     check_error_cases("triggered", SCENARIO, &cases);
+}
+
+#[test]
+fn the_copy_of_a_pattern_without_events_still_draws_from_all() {
+    let (original, overrides) = (plan(&[ANY_EVENT]), [Override::parse(ANY_EVENT).unwrap()]);
+    let copy = with_defaults(&original, &Source { name: "test".to_string(), bytes: SCENARIO.as_bytes() }, &overrides).unwrap();
+    assert_eq!(parse_scenario(copy, &[]).unwrap().to_json()["nemesis"], original.to_json()["nemesis"]);
 }

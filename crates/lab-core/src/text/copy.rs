@@ -151,7 +151,8 @@ fn constant_default(key: &Key, resolved: &Value) -> Option<Value> {
         _ if key.name == "contacts" && !resolved.is_null() => None,
         _ if default.trim_matches('"') == "all" => Some("all".into()),
         _ if resolved.is_object() => Some(copy(&tree::parse_value(default, "").ok()?.ok()?, &Value::Null, &[])),
-        _ => (is_literal || resolved.is_boolean()).then(|| resolved.clone()),
+        // A flag without a default, such as `sync` of a triggered pattern, follows from the keys beside it.
+        _ => (is_literal || resolved.is_boolean() && !default.is_empty()).then(|| resolved.clone()),
     }
 }
 
