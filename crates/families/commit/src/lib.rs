@@ -14,6 +14,7 @@ mod family;
 pub mod monitor;
 mod options;
 pub mod paxos_commit;
+mod promises;
 mod report;
 mod resource;
 pub mod store;
@@ -37,7 +38,7 @@ pub use transaction::{
 };
 
 use quorate::history::{intern_key, intern_optional_value, intern_value};
-use quorate::options::Options;
+use quorate::options::{OptionRules, Options};
 use quorate::prelude::*;
 use quorate_check::history::{self, ReadResult};
 
@@ -53,6 +54,9 @@ pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
 
     /// Returns the published cost (messages, message delays, forced writes) of a commit that writes on every participant.
     fn closed_form(options: &Self::Options) -> serde_json::Value;
+
+    /// Declares what the guarantees need, with [`OptionRules::promise`].
+    fn declare_promises(_rules: &mut OptionRules) {}
 
     /// See [`Declaration::fault_model`].
     fn fault_model(_options: &Self::Options) -> FaultModel {
@@ -81,6 +85,11 @@ impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const MARKS: &'static [&'static str] = A::MARKS;
     const SCENARIOS: &'static [&'static str] = A::SCENARIOS;
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<A::Options>();
+        A::declare_promises(rules);
+    }
 
     fn request(options: &A::Options, number: u64, operation: &ClientOperation) -> Result<Transaction, String> {
         A::common(options).object.request(number, operation)

@@ -3,6 +3,8 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
+#[doc(hidden)]
+pub mod assumptions;
 mod family;
 mod first_election;
 mod log_tail;
@@ -12,6 +14,9 @@ mod reads;
 
 pub use family::FAMILY;
 use quorate_engine::PropertyViolation;
+
+/// The check and the metric that fail if a protocol makes no progress.
+const PROGRESS: &[&str] = &[quorate::run::CONVERGES.name, quorate::liveness::UNANSWERED_OPERATIONS.name];
 
 type CheckResult = Result<(), PropertyViolation>;
 

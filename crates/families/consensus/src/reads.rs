@@ -2,8 +2,13 @@
 //! 2007, §5.2). The leader confirms its leadership by a lease, or by a *round*: one numbered broadcast of heartbeats that a
 //! majority acknowledges. The calling protocol tracks which round each follower has acknowledged.
 
+use crate::assumptions::bounded_drift;
+use quorate::judge::{LINEARIZABLE, SESSION_GUARANTEES, STRICT_SERIALIZABLE};
 use quorate::machine::Request;
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_not;
 use quorate_engine::OpId;
+use quorate_engine::actions::LEADER_ACTIONS;
 use quorate_engine::time::Nanos;
 use std::collections::VecDeque;
 
@@ -11,6 +16,11 @@ use std::collections::VecDeque;
 pub(super) fn lease_duration_ns(election_min: Nanos, drift_ppm: u64) -> Nanos {
     // In the worst case a voter's clock runs fast and the leader's runs slow, each by the maximum drift.
     (u128::from(election_min) * 1_000_000u128.saturating_sub(2 * u128::from(drift_ppm)) / 1_000_000) as Nanos
+}
+
+pub(super) fn declare_promise(rules: &mut OptionRules) {
+    let fresh_reads = [LINEARIZABLE.name, SESSION_GUARANTEES.name, STRICT_SERIALIZABLE.name, LEADER_ACTIONS];
+    rules.promise(&fresh_reads, is_not("reads", "lease").or(bounded_drift()));
 }
 
 /// A leader's pending reads, and the rounds that confirm its leadership.

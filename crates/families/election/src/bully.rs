@@ -9,10 +9,11 @@
 //! is on. The algorithm has no terms, so a leader reports its node number as its term.
 
 use super::clients::{Leader, Request};
+use super::promises;
 use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER, ONE_LEADER_IF_SYNCHRONOUS, UniqueLeader};
 use super::role::{Fact, Role};
 use super::timing::TimingOptions;
-use quorate::options::OptionError;
+use quorate::options::{OptionError, OptionRules};
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_engine::time::format_duration;
@@ -315,6 +316,11 @@ impl Declaration for BullyNode {
         "election/bully-network-swarm.toml",
         "museum/bully-partition.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        promises::declare_synchronous(rules);
+    }
 
     fn report(run: &RunView<'_, BullyNode>, report: &mut Report) {
         let Options { timing, stagger, requires_quorum, .. } = run.options;

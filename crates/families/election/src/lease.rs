@@ -8,10 +8,11 @@
 //! leader reports term 0.
 
 use super::clients::{Leader, Request};
+use super::promises;
 use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER, UniqueLeader};
 use super::role::{Fact, Role};
 use super::timing::TimingOptions;
-use quorate::options::OptionError;
+use quorate::options::{OptionError, OptionRules};
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_engine::time::format_duration;
@@ -326,6 +327,11 @@ impl Declaration for LeaseNode {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] =
         &["election/lease-partition.toml", "election/lease-drift.toml", "election/lease-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        promises::declare_lease(rules);
+    }
 
     fn report(run: &RunView<'_, LeaseNode>, report: &mut Report) {
         let Options { timing, jitter, .. } = run.options;

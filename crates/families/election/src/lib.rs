@@ -22,6 +22,7 @@ pub mod clients;
 pub mod consensus;
 mod family;
 pub mod lease;
+mod promises;
 mod report;
 pub mod ring;
 pub mod role;

@@ -4,8 +4,8 @@
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::options::{FailoverOptions, Guard, Mistake, Options, RaftOptions, RestartPolicy, Service, limit_server_count};
 use super::renewal::{RENEW, RenewingNode};
-use super::report;
-use quorate::options::{Field, OptionError, Options as _, Variants, join_fields};
+use super::{promises, report};
+use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants, join_fields};
 use quorate::prelude::*;
 use quorate::registry::{self, Job};
 use quorate::settings::check_first_leader;
@@ -15,9 +15,9 @@ const fn variant_info(mistake: Mistake) -> registry::Variant {
     <Mistake as Variants>::VARIANTS[mistake as usize]
 }
 
-/// Expands to the associated items that are identical in all four `Declaration` impls.
+/// Expands to the associated items that are identical in all four `Declaration` impls, given the service's promises.
 macro_rules! common_declaration_items {
-    () => {
+    ($declare_promises:path) => {
         type Actor = RenewingNode;
         type Object = objects::Counter;
 
@@ -25,6 +25,11 @@ macro_rules! common_declaration_items {
         const METRICS: &'static [MetricInfo] = report::METRICS;
         const OPTIONS: &'static [Field] = &join_fields::<{ Self::FIELDS.len() + 1 }>(&[Self::FIELDS, Self::ADDED_OPTIONS]);
         const ADDED_OPTIONS: &'static [Field] = &[RENEW];
+
+        fn declare_rules(rules: &mut OptionRules) {
+            rules.include::<Options>();
+            $declare_promises(rules);
+        }
 
         fn report(run: &RunView<'_, RenewingNode>, report: &mut Report) {
             report::report(run, report);
@@ -48,7 +53,7 @@ const CASES: &[CasesOfChecks] = &[
 ];
 
 impl Declaration for LeaseLock {
-    common_declaration_items!();
+    common_declaration_items!(promises::declare_common);
 
     const NAME: &'static str = "lease-lock";
     const SUMMARY: &'static str = "one server grants leases with increasing fencing tokens, and logs each grant";
@@ -99,7 +104,7 @@ pub(super) struct ReplicatedLock {
 }
 
 impl Declaration for ReplicatedLock {
-    common_declaration_items!();
+    common_declaration_items!(promises::declare_replicated);
 
     const NAME: &'static str = "replicated-lock";
     const SUMMARY: &'static str = "a primary grants leases and replicates them asynchronously; a failover may lose grants";
@@ -134,7 +139,7 @@ pub(super) struct RaftLock {
 }
 
 impl Declaration for RaftLock {
-    common_declaration_items!();
+    common_declaration_items!(promises::declare_raft);
 
     const NAME: &'static str = "raft-lock";
     const SUMMARY: &'static str = "a Raft cluster commits each lease, so fencing tokens keep increasing across leader changes";
@@ -169,7 +174,7 @@ pub(super) struct Redlock {
 }
 
 impl Declaration for Redlock {
-    common_declaration_items!();
+    common_declaration_items!(promises::declare_redlock);
 
     const NAME: &'static str = "redlock";
     const SUMMARY: &'static str = "a holder needs leases from a majority of independent servers; its token is a random value";

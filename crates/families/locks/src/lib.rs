@@ -29,6 +29,7 @@ pub mod message;
 pub mod node;
 mod observations;
 pub mod options;
+mod promises;
 mod renewal;
 mod report;
 mod resource;

@@ -31,9 +31,10 @@ pub mod node;
 pub mod options;
 mod participant;
 
-use super::{CommitDeclaration, CommitProtocol};
+use super::{CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::Options;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
@@ -45,6 +46,10 @@ impl CommitProtocol for Node {
     const SOURCE: &'static str = "Gray and Lamport 2006";
     const SCENARIOS: &'static [&'static str] =
         &["commit/paxos-commit.toml", "commit/paxos-commit-cost.toml", "commit/paxos-commit-swarm.toml", "course/committee.toml"];
+
+    fn declare_promises(rules: &mut OptionRules) {
+        promises::declare_recovery(rules);
+    }
 
     /// The paper's formulas (§5, table II) for N participants and F tolerated acceptor failures. Where they do not apply, the key
     /// `why_none` gives the reason. The active acceptors are the F + 1 that receive the votes of ballot 0.

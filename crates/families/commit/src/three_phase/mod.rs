@@ -44,9 +44,10 @@ pub mod participant;
 pub mod rules;
 pub mod termination;
 
-use super::{CommitDeclaration, CommitProtocol};
+use super::{CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::Options;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
@@ -65,6 +66,10 @@ impl CommitProtocol for Node {
         "commit/three-phase-swarm.toml",
         "museum/3pc-partition.toml",
     ];
+
+    fn declare_promises(rules: &mut OptionRules) {
+        promises::declare_three_phase(rules);
+    }
 
     /// Each participant exchanges five messages and forces two records; the coordinator forces one. The key `asked` says which
     /// node the client must contact for the formula to hold: a coordinator that stores no keys.

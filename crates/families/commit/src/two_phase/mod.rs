@@ -34,9 +34,10 @@ pub mod node;
 pub mod options;
 mod participant;
 
-use super::{CommitDeclaration, CommitProtocol};
+use super::{CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::{Options, Presumption, Topology};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
@@ -80,6 +81,10 @@ impl CommitProtocol for Node {
         "course/transfer.toml",
         "course/one-transfer.toml",
     ];
+
+    fn declare_promises(rules: &mut OptionRules) {
+        promises::declare_two_phase(rules);
+    }
 
     /// The formulas for `n` participants. The key `asked` says which kind of node the client must contact for them to hold.
     fn closed_form(options: &Options) -> Value {

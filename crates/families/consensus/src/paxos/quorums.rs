@@ -1,7 +1,7 @@
 //! The sizes of the quorums of both phases. Paxos is safe if every quorum of phase 1 intersects every quorum of phase 2 (Howard,
 //! Malkhi and Spiegelman, "Flexible Paxos: quorum intersection revisited", 2016). Majorities are one such choice.
 
-use quorate::options::conditions::is_zero;
+use quorate::options::conditions::{custom, is_zero};
 use quorate::options::{Field, OptionError, OptionRules};
 use quorate::registry::Job;
 use quorate_engine::{Actor, Context};
@@ -79,6 +79,9 @@ pub(super) fn check_sizes(job: &Job<'_>) -> Result<(), OptionError> {
 pub(super) fn declare_rules(rules: &mut OptionRules) {
     rules.require(QUORUM.name, is_zero(PHASE_1_QUORUM.name).or(is_zero(PHASE_2_QUORUM.name)));
     rules.add_caution(find_disjoint_quorums);
+    rules.assume(custom("quorums of both phases that add up to more than the number of nodes", |scope| {
+        find_disjoint_quorums(scope.job).is_none()
+    }));
 }
 
 fn find_disjoint_quorums(job: &Job<'_>) -> Option<OptionError> {

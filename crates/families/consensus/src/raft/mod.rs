@@ -32,6 +32,7 @@ mod membership;
 pub mod message;
 pub mod monitor;
 pub mod options;
+mod promises;
 mod reads;
 mod replication;
 mod report;
@@ -184,6 +185,7 @@ impl Declaration for RaftDeclaration {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, is_on("snapshots"));
+        promises::declare(rules);
     }
 
     /// Converts a client operation into a request: an admin command for Raft itself, or an operation on the replicated data type.

@@ -91,7 +91,7 @@ fn depends_on_fewest_voters() -> Condition {
     custom("a membership change that can remove a voter", may_remove_voter).or(mistake)
 }
 
-fn may_remove_voter(scope: &Scope<'_>) -> bool {
+pub(super) fn may_remove_voter(scope: &Scope<'_>) -> bool {
     use AdminCommand::{AddLearners, RemoveMembers, SetMembers};
     let mut operations = scope.job.workload.iter().map(|scheduled| &scheduled.ask);
     operations

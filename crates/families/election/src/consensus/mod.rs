@@ -9,11 +9,13 @@ mod durable;
 mod monitor;
 
 use super::clients::{Leader, Request};
+use super::promises;
 use super::report::{self, Guarantees, LEADER_AGREED, UniqueLeader};
 use super::role::{Fact, Role};
 use super::timing::TimingOptions;
 use monitor::{EpochLeaderMonitor, ONE_LEADER_PER_EPOCH};
 use quorate::lost_disk::is_disk_lost;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate_consensus::paxos::acceptor::Acceptor;
 use quorate_consensus::paxos::ballot::{Ballot, Proposal};
@@ -338,6 +340,11 @@ impl Declaration for ConsensusNode {
         &[(Cases::Facts(&["elected"]), &["one-leader-per-epoch", "leader-agreed", "leader-actions"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &["election/consensus-partition.toml", "election/consensus-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        promises::declare_consensus(rules);
+    }
 
     fn report(run: &RunView<'_, ConsensusNode>, report: &mut Report) {
         let Options { timing, jitter, .. } = run.options;

@@ -13,9 +13,11 @@
 pub(crate) mod options;
 
 use super::clients::{Leader, Request};
+use super::promises;
 use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER_IF_SYNCHRONOUS, UniqueLeader};
 use super::role::{Fact, Role};
 use options::{Mistake, Options};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 
 type Ctx<'a> = Context<'a, RingNode>;
@@ -231,6 +233,11 @@ impl Declaration for RingNode {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] =
         &["election/ring.toml", "election/ring-partition.toml", "election/ring-swarm.toml", "election/ring-network-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        promises::declare_synchronous(rules);
+    }
 
     fn report(run: &RunView<'_, RingNode>, report: &mut Report) {
         let guarantees = Guarantees {

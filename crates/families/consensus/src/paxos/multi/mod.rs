@@ -26,9 +26,11 @@ mod proposing;
 mod report;
 pub mod server;
 
+use crate::assumptions::elections_can_finish;
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use crate::paxos::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
+use crate::{PROGRESS, reads};
 use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
 use options::Options;
 use quorate::history::HistoryAdapter;
@@ -100,6 +102,8 @@ impl Declaration for MultiPaxos {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, above("snapshot-every", 0));
         quorums::declare_rules(rules);
+        reads::declare_promise(rules);
+        rules.promise(PROGRESS, elections_can_finish());
     }
 
     fn request(options: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {

@@ -22,11 +22,14 @@ mod report;
 
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use super::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
+use crate::PROGRESS;
+use crate::assumptions::usual_time;
 use node::Paxos;
 use options::Options;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN};
 use quorate::machine::Request;
+use quorate::options::conditions::custom;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::{RunView, unsupported_message};
@@ -77,6 +80,15 @@ impl Declaration for Paxos {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         quorums::declare_rules(rules);
+        let outlasts_ballot = custom("retry-max above two round trips and three forced writes", |scope| {
+            scope.number("retry-max") > usual_time(scope, 2, 3)
+        });
+        rules.promise(PROGRESS, outlasts_ballot);
+        // Otherwise two proposers can preempt each other forever ("Paxos made simple", §2.4).
+        rules.promise(
+            PROGRESS,
+            custom("backoff-max above a round trip", |scope| scope.number("backoff-max") > usual_time(scope, 1, 0)),
+        );
     }
 
     /// An update becomes a compare-and-set that succeeds only if the key is unset. Every update proposes a distinct value.

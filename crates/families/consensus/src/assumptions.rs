@@ -1,0 +1,61 @@
+//! The assumptions about networks, disks and clocks that the promises of several protocols share. Times are in ns.
+
+use quorate::options::conditions::{Condition, Scope, custom};
+use quorate_engine::fault::Fault;
+use quorate_engine::topology::Topology;
+
+/// A protocol that retries needs only most of its attempts to finish in time.
+const USUAL_QUANTILE: f64 = 0.9;
+
+/// The time of so many round trips and forced writes, if each step takes its 90th percentile and no fault delays it.
+pub fn usual_time(scope: &Scope<'_>, round_trips: u32, forced_writes: u32) -> f64 {
+    time_at(scope, USUAL_QUANTILE, round_trips, forced_writes)
+}
+
+/// Like [`usual_time`], if each step takes as long as it can. Infinite if a distribution has no bound.
+pub fn longest_time(scope: &Scope<'_>, round_trips: u32, forced_writes: u32) -> f64 {
+    time_at(scope, 1.0, round_trips, forced_writes)
+}
+
+/// Measures on the fastest clock, whose timers fire first.
+fn time_at(scope: &Scope<'_>, quantile: f64, round_trips: u32, forced_writes: u32) -> f64 {
+    let setup = scope.job.setup;
+    let link_delays = setup.network.links.iter().map(|link| {
+        let reordering = link.reordering.as_ref().filter(|reordering| reordering.probability.to_f64() > 1.0 - quantile);
+        link.latency.quantile(quantile) + reordering.map_or(0.0, |reordering| reordering.extra.distribution().quantile(quantile))
+    });
+    let hops = if setup.network.topology == Topology::Mesh { 1 } else { setup.nodes.max(2) - 1 };
+    let services = setup.hosts.iter().filter_map(|hosts| Some(hosts.service.as_ref()?.distribution().quantile(quantile)));
+    let round_trip = 2.0 * (f64::from(hops) * link_delays.fold(0.0, f64::max) + services.fold(0.0, f64::max));
+    let syncs = setup.disks.iter().filter_map(|disks| Some(disks.sync.as_ref()?.distribution().quantile(quantile)));
+    let writes = if forced_writes == 0 { 0.0 } else { f64::from(forced_writes) * syncs.fold(0.0, f64::max) };
+    (f64::from(round_trips) * round_trip + writes) * (1.0 + drift_ppm_max(scope) / 1e6)
+}
+
+/// Whether the run plans a fault that matches.
+pub fn has_fault(scope: &Scope<'_>, matches: impl Fn(&Fault) -> bool) -> bool {
+    scope.job.setup.faults.iter().any(|scheduled| matches(&scheduled.fault))
+}
+
+/// The most by which a clock runs fast or slow.
+fn drift_ppm_max(scope: &Scope<'_>) -> f64 {
+    let setup = scope.job.setup;
+    let usual = setup.clocks.iter().flat_map(|clocks| clocks.nodes.iter()).map(|node| setup.usual_drift(node));
+    let injected = setup.faults.iter().filter_map(|next| if let Fault::Drift(_, ppb) = next.fault { Some(ppb) } else { None });
+    let wander = setup.clocks.iter().filter_map(|clocks| Some(clocks.wander?.amplitude_ppb)).max().unwrap_or(0);
+    (usual.chain(injected).map(i64::abs).max().unwrap_or(0) + wander) as f64 / 1e3
+}
+
+/// Leases rely on this. The protocol must have the option `drift-ppm`.
+pub fn bounded_drift() -> Condition {
+    custom("clocks that drift by at most drift-ppm", |scope| drift_ppm_max(scope) <= scope.number("drift-ppm"))
+}
+
+/// The timing requirement of the Raft paper (§5.6), and the random timeouts that resolve split votes (§5.2).
+pub fn elections_can_finish() -> Condition {
+    let outlasts_election = custom("election-min above a round trip and two forced writes", |scope| {
+        scope.number("election-min") > usual_time(scope, 1, 2)
+    });
+    outlasts_election
+        .and(custom("election-max above election-min", |scope| scope.number("election-max") > scope.number("election-min")))
+}
