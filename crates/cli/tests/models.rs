@@ -281,7 +281,7 @@ fn commit_when_calm_accuses_no_protocol_of_late_or_duplicated_messages() {
         let line = format!(
             "run commit/healthy-swarm --seed {seed} --set network.duplication=0.05 --set network.reordering.probability=0.05 \
              --set network.reordering.extra={extra} --set protocol.two-phase-commit.concurrency=timeout \
-             --set protocol.two-phase-commit.read-only=true"
+             --set protocol.two-phase-commit.read-only=true --set draw=false"
         );
         TestFolder::new().json(&words(&line))
     };

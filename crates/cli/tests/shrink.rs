@@ -22,7 +22,7 @@ fn a_recorded_run_is_replayed() {
 #[test]
 fn a_failing_run_is_reduced_to_a_file_that_fails_by_itself() {
     let folder = TestFolder::new();
-    let failing_args = ["paxos/swarm", "--set", "variant=acceptor-amnesia", "--seed", "2"];
+    let failing_args = ["paxos/swarm", "--set", "variant=acceptor-amnesia", "--set", "draw=false", "--seed", "2"];
     let report = folder.run(&[&["run"], &failing_args[..]].concat());
     assert!(report.stdout.contains("quorate shrink paxos/swarm --seed 2"), "{}", report.stdout);
     let shrunk = folder.run(&[&["shrink"], &failing_args[..], &["--out", "small.toml"]].concat());

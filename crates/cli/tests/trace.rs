@@ -169,7 +169,8 @@ fn a_diagram_shows_what_happened() {
 /// diagram shows only the five that led to the violation.
 #[test]
 fn the_diagram_shows_only_the_causes_of_a_violation() {
-    let svg = run_successfully(&["trace", "raft/swarm", "--set", "variant=truncate-always", "--seed", "4"], &[]);
+    let svg =
+        run_successfully(&["trace", "raft/swarm", "--set", "variant=truncate-always", "--set", "draw=false", "--seed", "4"], &[]);
     for label in [
         ">truncated its log from entry 9 in term 1<",
         ">leader, term 1<",

@@ -59,7 +59,11 @@ fn events_around(plan: &Plan, seed: u64, at: Time) -> (Vec<TraceEvent>, Vec<Trac
 /// Scenarios with all kinds of random faults, each with its number of seeds.
 fn swarms() -> Vec<(Plan, u64)> {
     let load = |name: &str, flags: &[&str]| load_plan(&scenarios_folder().join(name), flags);
-    vec![(parse_valid(CROWDED), 20), (load("commit/swarm.toml", &[]), 3), (load("world/nemesis.toml", &["protocol=raft"]), 2)]
+    vec![
+        (parse_valid(CROWDED), 20),
+        (load("commit/swarm.toml", &["draw=false"]), 3),
+        (load("world/nemesis.toml", &["protocol=raft"]), 2),
+    ]
 }
 
 #[test]

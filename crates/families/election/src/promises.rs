@@ -20,6 +20,13 @@ pub(super) fn declare_lease(rules: &mut OptionRules) {
     rules.promise(&[ONE_LEADER.name, LEADER_ACTIONS, "election.overlap"], bounded_drift());
     declare_timeouts(rules, false);
     declare_jitter(rules);
+    let survives_late_renewal =
+        custom("a lease that outlasts two heartbeats and a round trip, after the margin for drift", |scope| {
+            let drift = scope.number("drift-ppm") / 1e6;
+            scope.number("leader-timeout") * (1.0 - drift) / (1.0 + drift)
+                > 2.0 * scope.number("heartbeat") + usual_time(scope, 1, 0)
+        });
+    rules.promise(AGREEMENT, survives_late_renewal);
 }
 
 pub(super) fn declare_consensus(rules: &mut OptionRules) {
