@@ -42,6 +42,8 @@ pub(super) fn declare_redlock(rules: &mut OptionRules) {
     rules.promise(EXCLUSION, is("restart", "delayed").or(has_no_faults));
     // Tokens are random, so a fenced resource soon rejects nearly all of them.
     rules.promise(PROGRESS, is_not("guard", "fencing"));
+    // Otherwise holders that each won a minority retry while their grants are still being released.
+    rules.promise(PROGRESS, custom("backoff above two round trips", |scope| scope.number("backoff") > usual_time(scope, 2, 0)));
 }
 
 /// The faults of a nemesis's preset are not drawn yet.
