@@ -2,11 +2,14 @@
 //! and a crashed node knew the chosen value. That acceptor must not help the third node to choose a different value.
 
 use crate::SUITE;
+use quorate_engine::NodeId;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::Setup;
-use quorate_harness::registry::Report;
-use quorate_testkit::script::{FaultFree, Key, ToNode, crash_at, fault_at, restart_at, single_node, statuses, write_at};
+use quorate_engine::workload::AdminCommand;
+use quorate_harness::options::Value;
+use quorate_harness::registry::{ClientOperation, Report};
+use quorate_testkit::script::*;
 
 /// Runs three nodes. Node 2 starts out down, and `disk_fault` damages the disk of node 1. Nodes 0 and 1 then crash. Node 1
 /// restarts and crashes again `extra_restarts` times. Finally nodes 1 and 2 restart and stay up, and a client writes to node 2.
@@ -41,4 +44,19 @@ fn an_acceptor_that_lost_its_promises_does_not_vote() {
             assert_eq!(statuses[3], OperationStatus::Unknown, "{case}: one acceptor of three is not a majority");
         }
     }
+}
+
+/// The leader has removed the old server 3 and not yet added the new one, so one follower and the leader are a majority.
+#[test]
+fn raft_may_confirm_a_read_with_fewer_than_voters_min_while_it_replaces_a_disk() {
+    let mut faults = vec![fault_at(1_000, Fault::Wipe(single_node(3))), fault_at(1_000, Fault::SlowDisk(single_node(0), 100))];
+    faults.extend([crash_at(1_000, 2), crash_at(1_000, 3), restart_at(1_001, 3), crash_at(1_050, 3)]);
+    let setup = setup_with_faults(4, faults);
+    let settings = setup.settings().clone().with_first_leader(Some(NodeId(0)));
+    let options = [("voters-min", Value::Integer(4)), ("membership", Value::Choice("single-server"))];
+    let replace = operation_at(1_010, 0, ClientOperation::Administer(AdminCommand::AddMembers(single_node(3))));
+    let report =
+        SUITE.run_protocol("raft", &options, &setup.with_settings(settings), &[replace, read_at(1_060, ToNode(0), Key(0))]);
+    assert_eq!(statuses(&report)[1], OperationStatus::Ok);
+    assert_eq!(verdict(&report, "leader-actions"), "ok: ");
 }

@@ -3,7 +3,7 @@
 
 use super::log::{Index, Term};
 use super::message::{Append, AppendResult, Chunk, ChunkResponse, Message, Record, Vote};
-use super::options::{Options, ReadMode};
+use super::options::{Membership, Options, ReadMode};
 use super::server::Raft;
 use quorate::machine::Request;
 use quorate_engine::NodeId;
@@ -114,7 +114,9 @@ impl LeaderActions<Raft> for Claims {
     /// A former leader may answer a command, once it has applied it. A read that bypasses the log needs the latest leader.
     fn claim_of_reply(options: &Options, reply: &Reply<'_, Raft>) -> Option<LeaderClaim> {
         let is_read = !reply.request.may_change_state() && !matches!(reply.request, Request::Change(_));
-        let fewest_voters = options.voters_min.min(options.initial_members.voters.len());
+        let voters_min = options.voters_min.min(options.initial_members.voters.len());
+        // Single-server changes remove the servers that lost their disks, up to half of all, before they add the replacements.
+        let fewest_voters = if options.membership == Membership::SingleServer { voters_min.div_ceil(2) } else { voters_min };
         match options.read_mode {
             _ if !is_read => None,
             ReadMode::Log => None,
