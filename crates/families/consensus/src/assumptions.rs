@@ -6,10 +6,14 @@ use quorate_engine::topology::Topology;
 
 /// A protocol that retries needs only most of its attempts to finish in time.
 const USUAL_QUANTILE: f64 = 0.9;
+/// On an ordered link, a late message delays all that follow.
+const USUAL_QUANTILE_IF_ORDERED: f64 = 0.999;
 
-/// The time of so many round trips and forced writes, if each step takes its 90th percentile and no fault delays it.
+/// The time of so many round trips and forced writes, if each step takes as long as it usually may and no fault delays it.
 pub fn usual_time(scope: &Scope<'_>, round_trips: u32, forced_writes: u32) -> f64 {
-    time_at(scope, USUAL_QUANTILE, round_trips, forced_writes)
+    let settings = scope.job.setup.settings();
+    let is_ordered = settings.ordered_links || settings.ordered_classes.values().any(|is_ordered| *is_ordered);
+    time_at(scope, if is_ordered { USUAL_QUANTILE_IF_ORDERED } else { USUAL_QUANTILE }, round_trips, forced_writes)
 }
 
 /// Like [`usual_time`], if each step takes as long as it can. Infinite if a distribution has no bound.
@@ -58,4 +62,13 @@ pub fn elections_can_finish() -> Condition {
     });
     outlasts_election
         .and(custom("election-max above election-min", |scope| scope.number("election-max") > scope.number("election-min")))
+}
+
+/// A queue drops a message that is larger than itself, however often that is resent.
+pub(crate) fn unlimited_queues() -> Condition {
+    custom("send queues without a limit, so that any batch or snapshot fits", |scope| {
+        let setup = scope.job.setup;
+        let of_links = setup.network.links.iter().filter_map(|link| link.bandwidth);
+        of_links.chain(setup.hosts.iter().filter_map(|hosts| hosts.egress)).all(|bandwidth| bandwidth.queue_bytes.is_none())
+    })
 }

@@ -49,7 +49,8 @@ fn an_acceptor_that_lost_its_promises_does_not_vote() {
 /// The leader has removed the old server 3 and not yet added the new one, so one follower and the leader are a majority.
 #[test]
 fn raft_may_confirm_a_read_with_fewer_than_voters_min_while_it_replaces_a_disk() {
-    let mut faults = vec![fault_at(1_000, Fault::Wipe(single_node(3))), fault_at(1_000, Fault::SlowDisk(single_node(0), 100))];
+    let mut faults =
+        vec![fault_at(1_000, Fault::Wipe(single_node(3))), fault_at(1_000, Fault::SlowDisk(single_node(0), 100_000))];
     faults.extend([crash_at(1_000, 2), crash_at(1_000, 3), restart_at(1_001, 3), crash_at(1_050, 3)]);
     let setup = setup_with_faults(4, faults);
     let settings = setup.settings().clone().with_first_leader(Some(NodeId(0)));

@@ -1,6 +1,6 @@
 //! What Raft's guarantees need. Only lease reads rely on time for their safety.
 
-use crate::assumptions::{elections_can_finish, has_fault};
+use crate::assumptions::{elections_can_finish, has_fault, unlimited_queues};
 use crate::{PROGRESS, reads};
 use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, custom};
@@ -10,6 +10,7 @@ pub(super) fn declare(rules: &mut OptionRules) {
     reads::declare_promise(rules);
     let progress = [PROGRESS, &["raft.unanswered_orders", "raft.absent_voters"]].concat();
     rules.promise(&progress, elections_can_finish());
+    rules.promise(&progress, unlimited_queues());
     rules.promise(&progress, custom("at least three voters at all times, if a disk is lost or corrupted", survives_lost_disk));
 }
 

@@ -26,7 +26,7 @@ mod proposing;
 mod report;
 pub mod server;
 
-use crate::assumptions::elections_can_finish;
+use crate::assumptions::{elections_can_finish, unlimited_queues};
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use crate::paxos::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
@@ -104,6 +104,7 @@ impl Declaration for MultiPaxos {
         quorums::declare_rules(rules);
         reads::declare_promise(rules);
         rules.promise(PROGRESS, elections_can_finish());
+        rules.promise(PROGRESS, unlimited_queues());
     }
 
     fn request(options: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {

@@ -23,7 +23,7 @@ mod report;
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use super::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
 use crate::PROGRESS;
-use crate::assumptions::usual_time;
+use crate::assumptions::{unlimited_queues, usual_time};
 use node::Paxos;
 use options::Options;
 use quorate::judge::{Cases, CasesOfChecks};
@@ -84,6 +84,7 @@ impl Declaration for Paxos {
             scope.number("retry-max") > usual_time(scope, 2, 3)
         });
         rules.promise(PROGRESS, outlasts_ballot);
+        rules.promise(PROGRESS, unlimited_queues());
         // Otherwise two proposers can preempt each other forever ("Paxos made simple", §2.4).
         rules.promise(
             PROGRESS,
