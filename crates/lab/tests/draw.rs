@@ -148,6 +148,7 @@ fn the_scenario_decides_which_keys_are_drawn() {
         ("draw.only = ['subject', 'hedge']", "hedge = true", &[], "hedge subject".to_string()),
         ("draw = { only = [], among.network.loss = [0.1, 0.2] }", "", &[], "loss".to_string()),
         ("draw = { only = [], among.'network.loss' = [0.1, 0.2] }", "", &["network.loss=0.5"], String::new()),
+        ("draw = { only = ['workload'], among.'workload.clients[1].count' = [2] }", "", &["workload={}"], String::new()),
     ] {
         assert_eq!(drawn_keys(&parse(&scenario(top, options), sets)), expected, "{top}, {options}, {sets:?}");
     }
@@ -195,6 +196,8 @@ fn ranges_that_end_with_the_last_node_follow_the_size() {
     assert_eq!(plan["regions"], json!({ "eu": "0..2", "us": "2..8" }));
     assert_eq!(plan["faults"][0]["partition"]["groups"], json!([0, "1..8"]));
     assert_eq!(plan["nemesis"]["pause"]["nodes"], "0..8");
+    let plans = drawn_plans(&parse(&scenario(top, "quorum = 1"), &["nemesis.spare=minority"]));
+    assert!(plans.iter().all(|plan| plan.to_json()["nemesis"]["spare"] == if plan.nodes == 4 { 1 } else { 2 }));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use quorate_engine::Roles;
 use quorate_engine::id::NodeSet;
 use serde_json::Value;
 
-/// A range that ends with the last node keeps doing so.
+/// A range that ends with the last node keeps doing so, and a nemesis that spares a majority still does.
 pub(super) fn follow_size(document: &mut Value, old_count: u32, new_count: u64) {
     let old_end = format!("..{old_count}");
     let mut resize = |set: &mut Value| {
@@ -20,6 +20,11 @@ pub(super) fn follow_size(document: &mut Value, old_count: u32, new_count: u64) 
         sets.for_each(|set| visit_items(set, &mut resize));
     }
     visit_sets(document, SCENARIO, &mut resize);
+    if let Some(spare) = document.pointer_mut("/nemesis/spare")
+        && let Some(count) = spare.as_u64().filter(|count| 2 * count < old_count.into())
+    {
+        *spare = count.min(new_count.saturating_sub(1) / 2).into();
+    }
 }
 
 /// Leaves the nodes to the protocol's options, and names the sets that are all nodes or those of a role.

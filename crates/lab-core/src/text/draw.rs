@@ -44,26 +44,29 @@ pub(super) fn parse_draws(root: &SpannedValue<'_>, plan: &Plan) -> ParseResult<O
     };
     let keys = drawable.iter().filter(is_chosen).map(|key| key.name.clone()).collect();
     let mut draws = Draws { keys, listed: Vec::new(), registry: root.context.registry.clone() };
-    let is_for_protocol =
-        |key: &str| !has_other_protocol(root) || !key.starts_with("protocol.") || key.starts_with(&plan.option_key(""));
-    for (key, list) in
-        lists.into_iter().filter(|(key, _)| is_for_protocol(key) && !find(root, key).as_ref().is_some_and(is_overridden))
-    {
-        let values = parse_listed(&key, &list, plan, &draws)?;
-        draws.listed.push((key, values));
+    for (key, list) in lists.into_iter().filter(|(key, _)| !find(root, key).as_ref().is_some_and(is_overridden)) {
+        let mut values = Vec::new();
+        for item in list.items() {
+            match parse_listed(&key, &item, plan, &draws) {
+                Err(_) if is_outdated(&item, root) => {}
+                value => values.push(value?),
+            }
+        }
+        draws.listed.extend((!values.is_empty()).then_some((key, values)));
     }
     Ok(Some(draws))
 }
 
-/// Whether an override has chosen the protocol. The keys that `draw` names need not suit that one.
-fn has_other_protocol(root: &SpannedValue<'_>) -> bool {
-    root.get("protocol").is_some_and(|section| matches!(section.node.position, Position::Override(_)))
+/// Whether the file has written this part of `draw` for a scenario that overrides have changed. It need not suit the new one.
+fn is_outdated(part: &SpannedValue<'_>, root: &SpannedValue<'_>) -> bool {
+    let changes_scenario = |(key, value): (&str, SpannedValue<'_>)| !FIXED_KEYS.contains(&key) && is_overridden(&value);
+    !is_overridden(part) && root.entries().any(changes_scenario)
 }
 
 fn parse_patterns<'a>(list: &SpannedValue<'a>, root: &SpannedValue<'_>, drawable: &[DrawableKey]) -> ParseResult<Vec<&'a str>> {
     let parse = |item: &SpannedValue<'a>| {
         let pattern = item.text()?;
-        if has_other_protocol(root) || pattern == DURATIONS || drawable.iter().any(|key| selects(pattern, key)) {
+        if pattern == DURATIONS || drawable.iter().any(|key| selects(pattern, key)) || is_outdated(item, root) {
             return Ok(pattern);
         }
         let known: Vec<&str> = drawable.iter().map(|key| option_name(key).unwrap_or(&key.name)).chain([DURATIONS]).collect();
@@ -133,23 +136,20 @@ fn collect_lists<'a>(table: &SpannedValue<'a>, prefix: &str, lists: &mut Vec<(St
 }
 
 /// Each value must give a valid scenario on its own.
-fn parse_listed(key: &str, list: &SpannedValue<'_>, plan: &Plan, draws: &Draws) -> ParseResult<Vec<Value>> {
+fn parse_listed(key: &str, item: &SpannedValue<'_>, plan: &Plan, draws: &Draws) -> ParseResult<Value> {
     if is_within(key, "parameters") {
-        return Err(list.problem("parameters are evaluated before the draws; list the values of the keys that use them"));
+        return Err(item.problem("parameters are evaluated before the draws; list the values of the keys that use them"));
     }
     let names_protocol = is_within(key, "protocol") && !is_within(key, &format!("protocol.{}", plan.protocol.name));
     if names_protocol || FIXED_KEYS.iter().any(|fixed| is_within(key, fixed)) {
         return Err(
-            list.problem(format!("{} must be the same for all seeds; compare its values with quorate sweep", quoted(key)))
+            item.problem(format!("{} must be the same for all seeds; compare its values with quorate sweep", quoted(key)))
         );
     }
-    let parse = |item: &SpannedValue<'_>| {
-        let value = parse_any(item)?;
-        match draws.try_listed(plan, key, &value) {
-            Ok(drawn) if drawn.expectations == plan.expectations => Ok(value),
-            Ok(_) => Err(item.problem("this value would change a bound in [expect], which must be the same for all seeds")),
-            Err(errors) => Err(item.problem(format!("the scenario is invalid with this value: {}", errors.first_message()))),
-        }
-    };
-    list.items().iter().map(parse).collect()
+    let value = parse_any(item)?;
+    match draws.try_listed(plan, key, &value) {
+        Ok(drawn) if drawn.expectations == plan.expectations => Ok(value),
+        Ok(_) => Err(item.problem("this value would change a bound in [expect], which must be the same for all seeds")),
+        Err(errors) => Err(item.problem(format!("the scenario is invalid with this value: {}", errors.first_message()))),
+    }
 }
