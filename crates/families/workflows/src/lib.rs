@@ -15,6 +15,7 @@ pub mod outbox;
 pub mod saga;
 mod service;
 mod speculation;
+mod step_rule;
 pub mod workflow;
 
 pub use family::FAMILY;

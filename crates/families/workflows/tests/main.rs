@@ -1,6 +1,7 @@
 //! Tests the family's protocols through the registry, as users run them.
 
 mod conflict_resolution;
+mod invariants;
 mod obligations;
 mod outbox;
 mod resending;

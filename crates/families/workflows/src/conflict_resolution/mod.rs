@@ -19,6 +19,7 @@ mod answers;
 mod checks;
 mod clock;
 mod document;
+mod invariants;
 mod losses;
 mod message;
 mod node;
@@ -30,8 +31,11 @@ mod report;
 mod specification;
 mod transport;
 
+use crate::service::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_any;
 use quorate::prelude::*;
 
 pub(crate) const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
@@ -55,6 +59,7 @@ impl Declaration for Node {
             &["strategy-followed", "edits-kept", "sites-agree", "causal-timestamps", "schema-kept", "policy-obeyed"],
         ),
         (Cases::Answers, &["answers-true"]),
+        (Cases::Messages(&["route"]), &["clocks-learn", "decisions-caused"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -64,6 +69,12 @@ impl Declaration for Node {
         "workflows/conflict-resolution-sites.toml",
         "workflows/conflict-resolution-swarm.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        rules.assume(intact_disks());
+        rules.promise(&["edits-kept"], is_any("strategy", &["crdt", "reject", "escalate"]));
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);

@@ -2,6 +2,7 @@
 
 use super::clock::{HybridClock, Stamp};
 use super::document::{Document, Version};
+use super::invariants::{CLOCKS_LEARN, DECISIONS_CAUSED};
 use super::message::{Case, Fact, Message, Record, Routed, Timer};
 use super::object::{Request, Response};
 use super::options::{Mistake, Settings, Strategy};
@@ -37,7 +38,8 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = DurableLogs<Record>;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Node>] =
+        &[ActionCheck::durable_promises::<OnDisk>(), CLOCKS_LEARN, DECISIONS_CAUSED];
 
     fn new(_: NodeId, _: u32, _: &Settings) -> Node {
         Node {

@@ -9,6 +9,7 @@
 
 mod checks;
 mod history;
+mod invariants;
 mod message;
 mod node;
 mod object;
@@ -17,8 +18,11 @@ mod registry;
 mod report;
 mod timeline;
 
+use crate::service::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_on;
 use quorate::prelude::*;
 
 pub(crate) const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
@@ -37,11 +41,12 @@ impl Declaration for Node {
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 is always the registry");
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
     const TIMED_CHECKS: &'static [&'static str] =
-        &["obligations-honoured", "never-early", "one-worker", "missed-escalates", "history-immutable"];
+        &["obligations-honoured", "never-early", "one-worker", "missed-escalates", "history-immutable", "steps-caused"];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["scheduled"]), &["obligations-honoured", "never-early", "missed-escalates", "history-immutable"]),
         (Cases::Facts(&["took-effect"]), &["done-once"]),
         (Cases::Facts(&["assigned"]), &["one-worker"]),
+        (Cases::Records, &["steps-caused"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -52,6 +57,13 @@ impl Declaration for Node {
         "workflows/obligations-on-time-swarm.toml",
         "museum/timer-redelivered.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        rules.assume(intact_disks());
+        rules.promise(&["done-once"], is_on("idempotent-recipient"));
+        rules.promise(&["never-early", "one-worker", "missed-escalates"], options::bounded_drift());
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);

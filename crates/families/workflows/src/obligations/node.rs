@@ -1,6 +1,7 @@
 //! The actor, with the two small roles: the worker and the recipient.
 
 use super::history::{Entry, Event};
+use super::invariants::STEPS_CAUSED;
 use super::message::{Fact, Id, Message, Record, Timer};
 use super::object::{Request, Response};
 use super::options::{Mistake, Settings};
@@ -31,7 +32,7 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = DurableLogs<Record>;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>(), STEPS_CAUSED];
 
     fn new(_: NodeId, _: u32, _: &Settings) -> Node {
         Node { registry: Registry::new(), assigned: TimerQueue::new(Timer::Due), recipient: Recipient::default() }

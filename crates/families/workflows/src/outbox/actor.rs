@@ -2,6 +2,7 @@
 
 use super::consumer::Consumer;
 use super::database::Database;
+use super::invariants::{ANSWERS_COMPLETE, RELAY_IN_ORDER};
 use super::message::{Event, Msg, Record, RequestId, Row, TimerId, Write};
 use super::options::{DATABASE, Settings};
 use super::promises::OnDisk;
@@ -33,7 +34,8 @@ impl Actor for OutboxNode {
     type Response = Response;
     type Monitor = Disks<Record>;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        &[ActionCheck::durable_promises::<OnDisk>(), ANSWERS_COMPLETE, RELAY_IN_ORDER];
 
     fn new(node: NodeId, _: u32, options: &Settings) -> OutboxNode {
         let role = match node {

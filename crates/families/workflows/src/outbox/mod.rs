@@ -10,14 +10,18 @@ mod actor;
 mod audit;
 mod consumer;
 mod database;
+mod invariants;
 mod message;
 mod options;
 mod promises;
 mod relay;
 mod report;
 
+use crate::service::intact_disks;
 use actor::OutboxNode;
 pub(crate) use options::Mistake;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{below, is_on};
 use quorate::prelude::*;
 
 /// The protocol's entry in the registry.
@@ -37,6 +41,8 @@ impl Declaration for OutboxNode {
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["committed"]), &["at-least-once", "only-committed"]),
         (Cases::Facts(&["processed"]), &["processed-once", "entity-order"]),
+        (Cases::Messages(&["batch"]), &["answers-complete"]),
+        (Cases::Messages(&["deliver", "mark"]), &["relay-in-order"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[report::Measure::METRICS];
@@ -52,6 +58,13 @@ impl Declaration for OutboxNode {
 
     fn counts_values(_: &options::Settings) -> bool {
         true
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        rules.assume(intact_disks());
+        rules.promise(&["processed-once"], is_on("deduplicate"));
+        rules.promise(&["entity-order"], below("max-in-flight", 2));
     }
 
     fn report(run: &RunView<'_, OutboxNode>, report: &mut Report) {

@@ -1,5 +1,6 @@
 //! A node of `saga`. It performs the steps on its own keys, and repeats each task that it has logged until the task is answered.
 
+use super::invariants::{SERVICES_TRUE, STEPS_IN_ORDER};
 use super::message::{Event, Msg, Record, SagaStep};
 use super::options::{Coordination, Mistake, Settings};
 use super::progress::{Outcome, Phase, Progress, Verb};
@@ -44,7 +45,8 @@ impl Actor for SagaNode {
     type Response = Completed;
     type Monitor = Disks<Record>;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        &[ActionCheck::durable_promises::<OnDisk>(), STEPS_IN_ORDER, SERVICES_TRUE];
 
     fn new(_: NodeId, _: u32, _: &Settings) -> SagaNode {
         SagaNode::default()

@@ -8,6 +8,7 @@
 
 mod actor;
 mod audit;
+mod invariants;
 mod message;
 mod options;
 mod progress;
@@ -16,9 +17,12 @@ mod report;
 mod steps;
 mod store;
 
+use crate::service::intact_disks;
 use actor::SagaNode;
 pub(crate) use options::Mistake;
 use options::{Content, Settings};
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_on;
 use quorate::prelude::*;
 use steps::{Sagas, Steps};
 
@@ -39,6 +43,7 @@ impl Declaration for SagaNode {
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Requests, &["all-or-compensated", "money-conserved", "no-overdraft"]),
         (Cases::Facts(&["ended"]), &["answers-true"]),
+        (Cases::Records, &["steps-in-order", "services-true"]),
         (Cases::Answers, &["read-committed", "read-atomic"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
@@ -68,6 +73,12 @@ impl Declaration for SagaNode {
             Content::Bank => HistoryAdapter { is_in_history: |_| false, ..lists },
             Content::ListAppend => lists,
         }
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.assume(intact_disks());
+        rules.promise(&["read-committed", "read-atomic", "strict-serializable"], is_on("semantic-locks"));
     }
 
     fn report(run: &RunView<'_, SagaNode>, report: &mut Report) {

@@ -11,6 +11,7 @@
 //!
 //! The store validates the version of every commit. Locks and predictions thus affect only the speed.
 
+mod invariants;
 mod message;
 mod node;
 mod options;
@@ -19,8 +20,10 @@ mod report;
 mod store;
 mod worker;
 
+use crate::service::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 
 pub(crate) const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
@@ -38,10 +41,16 @@ impl Declaration for Node {
     const SUMMARY: &'static str = "transactions skip the lock if they predict no conflict, and roll back if that was wrong";
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 is always the store");
     const CHECKS: &'static [CheckInfo] = &[report::SERIAL_COMMITS];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Answers, &["serial-commits"])];
+    const CASES: &'static [CasesOfChecks] =
+        &[(Cases::Answers, &["serial-commits"]), (Cases::Messages(&["commit", "locked", "found"]), &["versions-true"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] =
         &["workflows/speculation-rollback.toml", "workflows/speculation-hot-keys.toml", "workflows/speculation-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        rules.assume(intact_disks());
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);

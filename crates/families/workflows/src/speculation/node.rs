@@ -1,6 +1,7 @@
 //! Passes each event to the worker or to the store.
 
 use super::Ctx;
+use super::invariants::VERSIONS_TRUE;
 use super::message::{Fact, Message, Timer, Write};
 use super::options::Settings;
 use super::store::Store;
@@ -26,7 +27,7 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = DurableLogs<Write>;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>(), VERSIONS_TRUE];
 
     fn new(_: NodeId, _: u32, _: &Settings) -> Node {
         Node { worker: Worker::new(), store: Store::recovered(&[]) }

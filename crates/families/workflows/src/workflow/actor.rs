@@ -1,5 +1,6 @@
 //! A node of `workflow`: the server, the provider or a worker.
 
+use super::invariants::{CHANGES_CAUSED, CHARGES_IN_ORDER};
 use super::message::{Event, Msg, Record, TimerId};
 use super::object::{Request, Response};
 use super::options::{SERVER, Settings};
@@ -31,7 +32,8 @@ impl Actor for WorkflowNode {
     type Response = Response;
     type Monitor = Disks<Record>;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        &[ActionCheck::durable_promises::<OnDisk>(), CHANGES_CAUSED, CHARGES_IN_ORDER];
 
     fn new(node: NodeId, _: u32, options: &Settings) -> WorkflowNode {
         let role = match node {

@@ -10,6 +10,7 @@ mod actor;
 mod audit;
 mod code;
 mod execution;
+mod invariants;
 mod message;
 mod object;
 mod options;
@@ -19,8 +20,11 @@ mod server;
 mod worker;
 mod worker_pool;
 
+use crate::service::intact_disks;
 use actor::WorkflowNode;
 pub(crate) use options::Mistake;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{above, below, is_on};
 use quorate::prelude::*;
 
 /// The protocol's entry in the registry.
@@ -37,10 +41,14 @@ impl Declaration for WorkflowNode {
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("its server is always node 0");
     const ADDED_EVENTS: &'static [&'static str] = &["heartbeat", "attempt-unknown"];
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
-    const TIMED_CHECKS: &'static [&'static str] = &["waits-kept"];
+    const TIMED_CHECKS: &'static [&'static str] = &["waits-kept", "changes-caused"];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["charged"]), &["charged-once"]),
-        (Cases::Messages(&["workflow-task"]), &["history-true", "replay-matches", "waits-kept", "workflows-close"]),
+        (
+            Cases::Messages(&["workflow-task"]),
+            &["history-true", "replay-matches", "waits-kept", "workflows-close", "changes-caused"],
+        ),
+        (Cases::Messages(&["charge"]), &["charges-in-order"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[report::Measure::METRICS];
@@ -53,6 +61,15 @@ impl Declaration for WorkflowNode {
         "museum/workflow-replay-order.toml",
         "museum/charge-before-record.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        rules.assume(intact_disks());
+        rules.promise(&["charged-once"], is_on("idempotency-keys"));
+        let is_limited = above("maximum-attempts", 0).or(above("schedule-to-close-timeout", 0));
+        let can_succeed = below("decline-probability", 1).and(options::attempts_in_time());
+        rules.promise(&["workflows-close", "workflow.open"], is_limited.or(can_succeed));
+    }
 
     fn report(run: &RunView<'_, WorkflowNode>, report: &mut Report) {
         report::report(run, report);

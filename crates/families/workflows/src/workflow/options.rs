@@ -150,6 +150,20 @@ fn room_to_grow() -> Condition {
     custom("maximum-interval above initial-interval", |scope| scope.value("maximum-interval") != scope.value("initial-interval"))
 }
 
+/// Otherwise an activity may be retried for ever.
+pub(super) fn attempts_in_time() -> Condition {
+    custom("start-to-close-timeout above the mean time of an attempt, and any heartbeat-timeout above a round trip", |scope| {
+        let round_trip = scope.job.setup.network.links.iter().map(|link| 2.0 * link.latency.mean()).fold(0.0, f64::max);
+        let (steps, checkpoint_time) = match scope.number("checkpoint-every") {
+            0.0 => (scope.number("steps"), 0.0),
+            every => (scope.number("steps").min(every), scope.number("checkpoint-time")),
+        };
+        let attempt_time = steps * (scope.number("step-time") + round_trip) + checkpoint_time + round_trip;
+        let heartbeat_timeout = scope.number("heartbeat-timeout");
+        attempt_time < scope.number("start-to-close-timeout") && (heartbeat_timeout == 0.0 || round_trip < heartbeat_timeout)
+    })
+}
+
 fn complete(settings: &mut Settings, job: &Job<'_>) -> Result<(), OptionError> {
     settings.node_count = job.setup.nodes;
     if settings.maximum_interval == 0 {
