@@ -3,8 +3,11 @@
 use crate::{SUITE, millis};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, ScheduledFault, Trigger, TriggerEvent, UnsyncedTail};
+use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::OperationStatus;
-use quorate_harness::options::Value;
+use quorate_engine::time::SECOND;
+use quorate_harness::judge::Status;
+use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::{Job, Report};
 use quorate_testkit::script::*;
 
@@ -94,4 +97,20 @@ fn each_tier_is_rebuilt_from_what_is_left() {
     let report = run("right", faults);
     assert_passed(&report, "all disks lost in turn");
     assert_eq!(statuses(&report), [OperationStatus::Ok; 2]);
+}
+
+#[test]
+fn a_run_that_is_shorter_than_a_pass_of_the_scrubber_does_not_decide_its_repairs() {
+    let workload = Vec::from_iter((0..100).map(|key| write_at(0, ToNode(0), Key(key))));
+    for (scrub_batch, expected) in [(1, Status::TooShort), (100, Status::Held)] {
+        let options = [
+            ("archive-after", millis(3_600_000)),
+            ("rot-count", Value::Integer(1)),
+            ("scrub-batch", Value::Integer(scrub_batch)),
+        ];
+        let mut options = SUITE.options_with("archive", &options);
+        options.set_value("rot-every", OptionValue::Distribution(Distribution::Constant { ns: SECOND }.into()));
+        let report = (SUITE.protocol_named("archive").run)(&job(&setup_with_faults(4, Vec::new()), &options, &workload)).unwrap();
+        assert_eq!(report.finding("corruption-repaired").map(|finding| finding.status), Some(expected));
+    }
 }

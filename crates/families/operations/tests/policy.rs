@@ -3,8 +3,8 @@
 use crate::{SUITE, millis};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
-use quorate_harness::options::Value;
-use quorate_harness::registry::{ClientOperation, Report};
+use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::registry::{ClientOperation, Job, Report};
 use quorate_testkit::script::*;
 
 const UPDATE: ClientOperation = ClientOperation::Update { key: 0, amount: 1 };
@@ -42,4 +42,16 @@ fn a_rollout_takes_three_bake_times_and_survives_an_outage_of_the_voters() {
         let time = metric(&run(UPDATE, &[], faults), "policy.rollout_time");
         assert!(expected.contains(&time), "{time} is not in {expected:?}");
     }
+}
+
+#[test]
+fn a_node_that_ignores_a_rollback_is_caught_before_its_cache_expires() {
+    let mut options = SUITE.options_with("policy-rollout", &[("cache-ttl", millis(60_000))]);
+    options.set_value("bad-updates", OptionValue::Float(1.0));
+    let reads = (10..50).map(|tick| read_at(100 * tick, ToNode(4), Key(0)));
+    let (setup, workload) = (setup_with_faults(5, Vec::new()), Vec::from_iter(reads.chain([operation_at(2_050, 0, UPDATE)])));
+    let job = Job { variant: "highest-version-wins", ..job(&setup, &options, &workload) };
+    let report = (SUITE.protocol_named("policy-rollout").run)(&job).expect("the job is valid");
+    let is_violated = |name| report.checks.iter().any(|check| check.name == name && check.verdict.name() == "violation");
+    assert_eq!(["rollback-bounded", "newest-policy"].map(is_violated), [false, true]);
 }

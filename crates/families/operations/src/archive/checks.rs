@@ -5,10 +5,13 @@ use super::options::Options;
 use super::storage::{Item, ItemId, Phase, Record, Storage};
 use super::{Node, PRIMARY, Role};
 use crate::verdicts::WRITES_KEPT;
-use quorate::judge::{LINEARIZABLE, first_reason};
+use quorate::judge::{LINEARIZABLE, Status, first_reason};
 use quorate::objects::register::Response;
 use quorate::prelude::*;
 use quorate_engine::actions::Reply;
+use quorate_engine::fault::Fault;
+use quorate_engine::outcome::Outcome;
+use quorate_engine::time::format_duration;
 
 pub(super) const CONFIRMED_BEFORE_REMOVAL: CheckInfo =
     CheckInfo::new("confirmed-before-removal", "a reference points to the archive only after every archive has the item on disk");
@@ -117,12 +120,38 @@ fn unfinished_transition(run: &Run<'_>, ended: Time) -> Option<String> {
     })
 }
 
-fn unrepaired_copy(run: &Run<'_>) -> Option<String> {
+/// A slow scrubber may need longer for one pass over its node's copies than any rerun waits.
+fn judge_repairs(run: &Run<'_>, outcome: &Outcome, is_rotting: bool) -> Finding {
+    let is_excused = is_rotting || outcome.faults().obstacle().is_some();
     let surviving = surviving_items(run);
-    run.live().find_map(|(index, node)| {
-        let item = node.storage.copies.values().find(|item| !run.monitor.is_original(item) && surviving.contains(&item.id))?;
-        Some(format!("n{index} has a corrupt copy of {}, although an intact one exists", item.id))
-    })
+    let rotted = run
+        .facts
+        .iter()
+        .filter_map(|&(at, node, fact)| if let Fact::Rotted(id) = fact { Some(((node.0, id), at)) } else { None });
+    let rotted: ChunkMap<(u32, ItemId), Time> = rotted.collect();
+    let mut finding = Finding::default();
+    for (index, node) in run.live() {
+        let copies = &node.storage.copies;
+        let step_count = copies.len().div_ceil(run.options.scrub_batch as usize) as u64;
+        let pass = run.options.scrub_every.saturating_mul(step_count);
+        for item in copies.values().filter(|item| !run.monitor.is_original(item) && surviving.contains(&item.id)) {
+            finding = Finding::stalled(format!("n{index} has a corrupt copy of {}, although an intact one exists", item.id));
+            let since = rotted.get(&(index, item.id)).copied().max(last_restart(outcome, NodeId(index))).unwrap_or_default();
+            if is_excused || step_count == 1 || outcome.ended.since(since) >= pass {
+                return finding;
+            }
+            let reason = format!("a pass of its scrubber takes {}; raise the duration or scrub-batch", format_duration(pass));
+            finding = finding.because(Status::TooShort, reason);
+        }
+    }
+    finding
+}
+
+/// A restarted scrubber begins with the first copy.
+fn last_restart(outcome: &Outcome, node: NodeId) -> Option<Time> {
+    let restarts =
+        outcome.faults().changes().iter().filter(|(_, fault)| matches!(fault, Fault::Restart(nodes) if nodes.contains(node)));
+    restarts.map(|(at, _)| *at).next_back()
 }
 
 /// Adds the checks. `lost` are the [`lost_items`].
@@ -146,7 +175,7 @@ pub(super) fn judge(run: &Run<'_>, lost: &[ItemId], report: &mut Report) {
     report.judge(CONFIRMED_BEFORE_REMOVAL, unconfirmed_switch(run));
     report.judge(TRANSITIONS_FINISH, Finding::stalled_if(unfinished_transition(run, report.outcome.ended)));
     report.excuse(&[TRANSITIONS_FINISH], first_reason(&[is_down]));
-    report.judge(CORRUPTION_REPAIRED, Finding::stalled_if(unrepaired_copy(run)));
+    report.judge(CORRUPTION_REPAIRED, judge_repairs(run, &report.outcome, is_rotting));
     report.excuse(
         &[CORRUPTION_REPAIRED],
         first_reason(&[(options.scrub_every == 0, "scrubbing is off"), (is_rotting, "bit rot goes on to the end")]),

@@ -3,10 +3,12 @@
 use super::Node;
 use super::checks::{self, CONFIRMED_BEFORE_REMOVAL, CORRUPTION_REPAIRED, TRANSITIONS_FINISH};
 use super::messages::{Fact, Request};
-use super::options::Options;
+use super::options::{self, Options};
 use super::storage::{ItemId, Version};
 use crate::verdicts::WRITES_KEPT;
 use quorate::measurements::{mean, sent_counts_as_json};
+use quorate::options::OptionRules;
+use quorate::options::conditions::{above, is_zero};
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 
@@ -26,7 +28,7 @@ impl Declaration for Node {
         (Cases::Writes, &["writes-kept"]),
         (Cases::Facts(&["switched"]), &["confirmed-before-removal"]),
         (Cases::Facts(&["frozen"]), &["transitions-finish"]),
-        (Cases::Facts(&["wrote"]), &["corruption-repaired"]),
+        (Cases::Facts(&["wrote"]), &["corruption-repaired", "steps-confirmed"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 is always the primary");
@@ -41,6 +43,12 @@ impl Declaration for Node {
 
     fn counts_values(_: &Options) -> bool {
         true
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.promise(&["corruption-repaired"], above("scrub-every", 0).or(is_zero("rot-count")));
+        rules.promise(&["linearizable", "transitions-finish"], options::spare_copies());
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

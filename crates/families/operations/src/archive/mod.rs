@@ -7,6 +7,7 @@ mod checks;
 mod clients;
 mod declaration;
 mod delivery;
+mod invariants;
 mod messages;
 mod options;
 mod repair;
@@ -17,6 +18,7 @@ pub use declaration::ARCHIVE;
 pub(crate) use options::Mistake;
 
 use delivery::{Delivery, Topic};
+use invariants::STEPS_CONFIRMED;
 use messages::{Message, Request, Timer};
 use options::Options;
 use quorate::objects::register::Response;
@@ -99,7 +101,7 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = checks::DiskMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<Storage>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<Storage>(), STEPS_CONFIRMED];
 
     fn new(node: NodeId, _: u32, options: &Options) -> Node {
         let role = match node {

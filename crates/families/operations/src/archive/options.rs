@@ -2,7 +2,9 @@
 
 use super::checks::{CONFIRMED_BEFORE_REMOVAL, CORRUPTION_REPAIRED, TRANSITIONS_FINISH};
 use crate::group_size;
+use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
+use quorate_engine::fault::Fault;
 use std::ops::Range;
 
 #[derive(Clone, Debug, Options)]
@@ -43,6 +45,18 @@ pub(crate) struct Options {
     pub(super) interval: Nanos,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,
+}
+
+pub(super) fn spare_copies() -> Condition {
+    custom("more replicas than lost disks", |scope| {
+        let lost_counts = scope.job.setup.faults.iter().map(|planned| match &planned.fault {
+            Fault::Wipe(nodes) | Fault::Corrupt(nodes, _) | Fault::Leave(nodes) => nodes.len(),
+            _ => 0,
+        });
+        let replicas =
+            group_size::resolve("replicas", scope.number("replicas") as u32, scope.number("archives") as u32, scope.job);
+        replicas.is_ok_and(|replicas| lost_counts.sum::<u64>() < replicas.into())
+    })
 }
 
 fn complete(options: &mut Options, job: &Job<'_>) -> Result<(), OptionError> {

@@ -1,11 +1,13 @@
 //! Compares the clients' answers with the agreed log.
 
 use super::Node;
+use super::invariants::FETCHES_FRESH;
 use super::messages::{Decision, Response};
 use super::options::Settings;
 use super::plan::Step;
 use super::timeline::{Access, Rollout, Timeline};
-use crate::verdicts::{falls_short, is_overdue};
+use crate::verdicts::{DRIFT_PPB_MAX, falls_short, is_overdue};
+use quorate::liveness::drift_ppb_max;
 use quorate::prelude::*;
 
 pub(super) const CHANGES_AGREED: CheckInfo =
@@ -31,6 +33,8 @@ pub(super) fn judge(run: &RunView<'_, Node>, timeline: &Timeline, report: &mut R
     report.judge(STAGES_RESPECTED, find(use_outside_stage).or_else(hasty));
     report.judge(PERMISSIONS_ENFORCED, find(wrong_decision));
     report.judge(ROLLBACK_BOUNDED, find(use_after_rollback));
+    let has_drifted = drift_ppb_max(run.job.setup, &report.outcome, report.outcome.ended) > DRIFT_PPB_MAX;
+    report.excuse(&[FETCHES_FRESH.name()], has_drifted.then_some("a clock drifts by 0.1 % or more"));
 }
 
 fn early_answer(run: &RunView<'_, Node>, timeline: &Timeline, report: &Report) -> Option<String> {

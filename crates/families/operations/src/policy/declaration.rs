@@ -6,7 +6,9 @@ use super::messages::Decision;
 use super::options::Settings;
 use super::plan::{Policy, Step};
 use super::timeline::Timeline;
+use crate::verdicts::bounded_drift;
 use quorate::measurements::{mean, sent_counts_as_json};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 
@@ -22,10 +24,12 @@ impl Declaration for Node {
     const SUMMARY: &'static str = "policies are agreed by Raft, cached, rolled out in stages and rolled back on errors";
     const SOURCE: &'static str = "canary releases; Ongaro and Ousterhout 2014 for Raft";
     const CHECKS: &'static [CheckInfo] = &[CHANGES_AGREED, STAGES_RESPECTED, PERMISSIONS_ENFORCED, ROLLBACK_BOUNDED];
-    const TIMED_CHECKS: &'static [&'static str] = &["stages-respected", "permissions-enforced", "rollback-bounded"];
+    const TIMED_CHECKS: &'static [&'static str] =
+        &["stages-respected", "permissions-enforced", "rollback-bounded", "fetches-fresh"];
     const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Facts(&["stage-started", "completed"]), &["changes-agreed", "stages-respected"]),
+        (Cases::Facts(&["stage-started", "completed"]), &["changes-agreed", "stages-respected", "stages-sampled"]),
         (Cases::Answers, &["permissions-enforced"]),
+        (Cases::Reads, &["newest-policy", "fetches-fresh"]),
         (Cases::Facts(&["rolled-back"]), &["rollback-bounded"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
@@ -37,6 +41,11 @@ impl Declaration for Node {
         "operations/policy-swarm.toml",
         "museum/policy-global-push.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.promise(Self::TIMED_CHECKS, bounded_drift());
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let timeline = Timeline::of(run, &report.outcome);

@@ -6,6 +6,7 @@
 mod checks;
 mod declaration;
 mod enforcer;
+mod invariants;
 mod leader;
 mod messages;
 mod options;
@@ -16,6 +17,7 @@ mod voter;
 pub use declaration::POLICY_ROLLOUT;
 pub(crate) use options::Mistake;
 
+use invariants::{FETCHES_FRESH, NEWEST_POLICY, STAGES_SAMPLED};
 use messages::{Message, Record, Request, Response, Timer};
 use options::Settings;
 use plan::Change;
@@ -51,7 +53,8 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = ();
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = quorate_consensus::raft_action_checks!(Node);
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        quorate_consensus::raft_action_checks!(Node, NEWEST_POLICY, FETCHES_FRESH, STAGES_SAMPLED);
 
     fn new(node: NodeId, nodes: u32, settings: &Settings) -> Node {
         let voter = (node.0 < settings.voters).then(|| Box::new(Voter::new(node, nodes, settings)));

@@ -4,8 +4,10 @@ use super::checks::{self, LOSS_APPROVED, REDUNDANCY_RESTORED};
 use super::messages::Fact;
 use super::options::Options;
 use super::{Node, chunk_of};
-use crate::verdicts::WRITES_KEPT;
+use crate::verdicts::{WRITES_KEPT, bounded_drift};
 use quorate::measurements::sent_counts_as_json;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{is_not, is_on};
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::seconds;
@@ -26,6 +28,8 @@ impl Declaration for Node {
     const TIMED_CHECKS: &'static [&'static str] = &["loss-approved"];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Writes, &["writes-kept", "loss-approved"]),
+        (Cases::Answers, &["rounds-confirmed"]),
+        (Cases::Records, &["copies-complete"]),
         (Cases::Facts(&["suspected", "degraded", "restored"]), &["loss-approved"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
@@ -41,6 +45,13 @@ impl Declaration for Node {
 
     fn counts_values(_: &Options) -> bool {
         true
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.promise(&["linearizable", "writes-kept"], is_on("fencing"));
+        rules.promise(&["loss-approved"], bounded_drift());
+        rules.promise(&["redundancy-restored"], is_not("strategy", "restart"));
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

@@ -9,6 +9,7 @@ mod chunk;
 mod controller;
 mod declaration;
 mod detector;
+mod invariants;
 mod messages;
 mod options;
 mod placement;
@@ -20,6 +21,7 @@ pub use declaration::RECOVERY;
 pub(crate) use options::Mistake;
 
 use controller::Controller;
+use invariants::{COPIES_COMPLETE, ROUNDS_CONFIRMED};
 use messages::{Message, Record, Timer};
 use options::Options;
 use quorate::objects::register::{Request, Response};
@@ -51,7 +53,8 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = checks::Decisions;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<checks::OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        &[ActionCheck::durable_promises::<checks::OnDisk>(), ROUNDS_CONFIRMED, COPIES_COMPLETE];
 
     fn new(node: NodeId, _: u32, _: &Options) -> Node {
         if node == CONTROLLER { Node::Controller(Box::default()) } else { Node::Server(Server::default()) }
