@@ -28,6 +28,8 @@ use super::sums::Sums;
 use monitor::NO_FALSE_ACKNOWLEDGEMENT;
 use node::Node;
 use options::Options;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{is, is_any, is_on};
 use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CoordinationPattern>();
@@ -58,6 +60,12 @@ impl Declaration for CoordinationPattern {
 
     fn converges(options: &Options) -> bool {
         options.non_convergence_reason().is_none()
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        let resends = is_any("pattern", &["master", "mesh", "tree"]).and(is_on("again"));
+        rules.promise(&["converges"], is("pattern", "gossip").or(resends));
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

@@ -25,6 +25,8 @@ mod report;
 use node::Node;
 use options::{AnnounceTo, Options};
 use quorate::objects::register::Register;
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_not;
 use quorate::prelude::*;
 use quorate_epidemic::newest::{NEWEST_WINS, NO_FORGETTING};
 
@@ -55,6 +57,11 @@ impl Declaration for StateSync {
     /// Without version announcements there is no anti-entropy, so a lost message is never repaired.
     fn converges(options: &Options) -> bool {
         options.announce_to != AnnounceTo::Nobody
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.promise(&["converges"], is_not("versions", "nothing"));
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
