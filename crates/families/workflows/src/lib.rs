@@ -5,6 +5,7 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
+mod assumptions;
 mod backoff;
 mod clock_time;
 mod conflict_resolution;

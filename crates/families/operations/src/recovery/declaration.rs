@@ -2,7 +2,7 @@
 
 use super::checks::{self, LOSS_APPROVED, REDUNDANCY_RESTORED};
 use super::messages::Fact;
-use super::options::Options;
+use super::options::{Options, long_messages};
 use super::{Node, chunk_of};
 use crate::verdicts::{WRITES_KEPT, bounded_drift};
 use quorate::measurements::sent_counts_as_json;
@@ -51,7 +51,7 @@ impl Declaration for Node {
         rules.include::<Options>();
         rules.promise(&["linearizable", "writes-kept"], is_on("fencing"));
         rules.promise(&["loss-approved"], bounded_drift());
-        rules.promise(&["redundancy-restored"], is_not("strategy", "restart"));
+        rules.promise(&["redundancy-restored"], is_not("strategy", "restart").and(long_messages()));
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

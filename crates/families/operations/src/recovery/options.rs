@@ -73,6 +73,16 @@ fn spare_server() -> Condition {
     })
 }
 
+/// A new epoch sends its whole log as one message.
+pub(super) fn long_messages() -> Condition {
+    custom("links without limited queues or lost packets, so that long messages arrive", |scope| {
+        let (links, hosts) = (&scope.job.setup.network.links, &scope.job.setup.hosts);
+        let bandwidths = links.iter().map(|link| link.bandwidth).chain(hosts.iter().map(|hosts| hosts.egress));
+        let loses_packets = links.iter().any(|link| link.packets.is_some() && !link.loss.is_never());
+        !loses_packets && bandwidths.flatten().all(|bandwidth| bandwidth.queue_bytes.is_none())
+    })
+}
+
 fn replica_count(job: &Job<'_>) -> Result<u32, OptionError> {
     group_size::resolve("replicas", job.options.integer("replicas") as u32, 1, job)
 }

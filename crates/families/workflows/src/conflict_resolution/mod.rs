@@ -31,7 +31,7 @@ mod report;
 mod specification;
 mod transport;
 
-use crate::service::intact_disks;
+use crate::assumptions::{intact_disks, long_messages};
 use node::Node;
 pub(crate) use options::Mistake;
 use quorate::options::OptionRules;
@@ -73,6 +73,7 @@ impl Declaration for Node {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Settings>();
         rules.assume(intact_disks());
+        rules.promise(&["sites-agree"], long_messages());
         rules.promise(&["edits-kept"], is_any("strategy", &["crdt", "reject", "escalate"]));
     }
 

@@ -18,7 +18,7 @@ mod registry;
 mod report;
 mod timeline;
 
-use crate::service::intact_disks;
+use crate::assumptions::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
 use quorate::options::OptionRules;

@@ -17,7 +17,7 @@ mod promises;
 mod relay;
 mod report;
 
-use crate::service::intact_disks;
+use crate::assumptions::{intact_disks, long_messages};
 use actor::OutboxNode;
 pub(crate) use options::Mistake;
 use quorate::options::OptionRules;
@@ -63,6 +63,7 @@ impl Declaration for OutboxNode {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Settings>();
         rules.assume(intact_disks());
+        rules.promise(&["at-least-once"], long_messages());
         rules.promise(&["processed-once"], is_on("deduplicate"));
         rules.promise(&["entity-order"], below("max-in-flight", 2));
     }

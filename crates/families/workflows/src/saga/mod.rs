@@ -17,7 +17,7 @@ mod report;
 mod steps;
 mod store;
 
-use crate::service::intact_disks;
+use crate::assumptions::intact_disks;
 use actor::SagaNode;
 pub(crate) use options::Mistake;
 use options::{Content, Settings};

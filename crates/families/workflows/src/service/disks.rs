@@ -1,17 +1,7 @@
 //! Collects every record that reaches a disk. The checks judge these records, so they need not trust a node's memory, and they
 //! also cover nodes that are down at the end.
 
-use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
-use quorate_engine::fault::Fault;
-
-/// Each service is one node, so no other has a copy of its log.
-pub(crate) fn intact_disks() -> Condition {
-    custom("disks that keep their durable records", |scope| {
-        let mut faults = scope.job.setup.faults.iter().map(|planned| &planned.fault);
-        !faults.any(|fault| matches!(fault, Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Leave(_)))
-    })
-}
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Disks<R> {

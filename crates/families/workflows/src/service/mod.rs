@@ -4,5 +4,5 @@ mod disks;
 mod runtime;
 pub(crate) mod verdicts;
 
-pub(crate) use disks::{Disks, intact_disks};
+pub(crate) use disks::Disks;
 pub(crate) use runtime::{Deadline, Runtime};

@@ -20,7 +20,7 @@ mod report;
 mod store;
 mod worker;
 
-use crate::service::intact_disks;
+use crate::assumptions::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
 use quorate::options::OptionRules;

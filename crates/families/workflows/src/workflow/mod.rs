@@ -20,7 +20,7 @@ mod server;
 mod worker;
 mod worker_pool;
 
-use crate::service::intact_disks;
+use crate::assumptions::intact_disks;
 use actor::WorkflowNode;
 pub(crate) use options::Mistake;
 use quorate::options::OptionRules;
