@@ -5,6 +5,7 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
+mod assumptions;
 mod backoff;
 mod clock_time;
 mod conflict_resolution;
@@ -15,6 +16,7 @@ pub mod outbox;
 pub mod saga;
 mod service;
 mod speculation;
+mod step_rule;
 pub mod workflow;
 
 pub use family::FAMILY;
