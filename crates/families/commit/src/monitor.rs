@@ -69,6 +69,21 @@ pub struct CommitMonitor {
     open_transactions: ChunkMap<TxId, OpenTransaction>,
     /// The outcome (`true` for commit) of each transaction that all participants have finished.
     finished_transactions: ChunkMap<TxId, bool>,
+    pub(super) needless_abort: NeedlessAbort,
+}
+
+/// The evidence of the first abort that violates AC4 if none of the scenario's faults strikes. A search ignores it.
+#[derive(Clone, Eq, Default, Debug)]
+pub(super) struct NeedlessAbort(pub(super) Option<String>);
+
+impl PartialEq for NeedlessAbort {
+    fn eq(&self, _: &NeedlessAbort) -> bool {
+        true
+    }
+}
+
+impl std::hash::Hash for NeedlessAbort {
+    fn hash<H: std::hash::Hasher>(&self, _: &mut H) {}
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -186,9 +201,12 @@ impl CommitMonitor {
                 let vote = if transaction.votes.contains_key(&participant) { "voted no" } else { "has not voted" };
                 return violation(UNANIMITY, format!("{node} decides to commit {tx}, but {participant} {vote}"));
             }
-            (false, None) if is_failure_free && !transaction.was_node_suspected => {
+            (false, None) if !transaction.was_node_suspected => {
                 let evidence = format!("{node} decides to abort {tx}, although all participants voted yes and nothing failed");
-                return violation(NON_TRIVIALITY, evidence);
+                if is_failure_free {
+                    return violation(NON_TRIVIALITY, evidence);
+                }
+                self.needless_abort.0.get_or_insert(evidence);
             }
             _ => {}
         }

@@ -11,6 +11,7 @@ use quorate::options::Value as OptionValue;
 use quorate::prelude::*;
 use quorate::registry::Nature;
 use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::setup::Setup;
 use quorate_engine::time::{format_duration, seconds};
 use serde_json::{Value, json};
 
@@ -106,6 +107,8 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
     };
     if let Some(reason) = find_disturbance(run, &report.outcome) {
         report.judge(NON_TRIVIALITY, Finding::not_judged(reason));
+    } else if let Some(evidence) = &run.monitor.needless_abort.0 {
+        report.judge(NON_TRIVIALITY, Finding::violated(evidence));
     }
     let costs = Costs::from_facts(run);
     let undecided: Vec<(u32, _)> =
@@ -198,10 +201,20 @@ fn measure<A: CommitActor>(run: &RunView<'_, A>, report: &Report, costs: &Costs,
 
 const UNDECIDED_LISTED_MAX: usize = 20;
 
+/// Whether AC4 would apply to the scenario if it had no faults.
+fn is_calm_without_faults<A: CommitProtocol>(run: &RunView<'_, A>) -> bool {
+    let mut settings = run.job.setup.settings().clone();
+    settings.nemesis = None;
+    let setup = Setup { faults: Vec::new(), ..run.job.setup.clone() }.with_settings(settings);
+    CommitDeclaration::<A>::options(&Job { setup: &setup, ..*run.job }).is_ok_and(|options| A::common(&options).is_failure_free)
+}
+
 /// Explains why AC4 does not apply to the run, if it does not. A node cannot tell a late or lost message from a failure.
-fn find_disturbance<A: CommitActor>(run: &RunView<'_, A>, outcome: &Outcome) -> Option<String> {
+fn find_disturbance<A: CommitProtocol>(run: &RunView<'_, A>, outcome: &Outcome) -> Option<String> {
     let has_lost_messages = outcome.ledger.between_replicas().lost() > 0;
-    if !A::common(run.options).is_failure_free || has_lost_messages || outcome.overflows > 0 {
+    let is_failure_free =
+        A::common(run.options).is_failure_free || outcome.faults().changes().is_empty() && is_calm_without_faults(run);
+    if !is_failure_free || has_lost_messages || outcome.overflows > 0 {
         return Some("it applies only to runs without faults, message loss or forced aborts".to_string());
     }
     let values = run.job.options;

@@ -115,3 +115,14 @@ fn an_abort_learned_from_a_peer_is_durable_before_the_no_vote() {
     assert_no_violation(&report);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (1.0, 0.0));
 }
+
+#[test]
+fn a_fault_that_never_strikes_does_not_keep_calm_runs_from_being_judged() {
+    let verdict_with_crash_at = |at_ms| {
+        let setup = setup_with_faults(4, vec![crash_at(at_ms, 2)]);
+        let report = run_two_phase_commit(&setup, &[], &[transaction_at(1_000, ToNode(3), &[0, 1])]);
+        report.finding("commit-when-calm").unwrap().status
+    };
+    use quorate_engine::finding::Status;
+    assert_eq!([verdict_with_crash_at(1_000_000), verdict_with_crash_at(500)], [Status::Held, Status::NotJudged]);
+}
