@@ -140,6 +140,8 @@ fn try_longer_runs(
             (Progress::of(&longer.outcome), suspects.iter().filter_map(later).map(|later| verdict_of(&later)).collect());
         let has_backlog = current.0 != previous.0 || longest_wait(&longer.outcome) > quiet / (2 * GROWTH);
         let has_waited = quiet >= job.setup.round.saturating_mul(QUIET_ROUNDS_MIN);
+        // On an ordered link, one late message holds back all that follow.
+        let has_backlog = has_backlog || longer.outcome.ledger.delays().quantile(1.0) > Some(quiet / 2);
         let has_awaited_timer = quiet >= timer.saturating_mul(if is_timer_long { LONG_TIMERS_AWAITED } else { TIMERS_AWAITED });
         if longer.outcome.stopped == StopReason::Quiet || has_waited && has_awaited_timer && !has_backlog && current == previous {
             break;
