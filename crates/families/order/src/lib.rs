@@ -26,6 +26,7 @@ pub mod ids;
 mod log;
 pub mod mutex;
 pub mod point_to_point;
+mod promises;
 pub mod request;
 pub mod ring;
 pub mod sequencer;

@@ -1,5 +1,11 @@
 //! Tests the family's protocols through the registry, as users run them.
 
+mod recovery;
+
+use quorate_engine::setup::Setup;
+use quorate_harness::options::Value;
+use quorate_testkit::conformance::assert_mistakes_violate;
+use quorate_testkit::script::{assert_no_violation, job, setup_with_faults};
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite =
@@ -10,5 +16,26 @@ family_tests!(SUITE);
 #[test]
 fn a_promise_without_its_record_is_caught() {
     let mistakes = [("fixed-sequencer", "no-seal"), ("unique-ids", "counter-not-forced")];
-    quorate_testkit::conformance::assert_mistakes_violate(&SUITE, "durable-promises", &mistakes);
+    assert_mistakes_violate(&SUITE, "durable-promises", &mistakes);
+}
+
+#[test]
+fn a_step_against_the_algorithm_is_caught() {
+    let mutexes = [
+        ("lamport-mutex", "hasty"),
+        ("ricart-agrawala", "answers-always"),
+        ("suzuki-kasami", "token-doubled"),
+        ("maekawa", "columns-only"),
+    ];
+    assert_mistakes_violate(&SUITE, "permissions", &mutexes);
+    assert_mistakes_violate(&SUITE, "steps-justified", &[("uniform-broadcast", "delivers-before-majority")]);
+    assert_mistakes_violate(&SUITE, "token-rules", &[("token-ring", "token-doubled")]);
+}
+
+#[test]
+fn nodes_that_deliver_only_some_channels_have_no_digest_to_verify() {
+    let options = SUITE.options_with("sequencer-per-channel", &[("members", Value::Integer(1))]);
+    let setup = Setup { verify: true, ..setup_with_faults(5, Vec::new()) };
+    let report = (SUITE.protocol_named("sequencer-per-channel").run)(&job(&setup, &options, &[])).unwrap();
+    assert_no_violation(&report);
 }

@@ -30,6 +30,7 @@ impl Process {
         }
         let contiguous_count = self.add_message(&envelope);
         self.track_holders(ctx, id);
+        self.unsynced_ids.insert(id);
         self.log.append_and_defer(ctx, Record::Received(envelope.clone()), AfterSync::RelayOrAcknowledge(id, from));
         if ctx.options().guarantee == Guarantee::Total {
             let announcement = Announcement { timestamp: envelope.timestamp, broadcast_count: id.number };
@@ -124,6 +125,7 @@ impl Process {
                     self.send_to_all(ctx, id, Message::Data(envelope));
                 }
                 AfterSync::RelayOrAcknowledge(id, from) => {
+                    self.unsynced_ids.remove(&id);
                     let envelope = &self.logged_messages[&id];
                     has_clock_advanced |= envelope.timestamp > self.durable_timestamp;
                     self.durable_timestamp = self.durable_timestamp.max(envelope.timestamp);
@@ -209,7 +211,9 @@ impl Process {
             let id_range = MessageId { origin: node, number: first_number }..=MessageId { origin: node, number: u32::MAX };
             let envelopes: Vec<Envelope> = self.logged_messages.range(id_range).map(|(_, envelope)| envelope.clone()).collect();
             for envelope in envelopes {
-                if self.must_relay(ctx.options(), node) && !self.ack_tracker.is_retransmitting(envelope.id) {
+                // A relay tells its receivers that this process holds the message, so an unsynced one waits for its record.
+                let is_durable = !self.unsynced_ids.contains(&envelope.id);
+                if is_durable && self.must_relay(ctx.options(), node) && !self.ack_tracker.is_retransmitting(envelope.id) {
                     self.track_holders(ctx, envelope.id);
                     self.send_to_all(ctx, envelope.id, Message::Relay(envelope));
                 }

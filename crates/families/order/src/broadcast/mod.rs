@@ -26,15 +26,19 @@ mod detector;
 pub mod fact;
 mod handlers;
 mod hold_back_queue;
+mod invariants;
 pub mod message;
 pub mod node;
 pub mod options;
 mod report;
 
 use crate::checks::{AGREEMENT_CHECK, CHECKS, NO_CREATION_CHECK, NO_DUPLICATION_CHECK};
+use crate::promises;
 use crate::request::ChannelBroadcast;
 use node::Process;
 use options::{Guarantee, Mistake, Options};
+use quorate::options::OptionRules;
+use quorate::options::conditions::custom;
 use quorate::options::{Field, OptionError, Options as _};
 use quorate::prelude::*;
 use quorate::registry::{Job, Variant};
@@ -146,7 +150,7 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     };
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered"]),
-        (Cases::Facts(&["broadcast"]), &["agreement", "validity"]),
+        (Cases::Facts(&["broadcast"]), &["agreement", "validity", invariants::STEPS_JUSTIFIED]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const OPTIONS: &'static [Field] = Self::INFO.options;
@@ -155,6 +159,25 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         Options::for_guarantee(job, Self::INFO.guarantee)
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        let liveness: &[&str] = if Self::CONVERGES { &["agreement", "converges"] } else { &["validity"] };
+        rules.promise(liveness, promises::messages_arrive());
+        match Self::INFO.guarantee {
+            Guarantee::Uniform => rules.promise(liveness, promises::majority_survives()),
+            Guarantee::Total => rules.promise(
+                liveness,
+                custom("all nodes up at the end, with their disks", |scope| promises::lost_node_count(scope) == 0),
+            ),
+            _ => rules.promise(
+                liveness,
+                custom("a node that is up at the end, with its disk", |scope| {
+                    promises::lost_node_count(scope) < scope.job.setup.nodes.into()
+                }),
+            ),
+        }
     }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {

@@ -27,6 +27,8 @@ pub struct Process {
     pub(super) log: Log<AfterSync>,
     /// All messages in the log, durable or not.
     pub(super) logged_messages: ChunkMap<MessageId, Envelope>,
+    /// Received messages whose records are not durable yet.
+    pub(super) unsynced_ids: ChunkSet<MessageId>,
     /// Logged messages that are not delivered yet.
     pub(super) hold_back_queue: HoldBackQueue,
     pub(super) ack_tracker: AckTracker,
@@ -163,6 +165,8 @@ impl Actor for Process {
     type Request = Request;
     type Response = Response;
     type Monitor = DeliveryMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let delivered_count = self.delivered.len() as u64;

@@ -10,7 +10,9 @@
 //! | rule 5 (i), (ii) | [`Lamport::may_enter`] |
 //! | "request queue" | `request_queue` |
 
+use super::invariants;
 use super::monitor::MUTUAL_EXCLUSION;
+use super::node::Node;
 use super::options::Options;
 use super::{AlgorithmContext, MutexAlgorithm, Timestamp};
 use quorate::prelude::*;
@@ -77,6 +79,7 @@ impl MutexAlgorithm for Lamport {
         "order/mutex-crowd.toml",
         "museum/lamport-mutex-nofifo.toml",
     ];
+    const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::Lamport>()];
 
     fn has_fifo_links(options: &Options<Mistake>) -> bool {
         options.mistake != Some(Mistake::NoFifo)

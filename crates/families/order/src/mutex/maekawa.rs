@@ -14,7 +14,9 @@
 //! send `FAILED` to the overtaken node. This implementation includes the fix from Sanders ("The information structure of
 //! distributed mutual exclusion algorithms", 1987), which adds that message.
 
+use super::invariants;
 use super::monitor::MUTUAL_EXCLUSION;
+use super::node::Node;
 use super::options::Options;
 use super::{AlgorithmContext, MutexAlgorithm, NO_STARVATION, Timestamp, quorums};
 use quorate::prelude::*;
@@ -165,6 +167,7 @@ impl MutexAlgorithm for Maekawa {
     const SOURCE: &'static str = "Maekawa, A square root n algorithm for mutual exclusion in decentralized systems, ACM TOCS 3(2), 1985; Sanders, ACM TOCS 5(3), 1987";
     const SCENARIOS: &'static [&'static str] =
         &["order/mutex-maekawa.toml", "order/mutex-maekawa-crash.toml", "order/mutex-maekawa-swarm.toml"];
+    const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::Maekawa>()];
 
     fn theoretical_cost(node_count: u32) -> serde_json::Value {
         let sizes: Vec<usize> = (0..node_count).map(|node| quorums::row_and_column(NodeId(node), node_count).len()).collect();

@@ -18,6 +18,7 @@
 //! algorithms also assume that nodes do not crash. Here a restarted node leaves the protocol, because it has forgotten the
 //! permissions that it granted. Other nodes may then wait forever, but mutual exclusion still holds.
 
+mod invariants;
 pub mod lamport;
 pub mod maekawa;
 pub mod monitor;
@@ -32,6 +33,7 @@ use monitor::MUTUAL_EXCLUSION;
 use node::{Node, Request, Response};
 use options::Options;
 use quorate::history;
+use quorate::options::OptionRules;
 use quorate::options::Variants;
 use quorate::prelude::*;
 use quorate::run::unsupported_message;
@@ -57,6 +59,8 @@ pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
     const SUMMARY: &'static str;
     const SOURCE: &'static str;
     const SCENARIOS: &'static [&'static str];
+    /// The checks of the algorithm's steps.
+    const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[];
 
     /// The cost of an entry according to the paper, for the report.
     fn theoretical_cost(node_count: u32) -> serde_json::Value;
@@ -136,10 +140,17 @@ impl<A: MutexAlgorithm> Declaration for Node<A> {
             "no node waits forever while the critical section is free; not judged if a node is left waiting after a crash",
         ),
     ];
-    const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Facts(&["entered"]), &["mutual-exclusion", "sections-apart"]), (Cases::Facts(&["asked"]), &["served"])];
+    const CASES: &'static [CasesOfChecks] = &[
+        (Cases::Facts(&["entered"]), &["mutual-exclusion", "sections-apart", invariants::PERMISSIONS]),
+        (Cases::Facts(&["asked"]), &["served"]),
+    ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = A::SCENARIOS;
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options<A::Mistake>>();
+        rules.promise(&[NO_STARVATION], crate::promises::messages_arrive());
+    }
 
     fn report(run: &RunView<'_, Node<A>>, report: &mut Report) {
         report::report(run, report);

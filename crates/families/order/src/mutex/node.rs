@@ -113,6 +113,8 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
     type Response = Response;
     type Monitor = MutualExclusionMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = A::ACTION_CHECKS;
+
     fn summary(&self) -> StateSummary {
         let role = match self.state {
             NodeState::Idle => "",

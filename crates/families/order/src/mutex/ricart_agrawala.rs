@@ -11,7 +11,9 @@
 //! | `Reply_Deferred` | `deferred_requesters` |
 //! | `REQUEST`, `REPLY` | [`Message`](enum@Message) |
 
+use super::invariants;
 use super::monitor::MUTUAL_EXCLUSION;
+use super::node::Node;
 use super::options::Options;
 use super::{AlgorithmContext, MutexAlgorithm, Timestamp};
 use quorate::prelude::*;
@@ -74,6 +76,7 @@ impl MutexAlgorithm for RicartAgrawala {
         "Ricart and Agrawala, An optimal algorithm for mutual exclusion in computer networks, CACM 24(1), 1981";
     const SCENARIOS: &'static [&'static str] =
         &["order/mutex-ricart-agrawala.toml", "order/mutex-ricart-agrawala-crash.toml", "order/mutex-ricart-agrawala-swarm.toml"];
+    const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::RicartAgrawala>()];
 
     fn theoretical_cost(node_count: u32) -> serde_json::Value {
         json!({ "messages_per_entry": 2 * (node_count - 1), "sync_delay_in_message_delays": 1 })

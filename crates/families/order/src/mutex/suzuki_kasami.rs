@@ -10,7 +10,9 @@
 //! | `HavePrivilege` | `token.is_some()` |
 //! | `REQUEST(j, n)`, `PRIVILEGE(Q, LN)` | [`Message`](enum@Message) |
 
+use super::invariants;
 use super::monitor::MUTUAL_EXCLUSION;
+use super::node::Node;
 use super::options::Options;
 use super::{AlgorithmContext, MutexAlgorithm, NO_STARVATION};
 use quorate::prelude::*;
@@ -81,6 +83,7 @@ impl MutexAlgorithm for SuzukiKasami {
     const SOURCE: &'static str = "Suzuki and Kasami, A distributed mutual exclusion algorithm, ACM TOCS 3(4), 1985";
     const SCENARIOS: &'static [&'static str] =
         &["order/mutex-suzuki-kasami.toml", "order/mutex-suzuki-kasami-crash.toml", "order/mutex-suzuki-kasami-swarm.toml"];
+    const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::SuzukiKasami>()];
 
     fn theoretical_cost(node_count: u32) -> serde_json::Value {
         json!({

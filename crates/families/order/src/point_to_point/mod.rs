@@ -19,6 +19,7 @@
 
 mod dedup_window;
 pub mod fact;
+mod invariants;
 pub mod message;
 pub mod node;
 pub mod options;
@@ -28,6 +29,8 @@ use crate::checks::{NO_CREATION_CHECK, NO_DUPLICATION_CHECK};
 use crate::request::ChannelBroadcast;
 use node::Node;
 use options::Options;
+use quorate::options::OptionRules;
+use quorate::options::conditions::custom;
 use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
@@ -41,14 +44,24 @@ impl Declaration for Node {
     const SUMMARY: &'static str = "point-to-point messages: fire and forget, at least once, or exactly once";
     const SOURCE: &'static str = "Cachin, Guerraoui and Rodrigues 2011, §2.4";
     const CHECKS: &'static [CheckInfo] = &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, report::ARRIVAL_CHECK];
-    const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Facts(&["delivered"]), &["no-creation", "no-duplication"]), (Cases::Facts(&["sent"]), &["arrives"])];
+    const CASES: &'static [CasesOfChecks] = &[
+        (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication"]),
+        (Cases::Facts(&["sent"]), &["arrives", invariants::WINDOW_KEPT]),
+    ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &["order/delivery.toml", "order/delivery-cost.toml", "order/delivery-swarm.toml"];
 
     /// Filters out every request: a read returns only the contacted node's deliveries, so a client history cannot be checked.
     fn history(_: &Options) -> HistoryAdapter<Node> {
         HistoryAdapter { is_in_history: |_| false, ..HistoryAdapter::of::<ChannelBroadcast>() }
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        // Nothing else bounds the delay of a copy.
+        let remembers =
+            custom("remember at least as long as the run", |scope| scope.number("remember") >= scope.job.setup.duration as f64);
+        rules.promise(&["no-duplication"], remembers);
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

@@ -201,6 +201,8 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = DeliveryMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+
     fn summary(&self) -> StateSummary {
         StateSummary::without_role([("delivered", self.delivered_values.len() as u64)])
     }

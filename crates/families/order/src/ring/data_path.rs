@@ -15,6 +15,7 @@ impl Process {
     /// Stores a message under its sequence number, and logs the entry if it is new.
     pub(super) fn accept(&mut self, ctx: &mut Ctx<'_>, number: u64, epoch: Epoch, envelope: Envelope, stability: Stability) {
         if self.total_order.store(number, epoch, envelope, stability) {
+            self.logged_epoch = self.logged_epoch.max(epoch);
             self.log.append_and_defer(ctx, Record::Accepted { number, epoch, envelope }, AfterSync::MarkDurable(number, epoch));
         }
     }

@@ -33,6 +33,7 @@
 //! rings, and groups. Not implemented from Chang and Maxemchuk: passing the token inside acknowledgements.
 
 mod data_path;
+mod invariants;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -44,10 +45,13 @@ mod total_order;
 
 use super::checks;
 use super::request::ChannelBroadcast;
+use crate::promises::{self, hop_time, lost_node_count};
 use monitor::ASSIGNED_ONCE;
 use node::Process;
 use options::{Options, SequencingMode};
 use quorate::options::OptionError;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{custom, is};
 use quorate::prelude::*;
 use quorate::registry::{Job, concat_arrays};
 
@@ -71,11 +75,25 @@ impl Declaration for TokenRing {
     );
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement"]),
-        (Cases::Facts(&["numbered"]), &["numbered-once"]),
+        (Cases::Facts(&["numbered"]), &["numbered-once", invariants::TOKEN_RULES]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] =
         &["order/token-ring.toml", "order/token-wait.toml", "order/token-loss.toml", "order/token-ring-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        let loses_none = custom("all nodes up at the end, with their disks", |scope| lost_node_count(scope) == 0);
+        rules
+            .promise(&["agreement", "converges"], loses_none.or(is("regeneration", "quorum").and(promises::majority_survives())));
+        let is_patient =
+            custom("token-timeout above two rotations, and tries times ack-timeout above two round trips", |scope| {
+                let rotation = f64::from(scope.job.setup.nodes) * (scope.number("pace") + hop_time(scope));
+                scope.number("token-timeout") > 2.0 * rotation
+                    && scope.number("tries") * scope.number("ack-timeout") > 4.0 * hop_time(scope)
+            });
+        rules.promise(&["agreement", "converges"], is("regeneration", "none").or(is_patient));
+    }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);
@@ -105,6 +123,10 @@ impl Declaration for MovingSequencer {
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         Ok(Options { sequencing: SequencingMode::MovingSequencer, ..TokenRing::options(job)? })
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        TokenRing::declare_rules(rules);
     }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {

@@ -38,6 +38,8 @@ pub struct Process {
     pub(super) digest: u64,
     /// The highest promised epoch. Messages from earlier tokens are rejected.
     pub(super) promised_epoch: Epoch,
+    /// The highest epoch in the log. It lags behind `promised_epoch` when the process has only heard of an epoch.
+    pub(super) logged_epoch: Epoch,
     /// The token's latest known position (epoch and hop count).
     pub(super) last_seen_position: TokenPosition,
     /// The token's position when this process last received the token. Used to detect duplicates; reset by a restart.
@@ -172,6 +174,8 @@ impl Actor for Process {
     type Response = Response;
     type Monitor = RingMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+
     fn summary(&self) -> StateSummary {
         let role = if self.held_token.is_some() { "holds the token" } else { "" };
         StateSummary::new(role, [("delivered", self.delivered.len() as u64)]).highlighted_if(self.held_token.is_some())
@@ -189,6 +193,7 @@ impl Actor for Process {
         self.log = Log::recovered(records.len());
         let token_record = self.replay_log(ctx, records);
         self.last_seen_position.epoch = self.promised_epoch;
+        self.logged_epoch = self.promised_epoch;
         self.reannounce_after_restart(ctx);
         self.join_ring(ctx, token_record);
         self.make_progress(ctx);

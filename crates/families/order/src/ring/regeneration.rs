@@ -115,6 +115,7 @@ impl Process {
         let epoch = Epoch { round, node: ctx.node() };
         self.adopt_epoch(ctx, epoch);
         self.regeneration = Some(Regeneration::Sealing { epoch, promises: ChunkMap::new() });
+        self.logged_epoch = epoch;
         self.log.append_and_defer(ctx, Record::Promised(epoch), AfterSync::SendSeal(epoch));
         self.observe_token(ctx, TokenPosition { epoch, hop: 0 });
         self.set_attempt_timers(ctx);
@@ -136,8 +137,9 @@ impl Process {
         if epoch < self.promised_epoch {
             return ctx.send(from, Message::Rejected { position, promised: self.promised_epoch });
         }
-        if epoch > self.promised_epoch {
-            self.adopt_epoch(ctx, epoch);
+        self.adopt_epoch(ctx, epoch);
+        if epoch > self.logged_epoch {
+            self.logged_epoch = epoch;
             self.log.append(ctx, Record::Promised(epoch));
         }
         self.observe_token(ctx, position);
@@ -196,7 +198,9 @@ impl Process {
             }
             Some(Regeneration::Sealing { epoch, promises }) => {
                 let seal = Message::Seal { epoch: *epoch, delivered_upto: self.total_order.delivered_upto };
-                (others.filter(|node| !promises.contains_key(node)).collect(), seal)
+                // Until its own promise is durable, a crash would let this process start the same epoch again.
+                let is_durable = promises.contains_key(&ctx.node());
+                (others.filter(|node| is_durable && !promises.contains_key(node)).collect(), seal)
             }
             Some(Regeneration::Logging { .. }) | None => return,
         };

@@ -40,9 +40,11 @@ mod takeover;
 
 use super::checks;
 use super::request::ChannelBroadcast;
+use crate::promises::{self, hop_time, lost_node_count};
 use node::Process;
 use options::{Options, PerChannelOptions};
 use placement::Placement;
+use quorate::options::conditions::{Condition, custom};
 use quorate::options::conditions::{above, is};
 use quorate::options::{Field, OptionError, OptionRules, Options as _};
 use quorate::prelude::*;
@@ -51,6 +53,15 @@ use std::rc::Rc;
 
 pub const FIXED: Protocol = Protocol::on_shared_engine::<FixedSequencer>();
 pub const PER_CHANNEL: Protocol = Protocol::on_shared_engine::<SequencerPerChannel>();
+
+fn promise_progress(rules: &mut OptionRules, majority_survives: Condition) {
+    let loses_none = custom("all nodes up at the end, with their disks", |scope| lost_node_count(scope) == 0);
+    rules.promise(&["agreement", "converges"], loses_none.or(is("takeover", "quorum").and(majority_survives)));
+    let is_patient = custom("patience times heartbeat above a round trip", |scope| {
+        scope.number("patience") * scope.number("heartbeat") > 2.0 * hop_time(scope)
+    });
+    rules.promise(&["agreement", "converges"], is("takeover", "none").or(is_patient));
+}
 
 /// One sequencer for all messages.
 struct FixedSequencer;
@@ -80,6 +91,11 @@ impl Declaration for FixedSequencer {
         "order/sequencer-turmoil-swarm.toml",
         "museum/sequencer-failover.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        promise_progress(rules, promises::majority_survives());
+    }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);
@@ -119,6 +135,13 @@ impl Declaration for SequencerPerChannel {
         rules.include::<PerChannelOptions>();
         // A sequencer's capacity decides where further channels go, and which node takes over.
         rules.require("slack", above("channels", 1).or(is("takeover", "quorum")));
+        let majority_survives =
+            custom("a majority of each channel's replicas that keep their disks and are up at the end", |scope| {
+                let sequencers = Some(scope.number("sequencers")).filter(|count| *count > 0.0).unwrap_or(f64::INFINITY);
+                let replicas = scope.number("replicas").min(sequencers).min(scope.job.setup.nodes.into());
+                2.0 * (lost_node_count(scope) as f64) < replicas
+            });
+        promise_progress(rules, majority_survives);
     }
 
     fn converges(options: &Options) -> bool {

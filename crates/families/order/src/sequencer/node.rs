@@ -40,6 +40,8 @@ pub struct Process {
     unacknowledged_channels: ChunkSet<u32>,
     /// XOR of `channel_digests`.
     pub(super) digest: u64,
+    /// False if nodes subscribe to different channels, so that their digests cannot be compared.
+    reports_digest: bool,
     /// Digest of the delivered messages of each channel.
     channel_digests: Vec<u64>,
 }
@@ -187,7 +189,7 @@ impl Process {
                 ctx.reply(operation, Response::Done);
             }
         }
-        if ctx.options().placement.all_nodes_deliver() {
+        if self.reports_digest {
             ctx.report_digest(self.digest);
         }
     }
@@ -264,6 +266,7 @@ impl Actor for Process {
             channels: (0..channel_count).map(|channel| Channel::new(options.placement.replicas(channel)[0])).collect(),
             missed_heartbeats: vec![0; node_count as usize],
             channel_digests: vec![0; channel_count as usize],
+            reports_digest: options.placement.all_nodes_deliver(),
             ..Process::default()
         }
     }
@@ -340,6 +343,7 @@ impl Actor for Process {
     fn replica_digest(&self) -> Option<u64> {
         let channel_digest =
             |channel: &Channel| channel.durable_deliveries().iter().map(|(_, envelope)| envelope).fold(0, extend_digest);
-        (!self.has_lost_disk).then(|| self.channels.iter().map(channel_digest).fold(0, |combined, digest| combined ^ digest))
+        (self.reports_digest && !self.has_lost_disk)
+            .then(|| self.channels.iter().map(channel_digest).fold(0, |combined, digest| combined ^ digest))
     }
 }

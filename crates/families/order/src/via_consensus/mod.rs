@@ -20,8 +20,11 @@ pub mod options;
 
 use crate::checks;
 use crate::costs::{self, MessageTimelines};
+use crate::promises;
 use crate::request::{self, ChannelBroadcast};
 use node::Process;
+use quorate::options::OptionRules;
+use quorate::options::conditions::custom;
 use quorate::prelude::*;
 use serde_json::json;
 
@@ -51,6 +54,15 @@ impl Declaration for Process {
 
     fn counts_values(_: &options::Options) -> bool {
         true
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Options>();
+        rules.promise(&["agreement", "converges"], promises::majority_survives());
+        let keeps_leader = custom("election-min above heartbeat plus a round trip", |scope| {
+            scope.number("election-min") > scope.number("heartbeat") + 2.0 * promises::hop_time(scope)
+        });
+        rules.promise(&["agreement", "converges"], keeps_leader);
     }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {

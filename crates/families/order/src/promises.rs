@@ -1,0 +1,49 @@
+//! The conditions on a run that several protocols of the family need for progress.
+
+use quorate::options::conditions::{Condition, Scope, custom, is};
+use quorate_engine::NodeSet;
+use quorate_engine::fault::Fault;
+use quorate_engine::setup::Setup;
+
+/// A protocol retransmits, or has no need to.
+pub(crate) fn messages_arrive() -> Condition {
+    is("links", "made").or(custom("a run without faults and lost messages", |scope| {
+        let Setup { faults, network, .. } = scope.job.setup;
+        let mut links = network.links.iter();
+        faults.is_empty() && links.all(|link| link.loss.is_never() && link.bursts.is_none() && link.corruption.is_none())
+    }))
+}
+
+pub(crate) fn majority_survives() -> Condition {
+    custom("a majority of nodes that keep their disks and are up at the end", |scope| {
+        2 * lost_node_count(scope) < u64::from(scope.job.setup.nodes)
+    })
+}
+
+/// An upper bound on the nodes that lose their disks or stay down.
+pub(crate) fn lost_node_count(scope: &Scope<'_>) -> u64 {
+    let setup = scope.job.setup;
+    let (mut down, mut damaged) = (NodeSet::default(), NodeSet::default());
+    // Only the run tells which nodes the faults with a target hit.
+    let (mut targets_down, mut targets_damaged) = (0, 0);
+    for scheduled in setup.faults.iter().filter(|scheduled| scheduled.at.0 < setup.duration) {
+        let targets = scheduled.target.iter().flat_map(|target| &target.members).map(NodeSet::len).sum::<u64>().cast_signed();
+        match &scheduled.fault {
+            Fault::Crash(nodes, _) | Fault::Leave(nodes) => (down, targets_down) = (down.union(nodes), targets_down + targets),
+            Fault::Restart(nodes) | Fault::Join(nodes) => (down, targets_down) = (down.without(nodes), targets_down - targets),
+            Fault::Wipe(nodes) | Fault::Corrupt(nodes, _) => {
+                (damaged, targets_damaged) = (damaged.union(nodes), targets_damaged + targets);
+            }
+            _ => {}
+        }
+    }
+    down.union(&damaged).len() + (targets_down.max(0) + targets_damaged).cast_unsigned()
+}
+
+/// The mean time in ns for a message over the slowest link, and a forced write on the slowest disk.
+pub(crate) fn hop_time(scope: &Scope<'_>) -> f64 {
+    let setup = scope.job.setup;
+    let latency = setup.network.links.iter().map(|link| link.latency.mean()).fold(0.0, f64::max);
+    let syncs = setup.disks.iter().filter_map(|disk| disk.sync.as_ref());
+    latency + syncs.map(|sync| sync.distribution().mean()).fold(0.0, f64::max)
+}
