@@ -6,6 +6,7 @@ use super::judge::{DURABILITY_CHECK, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK
 use super::mistakes::Mistake;
 use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
+use super::replica::invariants::CAUSAL_HISTORY;
 use super::replica::message::Request;
 use super::replica::options::Options;
 use super::types::laws::RequestKind::{self, Add, Clear, Edit, Move, Remove, TransferRights, Write};
@@ -15,9 +16,12 @@ use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TwoPhaseSet};
 use super::types::{Cart, CounterMap, CrdtConfig, PnCounter, Text, Tree};
 use super::{law_tests, object, report};
 use quorate::judge::{Cases, CasesOfChecks};
+use quorate::options::conditions::{is, is_not};
 use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants as _};
 use quorate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protocol, Report, Variant};
+use quorate::run::CONVERGES;
 use quorate::run::RunView;
+use quorate_epidemic::gossip::options::Rounds;
 use quorate_harness::declaration::Declaration;
 
 pub const G_COUNTER: Protocol = Protocol::of::<Replicated<GCounter>>();
@@ -307,6 +311,7 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["did"]), &["strongly-converges", "nothing-lost", "no-lost-update", "never-overdrawn", "specified"]),
         (Cases::Facts(&["read"]), &["specified"]),
+        (Cases::Facts(&["did"]), &[CAUSAL_HISTORY]),
     ];
     const METRICS: &'static [MetricInfo] =
         concat_padded(report::COMMON_METRICS, T::METRICS).split_at(report::COMMON_METRICS.len() + T::METRICS.len()).0;
@@ -323,6 +328,11 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         Options::restrict_rounds(rules);
+        rules.promise(&[CONVERGES.name, DURABILITY_CHECK.name], Rounds::suffice_to_converge());
+        if T::KIND == CrdtKind::LastWriterWins {
+            rules.promise(&[NO_LOST_UPDATE_CHECK.name], is("wins", "last").and(is_not("clock", "wall")));
+        }
+        rules.allow_any_topology();
     }
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {

@@ -21,3 +21,13 @@ fn byzantine_messages_do_not_make_other_nodes_panic() {
     quorate_testkit::conformance::assert_survives_byzantine_messages(&SUITE, "g-counter");
     quorate_testkit::conformance::assert_survives_byzantine_messages(&SUITE, "pn-counter");
 }
+
+#[test]
+fn a_skipped_delta_is_caught_at_its_acknowledgement() {
+    let options = &[("replication", Value::Choice("delta"))];
+    quorate_testkit::conformance::assert_mistakes_violate(
+        &Suite { options, ..SUITE },
+        "causal-history",
+        &[("pn-counter", "delta-gap")],
+    );
+}

@@ -14,3 +14,12 @@ family_tests!(SUITE);
 fn byzantine_messages_do_not_make_other_nodes_panic() {
     quorate_testkit::conformance::assert_survives_byzantine_messages(&SUITE, "gossip");
 }
+
+#[test]
+fn a_promise_without_its_record_is_caught() {
+    quorate_testkit::conformance::assert_mistakes_violate(
+        &SUITE,
+        "durable-promises",
+        &[("rumor-mongering", "tells-before-force")],
+    );
+}

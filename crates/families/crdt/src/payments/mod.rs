@@ -8,6 +8,7 @@
 //! For a ledger that survives the loss of a disk, see `primary-backup`. For accounts that must not be overdrawn, see
 //! `two-phase-commit` with `object = "bank"`.
 
+mod actions;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -18,6 +19,8 @@ use monitor::CHARGED_ONCE;
 use node::PaymentNode;
 use options::Options;
 use quorate::judge::{Cases, CasesOfChecks};
+use quorate::options::OptionRules;
+use quorate::options::conditions::custom;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
 use quorate_harness::declaration::Declaration;
@@ -61,6 +64,14 @@ impl Declaration for Payments {
             }
             _ => Self::Object::request(operation_number, operation),
         }
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        // Nothing else bounds the delay of a copy.
+        let remembers =
+            custom("remember at least as long as the run", |scope| scope.number("remember") >= scope.job.setup.duration as f64);
+        rules.promise(&[CHARGED_ONCE, LEDGER_MATCHES_PAYMENTS_CHECK, "payments.double_charged"], remembers);
     }
 
     fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {

@@ -4,6 +4,7 @@ use super::message::{Charge, Message, Resend};
 use super::monitor::{ChargeMonitor, Fact};
 use super::options::Options;
 use quorate::journal::{Journal, SyncQueue};
+use quorate_engine::actions::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::list_briefly;
@@ -155,6 +156,8 @@ impl Actor for PaymentNode {
     type Request = Request;
     type Response = Response<()>;
     type Monitor = ChargeMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let role = if self.is_ledger_node { "keeps the ledger" } else { "gateway" };

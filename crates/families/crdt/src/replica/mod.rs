@@ -15,6 +15,7 @@
 //! causal dependencies durable.
 
 mod deltas;
+pub(crate) mod invariants;
 mod merkle;
 pub mod message;
 mod node;

@@ -11,6 +11,7 @@ use super::operations::OperationBuffer;
 use super::options::{Comparison, Dissemination, Options, Replication};
 use super::texts::TextReportCause;
 use super::writes::PendingWrite;
+use quorate_engine::actions::ActionCheck;
 use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::trace::{list_briefly, list_entries_briefly};
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
@@ -168,6 +169,8 @@ impl Actor for Replica {
     type Request = Request;
     type Response = Response;
     type Monitor = CrdtMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let value = match &self.state {

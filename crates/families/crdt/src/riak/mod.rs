@@ -28,6 +28,7 @@
 //!
 //! Not implemented: sloppy quorums and hinted handoff, nodes that join and leave the ring, and deletion.
 
+mod invariants;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -39,9 +40,12 @@ use monitor::UNIQUE_ACTORS;
 use node::RiakNode;
 use quorate::history;
 use quorate::judge::{Cases, CasesOfChecks};
+use quorate::options::OptionRules;
+use quorate::options::conditions::custom;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::{RunView, unsupported_message};
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
+use quorate_epidemic::gossip::options::quiet_rounds;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 
@@ -68,9 +72,19 @@ impl Declaration for RiakCounters {
         ),
         CheckInfo::new(DURABILITY_CHECK, "at the end each vnode of a key has every increment that survived on any disk"),
     ];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["counted"]), &["unique-actors", "bucket-value", "survivors-kept"])];
+    const CASES: &'static [CasesOfChecks] =
+        &[(Cases::Facts(&["counted"]), &["unique-actors", "bucket-value", "survivors-kept", invariants::QUORUMS_MET])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &["crdt/riak.toml", "crdt/riak-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Options>();
+        // Anti-entropy picks its peer among all nodes, not among the vnodes of a key.
+        let vnodes_meet = custom("5 rounds of anti-entropy per node after the last fault and update", |scope| {
+            quiet_rounds(scope) >= 5.0 * f64::from(scope.job.setup.nodes)
+        });
+        rules.promise(&[FINAL_VALUE_CHECK, DURABILITY_CHECK], vnodes_meet);
+    }
 
     fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
         report::report(run, report);

@@ -6,6 +6,7 @@ use super::monitor::{CounterMonitor, Fact};
 use super::options::{Mistake, Options};
 use crate::types::{Crdt, CrdtConfig, Origin, PnCounter, Tally};
 use quorate::journal::{Journal, SyncQueue};
+use quorate_engine::actions::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet, Entry};
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 
@@ -239,7 +240,7 @@ impl RiakNode {
     }
 }
 
-fn join_counters(ours: &PnCounter, theirs: &PnCounter) -> PnCounter {
+pub(super) fn join_counters(ours: &PnCounter, theirs: &PnCounter) -> PnCounter {
     ours.merged(&CrdtConfig::default(), theirs)
 }
 
@@ -252,6 +253,8 @@ impl Actor for RiakNode {
     type Request = Request;
     type Response = Response;
     type Monitor = CounterMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let values = [("increments", self.logged_request_ids.len() as u64), ("unfinished", self.pending_puts.len() as u64)];

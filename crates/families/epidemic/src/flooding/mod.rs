@@ -7,12 +7,14 @@
 //!
 //! Not implemented: batching, garbage collection of the log, and catching up a node that has lost its disk or gained a link.
 
+mod actions;
 mod message;
 mod node;
 pub(crate) mod options;
 
 use node::Node;
 use quorate::objects::broadcast::Broadcast;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Flooding>();
@@ -31,6 +33,11 @@ impl Declaration for Flooding {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const SCENARIOS: &'static [&'static str] = &["gossip/flooding.toml", "gossip/flooding-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Options>();
+        rules.allow_any_topology();
+    }
 
     fn counts_values(_: &options::Options) -> bool {
         true

@@ -96,6 +96,8 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = ();
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
         Node::default()
     }

@@ -15,6 +15,7 @@ use actor::Replica;
 use monitor::NO_LOST_UPDATE;
 use options::Rounds;
 use quorate::objects::register::Register;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
 
@@ -53,6 +54,7 @@ impl Declaration for Gossip {
         "gossip/bench.toml",
         "gossip/million.toml",
         "gossip/churn.toml",
+        "gossip/gossip-swarm.toml",
         "world/nemesis.toml",
         "world/regions.toml",
         "world/topologies.toml",
@@ -63,6 +65,12 @@ impl Declaration for Gossip {
         "course/chat.toml",
         "course/restaurant.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.promise(&[CONVERGES.name, REGISTER_CHECK], Rounds::suffice_to_converge());
+        rules.allow_any_topology();
+    }
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {
         report::report(run, report);

@@ -1,7 +1,7 @@
 //! Options for gossip rounds: how often a replica contacts peers, which peers, and what it sends. Shared with the CRDT protocols.
 
 use super::actor::FANOUT_MAX;
-use quorate::options::conditions::Scope;
+use quorate::options::conditions::{Condition, Scope};
 use quorate::prelude::*;
 use quorate_engine::topology::Topology;
 
@@ -25,6 +25,29 @@ pub struct Rounds {
     /// Which replicas a replica may choose as peers.
     #[option(default = Partners::Neighbours, when = custom("a topology other than a full mesh", may_lack_links))]
     pub partners: Partners,
+}
+
+impl Rounds {
+    /// The run leaves enough rounds for an update to reach all replicas, except with negligible probability.
+    #[doc(hidden)]
+    pub fn suffice_to_converge() -> Condition {
+        let needs = "12 + 2 log2(nodes) rounds after the last fault and update, or 15 rounds per node without a full mesh";
+        quorate::options::conditions::custom(needs, |scope| {
+            let nodes = scope.job.setup.nodes;
+            // The centre of a star contacts one given leaf in only one of n rounds.
+            quiet_rounds(scope) >= f64::from(if may_lack_links(scope) { 15 * nodes } else { 12 + 2 * nodes.max(1).ilog2() })
+        })
+    }
+}
+
+/// How often the option `interval` fits between the last fault or operation and the end of the run.
+#[doc(hidden)]
+pub fn quiet_rounds(scope: &Scope<'_>) -> f64 {
+    let setup = scope.job.setup;
+    let faults = setup.faults.iter().map(|fault| fault.at);
+    let operations = scope.job.workload.iter().map(|operation| operation.at);
+    let last_change = faults.chain(operations).chain(setup.populations.iter().map(|population| population.until)).max();
+    setup.duration.saturating_sub(last_change.map_or(0, |time| time.0)) as f64 / scope.number("interval")
 }
 
 fn may_lack_links(scope: &Scope<'_>) -> bool {

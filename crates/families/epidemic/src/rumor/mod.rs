@@ -24,6 +24,7 @@
 //! Not implemented: connection limit and hunting (§1.4), backup by anti-entropy (§1.5), death certificates (§2), spatial
 //! distributions (§3).
 
+mod actions;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -33,6 +34,7 @@ mod report;
 use super::newest::{NEWEST_WINS, NO_FORGETTING};
 use node::Node;
 use quorate::objects::register::Register;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 
@@ -62,6 +64,11 @@ impl Declaration for RumorMongering {
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["heard"]), &["newest-wins", "no-forgetting", "no-invention"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &["gossip/rumor.toml", "gossip/rumor-table.toml", "gossip/rumor-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Options>();
+        rules.allow_any_topology();
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);

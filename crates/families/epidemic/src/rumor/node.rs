@@ -8,6 +8,7 @@ use super::options::{Mistake, Mode, NecessityTest, Options, Removal, Start};
 use crate::newest::{self, Entry, NewestEntryMonitor};
 use quorate::objects::register::{Request, Response};
 use quorate::sorted_map::SortedMap;
+use quorate_engine::actions::ActionCheck;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::trace::list_entries_briefly;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, UpdateId, Wire};
@@ -233,6 +234,8 @@ impl Actor for Node {
     type Request = Request;
     type Response = Response;
     type Monitor = NewestEntryMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
 
     fn summary(&self) -> StateSummary {
         // The roles of Demers et al. 1987, §1.4.

@@ -61,6 +61,8 @@ use monitor::{ONE_PRIMARY_PER_VIEW, VIEW_HAS_ACKED_WRITES};
 use options::Options;
 use quorate::history::HistoryAdapter;
 use quorate::judge::{Cases, CasesOfChecks};
+use quorate::options::OptionRules;
+use quorate::options::conditions::is;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
 use quorate_harness::declaration::Declaration;
@@ -99,7 +101,8 @@ impl Declaration for PrimaryBackupNode {
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["primary"]), &["one-primary", "handed-over", "leader-actions"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const SCENARIOS: &'static [&'static str] = &["replication/primary-backup.toml", "museum/pb-split-brain.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["replication/primary-backup.toml", "replication/primary-backup-swarm.toml", "museum/pb-split-brain.toml"];
 
     fn request(options: &Options, operation_index: u64, operation: &ClientOperation) -> Result<Request, String> {
         options.object.request(operation_index, operation)
@@ -107,6 +110,24 @@ impl Declaration for PrimaryBackupNode {
 
     fn history(options: &Options) -> HistoryAdapter<PrimaryBackupNode> {
         history_adapter(options.object)
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        // A failover loses what the primary has acknowledged alone.
+        let keeps_writes = [
+            judge::NOTHING_LOST.name,
+            judge::LINEARIZABLE.name,
+            judge::SESSION_GUARANTEES.name,
+            judge::STRICT_SERIALIZABLE.name,
+            judge::MUTUAL_EXCLUSION.name,
+            judge::FENCING_TOKENS.name,
+            VIEW_HAS_ACKED_WRITES,
+            "replication.lost_writes",
+        ];
+        rules.promise(&keeps_writes, is("mode", "synchronous").or(is("failover", "none")));
+        // The object decides which operations the clients may use.
+        rules.never_draw(&["object"]);
     }
 
     fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) {

@@ -53,7 +53,8 @@ impl Declaration for RegisterNode {
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Writes, &["remembers"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const SCENARIOS: &'static [&'static str] = &["replication/register.toml", "world/disk.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["replication/register.toml", "replication/register-swarm.toml", "world/disk.toml"];
 
     fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
         report::report(run, report);
