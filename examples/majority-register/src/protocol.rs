@@ -2,6 +2,8 @@
 //! message-passing systems", 1995).
 
 use quorate::objects::register::{Register, Request, Response};
+use quorate::options::OptionRules;
+use quorate::options::conditions::custom;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
@@ -130,6 +132,14 @@ impl Declaration for Replica {
 
     const NAME: &'static str = "majority-register";
     const SUMMARY: &'static str = "a register over majorities: reads write back what they return";
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        let writes_once = custom("clients that do not retry", |scope| {
+            scope.job.setup.populations.iter().all(|clients| clients.retries.is_none())
+        });
+        rules.promise(&["linearizable"], writes_once);
+    }
 }
 
 pub const PROTOCOL: Protocol = Protocol::of::<Replica>();
