@@ -1,9 +1,9 @@
 //! Broadcast by flooding: a node that receives a new message sends it to all its neighbours, and resends it until they
 //! acknowledge it.
 
+use quorate::harness::options::OptionRules;
+use quorate::harness::options::conditions::custom;
 use quorate::objects::broadcast::{Broadcast, Request, Response};
-use quorate::options::OptionRules;
-use quorate::options::conditions::custom;
 use quorate::prelude::*;
 
 /// The options that a scenario sets under `[protocol.flooding]`. Their doc comments become the help texts.

@@ -1,9 +1,9 @@
 //! A register replicated with majority quorums, known as ABD (Attiya, Bar-Noy and Dolev, "Sharing memory robustly in
 //! message-passing systems", 1995).
 
+use quorate::harness::options::OptionRules;
+use quorate::harness::options::conditions::custom;
 use quorate::objects::register::{Register, Request, Response};
-use quorate::options::OptionRules;
-use quorate::options::conditions::custom;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
