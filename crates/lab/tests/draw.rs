@@ -191,11 +191,11 @@ fn a_new_option_moves_no_other() {
 #[test]
 fn ranges_that_end_with_the_last_node_follow_the_size() {
     let top = "draw = { only = [], among.nodes = [4, 8] }\nregions = { eu = '0..2', us = '2..5' }\n\
-               faults = [{ at = '1ms', partition.groups = ['0..1', '1..5'] }]\nnemesis.quiet = '1ms'\nnemesis.pause = { every = '100ms', lasts = '1ms' }";
+               faults = [{ at = '1ms', partition.groups = ['0..1', '1..5'] }]\nnemesis.quiet = '1ms'\nnemesis.pause = { every = '100ms', lasts = '1ms', count = 'all' }";
     let plan = drawn_plans(&parse(&scenario(top, "quorum = 1"), &[])).into_iter().find(|plan| plan.nodes == 8).unwrap().to_json();
     assert_eq!(plan["regions"], json!({ "eu": "0..2", "us": "2..8" }));
     assert_eq!(plan["faults"][0]["partition"]["groups"], json!([0, "1..8"]));
-    assert_eq!(plan["nemesis"]["pause"]["nodes"], "0..8");
+    assert_eq!([&plan["nemesis"]["pause"]["nodes"], &plan["nemesis"]["pause"]["count"]], [&json!("0..8"), &json!(8)]);
     let plans = drawn_plans(&parse(&scenario(top, "quorum = 1"), &["nemesis.spare=minority"]));
     assert!(plans.iter().all(|plan| plan.to_json()["nemesis"]["spare"] == if plan.nodes == 4 { 1 } else { 2 }));
 }

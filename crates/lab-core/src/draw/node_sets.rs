@@ -7,7 +7,7 @@ use quorate_engine::Roles;
 use quorate_engine::id::NodeSet;
 use serde_json::Value;
 
-/// A range that ends with the last node keeps doing so, and a nemesis that spares a majority still does.
+/// A range that ends with the last node keeps doing so.
 pub(super) fn follow_size(document: &mut Value, old_count: u32, new_count: u64) {
     let old_end = format!("..{old_count}");
     let mut resize = |set: &mut Value| {
@@ -20,10 +20,18 @@ pub(super) fn follow_size(document: &mut Value, old_count: u32, new_count: u64) 
         sets.for_each(|set| visit_items(set, &mut resize));
     }
     visit_sets(document, SCENARIO, &mut resize);
-    if let Some(spare) = document.pointer_mut("/nemesis/spare")
-        && let Some(count) = spare.as_u64().filter(|count| 2 * count < old_count.into())
-    {
-        *spare = count.min(new_count.saturating_sub(1) / 2).into();
+    document.get_mut("nemesis").into_iter().for_each(|nemesis| resize_counts(nemesis, old_count.into(), new_count));
+}
+
+/// A nemesis that spares a majority still does, and a pattern that strikes all nodes too.
+fn resize_counts(nemesis: &mut Value, old_count: u64, new_count: u64) {
+    if let Some(spare) = nemesis["spare"].as_u64().filter(|spare| 2 * spare < old_count) {
+        nemesis["spare"] = spare.min(new_count.saturating_sub(1) / 2).into();
+    }
+    for patterns in nemesis.as_object_mut().into_iter().flat_map(|table| table.values_mut()) {
+        visit_items(patterns, &mut |pattern| {
+            pattern.get_mut("count").filter(|count| **count == old_count).into_iter().for_each(|count| *count = new_count.into());
+        });
     }
 }
 
