@@ -95,7 +95,8 @@ impl Environment<'_> {
     /// Sends 1,000 or 10,000 bytes in the time of one latency.
     fn bandwidth(&mut self, latency: Nanos) -> Value {
         let rate = format!("{}B/s", (self.dice.pick(&[1_000, 10_000]) * 1_000_000_000 / latency).max(1));
-        if self.tolerance.has(Loss) && self.dice.one_in(2) { json!({ "rate": rate, "queue": "1KB" }) } else { rate.into() }
+        // A bounded queue can drop a long message every time, which no model of fair loss allows.
+        if self.tolerance.is_unlimited && self.dice.one_in(2) { json!({ "rate": rate, "queue": "1KB" }) } else { rate.into() }
     }
 
     fn draw_hosts(&mut self, latency: Nanos) {
