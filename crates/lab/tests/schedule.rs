@@ -33,6 +33,7 @@ fn random_faults_of_absent_nodes_can_be_written_out() {
     let changes = [
         r#"faults=[{ at = "9s", join = 5 }, { at = "3s", leave = 4 }]"#,
         r#"nemesis.clock-jump={ every = "1s", lasts = "2s", count = 2, by = "1s" }"#,
+        "draw=false",
     ];
     let plan = load_plan(&scenarios_folder().join("membership/discovery-swarm.toml"), &changes);
     let operations = |plan: &Plan, seed| fingerprint(&simulate(plan, seed).unwrap()).1;

@@ -16,9 +16,9 @@ pub static FAMILY: Family = Family::new("membership", env!("CARGO_PKG_DESCRIPTIO
         crate::aggregation::Mistake::EXEMPTIONS,
     ])
     .with_footprint(|protocol| match protocol.name {
-        "heartbeat-detector" => Footprint::per_node(500).and_per_peer(150),
+        "heartbeat-detector" => Footprint::per_node(500).and_per_peer(230),
         "swim" | "swim-wan" => Footprint::per_node(2_000),
-        "service-discovery" => Footprint::per_node(800).and_per_peer(40),
+        "service-discovery" => Footprint::per_node(800).and_per_peer(80),
         "kademlia" => Footprint::per_node(3_000),
         _ => Footprint::per_node(800),
     });

@@ -4,6 +4,7 @@
 extern crate quorate_harness as quorate;
 
 mod aggregation;
+mod call_log;
 mod chord;
 mod conditions;
 mod config_sync;
@@ -15,6 +16,7 @@ mod heartbeat;
 mod kademlia;
 mod rpc;
 mod swim;
+mod timing;
 
 pub use aggregation::AGGREGATION;
 pub use chord::CHORD;

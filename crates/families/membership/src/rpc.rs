@@ -1,5 +1,7 @@
 //! Remote procedure calls that are repeated until the peer answers or counts as failed. All calls of a node share one timer.
 
+use crate::timing::round_trip;
+use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
 use std::collections::VecDeque;
 
@@ -18,6 +20,13 @@ impl RpcOptions {
     pub(crate) fn failure_time(self) -> Nanos {
         self.timeout * u64::from(self.attempts)
     }
+}
+
+/// The promise that only faults make a live peer count as failed.
+pub(crate) fn awaits_answers() -> Condition {
+    custom("rpc-timeout times rpc-attempts above the round trip", |scope| {
+        scope.number("rpc-timeout") * scope.number("rpc-attempts") > round_trip(scope)
+    })
 }
 
 /// An actor that makes calls. It must drain [`Calls::pop_failed`] when [`Caller::RPC_TIMER`] fires.

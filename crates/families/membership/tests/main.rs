@@ -4,6 +4,7 @@ mod aggregation;
 mod detection;
 mod dht;
 mod discovery;
+mod invariants;
 
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_harness::options::Value;

@@ -38,8 +38,8 @@ impl Function {
 /// A node's part of the totals in gossip. Exchanges keep the totals, and even out the ratios between the fields.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(crate) struct Mass {
-    sum: Real,
-    weight: Real,
+    pub(super) sum: Real,
+    pub(super) weight: Real,
     /// Sums and counts need a quantity whose total is 1. Each node starts one, and that of the lowest node displaces the others.
     unit: Option<(NodeId, Real)>,
 }

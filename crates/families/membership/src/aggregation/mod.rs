@@ -4,17 +4,22 @@
 mod clients;
 mod gossip;
 mod groups;
+mod invariants;
 mod mass;
 mod options;
+mod promises;
 mod report;
 mod tree;
 
 use crate::rpc::{CallId, Caller, RpcOptions};
+use crate::timing::excuse_drift;
 use clients::{Aggregate, DurableAdditions, Request, Response};
 use gossip::Gossip;
+use invariants::COUNTED_ONCE;
 use mass::{Mass, Real};
 pub(crate) use options::Mistake;
 use options::{Method, Options};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use tree::Tree;
 
@@ -106,7 +111,7 @@ impl Actor for AggregationNode {
     type Response = Response;
     type Monitor = ();
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<DurableAdditions>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<DurableAdditions>(), invariants::CHECK];
 
     fn new(node: NodeId, _: u32, options: &Options) -> AggregationNode {
         AggregationNode { value: options.initial_value(node).into(), ..AggregationNode::default() }
@@ -184,7 +189,8 @@ impl Declaration for AggregationNode {
         "all nodes learn the mean, sum or count of a zone, a region or the whole system, over a tree or by gossip";
     const SOURCE: &'static str = "Kempe, Dobra and Gehrke, \"Gossip-Based Computation of Aggregate Information\", 2003; Jelasity, Montresor and Babaoglu, \"Gossip-Based Aggregation in Large Dynamic Networks\", 2005";
     const CHECKS: &'static [CheckInfo] = &[report::ACCURATE];
-    const TIMED_CHECKS: &'static [&'static str] = &["aggregate-accurate"];
+    const TIMED_CHECKS: &'static [&'static str] = &["aggregate-accurate", COUNTED_ONCE];
+    const CASES: &'static [CasesOfChecks] = &[(Cases::Messages(&["partial", "share"]), &[COUNTED_ONCE])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "membership/aggregation-tree.toml",
@@ -194,7 +200,13 @@ impl Declaration for AggregationNode {
         "museum/pushsum-lost-mass.toml",
     ];
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        promises::declare(rules);
+    }
+
     fn report(run: &RunView<'_, AggregationNode>, report: &mut Report) {
         report::report(run, report);
+        excuse_drift(COUNTED_ONCE, run.job, report);
     }
 }

@@ -3,6 +3,7 @@
 //!
 //! The nodes that are up at time 0 start as an ideal ring. Nothing is durable: a restarted node joins again.
 
+mod invariants;
 mod lookup;
 mod maintenance;
 mod options;
@@ -11,11 +12,15 @@ mod report;
 
 use crate::dht::report::{LOOKUPS_CORRECT, METRICS};
 use crate::dht::{Contact, Find, Key, Lookups, Measure, Owner};
-use crate::rpc::{CallId, Caller, Calls, RpcOptions};
+use crate::rpc::{CallId, Caller, Calls, RpcOptions, awaits_answers};
+use crate::timing::excuse_drift;
+use invariants::POINTERS_ORDERED;
 use lookup::{Goal, Lookup};
 pub(crate) use options::Mistake;
 use options::Options;
 use pointers::{Pointers, Step};
+use quorate::options::OptionRules;
+use quorate::options::conditions::{above, custom};
 use quorate::prelude::*;
 
 /// The registry entry of `chord`.
@@ -141,6 +146,8 @@ impl Actor for ChordNode {
     type Response = Owner;
     type Monitor = ();
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[invariants::CHECK];
+
     fn new(node: NodeId, _: u32, options: &Options) -> ChordNode {
         let pointers = Pointers::alone(options.ids.contact(node));
         ChordNode {
@@ -226,8 +233,9 @@ impl Declaration for ChordNode {
         "a distributed hash table on a ring: each read or update finds the owner of its key in about half of log2 n hops";
     const SOURCE: &'static str = "Stoica et al., \"Chord: A Scalable Peer-to-peer Lookup Service for Internet Applications\", 2001; Zave, \"How to Make Chord Correct\", 2015";
     const CHECKS: &'static [CheckInfo] = &[report::RING_CONVERGES, LOOKUPS_CORRECT];
-    const TIMED_CHECKS: &'static [&'static str] = &["lookups-correct"];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Answers, &["lookups-correct"])];
+    const TIMED_CHECKS: &'static [&'static str] = &["lookups-correct", POINTERS_ORDERED];
+    const CASES: &'static [CasesOfChecks] =
+        &[(Cases::Answers, &["lookups-correct"]), (Cases::Messages(&["find-successor", "get-neighbours"]), &[POINTERS_ORDERED])];
     const METRICS: &'static [MetricInfo] = METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[Measure::METRICS];
     const SCENARIOS: &'static [&'static str] = &[
@@ -248,7 +256,16 @@ impl Declaration for ChordNode {
         excluded.iter().fold(FaultModel::CRASH_RECOVERY, |model, class| model.without(*class))
     }
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.promise(&[report::RING_CONVERGES.name], awaits_answers());
+        let has_base =
+            custom("more nodes than successors", |scope| f64::from(scope.job.setup.nodes) > scope.number("successors"));
+        rules.promise(&[report::RING_CONVERGES.name], above("merge-every", 0).or(has_base));
+    }
+
     fn report(run: &RunView<'_, ChordNode>, report: &mut Report) {
         report::report(run, report);
+        excuse_drift(POINTERS_ORDERED, run.job, report);
     }
 }

@@ -1,9 +1,13 @@
 //! The registry entry and the report of configuration and key synchronisation.
 
 use super::checks::{ACTIVE_PLAN_EXISTS, EPOCHS_INCREASE, NO_KEY_GAP, STALE_REFUSED};
+use super::invariants::STEPS_CONFIRMED;
 use super::messages::{Epoch, Fact};
+use super::options::Options;
 use super::{Member, STORE};
+use crate::timing::excuse_drift;
 use quorate::measurements::{mean, sent_counts_as_json};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::seconds;
@@ -22,10 +26,12 @@ impl Declaration for Member {
     const SOURCE: &'static str = "the keyring of github.com/hashicorp/memberlist";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[EPOCHS_INCREASE, ACTIVE_PLAN_EXISTS, STALE_REFUSED, NO_KEY_GAP];
+    const TIMED_CHECKS: &'static [&'static str] = &[STEPS_CONFIRMED];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Messages(&["call", "served", "refused"]), &["epochs-increase", "stale-refused", "no-key-gap"]),
         (Cases::Facts(&["adopted"]), &["epochs-increase", "active-plan-exists"]),
         (Cases::Facts(&["keys-changed"]), &["no-key-gap"]),
+        (Cases::Messages(&["served", "refused", "planned", "set-keys"]), &[STEPS_CONFIRMED]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -36,9 +42,15 @@ impl Declaration for Member {
         "museum/config-stale-apply.toml",
     ];
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.allow_any_topology();
+    }
+
     fn report(run: &RunView<'_, Member>, report: &mut Report) {
         report.judge_all(Self::CHECKS.iter().map(|check| (*check, run.monitor.violations.get(check.name).cloned())));
         report.excuse(Self::CHECKS, quorate::judge::lost_disk(&report.outcome));
+        excuse_drift(STEPS_CONFIRMED, run.job, report);
         report.metrics.extend(measure(run, &report.outcome));
         report.evidence = run.details_if_requested(|| json!({ "messages": sent_counts_as_json(&report.outcome.ledger) }));
     }

@@ -6,6 +6,7 @@
 
 mod checks;
 mod declaration;
+mod invariants;
 mod keys;
 mod messages;
 mod options;
@@ -90,7 +91,7 @@ impl Actor for Member {
     type Response = Epoch;
     type Monitor = checks::TrafficMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<checks::OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<checks::OnDisk>(), invariants::CHECK];
 
     fn new(_: NodeId, _: u32, _: &Options) -> Member {
         Member::default()

@@ -1,14 +1,12 @@
 //! Finds out whether, and when, a run broke a detector's assumptions about links, hosts and clocks.
 
+use crate::timing::describe_drift;
 use quorate::liveness::drift_ppb_max;
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::{Link, Setup};
 use quorate_engine::time::format_duration;
 use quorate_engine::topology::Topology;
-
-/// The limits in a contract allow for clocks that drift by this fraction.
-const DRIFT_TOLERATED: f64 = 0.01;
 
 /// A reason why a message may have missed the `latency_limit` outside the disturbed periods.
 pub(super) fn find_lateness(setup: &Setup, outcome: &Outcome, latency_limit: Nanos) -> Option<String> {
@@ -21,8 +19,8 @@ pub(super) fn find_lateness(setup: &Setup, outcome: &Outcome, latency_limit: Nan
     if setup.network.topology != Topology::Mesh || !setup.network.changes.is_empty() {
         return Some("the network is not a fixed full mesh".to_string());
     }
-    if drift_max(setup, outcome) > DRIFT_TOLERATED {
-        return Some(format!("clocks drift by more than {} %", DRIFT_TOLERATED * 100.0));
+    if let Some(reason) = describe_drift(drift_max(setup, outcome)) {
+        return Some(reason);
     }
     // The ledger's maximum includes the delays that faults added, so the links' own bound is more useful after such faults.
     let was_degraded = outcome.strikes.iter().any(|record| record.messages_changed > 0);

@@ -2,6 +2,7 @@
 //! a time to live. The mechanisms differ in where announcements are kept, and so in whom a lookup asks.
 
 mod cache;
+mod invariants;
 mod metrics;
 mod options;
 mod queries;
@@ -9,10 +10,14 @@ mod report;
 
 use crate::dht::{Find, Lookups, Owner};
 use crate::kademlia::{self, KademliaNode};
+use crate::timing::{excuse_drift, round_trip};
 use cache::{Announcement, Cache};
+use invariants::ANNOUNCEMENTS_AGE;
 pub(crate) use options::Mistake;
 use options::{Mechanism, Options};
 use queries::Queries;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{custom, is, is_any};
 use quorate::prelude::*;
 use quorate_engine::trace::list_briefly;
 use std::fmt;
@@ -130,6 +135,8 @@ impl Actor for DiscoveryNode {
     type Response = Instances;
     type Monitor = ();
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[invariants::CHECK];
+
     fn new(node: NodeId, nodes: u32, options: &Options) -> DiscoveryNode {
         let dht = KademliaNode::new(node, nodes, &options.dht);
         DiscoveryNode {
@@ -242,8 +249,9 @@ impl Declaration for DiscoveryNode {
     const SUMMARY: &'static str =
         "each read or update lists the instances of a service, found by multicast, broadcast, a registry, gossip or a DHT";
     const CHECKS: &'static [CheckInfo] = &[report::DEAD_EXPIRE, report::LIVE_LISTED];
-    const TIMED_CHECKS: &'static [&'static str] = &["dead-instances-expire", "live-instances-listed"];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Answers, &["dead-instances-expire", "live-instances-listed"])];
+    const TIMED_CHECKS: &'static [&'static str] = &["dead-instances-expire", "live-instances-listed", ANNOUNCEMENTS_AGE];
+    const CASES: &'static [CasesOfChecks] =
+        &[(Cases::Answers, &["dead-instances-expire", "live-instances-listed", ANNOUNCEMENTS_AGE])];
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "membership/discovery-multicast.toml",
@@ -252,7 +260,23 @@ impl Declaration for DiscoveryNode {
         "membership/discovery-swarm.toml",
     ];
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        let listed = &[report::LIVE_LISTED.name];
+        let awaits_answers =
+            custom("a query-timeout above the round trip", |scope| scope.number("query-timeout") > round_trip(scope));
+        rules.promise(listed, is_any("mechanism", &["multicast", "gossip"]).or(awaits_answers));
+        rules.promise(
+            listed,
+            is("mechanism", "broadcast").or(custom(
+                "a ttl above the interval plus the time in which an announcement spreads",
+                report::is_renewed_in_time,
+            )),
+        );
+    }
+
     fn report(run: &RunView<'_, DiscoveryNode>, report: &mut Report) {
         report::report(run, report);
+        excuse_drift(ANNOUNCEMENTS_AGE, run.job, report);
     }
 }

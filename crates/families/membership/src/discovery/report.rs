@@ -3,6 +3,9 @@
 use super::{DiscoveryNode, Mechanism, Options, metrics};
 use crate::conditions::{Conditions, Period, answered};
 use crate::detection::drift_max;
+use crate::timing::round_trip;
+use quorate::options::Options as _;
+use quorate::options::conditions::Scope;
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::format_duration;
@@ -66,6 +69,28 @@ fn compare_answers(run: &RunView<'_, DiscoveryNode>, outcome: &Outcome, conditio
     listings.collect()
 }
 
+/// The longest time in which an announcement reaches all that hold it, without its last hop.
+fn spread_time(options: &Options, node_count: u32, live_count: impl FnOnce() -> usize, delay: Nanos) -> Nanos {
+    match options.mechanism {
+        Mechanism::Broadcast | Mechanism::Multicast | Mechanism::Registry => 0,
+        Mechanism::Dht => DHT_TIMEOUTS_MAX * options.query_timeout,
+        Mechanism::Gossip => {
+            // Exchanges with dead peers are wasted.
+            let exchange_count =
+                u64::from(node_count.ilog2() + SPARE_EXCHANGES) * u64::from(node_count) / live_count().max(1) as u64;
+            exchange_count * options.exchange_interval + u64::from(node_count.ilog2()) * delay
+        }
+    }
+}
+
+/// Whether an announcement outlasts its renewal while all nodes are up.
+pub(super) fn is_renewed_in_time(scope: &Scope<'_>) -> bool {
+    let (node_count, delay) = (scope.job.setup.nodes, (round_trip(scope) / 2.0) as Nanos);
+    Options::from_job(scope.job).is_ok_and(|options| {
+        options.interval + spread_time(&options, node_count, || node_count as usize, delay) + delay < options.ttl
+    })
+}
+
 struct Judge<'a> {
     options: &'a Options,
     conditions: &'a Conditions,
@@ -105,21 +130,13 @@ impl Judge<'_> {
 
     /// The longest time between the creation of one announcement and the arrival of the next.
     fn renewal_time(&self, at: Time) -> Nanos {
-        let Options { mechanism, interval, exchange_interval, query_timeout, .. } = *self.options;
-        let spread_time = match mechanism {
-            Mechanism::Broadcast => return 0,
-            Mechanism::Multicast | Mechanism::Registry => 0,
-            Mechanism::Dht => DHT_TIMEOUTS_MAX * query_timeout,
-            Mechanism::Gossip => {
-                // Exchanges with dead peers are wasted.
-                let is_live = |node: &u32| self.conditions.faults.is_up_throughout(NodeId(*node), Period::instant(at));
-                let live_count = (0..self.node_count).filter(is_live).count().max(1) as u64;
-                let exchange_count =
-                    u64::from(self.node_count.ilog2() + SPARE_EXCHANGES) * u64::from(self.node_count) / live_count;
-                exchange_count * exchange_interval + u64::from(self.node_count.ilog2()) * self.conditions.delay_max
-            }
-        };
-        self.stretch(interval + spread_time) + self.conditions.delay_max
+        let Conditions { faults, delay_max, .. } = self.conditions;
+        if self.options.mechanism == Mechanism::Broadcast {
+            return 0;
+        }
+        let live_count =
+            || (0..self.node_count).filter(|node| faults.is_up_throughout(NodeId(*node), Period::instant(at))).count();
+        self.stretch(self.options.interval + spread_time(self.options, self.node_count, live_count, *delay_max)) + delay_max
     }
 
     fn is_settled(&self, listing: &Listing) -> bool {

@@ -4,6 +4,7 @@
 //! the observer asks once per interval, and counts the checks that failed.
 
 mod declaration;
+mod invariants;
 mod options;
 mod phi;
 
@@ -181,6 +182,8 @@ impl Actor for Observer {
     type Request = CountMembers;
     type Response = Members;
     type Monitor = ();
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[invariants::CHECK];
 
     fn new(_: NodeId, nodes: u32, _: &Options) -> Observer {
         Observer { peers: vec![Peer::default(); nodes as usize], ..Observer::default() }

@@ -4,6 +4,7 @@
 //! The nodes that are up at time 0 start with full buckets. Nothing is durable: a restarted node bootstraps again.
 
 mod attack;
+mod invariants;
 mod lookup;
 mod options;
 mod report;
@@ -11,9 +12,12 @@ mod table;
 
 use crate::dht::report::{LOOKUPS_CORRECT, METRICS};
 use crate::dht::{Contact, Find, Key, Lookups, Measure, Owner};
-use crate::rpc::{CallId, Caller, Calls, RpcOptions};
+use crate::rpc::{CallId, Caller, Calls, RpcOptions, awaits_answers};
+use crate::timing::excuse_drift;
+use invariants::CLOSEST_FIRST;
 use lookup::{Goal, Lookup, Status};
 pub(crate) use options::{Mistake, Options};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use table::{RoutingTable, id_in_bucket};
 
@@ -181,6 +185,8 @@ impl Actor for KademliaNode {
     type Response = Owner;
     type Monitor = ();
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[invariants::CHECK];
+
     fn new(node: NodeId, _: u32, options: &Options) -> KademliaNode {
         let table = RoutingTable { own: options.ids.contact(node), buckets: Vec::new() };
         KademliaNode {
@@ -252,8 +258,9 @@ impl Declaration for KademliaNode {
     const SOURCE: &'static str =
         "Maymounkov and Mazières, \"Kademlia: A Peer-to-peer Information System Based on the XOR Metric\", 2002";
     const CHECKS: &'static [CheckInfo] = &[report::BUCKETS_CONVERGE, LOOKUPS_CORRECT, report::HONEST_CONTACT];
-    const TIMED_CHECKS: &'static [&'static str] = &["lookups-correct"];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Answers, &["lookups-correct"])];
+    const TIMED_CHECKS: &'static [&'static str] = &["lookups-correct", CLOSEST_FIRST];
+    const CASES: &'static [CasesOfChecks] =
+        &[(Cases::Answers, &["lookups-correct"]), (Cases::Messages(&["find-node"]), &[CLOSEST_FIRST])];
     const METRICS: &'static [MetricInfo] = METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[Measure::METRICS];
     const SCENARIOS: &'static [&'static str] = &[
@@ -263,7 +270,13 @@ impl Declaration for KademliaNode {
         "museum/eclipse-free-ids.toml",
     ];
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.promise(&[report::BUCKETS_CONVERGE.name], awaits_answers());
+    }
+
     fn report(run: &RunView<'_, KademliaNode>, report: &mut Report) {
         report::report(run, report);
+        excuse_drift(CLOSEST_FIRST, run.job, report);
     }
 }

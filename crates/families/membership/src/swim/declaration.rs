@@ -3,8 +3,11 @@
 use super::Member;
 use super::checks::{INCARNATION_ORDER, SUSPICION_FIRST, check_suspicion_first};
 use super::messages::{Fact, Measure, Status};
-use super::options::WAN_FIELDS;
+use super::options::{Settings, WAN_FIELDS};
 use crate::detection::{self, ACCURACY, COMPLETENESS, Contract, Detector, Event, Members, Name, VIEWS_CONVERGE};
+use crate::timing::round_trip;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{above, custom};
 use quorate::prelude::*;
 
 /// SWIM with memberlist's defaults for a local network.
@@ -82,6 +85,8 @@ impl Declaration for Member {
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["suspected", "convicted", "listed", "refuted"]), &["incarnation-order"]),
         (Cases::Facts(&["convicted"]), &["suspicion-first"]),
+        (Cases::Facts(&["suspected", "convicted", "listed", "refuted"]), &["claims-current"]),
+        (Cases::Messages(&["ping"]), &["acks-earned"]),
     ];
     const METRICS: &'static [MetricInfo] = detection::METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[Measure::METRICS];
@@ -103,6 +108,14 @@ impl Declaration for Member {
         "museum/swim-ping-wrong-node.toml",
         "museum/memberlist-no-rejoin.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        let has_time =
+            custom("a round trip below 90 % of probe-interval", |scope| round_trip(scope) < 0.9 * scope.number("probe-interval"));
+        rules.promise(&[ACCURACY.name, VIEWS_CONVERGE.name], has_time);
+        rules.promise(&[VIEWS_CONVERGE.name], above("push-pull-interval", 0).and(above("reconnect-interval", 0)));
+    }
 
     fn report(run: &RunView<'_, Member>, report: &mut Report) {
         report.judge(SUSPICION_FIRST, check_suspicion_first(run, &report.outcome));

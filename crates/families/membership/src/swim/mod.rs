@@ -10,6 +10,7 @@ mod checks;
 mod claims;
 mod declaration;
 mod gossip;
+mod invariants;
 mod member_list;
 mod messages;
 mod options;
@@ -57,6 +58,8 @@ impl Actor for Member {
     type Request = CountMembers;
     type Response = Members;
     type Monitor = checks::IncarnationMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = invariants::CHECKS;
 
     fn new(node: NodeId, _: u32, _: &Settings) -> Member {
         let (list, prober, suspicions, news) = Default::default();
