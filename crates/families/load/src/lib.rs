@@ -7,6 +7,7 @@ mod allocator;
 mod family;
 mod scheduler;
 mod services;
+mod timing;
 
 pub use allocator::ALLOCATOR;
 pub use family::FAMILY;

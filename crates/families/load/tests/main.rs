@@ -1,6 +1,7 @@
 //! Tests the family's protocols through the registry, as users run them.
 
 mod allocator;
+mod invariants;
 mod scheduler;
 mod services;
 

@@ -371,3 +371,11 @@ fn errors_name_their_key() {
         assert!(error.contains(expected), "{changes}: {error}");
     }
 }
+
+/// A service in the middle of the graph may replay a request to its own caller.
+#[test]
+fn messages_against_the_graph_are_ignored() {
+    let changes = r#"@store.call.payments.attempts=1 faults=[{at="0s",byzantine={nodes="all",behaviour={replaying=0.25}}}]"#;
+    let plan = load(&scenario("-swarm"), &format!("draw=false {changes}")).unwrap();
+    assert!(run_seed(&plan, 1, Verify::IfExpected).unwrap().outcome.violations.is_empty());
+}

@@ -12,7 +12,7 @@ pub(super) const WITHIN_CAPACITY: &str = "within-capacity";
 const WITHIN_DEMAND: &str = "within-demand";
 pub(super) const FAIR_ORDER: &str = "fair-order";
 pub(super) const SECOND_PRICE: &str = "second-price";
-const ALLOCATES: &str = "allocates";
+pub(super) const ALLOCATES: &str = "allocates";
 
 pub(super) const CHECKS: &[CheckInfo] = &[
     CheckInfo::new(WITHIN_CAPACITY, "no machine ever runs more tasks than its CPUs and memory hold"),

@@ -5,6 +5,7 @@
 //! message can overfill it.
 
 mod checks;
+mod invariants;
 mod message;
 mod metrics;
 mod nodes;
@@ -14,11 +15,14 @@ mod resources;
 mod rounds;
 mod sharing;
 
+use crate::timing::round_trip;
 use message::{Event, Message, Timer};
 use nodes::{Allocator, Machine, Tenant};
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::objects::job::{Jobs, Request, Response};
+use quorate::options::OptionRules;
+use quorate::options::conditions::custom;
 use quorate::prelude::*;
 
 /// The protocol `allocator`.
@@ -46,7 +50,7 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = checks::CapacityMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<checks::OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<checks::OnDisk>(), invariants::CHECK];
 
     fn new(node: NodeId, _: u32, settings: &Settings) -> Node {
         match node {
@@ -119,7 +123,10 @@ impl Declaration for Node {
         "divides the CPUs and memory of machines among tenants: by fair shares, priority, demand or price";
     const SOURCE: &'static str = "dominant-resource fairness; Vickrey's auction";
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["launched"]), &["within-capacity"])];
+    const CASES: &'static [CasesOfChecks] = &[
+        (Cases::Facts(&["launched"]), &["within-capacity"]),
+        (Cases::Messages(&["offer", "demand"]), &[invariants::OFFERS_HONOURED]),
+    ];
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const PARTS: &'static [PartTable] = &[metrics::TENANTS];
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 is always the allocator");
@@ -138,6 +145,13 @@ impl Declaration for Node {
             1..=TASKS_PER_JOB_MAX => Ok(job),
             _ => Err(format!("the amount is the number of tasks in a job; write 1 to {TASKS_PER_JOB_MAX}")),
         }
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        let has_time = custom("an interval above two round trips", |scope| scope.number("interval") > 2.0 * round_trip(scope));
+        rules.promise(&[checks::ALLOCATES], has_time);
+        rules.never_draw(&["warm-up-rounds"]);
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

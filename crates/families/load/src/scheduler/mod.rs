@@ -5,17 +5,22 @@
 //! takes only the first.
 
 mod dispatch;
+mod invariants;
 mod message;
 mod options;
 mod report;
 mod sampling;
 mod worker;
 
+use crate::timing::{DRIFT_TOLERATED_PERCENT, excuse_drift, round_trip};
 use dispatch::Scheduler;
+use invariants::LEASES_KEPT;
 use message::{Event, Message, Record, Timer};
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::objects::job::{Jobs, Request, Response};
+use quorate::options::OptionRules;
+use quorate::options::conditions::custom;
 use quorate::prelude::*;
 use report::OnDisk;
 use worker::Worker;
@@ -43,7 +48,7 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = OnDisk;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>(), invariants::CHECK];
 
     fn new(node: NodeId, _: u32, settings: &Settings) -> Node {
         if node == settings.scheduler() { Node::Scheduler(Box::default()) } else { Node::Worker(Worker::default()) }
@@ -119,8 +124,8 @@ impl Declaration for Node {
     const SOURCE: &'static str = "Tchiboukdjian, Gast and Trystram; Ousterhout, Wendell, Zaharia and Stoica 2013";
     const ROLES: &'static [&'static str] = &[options::SCHEDULER, options::WORKER];
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
-    const TIMED_CHECKS: &'static [&'static str] = &["runs-once"];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["started"]), &["runs-once"])];
+    const TIMED_CHECKS: &'static [&'static str] = &["runs-once", LEASES_KEPT];
+    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["started"]), &["runs-once", LEASES_KEPT])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("[roles] names its scheduler");
     const SCENARIOS: &'static [&'static str] = &[
@@ -142,7 +147,16 @@ impl Declaration for Node {
         }
     }
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        let is_renewed = custom("a lease above renew-every plus the round trip", |scope| {
+            scope.number("lease") > scope.number("renew-every") + round_trip(scope)
+        });
+        rules.promise(&[report::RUNS_ONCE, report::TASKS_COMPLETE], is_renewed);
+    }
+
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);
+        excuse_drift(&[LEASES_KEPT], DRIFT_TOLERATED_PERCENT, run.job, report);
     }
 }

@@ -3,6 +3,7 @@
 use super::Node;
 use super::message::{Event, Message, Record, Task};
 use super::options::Settings;
+use quorate::judge::overdue;
 use quorate::measurements::{mean, ratio};
 use quorate::prelude::*;
 use quorate_engine::actions::Reply;
@@ -133,7 +134,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let (exemption, task_count) = (find_exemption(run, outcome), run.monitor.tasks().count());
     report.judge_all([
         (EFFECT_ONCE, exemption.clone().unwrap_or_else(|| check_effects(run, &executions).into_finding().with_cases(task_count))),
-        (TASKS_COMPLETE, exemption.unwrap_or_else(|| check_completion(run).with_cases(task_count))),
+        (TASKS_COMPLETE, exemption.unwrap_or_else(|| check_completion(run, outcome).with_cases(task_count))),
         (RUNS_ONCE, check_runs_once(run.options, &executions, outcome)),
     ]);
     report.metrics.extend(measure(run, &executions));
@@ -176,13 +177,16 @@ fn check_effects(run: &RunView<'_, Node>, executions: &Executions) -> Option<Str
     })
 }
 
-fn check_completion(run: &RunView<'_, Node>) -> Finding {
+fn check_completion(run: &RunView<'_, Node>, outcome: &Outcome) -> Finding {
     let open = || run.monitor.tasks().filter(|(_, count)| *count == 0);
     let Some((task, _)) = open().next() else { return Finding::default() };
     let can_work = run.live().any(|(node, _)| node == run.options.scheduler().0) && run.live().count() > 1;
-    let finding =
-        Finding::stalled(format!("task {task:?} has no result; open tasks in total: {}", open().count())).about(task.job);
-    finding.unless((!can_work).then_some("the scheduler or all workers are down at the end"))
+    let evidence = format!("task {task:?} has no result; open tasks in total: {}", open().count());
+    if !can_work {
+        return Finding::stalled(evidence).about(task.job).unless(Some("the scheduler or all workers are down at the end"));
+    }
+    // A task that a fault has lost comes back only when its lease has expired.
+    overdue(evidence, outcome.faults().calm_since(), run.options.lease + run.options.renew_every, outcome.ended).about(task.job)
 }
 
 fn check_runs_once(settings: &Settings, executions: &Executions, outcome: &Outcome) -> Finding {

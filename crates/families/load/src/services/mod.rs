@@ -41,8 +41,15 @@ impl Declaration for Replica {
     const ADDED_EVENTS: &'static [&'static str] =
         &["reset", "connection-refused", "draining", "declined", "resend", "connect", "connected", "drained", "retry-denied"];
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
-    const TIMED_CHECKS: &'static [&'static str] =
-        &["recovers", "retries-bounded", "breaker-holds", "durations-not-negative", "hedges-at-once"];
+    const TIMED_CHECKS: &'static [&'static str] = &[
+        "recovers",
+        "retries-bounded",
+        "breaker-holds",
+        "durations-not-negative",
+        "hedges-at-once",
+        "attempts-justified",
+        "ejections-hold",
+    ];
     const CASES: &'static [CasesOfChecks] = &[
         (
             Cases::Messages(&["request", "read", "write", "retry"]),
@@ -53,9 +60,12 @@ impl Declaration for Replica {
                 "prefers-less-loaded",
                 "no-herd",
                 "durations-not-negative",
+                "answers-earned",
+                "attempts-justified",
             ],
         ),
         (Cases::Facts(&["breaker-opened"]), &["breaker-holds"]),
+        (Cases::Facts(&["ejected"]), &["ejections-hold"]),
     ];
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const PARTS: &'static [PartTable] = &[metrics::SERVICES];
@@ -93,6 +103,7 @@ impl Declaration for Replica {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Settings>();
         options::cautions::ALL.into_iter().for_each(|caution| rules.add_caution(caution));
+        options::promises::declare(rules);
     }
 
     fn nemesis_events(settings: &options::Settings) -> (&'static [FactKind], &'static [MessageKind]) {

@@ -3,7 +3,7 @@
 use super::Ctx;
 use super::agenda::{Agenda, Alarm, Wake};
 use super::caller::{Caller, Ending};
-use super::checks::Observer;
+use super::checks::{INVARIANTS, Observer};
 use super::messages::{Event, Msg, Work};
 use super::options::{Service, Settings};
 use super::scaling::Autoscaler;
@@ -26,6 +26,18 @@ pub(super) fn own_service<'a>(ctx: &Ctx<'a>) -> &'a Service {
     ctx.options().service_of(ctx.node())
 }
 
+/// A byzantine node may send any message to any replica.
+fn follows_graph(settings: &Settings, from: NodeId, to: NodeId, message: &Msg) -> bool {
+    match *message {
+        Msg::Call(_) | Msg::Resend(_) | Msg::Connect => settings.find_edge(from, to).is_some(),
+        Msg::Usage { .. } => settings.index_of(from) == settings.index_of(to),
+        Msg::Scale { replicas } => {
+            settings.find_edge(to, from).is_some_and(|edge| (1..=edge.nodes.len()).contains(&(replicas as usize)))
+        }
+        _ => settings.find_edge(to, from).is_some(),
+    }
+}
+
 impl Actor for Replica {
     type Options = Settings;
     type Message = Msg;
@@ -35,6 +47,8 @@ impl Actor for Replica {
     type Request = Request;
     type Response = Response;
     type Monitor = Observer;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = INVARIANTS;
 
     fn new(node: NodeId, _: u32, settings: &Settings) -> Replica {
         Replica { service_name: settings.service_of(node).name, caller: Caller::new(settings, node), ..Replica::default() }
@@ -62,6 +76,9 @@ impl Actor for Replica {
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Msg) {
+        if !follows_graph(ctx.options(), from, ctx.node(), &message) {
+            return;
+        }
         self.agenda.read_clock(ctx);
         match message {
             Msg::Call(request) | Msg::Resend(request) => self.handle_call(ctx, from, request),

@@ -8,9 +8,6 @@ use crate::services::options::CallOptions;
 use crate::services::replica::{Replica, own_service};
 use quorate::prelude::*;
 
-/// Without `max-ejection-time`, an ejection lasts at most this many times `base-ejection-time`.
-const EJECTION_FACTOR_MAX: u64 = 10;
-
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Health {
     pub(super) ejected_until: Option<Nanos>,
@@ -60,7 +57,7 @@ impl Pool {
             return None;
         }
         let base = options.base_ejection_time;
-        let duration_max = if options.max_ejection_time > 0 { options.max_ejection_time } else { EJECTION_FACTOR_MAX * base };
+        let duration_max = options.ejection_time_max();
         health.ejection_factor += u64::from(health.ejection_factor * base < duration_max + base);
         let duration = duration_max.min(health.ejection_factor * base);
         health.ejected_until = Some(now + duration);

@@ -1,6 +1,8 @@
 //! The checks. The monitor sees attempts and replies on the network, and keeps its own counts. From a caller it takes only the
-//! times at which an attempt or a call ended, and at which a breaker changed.
+//! times at which an attempt or a call ended, and at which a breaker changed or a replica was ejected.
 
+mod answers;
+mod attempts;
 mod recovery;
 mod traffic;
 
@@ -8,6 +10,7 @@ use super::Replica;
 use super::messages::{Access, Event, Msg, Request, Status};
 use super::metrics::Tallies;
 use super::options::Settings;
+use crate::timing::{DRIFT_TOLERATED_PERCENT, excuse_drift};
 use quorate::judge::require;
 use quorate::prelude::*;
 use traffic::Traffic;
@@ -20,6 +23,7 @@ const LESS_LOADED: &str = "prefers-less-loaded";
 const NO_HERD: &str = "no-herd";
 const NOT_NEGATIVE: &str = "durations-not-negative";
 const HEDGES_AT_ONCE: &str = "hedges-at-once";
+const EJECTIONS_HOLD: &str = "ejections-hold";
 const RECOVERS: &str = "recovers";
 
 pub(super) const CHECKS: &[CheckInfo] = &[
@@ -29,8 +33,14 @@ pub(super) const CHECKS: &[CheckInfo] = &[
     ),
     CheckInfo::new(AT_MOST_ONCE, "at most one attempt of a call that is not idempotent is processed"),
     CheckInfo::new(WAS_SERVED, "a call succeeds only if a replica has served one of its attempts"),
-    CheckInfo::new(RETRIES_BOUNDED, "no call exceeds its attempts, and no caller retries more often than its tokens can pay for"),
-    CheckInfo::new(BREAKER_HOLDS, "a circuit breaker that has opened waits, and then lets only its probes through"),
+    CheckInfo::new(
+        RETRIES_BOUNDED,
+        "no call exceeds its attempts, and no caller exceeds max-requests, or retries more often than its tokens can pay for",
+    ),
+    CheckInfo::new(
+        BREAKER_HOLDS,
+        "a circuit breaker follows the results of attempts; once open it waits, and then lets only its probes through",
+    ),
     CheckInfo::new(LESS_LOADED, "a balancer that compares connections takes the lowest of its choices, counting recent errors"),
     CheckInfo::new(
         NO_HERD,
@@ -38,7 +48,10 @@ pub(super) const CHECKS: &[CheckInfo] = &[
     ),
     CheckInfo::new(NOT_NEGATIVE, "no balancer measures a negative response time"),
     CheckInfo::new(HEDGES_AT_ONCE, "with hedge-on-failure, a call whose attempts have all failed hedges or ends at once"),
+    CheckInfo::new(EJECTIONS_HOLD, "a caller ejects a replica only after failures and within its limits, and then avoids it"),
 ];
+
+pub(super) const INVARIANTS: &[ActionCheck<Replica>] = &[answers::CHECK, attempts::CHECK];
 
 pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
     for check in report.checks.clone().iter().filter(|_| run.monitor.has_byzantine_node) {
@@ -51,6 +64,8 @@ pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
         0 => Finding::nothing_seen("no attempt of a call with hedge-on-failure failed"),
         _ => finding.with_cases(count),
     });
+    excuse_drift(&[attempts::ATTEMPTS_JUSTIFIED], DRIFT_TOLERATED_PERCENT, run.job, report);
+    excuse_drift(&[BREAKER_HOLDS, LESS_LOADED, EJECTIONS_HOLD], traffic::SLACK_DRIFT_PERCENT, run.job, report);
     recovery::report_recovery(run, report);
 }
 
@@ -97,8 +112,17 @@ impl SeenCall {
 }
 
 impl Monitor<Replica> for Observer {
-    const PROPERTIES: &'static [&'static str] =
-        &[AT_MOST_ONCE, WAS_SERVED, RETRIES_BOUNDED, BREAKER_HOLDS, LESS_LOADED, NO_HERD, NOT_NEGATIVE, HEDGES_AT_ONCE];
+    const PROPERTIES: &'static [&'static str] = &[
+        AT_MOST_ONCE,
+        WAS_SERVED,
+        RETRIES_BOUNDED,
+        BREAKER_HOLDS,
+        LESS_LOADED,
+        NO_HERD,
+        NOT_NEGATIVE,
+        HEDGES_AT_ONCE,
+        EJECTIONS_HOLD,
+    ];
     const SEES_MESSAGES: bool = true;
 
     fn message_sent(&mut self, at: Time, from: NodeId, to: NodeId, message: &Msg) {
@@ -176,8 +200,16 @@ impl Observer {
                 (0..edges.len()).for_each(|edge| drop(self.traffic.remove(&(node, edge))));
             }
             Event::Draining => _ = self.draining.insert(node),
-            Event::BreakerOpened { edge, .. } => self.traffic(settings, node, edge).set_breaker(Some(now)),
-            Event::BreakerClosed { edge, .. } => self.traffic(settings, node, edge).set_breaker(None),
+            Event::BreakerOpened { edge, .. } => {
+                return self.traffic(settings, node, edge).judge_transition(&edges[edge].options, Some(now));
+            }
+            Event::BreakerClosed { edge, .. } => {
+                return self.traffic(settings, node, edge).judge_transition(&edges[edge].options, None);
+            }
+            Event::Ejected { callee } => {
+                let edge = settings.edge_between(node, callee);
+                return self.traffic(settings, node, edge).judge_ejection(settings, &edges[edge], now, callee);
+            }
             Event::AttemptEnded { callee, call, is_success, response_time } => {
                 let edge = settings.edge_between(node, callee);
                 if !is_success

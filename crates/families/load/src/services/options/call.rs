@@ -6,6 +6,8 @@ use crate::services::messages::Access;
 use quorate::prelude::*;
 
 const GRPC_ATTEMPTS_MAX: u32 = 5;
+/// Without `max-ejection-time`, an ejection lasts at most this many times `base-ejection-time`.
+const EJECTION_FACTOR_MAX: u64 = 10;
 /// 100 µs, as for the other periodic timers.
 const SWEEP_INTERVAL_MIN: Nanos = 100_000;
 /// The balancers that compare loads or response times.
@@ -181,6 +183,10 @@ pub(crate) struct CallOptions {
 impl CallOptions {
     pub(crate) fn ejects(&self) -> bool {
         self.eject_after > 0 || self.success_rate_stdev_factor > 0.0 || self.failure_percentage_threshold > 0
+    }
+
+    pub(crate) fn ejection_time_max(&self) -> Nanos {
+        if self.max_ejection_time > 0 { self.max_ejection_time } else { EJECTION_FACTOR_MAX * self.base_ejection_time }
     }
 
     pub(crate) fn hedges_on_failure(&self) -> bool {

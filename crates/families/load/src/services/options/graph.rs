@@ -57,6 +57,16 @@ pub(crate) struct Edge {
 }
 
 impl Edge {
+    pub(crate) fn scales(&self, settings: &Settings) -> bool {
+        self.nodes.len() > settings.services[self.callee].options.replicas as usize
+    }
+
+    /// Whether the balancer may leave out replicas that are ejected, draining or disconnected.
+    pub(crate) fn skips_replicas(&self, settings: &Settings) -> bool {
+        let callee = &settings.services[self.callee].options;
+        self.options.ejects() || callee.drains() || callee.connections && self.options.skip_disconnected
+    }
+
     pub(crate) fn node(&self, replica: usize) -> NodeId {
         NodeId(self.nodes.start + replica as u32)
     }

@@ -5,6 +5,7 @@ pub(super) mod cautions;
 mod graph;
 mod needs;
 mod presets;
+pub(super) mod promises;
 mod service;
 
 pub(super) use call::{Balancer, Budget, BudgetBase, CallOptions, Jitter, LoadSignal, RetryAvoids, RetryOn};
@@ -54,6 +55,11 @@ impl Settings {
 
     pub(super) fn groups(&self) -> impl Iterator<Item = &service::Group> {
         self.services.iter().flat_map(|service| &service.options.groups.0).map(|(_, group)| group)
+    }
+
+    /// The edge from the caller's service that leads to `callee`, if there is one.
+    pub(super) fn find_edge(&self, caller: NodeId, callee: NodeId) -> Option<&Edge> {
+        self.service_of(caller).edges.iter().find(|edge| edge.nodes.contains(&callee.0))
     }
 
     /// The index, among the edges of the caller's service, of the one that leads to `callee`.
