@@ -1,8 +1,10 @@
 //! Helpers for the options, checks and reports of the protocols that face attackers.
 
+use quorate::invariants::Step;
 use quorate::judge::{byzantine_node, lost_disk};
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
+use std::fmt::{Debug, Display};
 
 pub(crate) const NO_LEADER: Option<&str> = Some("it has no leader");
 
@@ -13,4 +15,18 @@ pub(crate) fn validate(holds: bool, field: &'static str, message: impl FnOnce() 
 /// A fault that can make an honest node contradict itself.
 pub(crate) fn dishonesty(outcome: &Outcome) -> Option<&'static str> {
     lost_disk(outcome).or(byzantine_node(outcome))
+}
+
+/// A clause of an invariant. `flaw` completes the sentence "n1 sends MESSAGE to n2, but …".
+pub(crate) fn ensure(holds: bool, flaw: impl Display) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(flaw.to_string()) }
+}
+
+/// Only a byzantine node makes counterfeits. Outside a handler, only the printed form of a signature shows whether it is one.
+pub(crate) fn is_genuine<A: Actor, T: Debug>(step: &Step<'_, A>, signed: &Signed<T>) -> bool {
+    step.byzantine.is_empty() || format!("{signed:?}").ends_with(&format!(" signed by {}", signed.signer()))
+}
+
+pub(crate) fn is_signed_by<A: Actor, T: Debug>(step: &Step<'_, A>, signed: &Signed<T>, signer: NodeId) -> bool {
+    signed.signer() == signer && is_genuine(step, signed)
 }

@@ -40,6 +40,16 @@ fn each_attack_on_a_channel_succeeds_exactly_without_its_defence() {
 }
 
 #[test]
+fn an_altered_reply_deceives_a_client_exactly_without_the_check_of_tags() {
+    for (verifies, status) in [(true, OperationStatus::Unknown), (false, OperationStatus::Ok)] {
+        let options = [("attack", Choice("alter-replies")), ("read-only", Integer(1)), ("verify-tags", Flag(verifies))];
+        let report = run("secure-channel", &options, 3, Vec::new(), &writes(&[0]));
+        assert_no_violation(&report);
+        assert_eq!(statuses(&report), [status]);
+    }
+}
+
+#[test]
 fn a_channel_reopens_after_its_responder_has_lost_the_key() {
     let report = run("secure-channel", &[], 2, vec![crash_at(2_000, 1), restart_at(2_100, 1)], &writes(&[0, 0, 0]));
     assert_eq!(statuses(&report), [OperationStatus::Ok, OperationStatus::Unknown, OperationStatus::Ok]);

@@ -1,4 +1,5 @@
 use crate::SUITE;
+use quorate_engine::setup::Setup;
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::{Job, JobError, Report};
 use quorate_testkit::script::{Key, ToNode, assert_no_violation, job, metric, setup_with_faults, verdict, write_at};
@@ -26,6 +27,19 @@ fn real_and_ideal_proofs_give_the_same_metrics_and_reject_every_cheat() {
             let counts = ["certificates.sealed", "certificates.rejected"].map(|name| metric(&real, name));
             assert_eq!(counts, [1.0, f64::from(cheat != "none" && nodes > 1)], "{cheat} among {nodes}");
         }
+    }
+}
+
+/// Seven rounds in a seed, each with one of the eight forgeries.
+#[test]
+fn the_leader_rejects_each_forged_certificate() {
+    for (seed, nodes, proofs) in [(1, 2, "ideal"), (2, 3, "ideal"), (3, 4, "ideal"), (4, 5, "ideal"), (5, 3, "real")] {
+        let options = [("cheat", Value::Choice("forge-evidence")), ("proofs", Value::Choice(proofs))];
+        let workload: Vec<_> = (1..=7).map(|round| write_at(round * 1_000, ToNode(round as u32 % nodes), Key(0))).collect();
+        let setup = Setup { seed, ..setup_with_faults(nodes, Vec::new()) };
+        let report = SUITE.run_protocol("global-coordinator", &options, &setup, &workload);
+        assert_no_violation(&report);
+        assert_eq!(["certificates.sealed", "certificates.rejected"].map(|name| metric(&report, name)), [7.0; 2], "seed {seed}");
     }
 }
 

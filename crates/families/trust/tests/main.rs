@@ -6,6 +6,8 @@ mod coordinator;
 
 use quorate_harness::options::Value::{Choice, Integer};
 use quorate_harness::options::{OptionValue, Values};
+use quorate_testkit::script::verdict;
+use quorate_testkit::worlds::FAULTY_WORLDS;
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
@@ -40,3 +42,28 @@ fn complete_variation(options: &mut Values) -> bool {
 }
 
 family_tests!(SUITE);
+
+#[test]
+fn each_invariant_catches_a_planted_mistake() {
+    for (protocol, variant, check) in [
+        ("secure-channel", "reuses-key-share", "handshakes-verified"),
+        ("secure-channel", "accepts-any-certificate", "handshakes-verified"),
+        ("secure-channel", "no-replay-window", "records-verified"),
+        ("secure-channel", "authorizes-once", "records-verified"),
+        ("transparency-log", "answers-before-sync", "proofs-verified"),
+        ("transparency-log", "skips-inclusion-proof", "proofs-verified"),
+        ("transparency-log", "forgets-head", "proofs-verified"),
+        ("transparency-log", "ignores-missing-proof", "proofs-verified"),
+        ("secret-sharing", "acknowledges-before-sync", "shares-confined"),
+        ("secret-sharing", "counts-share-twice", "keys-confirmed"),
+        ("reputation", "signs-before-sync", "gossip-verified"),
+        ("reputation", "trusts-any-beacon", "gossip-verified"),
+        ("global-coordinator", "available-in-partition", "rounds-certified"),
+        ("global-coordinator", "assumes-efficiency", "rounds-certified"),
+    ] {
+        let overrides = SUITE.options_for_mistakes.iter().find(|(name, _)| *name == variant).map_or(&[][..], |(_, set)| set);
+        let (options, protocol) = (SUITE.options_with(protocol, overrides), SUITE.protocol_named(protocol));
+        let mut runs = (0..20).flat_map(|seed| FAULTY_WORLDS.map(|world| world.run(protocol, seed, &options, variant)));
+        assert!(runs.any(|report| verdict(&report, check).starts_with("violation")), "{variant} does not violate {check}");
+    }
+}

@@ -74,10 +74,10 @@ macro_rules! embed_raft {
     };
 }
 
-/// The [`Actor::ACTION_CHECKS`] of a host, which check the messages of its Raft server.
+/// The [`Actor::ACTION_CHECKS`] of a host, which check the messages of its Raft server. Its own checks may follow.
 #[macro_export]
 macro_rules! raft_action_checks {
-    ($host:ty) => {{
+    ($host:ty $(, $own:expr)*) => {{
         use $crate::raft::actions::{OnDisk, claim_of};
         use $crate::raft::embedded::macro_support::{Actor, NodeId, actions};
         type HostMessage = <$host as Actor>::Message;
@@ -111,7 +111,7 @@ macro_rules! raft_action_checks {
             }
         }
 
-        &[actions::ActionCheck::durable_promises::<RaftPart>(), actions::ActionCheck::leader_actions::<RaftPart>()]
+        &[actions::ActionCheck::durable_promises::<RaftPart>(), actions::ActionCheck::leader_actions::<RaftPart>() $(, $own)*]
     }};
 }
 

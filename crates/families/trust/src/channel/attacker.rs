@@ -27,6 +27,11 @@ impl Attacker {
             }
             Message::Finish(record, transcript) => return self.intercept_command(ctx, transcript.ends, record, &message),
             Message::Command(record, ends) => return self.intercept_command(ctx, *ends, record, &message),
+            Message::Reply(record, ends) if strikes(ctx, Attack::AlterReplies) => {
+                let mut altered = record.clone();
+                altered.flip_verdict();
+                return inject(ctx, Message::Reply(altered, *ends));
+            }
             _ => {}
         }
         message.send(ctx);

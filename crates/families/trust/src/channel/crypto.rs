@@ -1,7 +1,7 @@
 //! Ideal key exchange and authenticated encryption. The private fields do the work of cryptography: only a node that generated
 //! one of a session's two key shares can decrypt its records, or give one a valid tag.
 
-use super::{Command, Ctx};
+use super::{Command, Ctx, Outcome};
 use quorate::prelude::*;
 use std::fmt;
 
@@ -43,7 +43,7 @@ impl fmt::Debug for KeyShare {
 }
 
 /// The two public shares, which name a session's key without revealing it.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub(crate) struct Session {
     pub(super) initiator: KeyShare,
     pub(super) responder: KeyShare,
@@ -73,6 +73,11 @@ impl<T: Copy> Record<T> {
         (self.session, self.number)
     }
 
+    /// The content and whether the tag is valid, for checks, which need no key.
+    pub(super) fn inspect(&self) -> (T, bool) {
+        (self.content, self.has_valid_tag)
+    }
+
     /// The content, whether the tag is valid or not.
     pub(super) fn decrypt(&self, ctx: &Ctx<'_>) -> Option<T> {
         (!ctx.options().encrypt || self.session.knows_key(ctx)).then_some(self.content)
@@ -88,6 +93,14 @@ impl Record<Command> {
     /// Flips bits of the ciphertext. As with a stream cipher, that flips the same bits of the content, and needs no key.
     pub(super) fn flip_bits(&mut self, mask: i64) {
         self.content.write = Some(self.content.write.unwrap_or(0) ^ mask);
+        self.has_valid_tag = false;
+    }
+}
+
+impl Record<Outcome> {
+    /// Turns a denial into a permission, and the reverse.
+    pub(super) fn flip_verdict(&mut self) {
+        self.content.is_allowed ^= true;
         self.has_valid_tag = false;
     }
 }

@@ -9,6 +9,7 @@
 mod attacker;
 mod crypto;
 mod initiator;
+mod invariants;
 mod monitor;
 mod options;
 mod report;
@@ -57,7 +58,7 @@ impl fmt::Debug for Command {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Wire)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Wire)]
 pub(crate) struct Outcome {
     operation: OpId,
     is_allowed: bool,
@@ -119,7 +120,7 @@ pub(crate) enum Fact {
     #[fact(not_stored)]
     #[story("rejected: {reason}")]
     Rejected { reason: Reason },
-    /// The attacker has sent a replayed, forged or altered command.
+    /// The attacker has sent a replayed, forged or altered record.
     #[fact(not_stored)]
     #[story(skip)]
     Injected,
@@ -163,6 +164,8 @@ impl Actor for Node {
     type Request = Request;
     type Response = Response;
     type Monitor = monitor::ChannelMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = invariants::CHECKS;
 
     fn new(node: NodeId, _: u32, settings: &Settings) -> Node {
         if settings.attacker == Some(node) {

@@ -12,7 +12,7 @@ pub(crate) struct Settings {
     #[option(default = Attack::None)]
     pub(super) attack: Attack,
     /// The share of the commands or handshakes that the attacker strikes.
-    #[option(default = 1.0, range = 0.0..=1.0, when = is_any("attack", &["replay", "forge", "alter", "impersonate"]))]
+    #[option(default = 1.0, range = 0.0..=1.0, when = is_any("attack", &["replay", "forge", "alter", "impersonate", "alter-replies"]))]
     pub(super) attack_rate: f64,
     /// Whether each end checks the other's signature of the handshake.
     #[option(default = true)]
@@ -61,7 +61,7 @@ impl Settings {
 /// The mistake makes no false tag, but `verify-tags` decides whether its violation is excused.
 fn has_false_commands() -> Condition {
     let mistake = custom("the mistake accepts-any-certificate", |scope| scope.job.variant == "accepts-any-certificate");
-    is_any("attack", &["forge", "alter"]).or(mistake)
+    is_any("attack", &["forge", "alter", "alter-replies"]).or(mistake)
 }
 
 fn finalize(settings: &mut Settings, job: &Job<'_>) -> Result<(), OptionError> {
@@ -88,6 +88,8 @@ pub(crate) enum Attack {
     Alter,
     /// It answers and begins handshakes in the names of the endpoints, with its own certificate.
     Impersonate,
+    /// It flips the bit of replies that says whether the command was allowed.
+    AlterReplies,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]

@@ -2,8 +2,11 @@
 
 use super::Node;
 use super::monitor::{ACCEPTED_ONCE, AUTHENTIC, AUTHORIZED, CONFIDENTIAL, Counts};
+use super::options::Settings;
 use crate::judging::NO_LEADER;
 use crate::requests::Requests;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{above, is_on};
 use quorate::prelude::*;
 
 impl Declaration for Node {
@@ -18,10 +21,21 @@ impl Declaration for Node {
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["executed", "rejected"]), &["authentic", "accepted-once", "authorized"]),
         (Cases::Messages(&["finish", "command"]), &["confidential"]),
+        (Cases::Messages(&["hello"]), &["handshakes-verified"]),
+        (Cases::Messages(&["finish", "command"]), &["records-verified"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
     const SCENARIOS: &'static [&'static str] = &["trust/channel.toml", "trust/channel-attack.toml", "trust/channel-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.promise(&[AUTHENTIC.name, CONFIDENTIAL.name], is_on("authenticate"));
+        rules.promise(&[AUTHENTIC.name], is_on("verify-tags"));
+        rules.promise(&[CONFIDENTIAL.name], is_on("encrypt"));
+        rules.promise(&[ACCEPTED_ONCE.name], above("replay-window", 0));
+        rules.promise(&[AUTHORIZED.name], is_on("authorize"));
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let settings = run.options;
@@ -49,7 +63,7 @@ fn measure(counts: &Counts, report: &Report) -> Measurements {
     /// Commands that the attacker could read
     #[harm]
     count!("channel.overheard", counts.overheard);
-    /// Commands that the attacker replayed, forged or altered
+    /// Commands and replies that the attacker replayed, forged or altered
     count!("channel.injected", counts.injected);
     /// Handshakes and commands that an endpoint dropped or denied
     count!("channel.rejected", counts.rejected);

@@ -1,8 +1,10 @@
 //! The declaration of `chsh`, and the statistical tests on the referees' records.
 
-use super::options::Strategy;
+use super::options::{Settings, Strategy};
 use super::{ALICE, BOB, Fact, Node};
 use crate::judging::NO_LEADER;
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_not;
 use quorate::prelude::*;
 
 pub(super) const NO_SIGNALLING: CheckInfo = CheckInfo::new(
@@ -34,6 +36,11 @@ impl Declaration for Node {
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
     const SCENARIOS: &'static [&'static str] = &["trust/chsh.toml", "trust/chsh-signal.toml", "trust/chsh-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.assume(is_not("strategy", "signalling"));
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let (tally, strategy) = (Tally::of(run), run.options.strategy);

@@ -73,7 +73,7 @@ impl Evidence {
         self.acceptances.iter().map(|acceptance| acceptance.commitments).collect()
     }
 
-    fn root(&self) -> Block {
+    pub(super) fn root(&self) -> Block {
         let stages = [
             encode("state", &(self.pool, self.value, self.supply)),
             encode("consensus", &(self.deal, self.previous)),

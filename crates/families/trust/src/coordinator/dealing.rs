@@ -5,7 +5,7 @@ use super::market::{self, Share, UnitValues};
 use super::messages::{Deal, Fact, Message, Offer};
 use super::options::Cheat;
 use super::proofs::{self, Opening};
-use super::{Ctx, Mistake};
+use super::{Ctx, Mistake, forgery};
 use quorate::prelude::*;
 use quorate_engine::SharedContent;
 use rand_chacha::ChaCha20Rng;
@@ -138,15 +138,19 @@ impl Dealing {
             is_envy_free: *is_envy_free,
             attempts: self.attempts,
         };
+        let is_forging = settings.cheat == Cheat::ForgeEvidence && self.attempts == 1 && openings.len() > 1;
+        let certificate = SharedContent::new(match offers.keys().position(|node| *node == ctx.node()) {
+            Some(own) if is_forging => forgery::forge(ctx, evidence, openings, own),
+            _ => evidence.compose(),
+        });
         self.stage = Stage::Composed;
-        let certificate = SharedContent::new(evidence.compose());
         ctx.fact(Fact::Composed(certificate.clone()));
         Some(certificate)
     }
 }
 
 /// Exploration tries two fractions, where it would try every answer of `choose`.
-fn seeded_generator(ctx: &mut Ctx<'_>) -> ChaCha20Rng {
+pub(super) fn seeded_generator(ctx: &mut Ctx<'_>) -> ChaCha20Rng {
     ChaCha20Rng::seed_from_u64(ctx.draw_fraction().to_bits())
 }
 
@@ -155,7 +159,7 @@ fn cheat(cheat: Cheat, shares: &mut [Share], own_index: Option<usize>) {
     let favoured = (0..shares.len()).filter(|index| Some(*index) != own_index).max_by_key(|index| shares[*index].cpus);
     let (Some(own), Some(favoured)) = (own_index, favoured) else { return };
     match cheat {
-        Cheat::None => {}
+        Cheat::None | Cheat::ForgeEvidence => {}
         Cheat::ExceedSupply => shares[favoured].cpus += 1,
         Cheat::NegativeShare => {
             shares[favoured].cpus += shares[own].cpus + 1;

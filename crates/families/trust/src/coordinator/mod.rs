@@ -12,6 +12,8 @@
 mod certificate;
 mod checks;
 mod dealing;
+mod forgery;
+mod invariants;
 mod ledger;
 mod market;
 mod messages;
@@ -81,7 +83,8 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = ();
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = quorate_consensus::raft_action_checks!(Node);
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        quorate_consensus::raft_action_checks!(Node, invariants::ROUNDS_CERTIFIED);
 
     fn new(node: NodeId, nodes: u32, settings: &Settings) -> Node {
         let server = (node.0 < settings.coordinators).then(|| Box::new(Server::new(node, nodes, settings)));

@@ -144,6 +144,8 @@ pub(super) enum Cheat {
     ExceedSupply,
     /// It does the same, and books -1 CPU as its own share, so the shares add up but are not in range.
     NegativeShare,
+    /// It falsifies one random part of the certificate, such as the root, the supply, a signer or its own acceptance.
+    ForgeEvidence,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]

@@ -4,9 +4,12 @@ use super::Node;
 use super::checks::{self, Round};
 use super::market::Share;
 use super::messages::Fact;
+use super::options::Settings;
 use super::proofs::Scheme;
 use super::welfare::{self, Holder};
 use quorate::measurements::mean_of;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{custom, is_zero};
 use quorate::prelude::*;
 
 /// The number of participants whose shares the evidence lists.
@@ -36,7 +39,7 @@ impl Declaration for Node {
             Cases::Facts(&["sealed"]),
             &["agreement", "within-supply", "equilibrium", "pareto-efficient", "envy-bounded", "shares-hidden"],
         ),
-        (Cases::Requests, &["termination"]),
+        (Cases::Requests, &["termination", "rounds-certified"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
@@ -49,6 +52,15 @@ impl Declaration for Node {
         "trust/coordinator-swarm.toml",
         "trust/coordinator-real-swarm.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.promise(&[checks::WITHIN_SUPPLY.name], is_zero("soundness-error"));
+        let is_enumerable = custom("at most 20,000 ways to split the CPUs among at most 64 nodes", |scope| {
+            welfare::is_enumerable(scope.job.setup.nodes as usize, Share { cpus: scope.number("cpus") as i64, memory: 0 })
+        });
+        rules.promise(&[checks::PARETO_EFFICIENT.name], is_enumerable);
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let (rounds, supply) = (checks::sealed_rounds(run), run.options.supply());

@@ -6,6 +6,7 @@
 
 mod attacker;
 mod eigentrust;
+mod invariants;
 mod metrics;
 mod options;
 mod report;
@@ -186,6 +187,8 @@ impl Actor for Peer {
     type Request = Request;
     type Response = Response;
     type Monitor = report::RatingsMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = invariants::CHECKS;
 
     fn new(node: NodeId, _: u32, settings: &Settings) -> Peer {
         Peer { ratings: initial_ratings(settings, node), ..Peer::default() }

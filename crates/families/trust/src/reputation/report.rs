@@ -6,8 +6,10 @@ use super::view::{Ratings, Standing};
 use super::{Fact, Peer, metrics};
 use crate::judging::{NO_LEADER, dishonesty};
 use crate::requests::Requests;
-use quorate::judge::{overdue, require};
+use quorate::judge::{FALSE_ALARM_RATE, overdue, require};
 use quorate::liveness::{TOLERATED_LOSS, lossy_links};
+use quorate::options::OptionRules;
+use quorate::options::conditions::{Scope, above, custom, is_any, is_not, is_on};
 use quorate::prelude::*;
 
 pub(super) const COLLUSION_BOUNDED: CheckInfo = CheckInfo::new(
@@ -74,6 +76,7 @@ impl Declaration for Peer {
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["rated"]), &["collusion-bounded", "ratings-agree"]),
         (Cases::Messages(&["ping", "pull"]), &["eclipse-escaped", "bans-true"]),
+        (Cases::Messages(&["news", "publish"]), &["gossip-verified"]),
     ];
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
@@ -84,6 +87,20 @@ impl Declaration for Peer {
         "trust/eclipse-odds.toml",
         "trust/reputation-swarm.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.promise(&[COLLUSION_BOUNDED.name], above("pre-trusted", 0));
+        rules.promise(&[RATINGS_AGREE.name], is_on("ban-equivocators").or(is_not("attack", "equivocate")));
+        let detects_eclipses = above("suspect-rounds", 0).and(above("pre-trusted", 1)).and(custom(
+            "more contacts than attackers, or suspect-rounds times contacts of at least 4 and time for many new tables",
+            outlasts_eclipses,
+        ));
+        rules.promise(
+            &[RATINGS_AGREE.name, ECLIPSE_ESCAPED.name],
+            detects_eclipses.or(is_any("attack", &["collude", "equivocate"])),
+        );
+    }
 
     fn report(run: &RunView<'_, Peer>, report: &mut Report) {
         let settings = run.options;
@@ -100,6 +117,16 @@ impl Declaration for Peer {
         excuse_broken_assumptions(run, report);
         report.metrics.extend(metrics::measure(run, &honest, &views));
     }
+}
+
+/// An impatient peer keeps dropping good contacts. A patient one stays eclipsed only if each table that it draws has only attackers.
+fn outlasts_eclipses(scope: &Scope<'_>) -> bool {
+    let (others, attackers) = (f64::from(scope.job.setup.nodes) - 1.0, scope.number("attackers"));
+    let contacts = scope.number("contacts").min(others);
+    let patience = scope.number("suspect-rounds") * contacts;
+    let table_count = scope.job.setup.duration as f64 / 2.0 / ((patience + 1.0) * scope.number("interval"));
+    let bad_luck: f64 = (0..contacts as u32).map(f64::from).map(|drawn| (attackers - drawn) / (others - drawn)).product();
+    attackers < contacts || patience >= 4.0 && libm::pow(bad_luck, table_count) < FALSE_ALARM_RATE
 }
 
 fn find_excess_trust(run: &RunView<'_, Peer>, views: &[(NodeId, Vec<f64>)]) -> Option<String> {

@@ -5,6 +5,7 @@
 //! that name, and interpolate the key. The signatures let it discard false shares.
 
 mod holder;
+mod invariants;
 mod monitor;
 mod options;
 mod owner;
@@ -130,6 +131,8 @@ impl Actor for Node {
     type Request = Request;
     type Response = Response;
     type Monitor = monitor::SharingMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = invariants::CHECKS;
 
     fn new(_: NodeId, _: u32, _: &Settings) -> Node {
         Node::default()

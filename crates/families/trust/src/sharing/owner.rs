@@ -111,6 +111,10 @@ impl Owner {
         if settings.verify_shares && !(share.signer() == ctx.node() && ctx.verify(share)) {
             return ctx.fact(Fact::Discarded { holder });
         }
+        // A lying holder may return the genuine share of another.
+        if recovery.points.iter().any(|(x, _)| *x == share.x) && settings.mistake != Some(Mistake::CountsShareTwice) {
+            return;
+        }
         recovery.points.push(share.to_point());
         if recovery.points.len() == settings.threshold as usize {
             let key = Bytes(interpolate(&recovery.points, settings.key_bytes as usize));

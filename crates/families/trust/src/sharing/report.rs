@@ -2,10 +2,13 @@
 
 use super::Node;
 use super::monitor::{RECOVERED_RIGHT, SHARES_DURABLE, SharingMonitor};
+use super::options::Settings;
 use super::shamir::interpolate;
 use crate::judging::NO_LEADER;
 use crate::requests::Requests;
 use quorate::measurements::mean_of;
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_on;
 use quorate::prelude::*;
 
 pub(super) const SECRECY: CheckInfo = CheckInfo::new(
@@ -26,11 +29,20 @@ impl Declaration for Node {
     const SUMMARY: &'static str = "an update splits a new key among n holders, and a read recovers it from k signed shares";
     const SOURCE: &'static str = "Shamir, \"How to share a secret\", 1979";
     const CHECKS: &'static [CheckInfo] = &[RECOVERED_RIGHT, SHARES_DURABLE, SECRECY];
-    const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Facts(&["recovered"]), &["recovered-right"]), (Cases::Facts(&["confirmed"]), &["shares-durable"])];
+    const CASES: &'static [CasesOfChecks] = &[
+        (Cases::Facts(&["recovered"]), &["recovered-right"]),
+        (Cases::Facts(&["confirmed"]), &["shares-durable"]),
+        (Cases::Messages(&["deal"]), &["shares-confined"]),
+        (Cases::Answers, &["keys-confirmed"]),
+    ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
     const SCENARIOS: &'static [&'static str] = &["trust/shares.toml", "trust/shares-survival.toml", "trust/shares-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.promise(&[RECOVERED_RIGHT.name], is_on("verify-shares"));
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let (hits, trials) = count_guessed_bytes(run);

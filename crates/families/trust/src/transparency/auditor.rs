@@ -128,23 +128,25 @@ impl Auditor {
         }
     }
 
-    /// Keeps an answer of the log as evidence if one of its proofs is false or missing.
-    pub(super) fn examine(&mut self, ctx: &mut Ctx<'_>, proofs: &Signed<Proofs>) {
-        if self.evidence.is_none()
-            && let Some(flaw) = find_flaw(ctx, proofs)
-            && is_from_log(ctx, proofs)
-        {
+    /// Keeps an answer of the log as evidence if one of its proofs is false or missing. Returns whether the auditor may use it.
+    pub(super) fn examine(&mut self, ctx: &mut Ctx<'_>, proofs: &Signed<Proofs>) -> bool {
+        if self.evidence.is_some() {
+            return false;
+        }
+        let Some(flaw) = find_flaw(ctx, proofs) else { return true };
+        if is_from_log(ctx, proofs) {
             ctx.fact(Fact::Exposed { flaw });
             self.outbox.append(ctx, Record::Evidence(proofs.clone()));
             self.evidence = Some(proofs.clone());
         }
+        false
     }
 
     pub(super) fn handle_proofs(&mut self, ctx: &mut Ctx<'_>, proofs: &Signed<Proofs>) {
-        self.examine(ctx, proofs);
+        let is_usable = self.examine(ctx, proofs);
         let is_extended = |head: &Signed<Head>| proofs.extends.iter().any(|(old, _)| old == head);
         // An answer to an older query says nothing about the head that is trusted now.
-        let is_current = self.evidence.is_none() && self.trusted.as_ref().is_none_or(is_extended);
+        let is_current = is_usable && self.trusted.as_ref().is_none_or(is_extended);
         if !is_current || !is_from_log(ctx, &proofs.head) {
             return;
         }

@@ -9,6 +9,7 @@
 //! auditor then repeats it, and accepts no answer without it.
 
 mod auditor;
+mod invariants;
 mod log;
 mod monitor;
 mod options;
@@ -166,6 +167,8 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = monitor::LogMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = invariants::CHECKS;
+
     fn new(node: NodeId, _: u32, _: &Settings) -> Node {
         if node == LOG { Node::Log(Log::new()) } else { Node::Auditor(Auditor::default()) }
     }
@@ -189,7 +192,7 @@ impl Actor for Node {
             (Node::Log(log), Message::Query(query)) => log.handle_query(ctx, from, query),
             (Node::Auditor(auditor), Message::Proofs(proofs)) => auditor.handle_proofs(ctx, &proofs),
             (Node::Auditor(auditor), Message::Gossip(head)) => auditor.handle_gossip(ctx, from, head),
-            (Node::Auditor(auditor), Message::Evidence(proofs)) => auditor.examine(ctx, &proofs),
+            (Node::Auditor(auditor), Message::Evidence(proofs)) => _ = auditor.examine(ctx, &proofs),
             _ => {}
         }
     }

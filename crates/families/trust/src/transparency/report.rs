@@ -2,11 +2,14 @@
 
 use super::auditor::Auditor;
 use super::monitor::{ACCUSATIONS_TRUE, APPEND_ONLY, ENTRIES_INCLUDED, SPOT_CHECKS_ANSWERED, describe};
+use super::options::Settings;
 use super::{Fact, LOG, Node};
 use crate::judging::{NO_LEADER, dishonesty};
 use crate::requests::Requests;
 use quorate::liveness::{TOLERATED_LOSS, lossy_links};
 use quorate::measurements::mean_of;
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_on;
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 
@@ -29,6 +32,7 @@ impl Declaration for Node {
         (Cases::Facts(&["appended"]), &["entries-included"]),
         (Cases::Facts(&["trusted", "exposed"]), &["accusations-true"]),
         (Cases::Facts(&["spot-checked"]), &["spot-checks-answered"]),
+        (Cases::Messages(&["proofs"]), &["proofs-verified"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
@@ -39,6 +43,12 @@ impl Declaration for Node {
         "trust/log-swarm.toml",
         "trust/log-cover-up-swarm.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.assume(is_on("verify-proofs"));
+        rules.promise(&[SPLIT_EXPOSED.name], is_on("gossip"));
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let auditors: Vec<(NodeId, &Auditor)> = run.live().filter_map(as_auditor).collect();

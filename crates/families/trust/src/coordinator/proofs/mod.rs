@@ -63,6 +63,15 @@ pub(super) struct Opening {
     pub(super) blindings: Pair,
 }
 
+impl Opening {
+    /// Adds another opening, so that one commitment takes the place of two in the sums.
+    pub(super) fn absorb(&mut self, other: &Opening) {
+        let add = |a: Block, b: Block| Block((Scalar::from_bytes_mod_order(a.0) + Scalar::from_bytes_mod_order(b.0)).to_bytes());
+        self.share = Share { cpus: self.share.cpus + other.share.cpus, memory: self.share.memory + other.share.memory };
+        self.blindings = (add(self.blindings.0, other.blindings.0), add(self.blindings.1, other.blindings.1));
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct RangeProof(Vec<u8>);
 
