@@ -43,7 +43,7 @@ fn a_failing_run_is_reduced_to_a_file_that_fails_by_itself() {
 #[test]
 fn a_run_with_a_random_float_option_shrinks() {
     let folder = TestFolder::new();
-    let failing_args = ["voting/weighted-swarm", "--set", "variant=vote-amnesia", "--seed", "36"];
+    let failing_args = ["voting/weighted-swarm", "--set", "variant=vote-amnesia", "--set", "draw=false", "--seed", "36"];
     check(&folder.run(&[&["shrink"], &failing_args[..], &["--out", "small.toml"]].concat()), 0, &[]);
     check(&folder.run(&["run", "small.toml"]), 1, &[]);
 }

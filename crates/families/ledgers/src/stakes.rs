@@ -1,7 +1,9 @@
 //! The voting power of validators, and the rotation of proposers.
 
 use quorate::options::Tables;
+use quorate::options::conditions::{Condition, Scope, custom};
 use quorate::prelude::*;
+use quorate_engine::fault::Fault;
 use std::cmp::Reverse;
 
 #[derive(Clone, Debug, Options)]
@@ -69,6 +71,20 @@ impl Stakes {
         };
         sorted.iter().rev().take_while(is_tolerated).count() as u32
     }
+}
+
+/// The assumption of both protocols with stakes.
+pub(crate) fn few_liars() -> Condition {
+    custom("byzantine nodes with less than a third of the stake", |scope: &Scope<'_>| {
+        let mut liars = NodeSet::default();
+        for planned in &scope.job.setup.faults {
+            if let Fault::Byzantine(nodes, _) = &planned.fault {
+                liars = liars.union(nodes);
+            }
+        }
+        let stakes = Tables::from_job(scope.job).and_then(|groups| Stakes::new(&groups, scope.job));
+        stakes.is_ok_and(|stakes| 3 * stakes.sum(liars.iter()) < stakes.total)
+    })
 }
 
 /// CometBFT's weighted round robin. It advances once for each height; the rounds of a height advance a copy.

@@ -5,6 +5,7 @@ mod tendermint;
 
 use quorate_engine::time::MILLISECOND;
 use quorate_harness::options::Value;
+use quorate_testkit::conformance::assert_mistakes_violate;
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
@@ -28,3 +29,10 @@ const SUITE: Suite = Suite {
 };
 
 family_tests!(SUITE);
+
+#[test]
+fn invariants_catch_the_mistakes_of_single_steps() {
+    let chains = [("proof-of-work", "confirms-early"), ("proof-of-stake", "final-when-justified")];
+    assert_mistakes_violate(&SUITE, "chain-stored", &chains);
+    assert_mistakes_violate(&SUITE, "messages-verified", &[("tendermint", "simple-majority")]);
+}

@@ -9,6 +9,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::{JobError, Report, ScheduledOperation};
+use quorate_testkit::conformance::assert_mistakes_violate;
 use quorate_testkit::script::job;
 use quorate_testkit::{Suite, family_tests};
 
@@ -76,4 +77,12 @@ fn impossible_options_are_refused() {
         let error = run(protocol, &[(field, value)], &quorate_testkit::script::setup_with_faults(3, Vec::new()), &[]).err();
         assert!(matches!(&error, Some(JobError::Options(error)) if error.field == field), "{protocol}, {field}: {error:?}");
     }
+}
+
+#[test]
+fn invariants_catch_the_mistakes_of_single_steps() {
+    let weighted = [("weighted-voting", "counts-duplicates"), ("weighted-voting", "simple-majority")];
+    assert_mistakes_violate(&SUITE, "votes-counted", &weighted);
+    let ben_or = ["decides-on-one-proposal", "majority-of-quorum", "ignores-proposal"].map(|variant| ("ben-or", variant));
+    assert_mistakes_violate(&SUITE, "votes-justified", &ben_or);
 }

@@ -33,3 +33,8 @@ pub(crate) fn last_node_as_attacker(job: &Job<'_>) -> Result<NodeId, OptionError
     }
     Ok(NodeId(job.setup.nodes - 1))
 }
+
+/// A clause of an invariant. `flaw` completes the sentence "n1 sends MESSAGE to n2, but …".
+pub(crate) fn ensure(holds: bool, flaw: impl std::fmt::Display) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(flaw.to_string()) }
+}

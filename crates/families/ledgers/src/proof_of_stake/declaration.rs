@@ -5,8 +5,10 @@ use super::{Options, Validator};
 use crate::chain::BEST_CHAIN;
 use crate::chain::report::{CHAIN_GROWTH, CHAIN_METRICS, CHAIN_QUALITY, COMMON_PREFIX, Chains, VALID_CHAIN, measure_chains};
 use crate::common::{BlockFate, CONFIRMED_ANSWERS, Conditions, blocks_as_json, check_answers};
+use crate::stakes::few_liars;
 use quorate::liveness::count_unanswered;
 use quorate::measurements::ratio;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 use quorate_engine::fault::Fault;
@@ -51,6 +53,7 @@ impl Declaration for Validator {
                 "finality-advances",
                 "chain-quality",
                 "valid-chain",
+                "chain-stored",
             ],
         ),
         (Cases::Answers, &["confirmed-answers"]),
@@ -65,6 +68,11 @@ impl Declaration for Validator {
 
     fn fault_model(options: &Options, _: u32) -> FaultModel {
         FaultModel::CRASH_RECOVERY.without(FaultClass::ClockJumps).with_byzantine(options.stakes.liars_max())
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.promise(&[COMMON_PREFIX.name, FINALITY_ADVANCES.name, CHAIN_GROWTH.name], few_liars());
     }
 
     fn report(run: &RunView<'_, Validator>, report: &mut Report) {

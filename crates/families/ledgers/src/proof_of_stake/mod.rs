@@ -15,6 +15,7 @@ mod votes;
 pub use declaration::PROOF_OF_STAKE;
 pub(crate) use options::Mistake;
 
+use crate::chain::invariants::{StoresChain, chain_stored};
 use crate::chain::seal::Link;
 use crate::chain::{self, Block, ChainActor, ChainOptions, Fact, Replica};
 use options::Options;
@@ -74,6 +75,20 @@ impl ChainActor for Validator {
     }
 }
 
+impl StoresChain for Validator {
+    fn block_of(record: &Record) -> Option<&Block> {
+        if let Record::Block(block) = record { Some(block) } else { None }
+    }
+
+    fn chain_message(message: &Message) -> Option<&chain::Message> {
+        if let Message::Chain(inner) = message { Some(inner) } else { None }
+    }
+
+    fn confirmed_height(_: &Options, tip: &Block) -> u32 {
+        tip.finality().finalised.block.height
+    }
+}
+
 impl Actor for Validator {
     type Options = Options;
     type Message = Message;
@@ -84,7 +99,7 @@ impl Actor for Validator {
     type Response = Response;
     type Monitor = checks::StakeMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<checks::VotesOnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<checks::VotesOnDisk>(), chain_stored()];
 
     fn new(_: NodeId, _: u32, _: &Options) -> Validator {
         Validator {

@@ -7,6 +7,7 @@ use crate::chain::{BEST_CHAIN, Block, ChainMonitor, Fact};
 use crate::common::{BlockFate, CONFIRMED_ANSWERS, Conditions, RACE_METRICS, blocks_as_json, check_answers, measure_races};
 use quorate::judge::FALSE_ALARM_RATE;
 use quorate::liveness::count_unanswered;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 use quorate_engine::topology::Topology;
@@ -48,7 +49,7 @@ impl Declaration for Miner {
         &[BEST_CHAIN, COMMON_PREFIX, CHAIN_GROWTH, CHAIN_QUALITY, VALID_CHAIN, CONFIRMED_ANSWERS, DIGESTS_MATCH_STATES];
     const TIMED_CHECKS: &'static [&'static str] = &["chain-growth"];
     const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Facts(&["produced"]), &["best-chain", "common-prefix", "chain-quality", "valid-chain"]),
+        (Cases::Facts(&["produced"]), &["best-chain", "common-prefix", "chain-quality", "valid-chain", "chain-stored"]),
         (Cases::Answers, &["confirmed-answers"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
@@ -59,8 +60,14 @@ impl Declaration for Miner {
         "ledgers/work-double-spend.toml",
         "ledgers/work-selfish.toml",
         "ledgers/work-swarm.toml",
+        "ledgers/work-reorg-swarm.toml",
         "ledgers/compare.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.allow_any_topology();
+    }
 
     fn report(run: &RunView<'_, Miner>, report: &mut Report) {
         let (options, monitor) = (run.options, run.monitor);

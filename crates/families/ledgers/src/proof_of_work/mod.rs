@@ -10,6 +10,7 @@ pub(crate) use attacks::forge;
 pub use declaration::PROOF_OF_WORK;
 pub(crate) use options::Mistake;
 
+use crate::chain::invariants::{StoresChain, chain_stored};
 use crate::chain::seal::{Seal, Work};
 use crate::chain::{Block, ChainActor, ChainMonitor, ChainOptions, Fact, Message, Replica};
 use crate::common::{Transaction, draw_exponential};
@@ -43,6 +44,20 @@ impl ChainActor for Miner {
     }
 }
 
+impl StoresChain for Miner {
+    fn block_of(record: &Block) -> Option<&Block> {
+        Some(record)
+    }
+
+    fn chain_message(message: &Message) -> Option<&Message> {
+        Some(message)
+    }
+
+    fn confirmed_height(options: &Options, tip: &Block) -> u32 {
+        (tip.height() + 1).saturating_sub(options.confirmations)
+    }
+}
+
 impl Actor for Miner {
     type Options = Options;
     type Message = Message;
@@ -52,6 +67,8 @@ impl Actor for Miner {
     type Request = Request;
     type Response = Response;
     type Monitor = ChainMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[chain_stored()];
 
     fn new(_: NodeId, _: u32, _: &Options) -> Miner {
         Miner { replica: Replica::new(), mining_difficulty: None, secret: None, coin: 0 }

@@ -6,6 +6,7 @@
 
 mod gossip;
 mod graph;
+mod invariants;
 mod issuing;
 mod monitor;
 mod options;
@@ -87,6 +88,8 @@ impl Actor for Node {
     type Request = Request;
     type Response = Response;
     type Monitor = monitor::TangleMonitor;
+
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = invariants::CHECKS;
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
         Node::default()
@@ -176,7 +179,10 @@ impl Node {
             }
             if is_confirmed {
                 self.waiting.remove(&operation);
-                self.outbox.reply(ctx, operation, Response::Done);
+                match options.mistake {
+                    Some(Mistake::AnswersBeforeSync) => ctx.reply(operation, Response::Done),
+                    _ => self.outbox.reply(ctx, operation, Response::Done),
+                }
             }
         }
     }

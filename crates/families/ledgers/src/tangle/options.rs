@@ -64,6 +64,10 @@ pub(crate) enum Mistake {
     #[variant(caught_by = NO_DOUBLE_SPEND.name)]
     #[exempt(worlds = "needs an attacker", search = "needs an attacker")]
     LaterSpendWins,
+    /// A node answers before the confirmed block is on its disk, so a crash of all nodes can lose the transaction.
+    #[variant(caught_by = "tangle-stored")]
+    #[exempt(worlds = "needs a disk that is slower than a confirmation", search = "a search judges no invariants")]
+    AnswersBeforeSync,
 }
 
 impl Options {

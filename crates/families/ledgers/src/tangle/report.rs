@@ -2,13 +2,15 @@
 
 use super::graph::{DOUBLE_SPEND, PAYMENT, Spends};
 use super::monitor::{TangleMonitor, VALID_APPROVALS};
-use super::{Fact, Measure, Node};
+use super::{Fact, Measure, Node, Options};
 use crate::common::{
     BlockFate, CONFIRMATION_TIME, CONFIRMED_ANSWERS, Conditions, RACE_METRICS, blocks_as_json, check_answers, confirmation_time,
     measure_races,
 };
 use quorate::liveness::{UNANSWERED_OPERATIONS, count_unanswered};
 use quorate::measurements::mean;
+use quorate::options::OptionRules;
+use quorate::options::conditions::above;
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 
@@ -40,13 +42,23 @@ impl Declaration for Node {
     const CHECKS: &'static [CheckInfo] = &[VALID_APPROVALS, NO_DOUBLE_SPEND, NONE_LEFT_BEHIND, CONFIRMED_ANSWERS];
     const TIMED_CHECKS: &'static [&'static str] = &["none-left-behind"];
     const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Facts(&["issued"]), &["valid-approvals", "no-double-spend", "none-left-behind"]),
+        (Cases::Facts(&["issued"]), &["valid-approvals", "no-double-spend", "none-left-behind", "tangle-stored"]),
         (Cases::Answers, &["confirmed-answers"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[Measure::METRICS];
-    const SCENARIOS: &'static [&'static str] =
-        &["ledgers/tangle-confidence.toml", "ledgers/tangle-double-spend.toml", "ledgers/tangle-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "ledgers/tangle-confidence.toml",
+        "ledgers/tangle-double-spend.toml",
+        "ledgers/tangle-swarm.toml",
+        "ledgers/tangle-race-swarm.toml",
+    ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        rules.promise(&[NONE_LEFT_BEHIND.name, UNANSWERED_OPERATIONS.name], above("issue-rate", 0));
+        rules.allow_any_topology();
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let (blocks, conditions) = (&run.monitor.blocks, &Conditions::new(&report.outcome, run.options.attacker));

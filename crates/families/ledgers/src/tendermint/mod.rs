@@ -10,6 +10,7 @@ mod checks;
 mod consensus;
 mod forgery;
 mod gossip;
+mod invariants;
 mod message;
 mod metrics;
 mod monitor;
@@ -20,6 +21,7 @@ mod votes;
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::machine::Request;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::registry::Footprint;
 use validator::Validator;
@@ -45,7 +47,7 @@ impl Declaration for Validator {
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["decided"]), &["validity", "signers-signed"]),
-        (Cases::Messages(&["prevote", "precommit"]), &["agreement", "accountability", "votes-justified"]),
+        (Cases::Messages(&["prevote", "precommit"]), &["agreement", "accountability", "votes-justified", "messages-verified"]),
     ];
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const PARTS: &'static [PartTable] = &[PartTable::new(&[PartColumn::low_is_worse(metrics::BLOCK_SHARE)])];
@@ -77,6 +79,11 @@ impl Declaration for Validator {
 
     fn counts_values(settings: &Settings) -> bool {
         settings.object.has_values()
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.assume(crate::stakes::few_liars());
     }
 
     fn report(run: &RunView<'_, Validator>, report: &mut Report) {

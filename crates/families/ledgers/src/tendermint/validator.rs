@@ -2,6 +2,7 @@
 
 use super::consensus::HeightState;
 use super::gossip::Gossip;
+use super::invariants::MESSAGES_VERIFIED;
 use super::message::{Commit, Evidence, Message, Record};
 use super::monitor::{ChainMonitor, Event, OnDisk};
 use super::options::{Mistake, Settings};
@@ -89,7 +90,7 @@ impl Actor for Validator {
     type Response = Response;
     type Monitor = ChainMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>(), MESSAGES_VERIFIED];
 
     fn new(_: NodeId, node_count: u32, settings: &Settings) -> Validator {
         Validator {

@@ -4,6 +4,7 @@
 //! and each node adds pheromone to the link that the ant took: the more, the sooner the ant came back. Pheromone evaporates, so
 //! the trail over a failed link fades although no node detects the failure. Clients' packets follow the strongest trail.
 
+mod invariants;
 mod options;
 mod report;
 mod routes;
@@ -141,6 +142,8 @@ impl Actor for Router {
     type Response = Response;
     type Monitor = report::TripMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = invariants::CHECKS;
+
     fn new(_: NodeId, _: u32, _: &Settings) -> Router {
         Router::default()
     }
@@ -150,6 +153,9 @@ impl Actor for Router {
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
+        if ctx.options().mistake == Some(Mistake::AnswersOnDeparture) {
+            ctx.reply(operation, Response::Done);
+        }
         let destination = NodeId(request.key % ctx.options().destinations);
         self.go_forward(ctx, Trip { destination, operation: Some(operation), path: Vec::new() });
     }

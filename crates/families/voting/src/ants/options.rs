@@ -49,4 +49,8 @@ pub(crate) enum Mistake {
     #[variant(caught_by = ROUTES_FOUND.name)]
     #[exempt(worlds = "every walk through an intact mesh arrives", search = "shows only at the end of a run")]
     DepositsOnDeparture,
+    /// A node answers its client when the packet leaves, although the packet may never arrive.
+    #[variant(caught_by = "trips-retraced")]
+    #[exempt(search = "a search judges no invariants")]
+    AnswersOnDeparture,
 }

@@ -7,6 +7,8 @@ use crate::verdicts::NO_LEADER;
 use quorate::judge::byzantine_node;
 use quorate::liveness::{TOLERATED_LOSS, lossy_links};
 use quorate::measurements::mean_of;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{above, custom};
 use quorate::prelude::*;
 use quorate_engine::fault::timeline::Impairment;
 
@@ -60,11 +62,20 @@ impl Declaration for Router {
     const FAMILY: &'static str = "voting";
     const SUMMARY: &'static str = "ants mark fast paths with pheromone that evaporates, and packets follow the strongest trail";
     const CHECKS: &'static [CheckInfo] = &[LOOP_FREE, ROUTES_FOUND];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Messages(&["ant", "packet"]), &["loop-free"])];
+    const CASES: &'static [CasesOfChecks] = &[(Cases::Messages(&["ant", "packet"]), &["loop-free", "trips-retraced"])];
     const METRICS: &'static [MetricInfo] = METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[Measure::METRICS];
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
     const SCENARIOS: &'static [&'static str] = &["voting/ants.toml", "voting/ants-failure.toml", "voting/ants-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        let fits = custom("a hop-limit that allows a path through all nodes", |scope| {
+            scope.number("hop-limit") + 1.0 >= f64::from(scope.job.setup.nodes)
+        });
+        rules.promise(&[ROUTES_FOUND.name], above("evaporation", 0).and(above("exploration", 0)).and(fits));
+        rules.allow_any_topology();
+    }
 
     fn report(run: &RunView<'_, Router>, report: &mut Report) {
         // No hop repeats an ant, so the losses of all hops add up.

@@ -9,6 +9,7 @@
 //!
 //! Ben-Or assumes reliable links and no restarts. Here a process logs each vote before it sends it, and asks for missing votes.
 
+mod invariants;
 mod monitor;
 mod options;
 mod report;
@@ -190,7 +191,8 @@ impl Actor for Process {
     type Response = Response;
     type Monitor = monitor::DecisionMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<monitor::FirstVotes>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        &[ActionCheck::durable_promises::<monitor::FirstVotes>(), invariants::VOTES_JUSTIFIED];
 
     fn new(_: NodeId, _: u32, _: &Settings) -> Process {
         Process::default()

@@ -9,6 +9,8 @@ use crate::verdicts::NO_LEADER;
 use quorate::judge::{byzantine_node, lost_disk, overdue};
 use quorate::liveness::{TOLERATED_LOSS, lossy_links};
 use quorate::measurements::mean_of;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{custom, is, is_any};
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 
@@ -34,7 +36,7 @@ impl Declaration for Process {
     const CHECKS: &'static [CheckInfo] = &[AGREEMENT, VALIDITY, DECISIONS_LOCKED, TERMINATION];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["decided", "learned"]), &["agreement", "validity", "decisions-locked"]),
-        (Cases::Facts(&["began-round"]), &["termination"]),
+        (Cases::Facts(&["began-round"]), &["termination", "votes-justified"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
@@ -42,6 +44,13 @@ impl Declaration for Process {
 
     fn request(_: &Settings, number: u64, operation: &ClientOperation) -> Result<Request, String> {
         Decisions::request(number, operation).map(|request| if request == Request::Read { request } else { Request::Agree })
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        // The expected number of rounds doubles with each process.
+        let is_small = custom("at most 7 nodes", |scope| scope.job.setup.nodes <= 7);
+        rules.promise(&[TERMINATION.name], is_small.or(is("coin", "common")).or(is_any("inputs", &["zeros", "ones"])));
     }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {

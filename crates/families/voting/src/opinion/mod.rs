@@ -4,6 +4,7 @@
 //! amplifies a lead. Neither tells a node that all agree. Snowball does, with a small probability of error: a node decides after
 //! many clear polls in a row.
 
+mod invariants;
 mod monitor;
 mod options;
 mod poll;
@@ -140,6 +141,8 @@ impl Actor for Peer {
     type Response = Response;
     type Monitor = monitor::PollMonitor;
 
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = invariants::CHECKS;
+
     fn new(node: NodeId, _: u32, settings: &Settings) -> Peer {
         let opinion = Opinion::from(f64::from(node.0) < libm::round(settings.ones * f64::from(settings.honest_count)));
         Peer { is_honest: settings.is_honest(node), preference: Preference { opinion, is_final: false }, ..Peer::default() }
@@ -149,7 +152,7 @@ impl Actor for Peer {
         if !self.is_honest {
             return;
         }
-        if let Some(preference) = records.last() {
+        if let Some(preference) = records.last().filter(|_| ctx.options().mistake != Some(Mistake::ForgetsDecision)) {
             self.preference = *preference;
         } else if ctx.options().random_start {
             self.preference.opinion = ctx.chance(ctx.options().ones).into();

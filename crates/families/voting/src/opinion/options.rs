@@ -150,4 +150,8 @@ pub(crate) enum Mistake {
     #[variant(caught_by = TERMINATION.name)]
     #[exempt(worlds = "lossy links excuse undecided nodes", search = "shows only at the end of a run")]
     HaltsAtDecision,
+    /// A node ignores its disk when it restarts, so it returns to its first opinion and polls again.
+    #[variant(caught_by = "opinions-polled")]
+    #[exempt(search = "needs many polls")]
+    ForgetsDecision,
 }

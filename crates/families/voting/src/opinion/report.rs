@@ -4,10 +4,12 @@ use super::monitor::DECISIONS_CONFIRMED;
 use super::options::{Rule, Settings};
 use super::{Fact, Opinion, Peer, Preference};
 use crate::clients::{Decisions, Request};
-use crate::verdicts::NO_LEADER;
+use crate::verdicts::{NO_LEADER, holds_for};
 use quorate::judge::{FALSE_ALARM_RATE, lost_disk};
 use quorate::liveness::lossy_links;
 use quorate::measurements::mean_of;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{custom, is};
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
 use quorate_engine::topology::Topology;
@@ -29,7 +31,10 @@ impl Declaration for Peer {
     const SOURCE: &'static str = "Snowball has the parameters of avalanchego, snow/consensus/snowball";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[AGREEMENT, DECISIONS_CONFIRMED, TERMINATION];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["decided"]), &["agreement", "decisions-confirmed", "termination"])];
+    const CASES: &'static [CasesOfChecks] = &[
+        (Cases::Facts(&["decided"]), &["agreement", "decisions-confirmed", "termination"]),
+        (Cases::Messages(&["query"]), &["opinions-polled"]),
+    ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
     const SCENARIOS: &'static [&'static str] = &[
@@ -38,6 +43,7 @@ impl Declaration for Peer {
         "voting/snowball-swarm.toml",
         "voting/stubborn.toml",
         "voting/voter.toml",
+        "voting/voter-swarm.toml",
     ];
 
     fn request(_: &Settings, number: u64, operation: &ClientOperation) -> Result<Request, String> {
@@ -47,6 +53,26 @@ impl Declaration for Peer {
     fn fault_model(settings: &Settings, nodes: u32) -> FaultModel {
         let spare_count = settings.tolerated_count(nodes).saturating_sub(nodes - settings.honest_count);
         FaultModel::CRASH_RECOVERY.with_byzantine(if settings.rule == Rule::Snowball { spare_count } else { 0 })
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        let few_liars = custom("no more stubborn and lying nodes than k and alpha-confidence tolerate", |scope| {
+            let nodes = scope.job.setup.nodes;
+            holds_for(scope, |settings: &Settings| nodes - settings.honest_count <= settings.tolerated_count(nodes))
+        });
+        let strong = custom("k, alpha-confidence and beta with which chance splits under one run in a million", |scope| {
+            let setup = scope.job.setup;
+            let poll_count = f64::from(setup.nodes) * setup.duration as f64 / scope.number("poll-wait");
+            holds_for(scope, |settings: &Settings| find_weak_thresholds(settings, poll_count).is_none())
+        });
+        let mesh = custom("a full mesh", |scope| scope.job.setup.network.topology == Topology::Mesh);
+        rules.promise(&[AGREEMENT.name, TERMINATION.name, CONVERGES.name], is("rule", "snowball").and(mesh).and(few_liars));
+        rules.promise(&[AGREEMENT.name, CONVERGES.name], strong);
+        let breaks_ties = custom("an alpha-preference that one poll in 100 reaches among evenly split nodes", |scope| {
+            holds_for(scope, |settings: &Settings| chance_at_even_split(settings.k, settings.alpha_preference) >= 0.01)
+        });
+        rules.promise(&[TERMINATION.name, CONVERGES.name], breaks_ties);
     }
 
     fn report(run: &RunView<'_, Peer>, report: &mut Report) {
@@ -114,7 +140,7 @@ fn report_snowball(run: &RunView<'_, Peer>, report: &mut Report) {
         ),
     );
     report.excuse(&[AGREEMENT, TERMINATION, CONVERGES], find_unsafe_condition(run).as_deref().or(lost_disk(&report.outcome)));
-    report.excuse(&[AGREEMENT, CONVERGES], find_weak_thresholds(run));
+    report.excuse(&[AGREEMENT, CONVERGES], find_weak_thresholds(run.options, run.monitor.poll_count as f64));
     report.excuse(&[TERMINATION, CONVERGES], find_obstacle(run));
 }
 
@@ -128,12 +154,16 @@ fn find_unsafe_condition(run: &RunView<'_, Peer>) -> Option<String> {
     (count > tolerated).then(|| format!("{count} of the nodes are dishonest, and these thresholds tolerate {tolerated}"))
 }
 
+/// The probability that a poll finds at least `alpha` of `k` answers for a given opinion, while the nodes are evenly split.
+fn chance_at_even_split(k: u32, alpha: u32) -> f64 {
+    let log_factorial = |count: u32| libm::lgamma(f64::from(count) + 1.0);
+    let ways = |count| log_factorial(k) - log_factorial(count) - log_factorial(k - count);
+    (alpha..=k).map(|count| libm::exp(ways(count) - f64::from(k) * std::f64::consts::LN_2)).sum()
+}
+
 /// A node decides the less frequent opinion after `beta` polls in a row that each found `alpha-confidence` answers for it.
-fn find_weak_thresholds(run: &RunView<'_, Peer>) -> Option<&'static str> {
-    let (k, alpha) = (f64::from(run.options.k), run.options.alpha_confidence);
-    let ways = |count: f64| libm::lgamma(k + 1.0) - libm::lgamma(count + 1.0) - libm::lgamma(k - count + 1.0);
-    let one_poll: f64 = (alpha..=run.options.k).map(|count| libm::exp(ways(count.into()) - k * std::f64::consts::LN_2)).sum();
-    let probability = run.monitor.poll_count as f64 * libm::pow(one_poll, run.options.beta.into());
+fn find_weak_thresholds(settings: &Settings, poll_count: f64) -> Option<&'static str> {
+    let probability = poll_count * libm::pow(chance_at_even_split(settings.k, settings.alpha_confidence), settings.beta.into());
     (probability > FALSE_ALARM_RATE).then_some("with these k, alpha-confidence and beta, chance can split the decisions")
 }
 

@@ -7,6 +7,7 @@
 //! own motion. Beyond q it passes whatever it likes.
 
 mod attacker;
+mod invariants;
 mod monitor;
 mod options;
 mod report;
@@ -157,7 +158,8 @@ impl Actor for Voter {
     type Response = Response;
     type Monitor = monitor::VoteMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<monitor::FirstVotes>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        &[ActionCheck::durable_promises::<monitor::FirstVotes>(), invariants::VOTES_COUNTED];
 
     fn new(_: NodeId, _: u32, _: &Settings) -> Voter {
         Voter::default()

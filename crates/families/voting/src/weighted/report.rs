@@ -2,13 +2,15 @@
 
 use super::monitor::QUORUM_VOTED;
 use super::options::Settings;
-use super::weights::{TOTAL, format_percent, to_share};
+use super::weights::{TOTAL, Weights, format_percent, to_share};
 use super::{Fact, Motion, Voter};
 use crate::clients::{Decisions, Request, Response};
-use crate::verdicts::NO_LEADER;
+use crate::verdicts::{NO_LEADER, holds_for};
 use quorate::judge::{lost_disk, overdue};
 use quorate::liveness::{TOLERATED_LOSS, lossy_links};
 use quorate::measurements::mean_of;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{Scope, custom};
 use quorate::prelude::*;
 
 const AGREEMENT: CheckInfo = CheckInfo::new("agreement", "no two honest nodes pass different values in one motion");
@@ -30,7 +32,7 @@ impl Declaration for Voter {
     const CHECKS: &'static [CheckInfo] = &[AGREEMENT, VALIDITY, QUORUM_VOTED, TERMINATION];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["passed"]), &["agreement", "validity", "quorum-voted"]),
-        (Cases::Facts(&["proposed"]), &["termination"]),
+        (Cases::Facts(&["proposed"]), &["termination", "votes-counted"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
@@ -47,6 +49,17 @@ impl Declaration for Voter {
         let tolerated = (weights.overlap() - 1).min(TOTAL - weights.quorum);
         let spare = tolerated.saturating_sub(weights.sum(|node| settings.is_attacker(node)));
         FaultModel::CRASH_RECOVERY.with_byzantine(weights.heaviest_within(settings.honest_count, spare))
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        let no_fork =
+            custom("an attacker with less weight than 2 quorum - 1", |scope| attacker_is_below(scope, Weights::overlap));
+        let no_quorum = custom("an attacker without a quorum", |scope| attacker_is_below(scope, |weights| weights.quorum));
+        let no_veto = custom("a quorum without the attacker", |scope| attacker_is_below(scope, |weights| TOTAL - weights.quorum));
+        rules.promise(&[AGREEMENT.name, "motions.forked"], no_fork);
+        rules.promise(&[VALIDITY.name, "motions.falsified"], no_quorum);
+        rules.promise(&[TERMINATION.name], no_veto);
     }
 
     fn report(run: &RunView<'_, Voter>, report: &mut Report) {
@@ -84,6 +97,10 @@ fn measure(run: &RunView<'_, Voter>, results: &ChunkMap<Motion, PassedValues>, l
     let weights = &run.options.weights;
     /// The fewest nodes without whose votes no motion passes
     number!("weight.nodes_to_block", weights.heaviest_within(run.job.setup.nodes, TOTAL - weights.quorum) + 1);
+}
+
+fn attacker_is_below(scope: &Scope<'_>, limit: fn(&Weights) -> u64) -> bool {
+    holds_for(scope, |settings: &Settings| settings.weights.sum(|node| settings.is_attacker(node)) < limit(&settings.weights))
 }
 
 fn is_liar(run: &RunView<'_, Voter>, node: NodeId) -> bool {
