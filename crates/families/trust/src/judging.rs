@@ -30,3 +30,8 @@ pub(crate) fn is_genuine<A: Actor, T: Debug>(step: &Step<'_, A>, signed: &Signed
 pub(crate) fn is_signed_by<A: Actor, T: Debug>(step: &Step<'_, A>, signed: &Signed<T>, signer: NodeId) -> bool {
     signed.signer() == signer && is_genuine(step, signed)
 }
+
+/// The mean latency of the slowest link, in ns.
+pub(crate) fn slowest_latency(job: &Job<'_>) -> f64 {
+    job.setup.network.links.iter().map(|link| link.latency.mean()).fold(0.0, f64::max)
+}

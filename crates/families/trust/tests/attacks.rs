@@ -1,14 +1,14 @@
 //! Tests `secure-channel`, `transparency-log`, `secret-sharing` and `reputation`, each with and without its defences.
 
 use crate::SUITE;
-use quorate_engine::fault::ScheduledFault;
+use quorate_engine::fault::{Behaviour, Fault, ScheduledFault};
 use quorate_engine::outcome::OperationStatus;
 use quorate_harness::options::OptionValue;
 use quorate_harness::options::Value::{Choice, Flag, Integer};
 use quorate_harness::registry::{JobError, Report, ScheduledOperation};
 use quorate_testkit::script::{
-    Key, Overrides, ToNode, assert_no_violation, assert_passed, crash_at, job, metric, read_at, restart_at, setup_with_faults,
-    statuses, verdict, write_at,
+    Key, Overrides, ToNode, assert_no_violation, assert_passed, crash_at, fault_at, job, metric, read_at, restart_at,
+    setup_with_faults, single_node, statuses, verdict, write_at,
 };
 
 fn run(protocol: &str, options: &Overrides, nodes: u32, faults: Vec<ScheduledFault>, workload: &[ScheduledOperation]) -> Report {
@@ -105,6 +105,13 @@ fn a_key_is_recovered_from_exactly_the_sets_of_k_holders() {
         let is_recoverable = 5 - lost.count_ones() >= threshold;
         assert_eq!(metric(&report, "sharing.recovered"), f64::from(is_recoverable), "k = {threshold}, lost {lost:05b}");
     }
+}
+
+#[test]
+fn keys_that_a_twin_deals_end_no_run() {
+    let twins = fault_at(0, Fault::Byzantine(single_node(0), Behaviour::twins(500_000_000)));
+    let options = [("threshold", Integer(1)), ("attackers", Integer(1))];
+    assert_no_violation(&run("secret-sharing", &options, 4, vec![twins], &writes(&[0; 12])));
 }
 
 #[test]

@@ -22,6 +22,7 @@ pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::machine::Request;
 use quorate::options::OptionRules;
+use quorate::options::conditions::{Scope, custom};
 use quorate::prelude::*;
 use quorate::registry::Footprint;
 use validator::Validator;
@@ -31,6 +32,15 @@ pub const TENDERMINT: Protocol = Protocol::on_shared_engine::<Validator>();
 
 /// A validator keeps the votes of all others for two heights, and logs them.
 pub(crate) const FOOTPRINT: Footprint = Footprint::per_node(2_000).and_per_peer(400);
+
+fn has_time_for_rounds(scope: &Scope<'_>) -> bool {
+    let sum = |options: &[&str]| options.iter().map(|option| scope.number(option)).sum::<f64>();
+    let timeouts = sum(&["timeout-propose", "timeout-prevote", "timeout-precommit", "timeout-commit", "pull-interval"]);
+    let growth = sum(&["timeout-propose-delta", "timeout-prevote-delta", "timeout-precommit-delta"]);
+    let setup = scope.job.setup;
+    let latency = setup.network.links.iter().map(|link| link.latency.mean()).fold(0.0, f64::max);
+    setup.duration as f64 > 5.0 * (timeouts + 2.0 * growth + 10.0 * (latency + sum(&["sign-time", "verify-time"])))
+}
 
 impl Declaration for Validator {
     type Actor = Validator;
@@ -84,6 +94,8 @@ impl Declaration for Validator {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
         rules.assume(crate::stakes::few_liars());
+        let has_time = custom("a run longer than 5 rounds, each with all timeouts and 10 delays", has_time_for_rounds);
+        rules.promise(&[checks::TERMINATION, quorate::run::CONVERGES.name], has_time);
     }
 
     fn report(run: &RunView<'_, Validator>, report: &mut Report) {

@@ -7,6 +7,7 @@ use super::messages::Fact;
 use super::options::Settings;
 use super::proofs::Scheme;
 use super::welfare::{self, Holder};
+use crate::judging::slowest_latency;
 use quorate::measurements::mean_of;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{custom, is_zero};
@@ -60,6 +61,13 @@ impl Declaration for Node {
             welfare::is_enumerable(scope.job.setup.nodes as usize, Share { cpus: scope.number("cpus") as i64, memory: 0 })
         });
         rules.promise(&[checks::PARETO_EFFICIENT.name], is_enumerable);
+        let breaks_ties =
+            custom("election-max above election-min", |scope| scope.number("election-max") > scope.number("election-min"));
+        let has_time = custom("a run longer than 20 times resend, 5 elections and 100 latencies", |scope| {
+            let needed = 20.0 * scope.number("resend") + 5.0 * scope.number("election-max") + 100.0 * slowest_latency(scope.job);
+            scope.job.setup.duration as f64 > needed
+        });
+        rules.promise(&[checks::TERMINATION.name], breaks_ties.and(has_time));
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

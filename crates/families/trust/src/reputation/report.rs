@@ -4,7 +4,7 @@ use super::eigentrust::global_trust;
 use super::options::{Attack, Settings};
 use super::view::{Ratings, Standing};
 use super::{Fact, Peer, metrics};
-use crate::judging::{NO_LEADER, dishonesty};
+use crate::judging::{NO_LEADER, dishonesty, slowest_latency};
 use crate::requests::Requests;
 use quorate::judge::{FALSE_ALARM_RATE, overdue, require};
 use quorate::liveness::{TOLERATED_LOSS, lossy_links};
@@ -92,6 +92,10 @@ impl Declaration for Peer {
         rules.include::<Settings>();
         rules.promise(&[COLLUSION_BOUNDED.name], above("pre-trusted", 0));
         rules.promise(&[RATINGS_AGREE.name], is_on("ban-equivocators").or(is_not("attack", "equivocate")));
+        let has_time = custom("a run longer than 20 intervals and 100 latencies", |scope| {
+            scope.job.setup.duration as f64 > 20.0 * scope.number("interval") + 100.0 * slowest_latency(scope.job)
+        });
+        rules.promise(&[RATINGS_AGREE.name, ECLIPSE_ESCAPED.name], has_time);
         let detects_eclipses = above("suspect-rounds", 0).and(above("pre-trusted", 1)).and(custom(
             "more contacts than attackers, or suspect-rounds times contacts of at least 4 and time for many new tables",
             outlasts_eclipses,

@@ -72,7 +72,13 @@ impl Declaration for Peer {
         let breaks_ties = custom("an alpha-preference that one poll in 100 reaches among evenly split nodes", |scope| {
             holds_for(scope, |settings: &Settings| chance_at_even_split(settings.k, settings.alpha_preference) >= 0.01)
         });
-        rules.promise(&[TERMINATION.name, CONVERGES.name], breaks_ties);
+        let is_patient = custom("a poll-timeout of two round trips, and a run longer than 4 beta polls", |scope| {
+            let (setup, timeout) = (scope.job.setup, scope.number("poll-timeout"));
+            let round_trip = 2.0 * setup.network.links.iter().map(|link| link.latency.mean()).fold(0.0, f64::max);
+            let needed = 4.0 * scope.number("beta") * (2.0 * round_trip + scope.number("poll-wait"));
+            timeout >= 2.0 * round_trip && setup.duration as f64 > needed
+        });
+        rules.promise(&[TERMINATION.name, CONVERGES.name], breaks_ties.and(is_patient));
     }
 
     fn report(run: &RunView<'_, Peer>, report: &mut Report) {
