@@ -10,6 +10,7 @@ mod checks;
 mod consensus;
 mod forgery;
 mod gossip;
+mod invariants;
 mod message;
 mod metrics;
 mod monitor;
@@ -20,6 +21,8 @@ mod votes;
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::machine::Request;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{Scope, custom};
 use quorate::prelude::*;
 use quorate::registry::Footprint;
 use validator::Validator;
@@ -29,6 +32,15 @@ pub const TENDERMINT: Protocol = Protocol::on_shared_engine::<Validator>();
 
 /// A validator keeps the votes of all others for two heights, and logs them.
 pub(crate) const FOOTPRINT: Footprint = Footprint::per_node(2_000).and_per_peer(400);
+
+fn has_time_for_rounds(scope: &Scope<'_>) -> bool {
+    let sum = |options: &[&str]| options.iter().map(|option| scope.number(option)).sum::<f64>();
+    let timeouts = sum(&["timeout-propose", "timeout-prevote", "timeout-precommit", "timeout-commit", "pull-interval"]);
+    let growth = sum(&["timeout-propose-delta", "timeout-prevote-delta", "timeout-precommit-delta"]);
+    let setup = scope.job.setup;
+    let latency = setup.network.links.iter().map(|link| link.latency.mean()).fold(0.0, f64::max);
+    setup.duration as f64 > 5.0 * (timeouts + 2.0 * growth + 10.0 * (latency + sum(&["sign-time", "verify-time"])))
+}
 
 impl Declaration for Validator {
     type Actor = Validator;
@@ -45,7 +57,7 @@ impl Declaration for Validator {
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["decided"]), &["validity", "signers-signed"]),
-        (Cases::Messages(&["prevote", "precommit"]), &["agreement", "accountability", "votes-justified"]),
+        (Cases::Messages(&["prevote", "precommit"]), &["agreement", "accountability", "votes-justified", "messages-verified"]),
     ];
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const PARTS: &'static [PartTable] = &[PartTable::new(&[PartColumn::low_is_worse(metrics::BLOCK_SHARE)])];
@@ -77,6 +89,13 @@ impl Declaration for Validator {
 
     fn counts_values(settings: &Settings) -> bool {
         settings.object.has_values()
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.assume(crate::stakes::few_liars());
+        let has_time = custom("a run longer than 5 rounds, each with all timeouts and 10 delays", has_time_for_rounds);
+        rules.promise(&[checks::TERMINATION, quorate::run::CONVERGES.name], has_time);
     }
 
     fn report(run: &RunView<'_, Validator>, report: &mut Report) {

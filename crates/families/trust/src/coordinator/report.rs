@@ -4,9 +4,13 @@ use super::Node;
 use super::checks::{self, Round};
 use super::market::Share;
 use super::messages::Fact;
+use super::options::Settings;
 use super::proofs::Scheme;
 use super::welfare::{self, Holder};
+use crate::judging::slowest_latency;
 use quorate::measurements::mean_of;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{custom, is_zero};
 use quorate::prelude::*;
 
 /// The number of participants whose shares the evidence lists.
@@ -36,7 +40,7 @@ impl Declaration for Node {
             Cases::Facts(&["sealed"]),
             &["agreement", "within-supply", "equilibrium", "pareto-efficient", "envy-bounded", "shares-hidden"],
         ),
-        (Cases::Requests, &["termination"]),
+        (Cases::Requests, &["termination", "rounds-certified"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
@@ -49,6 +53,22 @@ impl Declaration for Node {
         "trust/coordinator-swarm.toml",
         "trust/coordinator-real-swarm.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.promise(&[checks::WITHIN_SUPPLY.name], is_zero("soundness-error"));
+        let is_enumerable = custom("at most 20,000 ways to split the CPUs among at most 64 nodes", |scope| {
+            welfare::is_enumerable(scope.job.setup.nodes as usize, Share { cpus: scope.number("cpus") as i64, memory: 0 })
+        });
+        rules.promise(&[checks::PARETO_EFFICIENT.name], is_enumerable);
+        let breaks_ties =
+            custom("election-max above election-min", |scope| scope.number("election-max") > scope.number("election-min"));
+        let has_time = custom("a run longer than 20 times resend, 5 elections and 100 latencies", |scope| {
+            let needed = 20.0 * scope.number("resend") + 5.0 * scope.number("election-max") + 100.0 * slowest_latency(scope.job);
+            scope.job.setup.duration as f64 > needed
+        });
+        rules.promise(&[checks::TERMINATION.name], breaks_ties.and(has_time));
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let (rounds, supply) = (checks::sealed_rounds(run), run.options.supply());
