@@ -9,6 +9,7 @@
 mod attribute;
 mod choice;
 mod fact;
+mod fields;
 mod message;
 mod metric;
 mod metrics;
@@ -29,6 +30,8 @@ use syn::{DeriveInput, parse_macro_input};
 ///
 /// `#[wire(value)]` marks a field that holds clients' values: a `u64`, or an `Option` or `Vec` of it. Each counts with the
 /// scenario's `workload.value-size`.
+///
+/// Byzantine nodes with the behaviour `falsifying` can change each encoded field.
 #[proc_macro_derive(Wire, attributes(wire))]
 pub fn derive_wire(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), wire::derive)

@@ -73,7 +73,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         },
     };
     let (forge_methods, has_own_wire) = parse_enum_attributes(input)?;
-    let encoding = (!has_own_wire).then(|| wire::implementation(input, &quote! { match self { #wire_arms } }));
+    let encoding = (!has_own_wire).then(|| wire::implementation(input, &quote! { match self { #wire_arms } })).transpose()?;
     let items = quote! {
         const KINDS: &'static [::quorate::derived::MessageKind] = #all_kinds;
 

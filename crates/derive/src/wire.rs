@@ -24,11 +24,11 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         }
         Data::Union(_) => return Err(Error::new_spanned(input, "`Wire` cannot be derived for a union")),
     };
-    Ok(implementation(input, &body))
+    implementation(input, &body)
 }
 
 /// Generates `impl Wire` with `body` as the body of `encode`. Type parameters without inline bounds get a `Wire` bound.
-pub(crate) fn implementation(input: &DeriveInput, body: &TokenStream) -> TokenStream {
+pub(crate) fn implementation(input: &DeriveInput, body: &TokenStream) -> Result<TokenStream> {
     let name = &input.ident;
     let (impl_generics, type_generics, where_clause) = input.generics.split_for_impl();
     let bounds = input.generics.type_params().filter(|parameter| parameter.bounds.is_empty()).map(|parameter| {
@@ -38,13 +38,16 @@ pub(crate) fn implementation(input: &DeriveInput, body: &TokenStream) -> TokenSt
     let existing_predicates = where_clause.map(|clause| clause.predicates.to_token_stream());
     let existing_predicates =
         existing_predicates.filter(|predicates| !predicates.is_empty()).map(|predicates| quote! { #predicates, });
-    quote! {
+    let field_methods = crate::fields::methods(input)?;
+    Ok(quote! {
         impl #impl_generics ::quorate::derived::Wire for #name #type_generics where #(#bounds)* #existing_predicates {
             fn encode(&self, sink: &mut impl ::quorate::derived::Sink) {
                 #body
             }
+
+            #field_methods
         }
-    }
+    })
 }
 
 /// Generates the `match self` arm for a variant: it runs the `tag` statement, if any, and then encodes the fields.

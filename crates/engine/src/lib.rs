@@ -24,6 +24,7 @@ pub mod disk;
 mod draws;
 mod drivers;
 pub mod erased;
+mod falsify;
 pub mod fault;
 pub mod finding;
 mod hint;

@@ -80,6 +80,9 @@ pub struct Settings {
     pub faults_before_branches: Vec<Vec<ScheduledFault>>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
+    /// Whether [falsifying](crate::fault::Behaviour::falsifying) nodes also send huge numbers, nodes that do not exist, and values
+    /// of unrelated fields. These could make a protocol that trusts its peers allocate or loop without bound.
+    pub has_bold_lies: bool,
     /// What each seed of a scenario draws, or what this seed has drawn.
     #[doc(hidden)]
     pub draws: crate::attachment::Attachment,

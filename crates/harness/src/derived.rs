@@ -7,7 +7,7 @@ pub use crate::options::{
 };
 pub use crate::registry::{Exemption, Job, MetricInfo, Nature, ObservedMetrics, SharedTest, Variant};
 pub use quorate_engine::timers::count as timer_count;
-pub use quorate_engine::wire::ValueField;
+pub use quorate_engine::wire::{Copier, FieldVisitor, ValueField};
 pub use quorate_engine::{
     Fact, FactKind, Leadership, Message, MessageKind, MessagePurpose, Metric, Sink, Timer, TimerSlot, Wire,
 };

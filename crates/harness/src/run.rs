@@ -255,16 +255,34 @@ pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
     Ok(Replayed { steps: record.len() as u64, difference })
 }
 
-/// The job's setup, with the protocol's roles and the faults of the nemesis's preset.
+/// The job's setup, with the protocol's roles, the faults of the nemesis's preset, and the lies that the protocol must survive.
 fn complete_setup<'a, D: Declaration>(job: &Job<'a>) -> Result<Cow<'a, Setup>, JobError> {
     let setup = roles::assign(job.setup, D::ROLES)?;
-    if setup.settings().nemesis.as_ref().is_none_or(|nemesis| nemesis.preset.is_none()) {
+    if !has_preset(&setup) && !has_falsifying_nodes(&setup) {
         return Ok(setup);
     }
     let options = D::options(&Job { setup: &setup, ..*job }).map_err(JobError::Options)?;
     let (facts, messages) = D::nemesis_events(&options);
-    let profile = ProtocolProfile::new(facts, messages, has_disk::<D>(), D::fault_model(&options, setup.nodes));
-    Ok(expand_preset(&setup, profile).map_or(setup, Cow::Owned))
+    let fault_model = D::fault_model(&options, setup.nodes);
+    let profile = ProtocolProfile::new(facts, messages, has_disk::<D>(), fault_model);
+    Ok(apply_profile(setup, profile, fault_model.tolerates(FaultClass::Byzantine)))
+}
+
+fn has_preset(setup: &Setup) -> bool {
+    setup.settings().nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some())
+}
+
+fn has_falsifying_nodes(setup: &Setup) -> bool {
+    setup.faults.iter().any(|scheduled| scheduled.fault.is_falsifying())
+}
+
+fn apply_profile<'a>(mut setup: Cow<'a, Setup>, profile: ProtocolProfile<'_>, tolerates_liars: bool) -> Cow<'a, Setup> {
+    if tolerates_liars && has_falsifying_nodes(&setup) {
+        let mut settings = setup.settings().clone();
+        settings.has_bold_lies = true;
+        setup = Cow::Owned(setup.into_owned().with_settings(settings));
+    }
+    expand_preset(&setup, profile).map_or(setup, Cow::Owned)
 }
 
 /// Whether values have a size with the job's options. Invalid options count as `true`, because the run will report them.

@@ -62,6 +62,7 @@ const REPLACEMENT_VALUES: &[&str] = &[
     "{ up = \"100ms\", away = \"100ms\" }", "{ up = \"100ms\", away = \"0s\", by = \"pause\" }",
     "{ every = \"0s\", lasts = \"1s\", of = \"everything\" }",
     "{ nodes = \"all\", count = \"minority\", behaviour = { forging = 1.0 } }",
+    "{ nodes = \"all\", behaviour = { falsifying = 0.5 } }",
     "\"minority\"", "\"none\"", "\"majority\"", "true",
     "{ pareto = { scale = \"1ms\", shape = 0.1 } }", "{ exponential = { mean = \"10s\" } }", "{ uniform = [\"0s\", \"1s\"] }",
     "{ shifted = { by = \"9999999h\", latency = \"1ms\" } }",

@@ -157,6 +157,9 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
             "a program's messages cannot be falsified; remove forging, equivocating and undetected corruption",
         ));
     }
+    if has_fault(Fault::is_falsifying) {
+        return Err(invalid(COMMAND, "a program's messages cannot be falsified; remove falsifying"));
+    }
     if has_fault(|fault| matches!(fault, Fault::Byzantine(_, behaviour) if behaviour.as_twins().is_some())) {
         return Err(invalid(COMMAND, "a running program cannot be copied; remove twins"));
     }

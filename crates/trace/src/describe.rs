@@ -15,7 +15,8 @@ pub(crate) fn describe_event(trace: &Trace, event: &TraceEvent) -> String {
     let text = match &event.kind {
         TraceEventKind::Send { to, kind: message_kind, fate, .. } => {
             let loss = fate.as_ref().err().map_or(String::new(), |cause| format!(", lost: {}", cause.name()));
-            format!("sends {} to {}{loss}: {}", kind_name(message_kind), node_name(trace, *to), content(trace, event))
+            let lie = describe_lie(trace, event);
+            format!("sends {} to {}{loss}: {}{lie}", kind_name(message_kind), node_name(trace, *to), content(trace, event))
         }
         TraceEventKind::Copy { .. } => "sent a message that the network duplicates".to_string(),
         TraceEventKind::Receive { from, kind: message_kind, .. } => {
@@ -41,6 +42,11 @@ pub(crate) fn describe_event(trace: &Trace, event: &TraceEvent) -> String {
         }
     };
     one_line(&if trace.is_by_twin(event) { format!("as its twin, {text}") } else { text }).into_owned()
+}
+
+/// The remark that follows the content of a falsified message. Empty for other messages.
+pub(crate) fn describe_lie(trace: &Trace, send: &TraceEvent) -> String {
+    trace.lie(send).map_or(String::new(), |lie| format!(" (falsified: {lie})"))
 }
 
 /// The name of an event's kind in exported files.

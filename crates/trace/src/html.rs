@@ -315,6 +315,7 @@ fn event_columns(trace: &Trace, event_types: &[&str], texts: &mut TextTable) -> 
             TraceEventKind::Send { message: id, to, kind: message_kind, fate, .. } => {
                 (message, peer, kind) = (i64::from(*id), i64::from(to.0), i64::from(*message_kind));
                 let content = &*if has_programs(trace) { escape_hidden(content(trace, event)) } else { trace.text(event).into() };
+                let content = &format!("{content}{}", crate::describe::describe_lie(trace, event));
                 text = match fate {
                     Ok(_) => texts.index_of(content),
                     Err(cause) => texts.index_of(&format!("{content} (lost: {})", cause.name())),

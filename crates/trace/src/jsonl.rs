@@ -72,6 +72,9 @@ fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Value {
                 Err(cause) => insert("lost", json!(cause.name())),
             }
             insert("content", json!(content(trace, event)));
+            if let Some(lie) = trace.lie(event) {
+                insert("falsified", json!(lie));
+            }
         }
         TraceEventKind::Copy { message, copy_of: original_message, arrives } => {
             insert("message", json!(message));

@@ -3,6 +3,7 @@
 use super::Reply;
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
+use crate::signature::{Certificate, Signed};
 use crate::time::Time;
 use std::collections::BTreeMap;
 
@@ -46,12 +47,24 @@ pub struct Step<'a, A: Actor> {
     pub added_options: &'a BTreeMap<&'static str, u64>,
     /// The nodes that have been byzantine so far, in ascending order. Their steps are shown too, but violate nothing.
     pub byzantine: &'a [NodeId],
+    /// What actors read with [`crate::Context::first_leader`].
+    pub first_leader: Option<NodeId>,
 }
 
 impl<A: Actor> Step<'_, A> {
     /// Whether the node of this step has never been byzantine.
     pub fn is_honest(&self) -> bool {
         self.byzantine.binary_search(&self.node).is_err()
+    }
+
+    /// What [`crate::Context::verify`] would answer. This takes no time and is not counted.
+    pub fn verify<T>(&self, signed: &Signed<T>) -> bool {
+        signed.is_genuine()
+    }
+
+    /// Likewise for [`crate::Context::verify_certificate`].
+    pub fn verify_certificate<T>(&self, certificate: &Certificate<T>, quorum: u32) -> bool {
+        certificate.is_genuine() && certificate.signers().len() >= quorum as usize
     }
 }
 

@@ -25,8 +25,8 @@ fn typed_reply<'a, A: Actor>(reply: &Reply<'a, ErasedActor>) -> Reply<'a, A> {
 }
 
 fn typed_step<'a, A: Actor>(step: &Step<'a, ErasedActor>) -> Step<'a, A> {
-    let Step { at, node, nodes, options, added_options, byzantine } = *step;
-    Step { at, node, nodes, options: &options.typed::<A>().options, added_options, byzantine }
+    let Step { at, node, nodes, options, added_options, byzantine, first_leader } = *step;
+    Step { at, node, nodes, options: &options.typed::<A>().options, added_options, byzantine, first_leader }
 }
 
 struct TypedInvariant<A: Actor>(Box<dyn Invariant<A>>);

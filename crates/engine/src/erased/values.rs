@@ -4,7 +4,7 @@ use super::stored::{CloneStored, Stored, is_stored_inline, store};
 use crate::actor::{Fact, Leadership, Message, MessageKind, Timer};
 use crate::signature::Forger;
 use crate::timers::TimerSlot;
-use crate::wire::{Sink, Wire};
+use crate::wire::{FieldVisitor, Sink, Wire};
 use std::any::Any;
 use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
@@ -169,6 +169,8 @@ trait MessageValue: WireValue {
     fn clone_message(&self) -> Stored<dyn MessageValue>;
     /// `forger` is `None` if the network corrupts the message, and `Some` if a byzantine sender does.
     fn forged(&self, choice: u64, forger: Option<&Forger<'_>>) -> Option<ErasedMessage>;
+    /// A copy that the visitor may have changed.
+    fn visited(&self, visitor: &mut dyn FieldVisitor) -> ErasedMessage;
 }
 
 impl<M: Message> MessageValue for M {
@@ -178,6 +180,12 @@ impl<M: Message> MessageValue for M {
 
     fn forged(&self, choice: u64, forger: Option<&Forger<'_>>) -> Option<ErasedMessage> {
         forger.map_or_else(|| self.forge(choice), |forger| self.forge_signed(choice, forger)).map(ErasedMessage::new)
+    }
+
+    fn visited(&self, visitor: &mut dyn FieldVisitor) -> ErasedMessage {
+        let mut message = self.clone();
+        message.wire_fields(visitor);
+        ErasedMessage::new(message)
     }
 }
 
@@ -214,23 +222,33 @@ impl Message for ErasedMessage {
     }
 }
 
-/// Implements `Wire` for a tuple struct whose first field points to a [`WireValue`].
+/// Expands to the methods of `Wire` for a tuple struct whose first field points to a [`WireValue`].
 macro_rules! encode_by_value {
-    ($($erased:ty),*) => {$(
-        impl Wire for $erased {
-            fn encode(&self, sink: &mut impl Sink) {
-                self.0.encode_into(sink);
-            }
-
-            fn wire_len(&self) -> u64 {
-                self.0.encoded_len()
-            }
-
-            fn wire_digest(&self) -> u64 {
-                self.0.encoded_digest()
-            }
+    () => {
+        fn encode(&self, sink: &mut impl Sink) {
+            self.0.encode_into(sink);
         }
-    )*};
+
+        fn wire_len(&self) -> u64 {
+            self.0.encoded_len()
+        }
+
+        fn wire_digest(&self) -> u64 {
+            self.0.encoded_digest()
+        }
+    };
+}
+
+impl Wire for ErasedValue {
+    encode_by_value!();
+}
+
+impl Wire for ErasedMessage {
+    encode_by_value!();
+
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        *self = self.0.visited(visitor);
+    }
 }
 
 /// [`Fact`] for trait objects.
@@ -313,7 +331,6 @@ macro_rules! debug_by_value {
 
 compare_by_value!(ErasedValue, ErasedMessage, ErasedFact);
 debug_by_value!(ErasedValue, ErasedMessage, ErasedFact);
-encode_by_value!(ErasedValue, ErasedMessage);
 
 /// The index of a timer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -10,8 +10,8 @@ use std::fmt;
 pub enum Behaviour {
     /// Sends nothing and answers no client.
     Silent,
-    /// Delays each message by a random duration. This variant also carries [`Behaviour::twins`], so ask
-    /// [`Behaviour::as_twins`] first.
+    /// Delays each message by a random duration. This variant also carries [`Behaviour::twins`] and
+    /// [`Behaviour::falsifying`], so ask [`Behaviour::as_twins`] and [`Behaviour::as_falsifying`] first.
     Delaying(RandomDuration),
     /// Sends forged messages ([`crate::Message::forge`]) to half of the nodes and the real messages to the other half. A random
     /// draw at the start of the fault decides whether the even or the odd nodes get the forgeries.
@@ -47,11 +47,29 @@ impl Behaviour {
         if let Behaviour::Delaying(duration) = self { duration.twins_period() } else { None }
     }
 
+    /// With this probability, the node changes one field of a message, or swaps it with a field of a message that byzantine nodes
+    /// have seen. [`crate::Wire::wire_fields`] lists the fields. Responses to clients are forged as by [`Behaviour::Forging`].
+    ///
+    /// ```
+    /// # use quorate_engine::{fault::Behaviour, random::Probability};
+    /// let liar = Behaviour::falsifying(Probability::always());
+    /// assert_eq!((liar.name(), liar.as_falsifying()), ("falsifying", Some(Probability::always())));
+    /// ```
+    pub fn falsifying(probability: Probability) -> Behaviour {
+        Behaviour::Delaying(RandomDuration::for_falsifying(probability))
+    }
+
+    /// The probability, if this is [`Behaviour::falsifying`].
+    pub fn as_falsifying(&self) -> Option<Probability> {
+        if let Behaviour::Delaying(duration) = self { duration.falsifying } else { None }
+    }
+
     /// The name in scenario files and reports.
     pub fn name(&self) -> &'static str {
         match self {
             Behaviour::Silent => "silent",
             Behaviour::Delaying(_) if self.as_twins().is_some() => "twins",
+            Behaviour::Delaying(_) if self.as_falsifying().is_some() => "falsifying",
             Behaviour::Delaying(_) => "delaying",
             Behaviour::Equivocating => "equivocating",
             Behaviour::Replaying(_) => "replaying",

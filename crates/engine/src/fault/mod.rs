@@ -137,6 +137,12 @@ macro_rules! affected_nodes {
 }
 
 impl Fault {
+    /// Whether the fault makes nodes [falsify](Behaviour::falsifying) their messages.
+    #[doc(hidden)]
+    pub fn is_falsifying(&self) -> bool {
+        matches!(self, Fault::Byzantine(_, behaviour) if behaviour.as_falsifying().is_some())
+    }
+
     /// The factor of [`Fault::Slow`] and [`Fault::SlowDisk`] at which a node runs at its usual speed.
     pub const NORMAL_SPEED_PERMILLE: u32 = 1_000;
 

@@ -1,6 +1,7 @@
 //! A random duration in the configuration of a run: a distribution together with its sampler.
 
 use super::{Distribution, Sampler};
+use crate::random::Probability;
 use std::sync::{Arc, OnceLock};
 
 /// A distribution of durations with a lazily built sampler. Clones share the sampler, because building its table costs as much as
@@ -11,12 +12,14 @@ pub struct RandomDuration {
     sampler: Arc<OnceLock<Sampler>>,
     /// Set only by [`crate::fault::Behaviour::twins`], because that enum is released and cannot get a variant.
     stands_for_twins: bool,
+    /// Likewise, for [`crate::fault::Behaviour::falsifying`].
+    pub(crate) falsifying: Option<Probability>,
 }
 
 impl RandomDuration {
     /// The distribution must be valid.
     pub fn new(distribution: Distribution) -> RandomDuration {
-        RandomDuration { distribution, sampler: Arc::default(), stands_for_twins: false }
+        RandomDuration { distribution, sampler: Arc::default(), stands_for_twins: false, falsifying: None }
     }
 
     pub fn constant(ns: u64) -> RandomDuration {
@@ -25,6 +28,10 @@ impl RandomDuration {
 
     pub(crate) fn for_twins(period: u64) -> RandomDuration {
         RandomDuration { stands_for_twins: true, ..RandomDuration::constant(period) }
+    }
+
+    pub(crate) fn for_falsifying(probability: Probability) -> RandomDuration {
+        RandomDuration { falsifying: Some(probability), ..RandomDuration::constant(0) }
     }
 
     /// The argument of [`RandomDuration::for_twins`]; `None` for all other values.
@@ -63,6 +70,8 @@ impl From<Distribution> for RandomDuration {
 
 impl PartialEq for RandomDuration {
     fn eq(&self, other: &RandomDuration) -> bool {
-        self.distribution == other.distribution && self.stands_for_twins == other.stands_for_twins
+        self.distribution == other.distribution
+            && self.stands_for_twins == other.stands_for_twins
+            && self.falsifying == other.falsifying
     }
 }

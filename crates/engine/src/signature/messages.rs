@@ -4,6 +4,7 @@
 use crate::actor::Message;
 use crate::collections::ChunkMap;
 use crate::erased::ErasedMessage;
+use crate::random::{Draw, lane};
 use std::any::Any;
 use std::collections::VecDeque;
 
@@ -25,6 +26,17 @@ impl<M: Message> SeenMessages<M> {
             of_kind.truncate(MESSAGES_PER_KIND_MAX - 1);
             of_kind.push_front(message.clone());
         }
+    }
+
+    /// A random message, of this kind if one is given. Recent messages are more likely.
+    ///
+    /// # Panics
+    /// If there is none.
+    pub(crate) fn pick(&self, kind: Option<usize>, choice: u64) -> &M {
+        let below = |number: u32, count: usize| Draw(lane(choice, number)).below(count as u64) as usize;
+        let of_kind = kind.map_or_else(|| self.0.values().nth(below(0, self.0.len())), |kind| self.0.get(&kind));
+        let of_kind = of_kind.expect("a message of the kind has been seen");
+        &of_kind[below(1, of_kind.len()).min(below(2, 2 * of_kind.len()))]
     }
 }
 

@@ -1,9 +1,11 @@
 //! Signed values, and certificates that aggregate several signatures. Both are reference-counted, so cloning is cheap.
 
+use crate::falsify::{self, IsStatic, VisitShared};
 use crate::id::NodeId;
-use crate::wire::{Sink, Wire};
+use crate::wire::{FieldVisitor, Sink, Wire};
 use std::fmt::{Debug, Formatter, Result};
 use std::hash::{Hash, Hasher};
+use std::marker::PhantomData;
 use std::ops::Deref;
 use std::rc::Rc;
 
@@ -15,9 +17,8 @@ pub struct Signed<T>(Rc<SignedContent<NodeId, T>>);
 #[derive(PartialEq, Eq, Hash)]
 pub struct Certificate<T>(Rc<SignedContent<Vec<NodeId>, T>>);
 
-#[derive(PartialEq, Eq)]
 struct SignedContent<S, T> {
-    /// The digest of the whole encoding. Declared first, so that the derived `PartialEq` rejects most unequal values early.
+    /// The digest of the whole encoding.
     digest: u64,
     wire_len: u64,
     value_count: u64,
@@ -25,16 +26,36 @@ struct SignedContent<S, T> {
     is_genuine: bool,
     signers: S,
     content: T,
+    visit: Visit<S, T>,
 }
+
+type Visit<S, T> = VisitShared<Rc<SignedContent<S, T>>, T>;
+
+impl<S: PartialEq, T: PartialEq> PartialEq for SignedContent<S, T> {
+    fn eq(&self, other: &Self) -> bool {
+        // The digest comes first, because it rejects most unequal values early.
+        (self.digest, self.wire_len, self.is_genuine) == (other.digest, other.wire_len, other.is_genuine)
+            && self.signers == other.signers
+            && self.content == other.content
+    }
+}
+
+impl<S: Eq, T: Eq> Eq for SignedContent<S, T> {}
 
 impl<S: Wire, T: Wire> SignedContent<S, T> {
     /// `signature_bytes` is the wire size of the signature and its signers. `is_genuine` is called with the content's digest.
-    fn new(signers: S, content: T, signature_bytes: u64, is_genuine: impl FnOnce(u64) -> bool) -> Rc<SignedContent<S, T>> {
+    fn new(
+        signers: S,
+        content: T,
+        signature_bytes: u64,
+        visit: Visit<S, T>,
+        is_genuine: impl FnOnce(u64) -> bool,
+    ) -> Rc<SignedContent<S, T>> {
         let (content_digest, value_count) = crate::wire::digest_and_value_count(&content);
         let is_genuine = is_genuine(content_digest);
         let digest = (&signers, (content_digest, is_genuine)).wire_digest();
         let wire_len = content.wire_len() + signature_bytes;
-        Rc::new(SignedContent { digest, wire_len, value_count, content_digest, is_genuine, signers, content })
+        Rc::new(SignedContent { digest, wire_len, value_count, content_digest, is_genuine, signers, content, visit })
     }
 }
 
@@ -46,7 +67,16 @@ impl<S, T> Hash for SignedContent<S, T> {
 
 impl<T: Wire> Signed<T> {
     pub(super) fn new(signer: NodeId, content: T, bytes: u32, is_genuine: impl FnOnce(u64) -> bool) -> Signed<T> {
-        Signed(SignedContent::new(signer, content, signer.wire_len() + u64::from(bytes), is_genuine))
+        Signed(SignedContent::new(signer, content, signer.wire_len() + u64::from(bytes), Self::visit, is_genuine))
+    }
+
+    fn visit(part: &mut Rc<SignedContent<NodeId, T>>, visitor: &mut dyn FieldVisitor, _: IsStatic<'_, T>) {
+        let (mut signer, Some(mut content)) = (part.signers, part.content.wire_copy()) else { return };
+        if let Some(forger) = visitor.signed(falsify::Signers::One(&mut signer), &mut *content)
+            && (signer, content.wire_digest()) != (part.signers, part.content_digest)
+        {
+            *part = forger.sign_as(signer, *content).0;
+        }
     }
 }
 
@@ -56,7 +86,7 @@ impl<T> Signed<T> {
         self.0.signers
     }
 
-    pub(super) fn is_genuine(&self) -> bool {
+    pub(crate) fn is_genuine(&self) -> bool {
         self.0.is_genuine
     }
 
@@ -71,7 +101,16 @@ impl<T: Wire> Certificate<T> {
         signers.dedup();
         // The signer bitmap covers only replicas, so a client's signature invalidates the certificate.
         let is_genuine = is_genuine && signers.iter().all(|signer| signer.0 < nodes);
-        Certificate(SignedContent::new(signers, content, u64::from(nodes.div_ceil(8)) + u64::from(bytes), |_| is_genuine))
+        Certificate(SignedContent::new(signers, content, u64::from(nodes.div_ceil(8)) + u64::from(bytes), Self::visit, |_| {
+            is_genuine
+        }))
+    }
+
+    fn visit(part: &mut Rc<SignedContent<Vec<NodeId>, T>>, visitor: &mut dyn FieldVisitor, _: IsStatic<'_, T>) {
+        let (mut signers, Some(mut content)) = (part.signers.clone(), part.content.wire_copy()) else { return };
+        if let Some(forger) = visitor.signed(falsify::Signers::Many(&mut signers), &mut *content) {
+            *part = forger.certify(signers, *content).0;
+        }
     }
 }
 
@@ -81,7 +120,7 @@ impl<T> Certificate<T> {
         &self.0.signers
     }
 
-    pub(super) fn is_genuine(&self) -> bool {
+    pub(crate) fn is_genuine(&self) -> bool {
         self.0.is_genuine
     }
 }
@@ -106,6 +145,17 @@ macro_rules! impl_wrapper_traits {
             fn encode(&self, sink: &mut impl Sink) {
                 sink.add_size_and_digest(self.0.wire_len, self.0.digest);
                 sink.count_values(self.0.value_count);
+            }
+
+            fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor)
+            where
+                Self: 'static,
+            {
+                (self.0.visit)(&mut self.0, visitor, PhantomData);
+            }
+
+            fn wire_copy(&self) -> Option<Box<Self>> {
+                Some(Box::new(self.clone()))
             }
         }
 

@@ -188,6 +188,8 @@ struct EventDetails {
     state_texts: ChunkMap<u64, Option<String>>,
     violations: Vec<PropertyViolation>,
     twins: twins::TwinEvents,
+    /// By the id of the message.
+    lies: ChunkMap<u32, String>,
     added_causes: Vec<(u32, OpId)>,
 }
 
@@ -281,6 +283,13 @@ impl Trace {
             TraceEventKind::Fact(fact) => self.details.facts.get(fact),
             _ => "",
         }
+    }
+
+    /// What a [falsifying](crate::fault::Behaviour::falsifying) node changed in the message that the event sends, such as
+    /// `vote.view changed from 3 to 4`.
+    pub fn lie(&self, event: &TraceEvent) -> Option<&str> {
+        let TraceEventKind::Send { message, .. } = event.kind else { return None };
+        self.details.lies.get(&message).map(String::as_str)
     }
 
     /// The description of a [`TraceEventKind::Fact`], with the node as its implied subject. May be empty.

@@ -93,6 +93,9 @@ pub(crate) struct Recording<A: Actor> {
     faults: Vec<(Time, Fault)>,
     twins: TwinEvents,
     added_causes: AddedCauses,
+    /// What a byzantine node has changed in the message that it sends next.
+    pub(crate) next_lie: Option<String>,
+    lies: ChunkMap<u32, String>,
 }
 
 impl<A: Actor> Recorder<A> {
@@ -117,6 +120,8 @@ impl<A: Actor> Recorder<A> {
                 faults: Vec::new(),
                 twins: TwinEvents::default(),
                 added_causes: AddedCauses::default(),
+                next_lie: None,
+                lies: ChunkMap::new(),
                 selection,
             })
         }))
@@ -213,6 +218,7 @@ impl<A: Actor> Recording<A> {
         content: impl FnOnce() -> MessageContent<A>,
     ) {
         let MessageHeader { message: key, from, to, kind } = header;
+        let lie = self.next_lie.take();
         if !self.should_store(at, from, to) {
             return;
         }
@@ -230,6 +236,9 @@ impl<A: Actor> Recording<A> {
         let cause = self.causes.handled_event(from, at);
         if cause.is_some_and(|cause| cause.is_at_twin) {
             self.twins.sent.insert(message);
+        }
+        if let Some(lie) = lie {
+            self.lies.insert(message, lie);
         }
         self.added_causes.add_message(cause.map(|cause| cause.index), message);
         let send_event = self.push(at, from, TraceEventKind::Send { message, to, kind, fate, content }, cause, operation);
@@ -484,6 +493,7 @@ impl<A: Actor> Recording<A> {
                 state_texts: self.state_texts,
                 violations: self.violations,
                 twins: self.twins,
+                lies: self.lies,
                 added_causes: self.added_causes.links,
             }),
         }

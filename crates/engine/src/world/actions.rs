@@ -24,6 +24,7 @@ macro_rules! step {
             options: &$world.options,
             added_options: &$world.setup.settings().added_options,
             byzantine: $world.byzantine.ever_byzantine(),
+            first_leader: $world.setup.settings().first_leader,
         }
     };
 }

@@ -7,6 +7,7 @@ use super::twins::{TwinEvent, Twins};
 use super::{NodeStatus, World};
 use crate::actor::{Actor, Message};
 use crate::collections::ChunkMap;
+use crate::falsify::falsify;
 use crate::fault::Behaviour;
 use crate::id::NodeId;
 use crate::latency::Sampler;
@@ -33,6 +34,9 @@ pub(crate) struct ByzantineNodes<A: Actor> {
     next_send_number: u64,
     /// The number of random values that each node has drawn.
     draw_counts: ChunkMap<NodeId, u32>,
+    /// The number of messages that falsifying nodes have sent, by sender, recipient and kind. Each count has its own draws, so
+    /// that a lie survives when shrinking removes unrelated messages.
+    sent_counts: ChunkMap<(NodeId, NodeId, usize), u64>,
     ever_byzantine: Vec<NodeId>,
     seen_messages: SeenMessages<A::Message>,
     pub(super) twins: Twins<A>,
@@ -77,6 +81,7 @@ impl<A: Actor> ByzantineNodes<A> {
             delayed: ChunkMap::new(),
             next_send_number: 0,
             draw_counts: ChunkMap::new(),
+            sent_counts: ChunkMap::new(),
             ever_byzantine: Vec::new(),
             seen_messages: SeenMessages::new(),
             twins: Twins::new(key.draw(SHARED_STREAM, 0)),
@@ -156,6 +161,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let (original, additions) = (message.clone(), RefCell::default());
         if let Some(message) = self.filter_message(from, to, depth, message, &additions) {
             self.route_message(from, to, depth, message);
+            self.recorder.record(|trace| trace.next_lie = None);
         }
         for (to, addition) in additions.into_inner() {
             // A send may have triggered a fault that crashed the node or ended its behaviour.
@@ -189,6 +195,24 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             shared_seed: self.byzantine.key.draw(SHARED_STREAM, 1),
             additions,
         };
+        if let Some(probability) = active_behaviour.behaviour.as_falsifying() {
+            let count = self.byzantine.sent_counts.entry((from, to, message.kind())).or_insert(0);
+            *count += 1;
+            let draw = forger.shared_choice(&((from, to), message.kind() as u32, *count));
+            if !probability.happens(draw) {
+                return Some(message);
+            }
+            // Half of the broadcasts have one lie for all recipients, so that honest nodes can agree on it.
+            let common_choice = forger.shared_choice(&(message.wire_digest(), *count));
+            let choice = if common_choice & 1 == 0 { common_choice } else { lane(draw, 0) };
+            let is_bold = self.setup.settings().has_bold_lies;
+            let Some((falsified, lie)) = falsify(&message, &self.byzantine.seen_messages, &forger, is_bold, choice) else {
+                return Some(message);
+            };
+            record.messages_changed += 1;
+            self.recorder.record(|trace| trace.next_lie = Some(lie.describe(&message, &falsified)));
+            return Some(falsified);
+        }
         match &active_behaviour.behaviour {
             twins if twins.as_twins().is_some() => Some(message),
             Behaviour::Silent => {
@@ -254,7 +278,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn reply_byzantine(&mut self, from: NodeId, depth: u16, reply: ClientReply<A>) {
         let active_behaviour = &self.byzantine.active[&from];
         let fault_index = active_behaviour.fault_index;
-        match &active_behaviour.behaviour {
+        let forging = active_behaviour.behaviour.as_falsifying().map(Behaviour::Forging);
+        match forging.as_ref().unwrap_or(&active_behaviour.behaviour) {
             twins if twins.as_twins().is_some() => self.send_reply(reply, depth),
             Behaviour::Silent => self.fault_records[fault_index].messages_lost += 1,
             Behaviour::Delaying(_) => {

@@ -138,6 +138,9 @@ pub(super) fn behaviour_json(behaviour: &Behaviour) -> Value {
     if let Some(period) = behaviour.as_twins() {
         return json!({ "twins": format_duration(period) });
     }
+    if let Some(probability) = behaviour.as_falsifying() {
+        return json!({ "falsifying": probability.to_f64() });
+    }
     match behaviour {
         Behaviour::Silent | Behaviour::Equivocating => behaviour.name().into(),
         Behaviour::Delaying(by) => json!({ "delaying": random_duration_json(by) }),

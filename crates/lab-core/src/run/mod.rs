@@ -59,6 +59,7 @@ use quorate_check::history::History;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::meter::MeteredPeriod;
+use quorate_engine::nemesis::Pattern;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
 use quorate_engine::setup::Setup;
@@ -500,9 +501,19 @@ pub(crate) fn run_protocol<T>(plan: &Plan, run: impl FnOnce() -> Result<T, JobEr
         Err(panic) => {
             let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
             let message = format!("the protocol {} panicked: {}", plan.protocol.name, text.unwrap_or("without a message"));
-            Err(RunFailure { is_panic: true, ..RunFailure::new("", message) })
+            let note = if has_falsifying_nodes(plan) { FALSIFYING_NOTE } else { "" };
+            Err(RunFailure { is_panic: true, ..RunFailure::new("", message + note) })
         }
     }
+}
+
+const FALSIFYING_NOTE: &str = "\nbyzantine nodes of this scenario falsify their messages, and a protocol that trusts a false field can \
+    panic. If it must tolerate liars, validate the field; otherwise choose another behaviour than falsifying";
+
+fn has_falsifying_nodes(plan: &Plan) -> bool {
+    let mut patterns = plan.nemesis.iter().flat_map(|nemesis| &nemesis.kinds).map(|kind| &kind.pattern);
+    plan.timeline.iter().any(|scheduled| scheduled.fault.is_falsifying())
+        || patterns.any(|pattern| matches!(pattern, Pattern::Byzantine(behaviour) if behaviour.as_falsifying().is_some()))
 }
 
 /// Finds the scenario key that caused an error.

@@ -30,6 +30,11 @@ impl Diagram<'_> {
             let content = describe_content(self.trace, send, CONTENT_LENGTH_MAX);
             return Vec::from_iter((!content.is_empty()).then_some(content));
         }
+        if let Some(lie) = self.trace.lie(send) {
+            let field = lie.split(' ').next().unwrap_or(lie);
+            let is_short = lie.chars().count() <= 2 * CONTENT_LENGTH_MAX;
+            return vec![if is_short { lie.to_string() } else { format!("{field} falsified") }];
+        }
         let kind = self.trace.kinds[arrow.kind].name.replace('-', " ");
         let ends = [arrow.from, arrow.to].map(|node| node_name(self.trace, node));
         let is_redundant = |field: &str| match field.split(' ').collect::<Vec<_>>()[..] {

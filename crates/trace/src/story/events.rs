@@ -108,6 +108,7 @@ impl Narrator<'_> {
             {
                 about_message(*to, format!("late: it takes {}", format_rounded_duration(arrives.since(event.at))))
             }
+            TraceEventKind::Send { to, fate: Ok(_), .. } => about_message(*to, format!("falsified: {}", trace.lie(event)?)),
             // Skip the facts that nodes state at startup.
             TraceEventKind::Fact(_) if event.at == Time::ZERO && event.cause.is_none() => return None,
             TraceEventKind::Fact(fact) => {
@@ -161,6 +162,7 @@ impl Narrator<'_> {
             send = &trace.events[send.cause? as usize];
             remarks.push("duplicated by the network".to_string());
         }
+        remarks.extend(trace.lie(send).map(|lie| format!("falsified ({lie})")));
         let from = if trace.is_by_twin(send) { acting_name(trace, send) } else { from.to_string() };
         let age = event.at.since(send.at);
         remarks.extend((age > self.late_threshold).then(|| format!("sent {} earlier", format_rounded_duration(age))));

@@ -48,6 +48,9 @@ pub(super) fn fault_sentence(trace: &Trace, fault: &Fault) -> Option<String> {
             },
             list_nodes(nodes)
         ),
+        Fault::Byzantine(nodes, _) if fault.is_falsifying() => {
+            format!("From now on, messages of {} may have a false field", list_nodes(nodes))
+        }
         fault => format!("Fault: {fault}"),
     })
 }

@@ -219,6 +219,7 @@ pub(crate) fn parse_behaviour(value: &SpannedValue<'_>) -> ParseResult<Behaviour
         "equivocating" => Ok(Behaviour::Equivocating),
         "replaying" => positive_probability().map(Behaviour::Replaying),
         "forging" => positive_probability().map(Behaviour::Forging),
+        "falsifying" => positive_probability().map(Behaviour::falsifying),
         "twins" => option.positive_duration().map(Behaviour::twins),
         other => Err(value.problem(format!("unknown behaviour {}", quoted(other)))),
     }

@@ -105,4 +105,6 @@ pub const BEHAVIOUR: &[Key] = &[
     key("twins", types::DURATION,
         "Each node runs as two copies with one identity. Every other node and client talks to one copy or to both, and these sides are \
          drawn again after this time. The plain name means 500ms."),
+    key("falsifying", types::PROBABILITY,
+        "Probability that one field of a message is changed, or swapped with that of another message."),
 ];

@@ -2,15 +2,19 @@
 
 #![warn(missing_docs)]
 
-use crate::collections::{ChunkMap, ChunkSet};
-use crate::id::{NodeId, OpId, UpdateId};
+mod standard;
+
+use crate::falsify::{IsStatic, VisitShared};
 use crate::random::Hasher64;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::{Debug, Formatter};
 use std::hash::{Hash, Hasher};
+use std::marker::PhantomData;
 use std::ops::Deref;
 use std::rc::Rc;
 
+#[doc(hidden)]
+pub use crate::falsify::Copier;
+pub use crate::falsify::{FieldVisitor, WireField};
 #[doc(hidden)]
 pub use crate::released::wire::*;
 
@@ -42,6 +46,40 @@ pub trait Wire {
         let mut count = ValueCounter(0);
         self.encode(&mut count);
         count.0
+    }
+
+    /// Hands the encoded fields to a [falsifying](crate::fault::Behaviour::falsifying) node, which may change one. The derives
+    /// write this method. By default a value has no fields, so that liars can only swap it for one that they have seen.
+    ///
+    /// ```
+    /// use quorate_engine::wire::{FieldVisitor, Sink, Wire};
+    ///
+    /// #[derive(Clone)]
+    /// struct Put { key: u32, value: u64 }
+    ///
+    /// impl Wire for Put {
+    ///     fn encode(&self, sink: &mut impl Sink) {
+    ///         (self.key, self.value).encode(sink);
+    ///     }
+    ///
+    ///     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+    ///         visitor.fields(&["key", "value"], &mut [&mut self.key, &mut self.value]);
+    ///     }
+    ///
+    ///     fn wire_copy(&self) -> Option<Box<Put>> {
+    ///         Some(Box::new(self.clone()))
+    ///     }
+    /// }
+    /// ```
+    fn wire_fields(&mut self, _visitor: &mut dyn FieldVisitor)
+    where
+        Self: 'static,
+    {
+    }
+
+    /// A clone, if the type has one. A liar needs it to repeat the value in a list, and to change it in a shared or signed part.
+    fn wire_copy(&self) -> Option<Box<Self>> {
+        None
     }
 }
 
@@ -267,6 +305,7 @@ struct CachedValue<T> {
     length: u64,
     digest: u64,
     value_count: u64,
+    visit: VisitShared<SharedContent<T>, T>,
     value: T,
 }
 
@@ -274,7 +313,15 @@ impl<T: Wire> SharedContent<T> {
     /// Computes the length and digest of `value`, and shares it.
     pub fn new(value: T) -> SharedContent<T> {
         let (length, (digest, value_count)) = (value.wire_len(), digest_and_value_count(&value));
-        SharedContent { shared: Rc::new(CachedValue { length, digest, value_count, value }) }
+        SharedContent { shared: Rc::new(CachedValue { length, digest, value_count, visit: Self::visit, value }) }
+    }
+
+    fn visit(&mut self, visitor: &mut dyn FieldVisitor, _: IsStatic<'_, T>) {
+        let Some(mut value) = self.shared.value.wire_copy() else { return };
+        value.wire_fields(visitor);
+        if visitor.has_changed() {
+            *self = SharedContent::new(*value);
+        }
     }
 }
 
@@ -329,122 +376,16 @@ impl<T> Wire for SharedContent<T> {
         sink.add_size_and_digest(self.shared.length, self.shared.digest);
         sink.count_values(self.shared.value_count);
     }
-}
 
-impl Wire for () {
-    fn encode(&self, _: &mut impl Sink) {}
-}
-
-impl Wire for bool {
-    fn encode(&self, sink: &mut impl Sink) {
-        sink.u8(u8::from(*self));
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor)
+    where
+        Self: 'static,
+    {
+        (self.shared.visit)(self, visitor, PhantomData);
     }
-}
 
-/// Implements [`Wire`] for integer types through the [`Sink`] method of the same name.
-macro_rules! encode_integers {
-    ($($integer:ident),*) => {
-        $(impl Wire for $integer {
-            #[inline]
-            fn encode(&self, sink: &mut impl Sink) {
-                sink.$integer(*self);
-            }
-        })*
-    };
-}
-
-encode_integers!(u8, u32, u64, i64);
-
-impl Wire for NodeId {
-    #[inline]
-    fn encode(&self, sink: &mut impl Sink) {
-        sink.u32(self.0);
-    }
-}
-
-impl Wire for OpId {
-    #[inline]
-    fn encode(&self, sink: &mut impl Sink) {
-        sink.u32(self.0);
-    }
-}
-
-impl Wire for UpdateId {
-    #[inline]
-    fn encode(&self, sink: &mut impl Sink) {
-        self.origin.encode(sink);
-        sink.u32(self.number);
-    }
-}
-
-impl Wire for str {
-    fn encode(&self, sink: &mut impl Sink) {
-        sink.bytes(self.as_bytes());
-    }
-}
-
-impl Wire for String {
-    fn encode(&self, sink: &mut impl Sink) {
-        self.as_str().encode(sink);
-    }
-}
-
-impl<T: Wire> Wire for Option<T> {
-    fn encode(&self, sink: &mut impl Sink) {
-        sink.u8(u8::from(self.is_some()));
-        if let Some(value) = self {
-            value.encode(sink);
-        }
-    }
-}
-
-/// Implements [`Wire`] for pointer types by encoding the pointee.
-macro_rules! encode_pointers {
-    ($($pointer:ty),*) => {
-        $(impl<T: Wire + ?Sized> Wire for $pointer {
-            fn encode(&self, sink: &mut impl Sink) {
-                (**self).encode(sink);
-            }
-        })*
-    };
-}
-
-encode_pointers!(&T, Box<T>, Rc<T>);
-
-/// Implements [`Wire`] for collections: the number of items, followed by the items.
-macro_rules! encode_collections {
-    ($($collection:ty where $($item:ident),*;)*) => {
-        $(impl<$($item: Wire),*> Wire for $collection {
-            fn encode(&self, sink: &mut impl Sink) {
-                sink.u32(self.len() as u32);
-                self.iter().for_each(|item| item.encode(sink));
-            }
-        })*
-    };
-}
-
-encode_collections! {
-    [T] where T;
-    Vec<T> where T;
-    VecDeque<T> where T;
-    BTreeSet<T> where T;
-    BTreeMap<K, V> where K, V;
-    ChunkSet<T> where T;
-    ChunkMap<K, V> where K, V;
-}
-
-impl<A: Wire, B: Wire> Wire for (A, B) {
-    fn encode(&self, sink: &mut impl Sink) {
-        self.0.encode(sink);
-        self.1.encode(sink);
-    }
-}
-
-impl<A: Wire, B: Wire, C: Wire> Wire for (A, B, C) {
-    fn encode(&self, sink: &mut impl Sink) {
-        self.0.encode(sink);
-        self.1.encode(sink);
-        self.2.encode(sink);
+    fn wire_copy(&self) -> Option<Box<Self>> {
+        Some(Box::new(self.clone()))
     }
 }
 
