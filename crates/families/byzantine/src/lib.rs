@@ -23,6 +23,8 @@ pub mod hotstuff;
 pub mod monitor;
 pub mod options;
 pub mod pbft;
+mod promises;
+mod proofs;
 mod report;
 pub mod service;
 pub mod vote;
@@ -32,7 +34,7 @@ use monitor::Fact;
 use options::{AddedMistake, Algorithm, Mistake, Options};
 use quorate::judge::history_adapter;
 use quorate::machine::{Request, Response};
-use quorate::options::{Field, OptionError};
+use quorate::options::{Field, OptionError, OptionRules};
 use quorate::prelude::*;
 use quorate::registry::{Job, Variant as PlantedVariant};
 use service::{BftReplica, Timer};
@@ -149,7 +151,7 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
     const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Requests, &["agreement", "validity", "decisions-locked", "accountability"])];
+        &[(Cases::Requests, &["agreement", "validity", "decisions-locked", "accountability", proofs::VALID_PROOFS])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = PROTOCOL_TABLE[INDEX].options;
     const ADDED_OPTIONS: &'static [Field] = if INDEX == Algorithm::Pbft as usize { &[options::PIPELINE] } else { &[] };
@@ -158,6 +160,10 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         Options::for_algorithm(job, PROTOCOL_TABLE[INDEX].algorithm)
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        promises::declare(rules);
     }
 
     fn request(options: &Options, operation_index: u64, operation: &ClientOperation) -> Result<Request, String> {

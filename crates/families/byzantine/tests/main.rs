@@ -1,6 +1,9 @@
 //! Tests the family's protocols through the registry, as users run them.
 
+extern crate quorate_harness as quorate;
+
 mod byzantine;
+mod falsifying;
 
 use quorate_testkit::{Suite, family_tests};
 

@@ -7,7 +7,8 @@ use crate::vote::Phase;
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, require_durable};
 
-pub(super) const CHECKS: &[ActionCheck<Replica>] = &[ActionCheck::durable_promises::<OnDisk>()];
+pub(super) const CHECKS: &[ActionCheck<Replica>] =
+    &[ActionCheck::durable_promises::<OnDisk>(), crate::proofs::check::<_, super::proofs::Proofs>()];
 
 /// The latest durable state.
 #[derive(Clone, Default)]

@@ -20,6 +20,7 @@ mod forgery;
 mod fork;
 pub mod message;
 mod pacemaker;
+mod proofs;
 mod replica;
 mod retransmission;
 mod voting;

@@ -18,7 +18,7 @@ impl Replica {
 
     /// The first view of the next leader.
     pub(super) fn first_view_of_next_leader(&self) -> u32 {
-        self.hard_state.view.next_multiple_of(self.views_per_leader) + 1
+        self.hard_state.view.div_ceil(self.views_per_leader).saturating_mul(self.views_per_leader).saturating_add(1)
     }
 
     /// Restarts the view timer in each new view, and cancels the timer while no request is pending.
@@ -95,7 +95,7 @@ impl Replica {
     /// HotStuff, a QC of the previous view also suffices, because no higher QC can exist yet.
     pub(super) fn knows_highest_qc(&self, ctx: &mut Ctx<'_>) -> bool {
         let view = self.hard_state.view;
-        (self.is_chained && self.hard_state.high_qc.view() + 1 == view)
+        (self.is_chained && self.hard_state.high_qc.view().saturating_add(1) == view)
             || self.entered_views.iter().filter(|entered| **entered >= view).count() >= ctx.options().quorum() as usize
     }
 }

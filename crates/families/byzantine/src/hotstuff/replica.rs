@@ -21,6 +21,11 @@ pub(super) const CHAINED_VIEWS_PER_LEADER: u32 = 4;
 /// The (view, phase) that precedes every vote, because views count from 1.
 const NEVER_VOTED: (u32, Phase) = (0, Phase::Commit);
 
+pub(super) fn views_per_leader(options: &Options) -> u32 {
+    let rotates_every_view = options.algorithm != Algorithm::ChainedHotStuff || options.has_mistake(Mistake::RotateEveryView);
+    if rotates_every_view { 1 } else { CHAINED_VIEWS_PER_LEADER }
+}
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Replica {
     pub(super) id: NodeId,
@@ -107,12 +112,11 @@ impl Actor for Replica {
 
     fn new(id: NodeId, node_count: u32, options: &Options) -> Replica {
         let is_chained = options.algorithm == Algorithm::ChainedHotStuff;
-        let rotates_every_view = !is_chained || options.has_mistake(Mistake::RotateEveryView);
         Replica {
             id,
             node_count,
             is_chained,
-            views_per_leader: if rotates_every_view { 1 } else { CHAINED_VIEWS_PER_LEADER },
+            views_per_leader: views_per_leader(options),
             service: RequestService::new(options.object),
             hard_state: HardState {
                 view: 1,

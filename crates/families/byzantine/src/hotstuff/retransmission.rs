@@ -44,8 +44,8 @@ impl Replica {
         let is_current_view = |other_view: u32| other_view == view && view >= status.view;
         let proposal = self.last_proposal.clone().filter(|last| is_current_view(last.block.view) && high_qc.view() < view);
         let vote = self.last_vote.clone().filter(|vote| is_current_view(vote.view) && self.vote_collector_of(vote.view) == from);
-        let timeout =
-            (requested_view > status.view && requested_view > high_qc.view() + 1).then_some(Message::Timeout { requested_view });
+        let timeout = (requested_view > status.view && requested_view > high_qc.view().saturating_add(1))
+            .then_some(Message::Timeout { requested_view });
         let missed_messages = [proposal.map(Message::Propose), vote.map(Message::Vote), timeout];
         replies.extend(missed_messages.into_iter().flatten().map(|message| Message::Retransmitted(Box::new(message))));
         replies.into_iter().for_each(|reply| self.service.outbox.send(ctx, from, reply));

@@ -44,7 +44,7 @@ impl Replica {
         }
         self.apply_qc(ctx, justify);
         // The limit stops a byzantine leader from filling memory with proposals for views far in the future.
-        let may_buffer = block.view <= self.hard_state.view + self.node_count * self.views_per_leader
+        let may_buffer = block.view <= self.hard_state.view.saturating_add(self.node_count * self.views_per_leader)
             && !self.buffered_proposals.contains_key(&block.view);
         if may_buffer && self.service.verify_and_enqueue(ctx, &block.batch) {
             self.fetch_block_if_missing(ctx, from, justify);
@@ -97,7 +97,7 @@ impl Replica {
 
     /// The replica that aggregates the votes of `view`: that view's leader or, in chained HotStuff, the leader of the next view.
     pub(super) fn vote_collector_of(&self, view: u32) -> NodeId {
-        self.leader_of(view + u32::from(self.is_chained))
+        self.leader_of(view.saturating_add(self.is_chained.into()))
     }
 
     /// Stores a vote, and aggregates a QC once a quorum has cast the same vote.
@@ -145,7 +145,7 @@ impl Replica {
             self.hard_state.high_qc = qc.clone();
         }
         self.lock_and_decide(ctx, qc);
-        let view = qc.view() + u32::from(self.is_chained || qc.phase() == Phase::Commit);
+        let view = qc.view().saturating_add(u32::from(self.is_chained || qc.phase() == Phase::Commit));
         if view > self.hard_state.view {
             self.enter_view(ctx, view);
             if !self.is_chained {
@@ -160,7 +160,7 @@ impl Replica {
             let mut branch = self.block_tree.branch(qc.block()).map(|(_, block)| block);
             let (_, parent, grandparent) = (branch.next(), branch.next(), branch.next());
             // A three-chain is three blocks in consecutive views. Views increase along a branch, so one comparison suffices.
-            let three_chain_start = grandparent.filter(|block| block.view + 2 == qc.view()).map(Digest::of);
+            let three_chain_start = grandparent.filter(|block| block.view.saturating_add(2) == qc.view()).map(Digest::of);
             let decides_at_once = ctx.options().has_mistake(Mistake::DecidesOnOneChain);
             (parent.map(|block| block.view), if decides_at_once { Some(qc.block()) } else { three_chain_start })
         } else {

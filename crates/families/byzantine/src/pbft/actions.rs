@@ -8,7 +8,8 @@ use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, require_durable};
 use quorate_engine::collections::ChunkSet;
 
-pub(super) const CHECKS: &[ActionCheck<Replica>] = &[ActionCheck::durable_promises::<OnDisk>()];
+pub(super) const CHECKS: &[ActionCheck<Replica>] =
+    &[ActionCheck::durable_promises::<OnDisk>(), crate::proofs::check::<_, super::proofs::Proofs>()];
 
 /// A proposal: (sequence number, view, digest).
 type Slot = (u32, u32, Digest);

@@ -17,6 +17,7 @@ mod forged_view_change;
 mod forgery;
 pub mod message;
 mod normal_case;
+mod proofs;
 mod replica;
 mod retransmission;
 mod view_change;

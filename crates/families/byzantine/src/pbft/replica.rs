@@ -208,7 +208,7 @@ impl Actor for Replica {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::View => self.start_view_change(ctx, self.view + 1),
+            Timer::View => self.start_view_change(ctx, self.view.saturating_add(1)),
             Timer::Status => self.service.handle_status_timer(ctx, Message::Status(self.status()), Message::Requests),
         }
     }
