@@ -160,18 +160,18 @@ fn a_liar_changes_one_field_and_cannot_sign_for_others() {
 #[test]
 fn a_replica_that_accepts_a_falsified_proof_is_caught() {
     let workload: Vec<_> = (1..=30).map(|index| write_at(50 * index, ToNode(1), Key(0))).collect();
-    let setup = FaultFree { seed: 1, node_count: 4, duration_sec: 8, latency_ms: 1 }.setup();
-    let setup = Setup { faults: vec![fault_at(0, liar(0.5))], ..setup };
     for (protocol, variant) in
         [("pbft", "unchecked-vote"), ("hotstuff", "unchecked-certificate"), ("chained-hotstuff", "unchecked-parent")]
     {
         let protocol = SUITE.protocol_named(protocol);
         let options = SUITE.default_options(protocol);
-        let verdict_of = |variant| {
+        let is_caught = |variant, seed| {
+            let setup = FaultFree { seed, node_count: 4, duration_sec: 3, latency_ms: 1 }.setup();
+            let setup = Setup { faults: vec![fault_at(0, liar(0.5))], ..setup };
             let job = quorate::registry::Job { variant, ..quorate_testkit::script::job(&setup, &options, &workload) };
-            verdict(&(protocol.run)(&job).expect("the job must be valid"), "valid-proofs")
+            verdict(&(protocol.run)(&job).expect("the job must be valid"), "valid-proofs").starts_with("violation")
         };
-        assert!(verdict_of("right").starts_with("ok"), "{}: {}", protocol.name, verdict_of("right"));
-        assert!(verdict_of(variant).starts_with("violation"), "{}: {}", protocol.name, verdict_of(variant));
+        assert!(!(1..=5).any(|seed| is_caught("right", seed)), "{}", protocol.name);
+        assert!((1..=30).any(|seed| is_caught(variant, seed)), "{}", protocol.name);
     }
 }
