@@ -41,6 +41,8 @@ impl Replica {
                     ctx.send(from, Message::Blocks(blocks).into());
                 }
             }
+            // After a gap, a node would accept a block without having validated its parent.
+            Message::Blocks(blocks) if !blocks.is_sorted_by(|lower, upper| upper.parent() == lower) => {}
             Message::Blocks(mut blocks) => {
                 blocks.retain(|block| !self.has(block.id));
                 if !self.is_orphaned(&blocks) {

@@ -166,6 +166,8 @@ impl Actor for Peer {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
+            // Only a liar states a third opinion.
+            Message::Query { opinion: 2.., .. } | Message::Answer { opinion: 2.., .. } => {}
             Message::Query { .. } if self.preference.is_final && ctx.options().mistake == Some(Mistake::HaltsAtDecision) => {}
             Message::Query { poll, opinion } => ctx.send(from, Message::Answer { opinion: self.answer(ctx, opinion), poll }),
             Message::Answer { opinion, poll } if poll == self.poll_number => self.handle_answer(ctx, from, opinion),

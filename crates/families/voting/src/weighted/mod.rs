@@ -182,6 +182,8 @@ impl Actor for Voter {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
+            // A liar could otherwise choose the value of an honest node's motion.
+            Message::Propose { motion, .. } | Message::ProposeAgain { motion, .. } if from != motion.proposer => {}
             Message::Propose { motion, value } | Message::ProposeAgain { motion, value } => self.vote(ctx, motion, value),
             Message::Vote { motion, value } => self.count_vote(ctx, from, motion, value),
         }
