@@ -4,7 +4,7 @@ use quorate::invariants::Step;
 use quorate::judge::{byzantine_node, lost_disk};
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
-use std::fmt::{Debug, Display};
+use std::fmt::Display;
 
 pub(crate) const NO_LEADER: Option<&str> = Some("it has no leader");
 
@@ -22,11 +22,6 @@ pub(crate) fn ensure(holds: bool, flaw: impl Display) -> Result<(), String> {
     if holds { Ok(()) } else { Err(flaw.to_string()) }
 }
 
-/// Only a byzantine node makes counterfeits. Outside a handler, only the printed form of a signature shows whether it is one.
-pub(crate) fn is_genuine<A: Actor, T: Debug>(step: &Step<'_, A>, signed: &Signed<T>) -> bool {
-    step.byzantine.is_empty() || format!("{signed:?}").ends_with(&format!(" signed by {}", signed.signer()))
-}
-
-pub(crate) fn is_signed_by<A: Actor, T: Debug>(step: &Step<'_, A>, signed: &Signed<T>, signer: NodeId) -> bool {
-    signed.signer() == signer && is_genuine(step, signed)
+pub(crate) fn is_signed_by<A: Actor, T>(step: &Step<'_, A>, signed: &Signed<T>, signer: NodeId) -> bool {
+    signed.signer() == signer && step.verify(signed)
 }

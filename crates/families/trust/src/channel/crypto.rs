@@ -3,6 +3,7 @@
 
 use super::{Command, Ctx, Outcome};
 use quorate::prelude::*;
+use quorate_engine::wire::FieldVisitor;
 use std::fmt;
 
 /// As in X25519.
@@ -109,6 +110,16 @@ impl<T: Wire> Wire for Record<T> {
     fn encode(&self, sink: &mut impl Sink) {
         (self.number, &self.content).encode(sink);
         sink.add_size_and_digest(SESSION_ID_BYTES + TAG_BYTES, (self.session, self.has_valid_tag).wire_digest());
+    }
+
+    /// Like flipped bits, a false field invalidates the tag.
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor)
+    where
+        Self: 'static,
+    {
+        let digest = self.wire_digest();
+        visitor.fields(&["session", "number", "content"], &mut [&mut self.session, &mut self.number, &mut self.content]);
+        self.has_valid_tag &= self.wire_digest() == digest;
     }
 }
 

@@ -61,7 +61,8 @@ impl Initiator {
         let responder = transcript.ends.responder;
         let Some(channel) = self.channels.get_mut(&responder) else { return };
         let is_awaited = channel.transcript.is_none() && channel.share == transcript.session.initiator;
-        if is_awaited && authenticate(ctx, transcript, responder) {
+        // A transcript for another initiator would make the responder take this node's commands for that one's.
+        if is_awaited && transcript.ends.initiator == ctx.node() && authenticate(ctx, transcript, responder) {
             channel.transcript = Some(ctx.sign(**transcript));
             channel.is_due = false;
             for command in mem::take(&mut channel.queued) {

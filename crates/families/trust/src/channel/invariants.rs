@@ -37,7 +37,9 @@ impl Handshakes {
         ensure(self.signed.contains(&(node, peer, session)), format_args!("{peer} has not signed that session"))
     }
 
-    fn check_initiator(&self, node: NodeId, Ends { responder, .. }: Ends, record: &Record<Command>) -> Result<(), String> {
+    fn check_initiator(&self, node: NodeId, ends: Ends, record: &Record<Command>) -> Result<(), String> {
+        let Ends { initiator, responder } = ends;
+        ensure(initiator == node, format_args!("that session is in the name of {initiator}"))?;
         let (session, _) = record.header();
         let is_greeted = self.greeted.get(&session.initiator) == Some(&responder);
         ensure(is_greeted, format_args!("it has not sent the key share of that session to {responder}"))?;

@@ -26,7 +26,8 @@ impl Declaration for Node {
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
-    const SCENARIOS: &'static [&'static str] = &["trust/channel.toml", "trust/channel-attack.toml", "trust/channel-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["trust/channel.toml", "trust/channel-attack.toml", "trust/channel-swarm.toml", "trust/channel-liars-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();

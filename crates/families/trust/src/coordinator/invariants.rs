@@ -4,7 +4,7 @@ use super::Node;
 use super::certificate::{Acceptance, Certificate};
 use super::ledger::Decision;
 use super::messages::{Command, Deal, Message, Offer};
-use crate::judging::{ensure, is_genuine};
+use crate::judging::ensure;
 use quorate::invariants::{Input, Reply, Step, Support, Unique};
 use quorate::objects::register::Response;
 use quorate::prelude::*;
@@ -45,7 +45,7 @@ impl Stages {
         let evidence = &certificate.evidence;
         let opening = Decision::Opened { round: evidence.deal.round, previous: evidence.previous };
         let is_given = |signed: &Signed<Acceptance>| {
-            let is_by_liar = || step.byzantine.contains(&signed.signer()) && is_genuine(step, signed);
+            let is_by_liar = || step.byzantine.contains(&signed.signer()) && step.verify(signed);
             (signed.deal, signed.price) == (evidence.deal, evidence.price)
                 && (self.accepted.contains(&signed.wire_digest()) || is_by_liar())
         };

@@ -3,7 +3,7 @@
 use super::table::Beacon;
 use super::view::{Ratings, Standing};
 use super::{Message, Peer};
-use crate::judging::{ensure, is_genuine};
+use crate::judging::ensure;
 use crate::requests::{Request, Response};
 use quorate::invariants::{Input, NeverFalls, Reply, Step};
 use quorate::prelude::*;
@@ -37,7 +37,7 @@ struct Knowledge {
 
 fn is_equivocation(step: &Step<'_, Peer>, first: &Signed<Ratings>, second: &Signed<Ratings>) -> bool {
     let is_conflict = (first.signer(), first.version) == (second.signer(), second.version) && first != second;
-    is_conflict && is_genuine(step, first) && is_genuine(step, second)
+    is_conflict && step.verify(first) && step.verify(second)
 }
 
 impl Knowledge {
@@ -49,7 +49,7 @@ impl Knowledge {
             Standing::Banned(_, rival) => rival,
             Standing::Rates(_) => match self.newest.get(&author) {
                 Some(known) if known.version >= ratings.version => known,
-                _ => return self.newest.extend(is_genuine(step, ratings).then(|| (author, ratings.clone()))),
+                _ => return self.newest.extend(step.verify(ratings).then(|| (author, ratings.clone()))),
             },
         };
         if step.options.ban_equivocators && is_equivocation(step, ratings, rival) {
@@ -73,7 +73,7 @@ impl Knowledge {
 
     fn check_beacon(&mut self, step: &Step<'_, Peer>, beacon: &Signed<Beacon>) -> Result<(), String> {
         let signer = beacon.signer();
-        let is_newest = self.beacons.highest(&signer) == Some(&beacon.0) && is_genuine(step, beacon);
+        let is_newest = self.beacons.highest(&signer) == Some(&beacon.0) && step.verify(beacon);
         ensure(is_newest, format_args!("its beacon of {signer} is not the newest that a pre-trusted peer has signed"))
     }
 }
@@ -99,7 +99,7 @@ impl Invariant<Peer> for Peers {
             Input::Message(_, Message::News(news) | Message::Publish(news)) => {
                 news.standings.iter().for_each(|standing| knowledge.note_standing(step, standing));
                 for beacon in &news.beacons {
-                    if beacon.signer().0 < step.options.pre_trusted && is_genuine(step, beacon) {
+                    if beacon.signer().0 < step.options.pre_trusted && step.verify(beacon) {
                         knowledge.beacons.raise(beacon.signer(), beacon.0, step.at);
                     }
                 }

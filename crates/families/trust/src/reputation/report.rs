@@ -86,6 +86,7 @@ impl Declaration for Peer {
         "trust/eclipse.toml",
         "trust/eclipse-odds.toml",
         "trust/reputation-swarm.toml",
+        "trust/reputation-liars-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

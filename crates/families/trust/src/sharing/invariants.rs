@@ -30,7 +30,9 @@ struct Custody {
 impl Invariant<Node> for Custody {
     fn note(&mut self, step: &Step<'_, Node>, input: &Input<'_, Node>) {
         match input {
-            Input::Message(_, Message::Deal(share)) => _ = self.received.insert((step.node, share.wire_digest())),
+            Input::Message(from, Message::Deal(share)) if *from == share.dealing.owner => {
+                _ = self.received.insert((step.node, share.wire_digest()))
+            }
             Input::Durable(Record::Share(share)) => _ = self.durable.insert((step.node, share.dealing)),
             _ => {}
         }

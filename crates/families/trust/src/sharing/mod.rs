@@ -18,6 +18,7 @@ pub(crate) use options::Mistake;
 use options::Settings;
 use owner::Owner;
 use quorate::prelude::*;
+use quorate_engine::wire::FieldVisitor;
 use std::fmt;
 
 type Ctx<'a> = Context<'a, Node>;
@@ -50,6 +51,10 @@ impl Bytes {
 impl Wire for Bytes {
     fn encode(&self, sink: &mut impl Sink) {
         sink.bytes(&self.0);
+    }
+
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        self.0.wire_fields(visitor);
     }
 }
 
@@ -158,6 +163,8 @@ impl Actor for Node {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
+            // Another node could otherwise overwrite the owner's shares.
+            Message::Deal(share) if from != share.dealing.owner => {}
             Message::Deal(share) => self.holder.store(ctx, &mut self.outbox, share),
             Message::Stored(dealing) => self.owner.handle_stored(ctx, &mut self.outbox, from, dealing),
             Message::Collect(dealing) => self.holder.hand_back(ctx, dealing),

@@ -26,7 +26,7 @@ impl Monitor<Node> for SharingMonitor {
     fn fact(&mut self, settings: &Settings, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Generated { dealing, key } => _ = self.keys.insert(*dealing, key.clone()),
-            Fact::Guessed { dealing, key } => self.stolen.extend((self.keys[dealing] == *key).then_some(dealing)),
+            Fact::Guessed { dealing, key } => self.stolen.extend((self.keys.get(dealing) == Some(key)).then_some(dealing)),
             Fact::Discarded { .. } => {}
             Fact::Confirmed { dealing } => {
                 let (count, threshold) = (self.stored.get(dealing).map_or(0, ChunkMap::len), settings.threshold);

@@ -1,9 +1,9 @@
 //! The declaration of `secret-sharing`, the test of secrecy, and the metrics of a finished run.
 
-use super::Node;
 use super::monitor::{RECOVERED_RIGHT, SHARES_DURABLE, SharingMonitor};
 use super::options::Settings;
 use super::shamir::interpolate;
+use super::{Bytes, Node};
 use crate::judging::NO_LEADER;
 use crate::requests::Requests;
 use quorate::measurements::mean_of;
@@ -37,7 +37,8 @@ impl Declaration for Node {
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
-    const SCENARIOS: &'static [&'static str] = &["trust/shares.toml", "trust/shares-survival.toml", "trust/shares-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["trust/shares.toml", "trust/shares-survival.toml", "trust/shares-swarm.toml", "trust/shares-liars-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
@@ -76,7 +77,8 @@ fn measure(monitor: &SharingMonitor, tested_bytes: f64) -> Measurements {
 fn count_guessed_bytes(run: &RunView<'_, Node>) -> (f64, f64) {
     let (count, mut hits, mut trials) = (run.options.threshold as usize - 1, 0.0, 0.0);
     for (dealing, shares) in run.monitor.stored.iter().filter(|(_, shares)| shares.len() >= count) {
-        let key = &run.monitor.keys[dealing].0;
+        // A liar may deal under a false number.
+        let Some(Bytes(key)) = run.monitor.keys.get(dealing) else { continue };
         let points: Vec<_> = shares.values().take(count).map(|share| share.to_point()).collect();
         hits += interpolate(&points, key.len()).iter().zip(key).filter(|(guess, byte)| guess == byte).count() as f64;
         trials += key.len() as f64;

@@ -24,7 +24,7 @@ use log::Log;
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::prelude::*;
-use quorate_engine::wire::Sink;
+use quorate_engine::wire::{FieldVisitor, Sink};
 use std::fmt;
 use tree::{Head, Proof, Root};
 
@@ -80,6 +80,15 @@ impl Wire for Proofs {
         if !self.spot_checks.is_empty() {
             self.spot_checks.encode(sink);
         }
+    }
+
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        let Proofs { head, extends, includes, spot_checks } = self;
+        visitor.fields(&["head", "extends", "includes", "spot_checks"], &mut [head, extends, includes, spot_checks]);
+    }
+
+    fn wire_copy(&self) -> Option<Box<Self>> {
+        Some(Box::new(self.clone()))
     }
 }
 

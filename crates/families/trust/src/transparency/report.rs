@@ -42,6 +42,7 @@ impl Declaration for Node {
         "trust/log-spot-checks.toml",
         "trust/log-swarm.toml",
         "trust/log-cover-up-swarm.toml",
+        "trust/log-liars-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

@@ -3,6 +3,7 @@
 use ct_merkle::mem_backed_tree::MemoryBackedTree;
 use ct_merkle::{ConsistencyProof, HashableLeaf, InclusionProof, RootHash};
 use quorate::prelude::*;
+use quorate_engine::wire::FieldVisitor;
 use sha2::Sha256;
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -13,6 +14,10 @@ pub(crate) struct Root([u8; 32]);
 impl Wire for Root {
     fn encode(&self, sink: &mut impl Sink) {
         self.0.iter().for_each(|byte| sink.u8(*byte));
+    }
+
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        self.0[..].wire_fields(visitor);
     }
 }
 
@@ -30,6 +35,14 @@ pub(crate) struct Proof(Vec<u8>);
 impl Wire for Proof {
     fn encode(&self, sink: &mut impl Sink) {
         sink.bytes(&self.0);
+    }
+
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        self.0.wire_fields(visitor);
+    }
+
+    fn wire_copy(&self) -> Option<Box<Self>> {
+        Some(Box::new(self.clone()))
     }
 }
 
