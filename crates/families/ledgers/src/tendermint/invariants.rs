@@ -7,7 +7,6 @@ use crate::stakes::Rotation;
 use quorate::invariants::{Input, Step};
 use quorate::prelude::*;
 use quorate_byzantine::vote::{Digest, SignedRequest};
-use std::fmt::Debug;
 
 pub(super) const MESSAGES_VERIFIED: ActionCheck<Validator> = ActionCheck::invariant::<Verified>(
     "messages-verified",
@@ -20,28 +19,18 @@ pub(super) struct Verified {
     proposals: ChunkSet<(NodeId, NodeId, Vote)>,
     /// The rotation at the start of each height.
     rotations: Vec<Rotation>,
-    /// The digests of the signed values that were found genuine.
-    genuine: ChunkSet<u64>,
     /// The validators that have lost records. They replay the rest at the wrong heights.
     damaged: ChunkSet<NodeId>,
 }
 
 impl Verified {
-    /// Only a byzantine node makes counterfeits. Outside a handler, only the printed form of a signature shows whether it is one.
-    fn is_genuine<T: Debug>(&mut self, step: &Step<'_, Validator>, signed: &Signed<T>) -> bool {
-        step.byzantine.is_empty()
-            || self.genuine.contains(&signed.wire_digest())
-            || format!("{signed:?}").ends_with(&format!(" signed by {}", signed.signer()))
-                && self.genuine.insert(signed.wire_digest())
-    }
-
     fn check_votes(&mut self, step: &Step<'_, Validator>, votes: &[Signed<Vote>]) -> Result<(), String> {
-        let counterfeit = votes.iter().find(|vote| !self.is_genuine(step, vote));
+        let counterfeit = votes.iter().find(|vote| !step.verify(vote));
         counterfeit.map_or(Ok(()), |vote| Err(format!("{} has not signed {}", vote.signer(), **vote)))
     }
 
     fn check_requests(&mut self, step: &Step<'_, Validator>, requests: &[SignedRequest]) -> Result<(), String> {
-        let is_signed = requests.iter().all(|request| request.signer().0 >= step.nodes && self.is_genuine(step, request));
+        let is_signed = requests.iter().all(|request| request.signer().0 >= step.nodes && step.verify(request));
         ensure(is_signed, "no client has signed one of the requests")
     }
 
@@ -83,7 +72,7 @@ impl Invariant<Validator> for Verified {
         match input {
             Input::Message(_, Message::Proposal(proposal) | Message::Gossip { proposal: Some(proposal), .. }) => {
                 let Proposal { vote, block, .. } = proposal;
-                if vote.block == Some(Digest::of(block)) && vote.height == block.height && self.is_genuine(step, vote) {
+                if vote.block == Some(Digest::of(block)) && vote.height == block.height && step.verify(vote) {
                     self.proposals.insert((step.node, vote.signer(), **vote));
                 }
             }

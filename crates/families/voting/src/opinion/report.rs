@@ -4,7 +4,7 @@ use super::monitor::DECISIONS_CONFIRMED;
 use super::options::{Rule, Settings};
 use super::{Fact, Opinion, Peer, Preference};
 use crate::clients::{Decisions, Request};
-use crate::verdicts::{NO_LEADER, holds_for};
+use crate::verdicts::{NO_LEADER, holds_for, is_planned_liar};
 use quorate::judge::{FALSE_ALARM_RATE, lost_disk};
 use quorate::liveness::lossy_links;
 use quorate::measurements::mean_of;
@@ -59,7 +59,10 @@ impl Declaration for Peer {
         rules.include::<Settings>();
         let few_liars = custom("no more stubborn and lying nodes than k and alpha-confidence tolerate", |scope| {
             let nodes = scope.job.setup.nodes;
-            holds_for(scope, |settings: &Settings| nodes - settings.honest_count <= settings.tolerated_count(nodes))
+            holds_for(scope, |settings: &Settings| {
+                let honest = (0..settings.honest_count).filter(|node| !is_planned_liar(scope, NodeId(*node)));
+                nodes - honest.count() as u32 <= settings.tolerated_count(nodes)
+            })
         });
         let strong = custom("k, alpha-confidence and beta with which chance splits under one run in a million", |scope| {
             let setup = scope.job.setup;

@@ -5,7 +5,7 @@ use super::options::Settings;
 use super::weights::{TOTAL, Weights, format_percent, to_share};
 use super::{Fact, Motion, Voter};
 use crate::clients::{Decisions, Request, Response};
-use crate::verdicts::{NO_LEADER, holds_for};
+use crate::verdicts::{NO_LEADER, holds_for, is_planned_liar};
 use quorate::judge::{lost_disk, overdue};
 use quorate::liveness::{TOLERATED_LOSS, lossy_links};
 use quorate::measurements::mean_of;
@@ -100,7 +100,9 @@ fn measure(run: &RunView<'_, Voter>, results: &ChunkMap<Motion, PassedValues>, l
 }
 
 fn attacker_is_below(scope: &Scope<'_>, limit: fn(&Weights) -> u64) -> bool {
-    holds_for(scope, |settings: &Settings| settings.weights.sum(|node| settings.is_attacker(node)) < limit(&settings.weights))
+    holds_for(scope, |settings: &Settings| {
+        settings.weights.sum(|node| settings.is_attacker(node) || is_planned_liar(scope, node)) < limit(&settings.weights)
+    })
 }
 
 fn is_liar(run: &RunView<'_, Voter>, node: NodeId) -> bool {
