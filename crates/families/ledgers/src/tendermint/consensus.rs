@@ -11,6 +11,10 @@ use quorate_byzantine::vote::Digest;
 /// Indexed by [`Step`].
 pub(super) const STEP_TIMEOUTS: [Timeout; 3] = [Timeout::Propose, Timeout::Prevote, Timeout::Precommit];
 
+/// Finding a round's proposer takes a step for each round, so a liar must not name any round. A validator that really lags this far
+/// catches up by the votes, and then asks for the proposal.
+const ROUNDS_AHEAD_MAX: u32 = 1_000;
+
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct HeightState {
     pub(super) round: u32,
@@ -116,6 +120,7 @@ impl Validator {
         let Proposal { vote, block, prevotes } = &proposal;
         let expected = Vote { height: self.height(), round: vote.round, step: Step::Propose, block: Some(Digest::of(block)) };
         let is_authentic = **vote == expected
+            && vote.round <= self.current.round.saturating_add(ROUNDS_AHEAD_MAX)
             && vote.signer() == self.rotation.proposer(&ctx.options().stakes, vote.round)
             && self.verify_and_store(ctx, vote);
         if !is_authentic || self.current.proposals.iter().any(|known| known.vote == *vote) {

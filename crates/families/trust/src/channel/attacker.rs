@@ -20,6 +20,8 @@ pub(crate) struct Attacker {
 impl Attacker {
     pub(super) fn intercept(&mut self, ctx: &mut Ctx<'_>, message: Message) {
         match &message {
+            // A false address can name this node, which would relay the message to itself forever.
+            _ if message.recipient() == ctx.node() => return,
             Message::Hello(ends, share) if strikes(ctx, Attack::Impersonate) => self.impersonate(ctx, *ends, *share),
             Message::Accept(transcript) if transcript.session.initiator.is_own(ctx) => {
                 let finish = Message::Finish(Record::seal(ctx, transcript.session, 1, FORGED_COMMAND), ctx.sign(**transcript));
