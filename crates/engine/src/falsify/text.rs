@@ -75,16 +75,20 @@ fn differing_parts(before: &str, after: &str, name: &str) -> Option<[String; 2]>
         true => texts[0][..common_start].iter().rposition(|letter| "[{".contains(*letter)).unwrap_or(0),
         false => texts[0][..common_start].iter().rposition(is_delimiter).map_or(0, |index| index + 1),
     };
+    let label = format!("{name}: ");
     let cut = |text: &Vec<char>| {
+        // If the cut starts at the changed field, a later difference is only the signature that the change has broken.
+        let is_at_field = text[start..].iter().collect::<String>().trim_start().starts_with(&label);
+        let end_min = if is_at_field { common_start } else { text.len() - common_end };
         let mut depth = 0;
         let mut is_end = |index: &usize| {
-            let is_end = *index >= text.len() - common_end && depth <= 0 && ",}])".contains(text[*index]);
+            let is_end = *index >= end_min && depth <= 0 && ",}])".contains(text[*index]);
             depth += i32::from("{[(".contains(text[*index])) - i32::from("}])".contains(text[*index]));
             is_end
         };
         let part: String = text[start..(start..text.len()).find(&mut is_end).unwrap_or(text.len())].iter().collect();
         let part = part.trim();
-        let part = part.strip_prefix(name).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(part);
+        let part = part.strip_prefix(&label).unwrap_or(part);
         match part.char_indices().nth(VALUE_CHARACTERS_MAX) {
             Some((end, _)) => format!("{}…", &part[..end]),
             None => part.to_string(),
@@ -105,6 +109,7 @@ mod tests {
             ("A { x: [], y: 5 }", "A { x: [1, 2], y: 5 }", Some(["[]", "[1, 2]"])),
             ("A { x: [1], y: 5 }", "A { x: [1, 1], y: 5 }", Some(["[1]", "[1, 1]"])),
             ("A(B { p: 1, q: 2, r: 3 })", "A(B { p: 2, q: 3, r: 3 })", Some(["p: 1, q: 2", "p: 2, q: 3"])),
+            ("A { x: Red, y: 5 } signed", "A { x: Green, y: 5 } counterfeit", Some(["Red", "Green"])),
             ("Ping", "Pong", Some(["Ping", "Pong"])),
             ("Ping", "Ping", None),
         ] {
