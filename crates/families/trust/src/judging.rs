@@ -25,3 +25,8 @@ pub(crate) fn ensure(holds: bool, flaw: impl Display) -> Result<(), String> {
 pub(crate) fn is_signed_by<A: Actor, T>(step: &Step<'_, A>, signed: &Signed<T>, signer: NodeId) -> bool {
     signed.signer() == signer && step.verify(signed)
 }
+
+/// The mean latency of the slowest link, in ns.
+pub(crate) fn slowest_latency(job: &Job<'_>) -> f64 {
+    job.setup.network.links.iter().map(|link| link.latency.mean()).fold(0.0, f64::max)
+}

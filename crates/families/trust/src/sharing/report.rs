@@ -77,7 +77,7 @@ fn measure(monitor: &SharingMonitor, tested_bytes: f64) -> Measurements {
 fn count_guessed_bytes(run: &RunView<'_, Node>) -> (f64, f64) {
     let (count, mut hits, mut trials) = (run.options.threshold as usize - 1, 0.0, 0.0);
     for (dealing, shares) in run.monitor.stored.iter().filter(|(_, shares)| shares.len() >= count) {
-        // A liar may deal under a false number.
+        // The monitor does not learn all keys of a byzantine owner.
         let Some(Bytes(key)) = run.monitor.keys.get(dealing) else { continue };
         let points: Vec<_> = shares.values().take(count).map(|share| share.to_point()).collect();
         hits += interpolate(&points, key.len()).iter().zip(key).filter(|(guess, byte)| guess == byte).count() as f64;
