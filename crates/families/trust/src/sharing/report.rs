@@ -37,7 +37,8 @@ impl Declaration for Node {
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
-    const SCENARIOS: &'static [&'static str] = &["trust/shares.toml", "trust/shares-survival.toml", "trust/shares-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["trust/shares.toml", "trust/shares-survival.toml", "trust/shares-swarm.toml", "trust/shares-liars-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
