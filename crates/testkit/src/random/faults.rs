@@ -207,7 +207,8 @@ impl Environment<'_> {
             json!({ "delaying": length }),
             json!({ "replaying": probability / 2.0 }),
             json!({ "forging": probability }),
-            json!({ "falsifying": probability }),
+            // Beyond the fault model, a false field may make a protocol panic.
+            if self.tolerance.is_unlimited { json!({ "forging": probability }) } else { json!({ "falsifying": probability }) },
         ])
     }
 
