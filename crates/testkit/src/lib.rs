@@ -10,6 +10,7 @@
 pub mod conformance;
 pub mod golden;
 pub mod planted;
+pub mod random;
 mod scenarios;
 pub mod script;
 mod suite;
@@ -38,6 +39,7 @@ macro_rules! family_tests {
             golden::digests_of_all_scenarios_are_unchanged,
             golden::names_in_scenarios_and_reports_are_unchanged,
             planted::every_planted_mistake_is_caught_by_its_listed_run,
+            random::random_scenarios_have_all_properties,
         }
     };
     ($suite:expr; $($module:ident :: $test:ident,)*) => {

@@ -8,6 +8,10 @@ use std::path::Path;
 
 /// `name` is relative to `scenarios/`. Each of `changes` is a `KEY=VALUE`, as for `--set`.
 pub(crate) fn load(family: &Family, name: &str, changes: &[String]) -> Plan {
+    try_load(family, name, changes).unwrap_or_else(|errors| panic!("{errors}"))
+}
+
+pub(crate) fn try_load(family: &Family, name: &str, changes: &[String]) -> Result<Plan, String> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios").join(name);
     let bytes = fs::read(&path).unwrap_or_else(|error| panic!("scenarios/{name}: {error}"));
     let source = Source { name: format!("scenarios/{name}"), bytes: &bytes };
@@ -19,5 +23,5 @@ pub(crate) fn load(family: &Family, name: &str, changes: &[String]) -> Plan {
         files.add(file, included.display().to_string(), fs::read(&included).map_err(|error| error.to_string()));
     }
     let registry = Registry::new().and_family(family);
-    parse_with(&registry, &source, &overrides, &files).unwrap_or_else(|errors| panic!("{}", errors.plain(&source, &files)))
+    parse_with(&registry, &source, &overrides, &files).map_err(|errors| errors.plain(&source, &files))
 }
