@@ -102,7 +102,8 @@ impl Environment<'_> {
         if !self.tolerance.has(Delays) || !self.dice.one_in(3) {
             return;
         }
-        let service = (latency / self.dice.pick(&[8, 32, 128])).max(4);
+        // An overloaded host makes a run and its repetitions take seconds.
+        let service = (latency / self.dice.pick(&[8, 32, 128])).min(self.duration / 5_000).max(4);
         let mut hosts = json!({ "service": self.latency(service) });
         if self.tolerance.has(Loss) && self.dice.one_in(4) {
             hosts["inbox"] = self.dice.pick(&[2, 8, 32]).into();

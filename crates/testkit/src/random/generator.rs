@@ -17,6 +17,8 @@ use serde_json::{Value, json};
 const ATTEMPTS_MAX: u64 = 100;
 /// This many scenarios in a row share a [`Draw`], which takes longer than a run.
 const TURNS_PER_DRAW: u64 = 3;
+/// A protocol that is idle without faults may repeat its messages in every round with them.
+const ROUNDS_MAX: u64 = 2_000;
 
 pub(super) struct Scenario {
     pub(super) document: Value,
@@ -86,7 +88,10 @@ impl<'a> Generator<'a> {
 
     fn attempt(&self, number: u64, draw: &Draw, dice: &mut Dice) -> Result<Scenario, String> {
         let (base, mut document) = (&self.bases[draw.base], draw.document.clone());
-        let duration = base.duration(self.registry) * dice.pick(&[1, 2, 2, 4]) / 2;
+        let mut duration = base.duration(self.registry) * dice.pick(&[1, 2, 2, 4]) / 2;
+        if let Some(OptionValue::Basic(options::Value::Duration(interval @ 1..))) = draw.plan.options.get("interval") {
+            duration = duration.min(interval.saturating_mul(ROUNDS_MAX));
+        }
         let mut changed_plan = None;
         if dice.one_in(3) {
             let mut changed = document.clone();

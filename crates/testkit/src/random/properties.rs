@@ -56,7 +56,8 @@ impl Trial<'_> {
         }
         match dice.below(SHARE) {
             _ if report.outcome.events > EVENT_COUNT_MAX => {}
-            0 => self.test_copies(&report),
+            0 if dice.one_in(8) => self.test_drawing_copies(),
+            0 => self.test_copies(&report, text),
             1 => self.test_idle_fault(&report, dice),
             2 => self.test_longer_run(&report),
             _ => _ = (report.to_summary(Style::Plain), warnings(plan, &document::source(text), &[])),
@@ -110,8 +111,8 @@ impl Trial<'_> {
     }
 
     /// The copies that `quorate show` writes have the same run.
-    fn test_copies(&mut self, report: &RunReport<'_>) {
-        let Scenario { plan, text, .. } = self.scenario;
+    fn test_copies(&mut self, report: &RunReport<'_>, text: &str) {
+        let plan = report.plan;
         self.count(COPIES);
         let toml = with_defaults(plan, &document::source(text), &[]).expect("the text was parsed before");
         for (format, copy) in [("toml", toml), ("json", plan.to_json().to_string())] {
@@ -125,21 +126,32 @@ impl Trial<'_> {
         }
     }
 
+    /// The same for the scenario with `draw = true`.
+    fn test_drawing_copies(&mut self) {
+        let text = format!("{}draw = true\n", self.scenario.text);
+        let plan = document::parse(self.registry, &text).expect("any scenario without a schedule can draw");
+        if let Some(report) = self.run(&plan, &text) {
+            self.test_copies(&report, &text);
+        }
+    }
+
     /// A further fault that changes nothing changes no verdict. The parser refuses the plainest, such as a loss of 0.
     fn test_idle_fault(&mut self, report: &RunReport<'_>, dice: &mut Dice) {
         let Scenario { plan, document, .. } = self.scenario;
-        let mut faults = vec![
-            ("overlapping-groups", json!({ "at": "0s", "partition": { "groups": ["all", "all"] } })),
-            ("negligible-loss", json!({ "at": "0s", "for": "1ns", "degrade": { "within": "all", "loss": 1e-9 } })),
-            ("empty-moment", json!({ "at": time(plan.duration - 3), "for": "1ns", "partition": { "isolate": 0 } })),
-        ];
+        let mut faults =
+            vec![("negligible-loss", json!({ "at": "0s", "for": "1ns", "degrade": { "within": "all", "loss": 1e-9 } }))];
+        // A nemesis keeps its faults clear of listed partitions and drifts, so those would change its run.
+        if plan.nemesis.is_none() {
+            faults.push(("overlapping-groups", json!({ "at": "0s", "partition": { "groups": ["all", "all"] } })));
+            faults.push(("empty-moment", json!({ "at": time(plan.duration - 3), "for": "1ns", "partition": { "isolate": 0 } })));
+            if plan.clocks.is_empty() && !self.scenario.text.contains("drift =") {
+                faults.push(("no-drift", json!({ "at": "0s", "drift": { "nodes": "all", "ppm": 0 } })));
+            }
+        }
         if let Some(kind) = plan.protocol.kinds.first() {
             let never = json!({ "sent": kind.name, "nth": 1_000_000_000 });
             faults.push(("untriggered-crash", json!({ "when": never, "crash": "there" })));
             faults.push(("untriggered-wipe", json!({ "when": never, "wipe": "there" })));
-        }
-        if plan.clocks.is_empty() && !self.scenario.text.contains("drift =") {
-            faults.push(("no-drift", json!({ "at": "0s", "drift": { "nodes": "all", "ppm": 0 } })));
         }
         let (name, fault) = dice.pick(&faults);
         let mut document = document.clone();
