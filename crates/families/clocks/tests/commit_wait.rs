@@ -49,6 +49,22 @@ fn a_later_bad_clock_does_not_excuse_a_mistake() {
     assert!(verdict(&(SUITE.protocol_named("commit-wait").run)(&job).unwrap(), "linearizable").starts_with("violation"));
 }
 
+#[test]
+fn invariants_catch_mistakes_in_single_steps() {
+    let cases = [
+        ("half-wait", "commit-wait", 1_500, "stamps-bound-time"),
+        ("read-during-wait", "commit-wait", 1_100, "stamps-bound-time"),
+        ("read-no-uncertainty", "read-restart", 1_001, "versions-visible"),
+    ];
+    for (variant, uncertainty, read_ms, check) in cases {
+        let options = SUITE.options_with("commit-wait", &[("epsilon", ms(100)), ("uncertainty", Choice(uncertainty))]);
+        let (setup, workload) = (with_offsets(&[100, 50], 2), write_then_read(1_000, read_ms));
+        let job = Job { variant, ..job(&setup, &options, &workload) };
+        let report = (SUITE.protocol_named("commit-wait").run)(&job).unwrap();
+        assert!(verdict(&report, check).starts_with("violation"), "{variant}: {}", verdict(&report, check));
+    }
+}
+
 /// The peers are at the edge of their bound, and half a round trip adds 10 ms.
 #[test]
 fn an_error_of_three_bounds_can_go_unnoticed() {

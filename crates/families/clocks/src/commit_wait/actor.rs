@@ -2,6 +2,7 @@
 
 use super::bounded_clock::{self, BoundedClock, Status};
 use super::disks::{DurableVersions, OnDisk};
+use super::invariants::{STAMPS_BOUND_TIME, StampsBoundTime, VERSIONS_VISIBLE, VersionsVisible};
 use super::message::{Fact, Message, Timer, Version};
 use super::options::{Settings, Uncertainty};
 use super::shard::{Shard, choose_stamp};
@@ -63,7 +64,11 @@ impl Actor for Server {
     type Response = Response;
     type Monitor = DurableVersions;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[
+        ActionCheck::durable_promises::<OnDisk>(),
+        ActionCheck::invariant::<StampsBoundTime>(STAMPS_BOUND_TIME.name, STAMPS_BOUND_TIME.summary),
+        ActionCheck::invariant::<VersionsVisible>(VERSIONS_VISIBLE.name, VERSIONS_VISIBLE.summary),
+    ];
 
     fn new(_: NodeId, _: u32, _: &Settings) -> Server {
         Server { clock: BoundedClock::default(), shard: Shard::default(), forwarded: Pending::new(Timer::Resend) }

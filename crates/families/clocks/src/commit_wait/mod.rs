@@ -15,6 +15,7 @@ mod actor;
 mod anomalies;
 mod bounded_clock;
 mod disks;
+mod invariants;
 mod message;
 mod options;
 mod report;
@@ -24,6 +25,7 @@ use actor::Server;
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::judge::LINEARIZABLE;
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 
 pub(crate) const PROTOCOL: Protocol = Protocol::on_shared_engine::<Server>();
@@ -41,10 +43,10 @@ impl Declaration for Server {
     /// Empty because `report` checks linearizability, which is promised only while the clocks keep their bounds.
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = &[LINEARIZABLE, report::EXTERNAL_CONSISTENCY, report::ALARMS_SOUND];
-    const TIMED_CHECKS: &'static [&'static str] = &["external-consistency", "alarms-sound"];
+    const TIMED_CHECKS: &'static [&'static str] = &["external-consistency", "alarms-sound", "stamps-bound-time"];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Writes, &["external-consistency"]),
-        (Cases::Answers, &["alarms-sound"]),
+        (Cases::Answers, &["alarms-sound", "stamps-bound-time", "versions-visible"]),
         (Cases::Facts(&["alarm"]), &["alarms-sound"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
@@ -60,6 +62,11 @@ impl Declaration for Server {
         "course/ticket.toml",
         "museum/read-no-uncertainty.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        options::declare_promises(rules);
+    }
 
     fn fault_model(_: &Settings, _: u32) -> FaultModel {
         FaultModel::CRASH_RECOVERY.without(FaultClass::ClockJumps)

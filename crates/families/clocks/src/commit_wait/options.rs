@@ -1,8 +1,9 @@
 //! The options and planted mistakes of `commit-wait`.
 
 use super::report::{ALARMS_SOUND, EXTERNAL_CONSISTENCY};
-use crate::assumptions::all_have_bounds;
-use quorate::options::conditions::{Condition, custom, is_not};
+use crate::assumptions::{all_have_bounds, drift_within_bound, may_exceed_bound};
+use quorate::options::OptionRules;
+use quorate::options::conditions::{Condition, Scope, custom, is, is_not};
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
@@ -81,6 +82,28 @@ impl Settings {
     pub(super) fn bad_clocks_max(&self) -> usize {
         self.peers as usize / 2
     }
+}
+
+pub(super) fn declare_promises(rules: &mut OptionRules) {
+    rules.promise(&["linearizable"], is_not("uncertainty", "ignore"));
+    rules.promise(&["external-consistency"], is("uncertainty", "commit-wait"));
+    rules.promise(
+        &["linearizable", "external-consistency", "stamps-bound-time"],
+        custom("clocks that keep their bounds", |scope| count_bad_clocks(scope) == 0),
+    );
+    rules.promise(&["alarms-sound", "stamps-bound-time"], drift_within_bound());
+    rules.promise(
+        &["alarms-sound"],
+        custom("at least twice as many peers as clocks that exceed their bounds", |scope| {
+            2 * count_bad_clocks(scope) <= (scope.number("peers") as usize).min(scope.job.setup.nodes as usize - 1)
+        }),
+    );
+}
+
+/// The number of clocks that may exceed their bound during the run.
+fn count_bad_clocks(scope: &Scope<'_>) -> usize {
+    let setup = scope.job.setup;
+    (0..setup.nodes).filter(|node| may_exceed_bound(setup, NodeId(*node), scope.number("epsilon") as Nanos)).count()
 }
 
 fn lacks_bounds() -> Condition {

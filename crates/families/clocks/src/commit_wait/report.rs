@@ -2,12 +2,13 @@
 
 use super::actor::Server;
 use super::anomalies::{self, Anomalies, Reversal};
+use super::invariants::{STAMPS_BOUND_TIME, VERSIONS_VISIBLE};
 use super::message::Fact;
 use super::options::Uncertainty;
 use crate::assumptions::excess_drift;
 use crate::ns::Ns;
 use quorate::history::history;
-use quorate::judge::{LINEARIZABLE, judge_linearizable, lost_disk, truncate_history};
+use quorate::judge::{LINEARIZABLE, byzantine_node, judge_linearizable, lost_disk, truncate_history};
 use quorate::measurements::ratio;
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
@@ -60,6 +61,12 @@ pub(super) fn report(run: &RunView<'_, Server>, report: &mut Report) {
     ];
     report.metrics = measure(run, outcome, &anomalies);
     report.judge_first(findings);
+    let outcome = &report.outcome;
+    let broken_trust = byzantine_node(outcome).or(lost_disk(outcome));
+    let wrong_time = bad_clocks.first().map(BadClock::describe);
+    let wrong_time = wrong_time.or_else(|| excess_drift(run.job.setup, outcome, run.options.drift_ppm, outcome.ended));
+    report.excuse(&[STAMPS_BOUND_TIME, VERSIONS_VISIBLE], broken_trust);
+    report.excuse(&[STAMPS_BOUND_TIME], wrong_time);
     report.evidence = run.details_if_requested(|| {
         json!({
             "stale_reads": anomalies.stale_reads.len(),

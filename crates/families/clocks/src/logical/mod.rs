@@ -14,6 +14,8 @@ mod stamp;
 use crate::object::Timestamps;
 use actor::Process;
 pub(crate) use options::Mistake;
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_not;
 use quorate::prelude::*;
 
 pub(crate) const PROTOCOL: Protocol = Protocol::on_shared_engine::<Process>();
@@ -43,6 +45,11 @@ impl Declaration for Process {
         "course/photos.toml",
         "museum/hlc-unbounded.toml",
     ];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        rules.promise(&["clock-condition"], is_not("clock", "physical"));
+    }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);

@@ -2,12 +2,15 @@
 
 use super::actor::Node;
 use super::message::{Fact, Reading};
-use super::options::{Algorithm, COORDINATOR};
-use crate::assumptions::excess_drift;
+use super::options::{Algorithm, COORDINATOR, Settings};
+use crate::assumptions::{drift_within_bound, excess_drift, may_exceed_bound};
 use crate::estimate::Interval;
 use crate::ns::Ns;
+use quorate::options::OptionRules;
+use quorate::options::conditions::custom;
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
+use quorate_engine::setup::Setup;
 use quorate_engine::trace::list_briefly;
 
 pub(super) const ERROR_BOUNDED: CheckInfo = CheckInfo::new(
@@ -73,11 +76,43 @@ fn broken_assumption(run: &RunView<'_, Node>, outcome: &Outcome, until: Time) ->
     if falsetickers.len() > settings.falsetickers_max() {
         return Some(format!("too many servers exceeded their own bound ({})", list_briefly(falsetickers)));
     }
-    if setup.network.links.iter().any(|link| link.latency.quantile(LEAST_QUANTILE) < settings.min_delay as f64) {
+    if has_faster_link(setup, settings.min_delay as f64) {
         return Some("a link can be faster than min-delay".to_string());
     }
     if !run.byzantine_nodes.is_empty() {
         return Some("a node was byzantine".to_string());
     }
     excess_drift(setup, outcome, settings.drift_ppm, until)
+}
+
+fn has_faster_link(setup: &Setup, delay_ns: f64) -> bool {
+    setup.network.links.iter().any(|link| link.latency.quantile(LEAST_QUANTILE) < delay_ns)
+}
+
+pub(super) fn declare_promises(rules: &mut OptionRules) {
+    let mut promise = |needs| rules.promise(&[ERROR_BOUNDED.name], needs);
+    promise(drift_within_bound());
+    promise(custom("no link that is faster than min-delay", |scope| {
+        !has_faster_link(scope.job.setup, scope.number("min-delay"))
+    }));
+    promise(custom("servers that keep their own bounds; with NTP, a majority of them", |scope| {
+        Settings::from_job(scope.job)
+            .is_ok_and(|settings| count_bad_servers(&settings, scope.job.setup) <= settings.falsetickers_max())
+    }));
+    promise(custom("a timeout above the round trip", |scope| {
+        scope.job.setup.network.links.iter().all(|link| 2.0 * link.latency.quantile(0.99) < scope.number("timeout"))
+    }));
+    promise(custom("at least 2 nodes", |scope| scope.job.setup.nodes >= 2));
+    let has_sources = custom("no more minsources than servers that keep their bounds", |scope| {
+        Settings::from_job(scope.job).is_ok_and(|settings| {
+            let good_count = settings.servers as usize - count_bad_servers(&settings, scope.job.setup);
+            settings.algorithm != Algorithm::Ntp || settings.minsources as usize <= good_count
+        })
+    });
+    rules.promise(&[ERROR_BOUNDED.name, "clock.unsynchronised", "clock.error_final"], has_sources);
+}
+
+fn count_bad_servers(settings: &Settings, setup: &Setup) -> usize {
+    let servers = (0..settings.servers).map(NodeId).filter(|node| settings.is_server(*node));
+    servers.filter(|node| may_exceed_bound(setup, *node, settings.server_error)).count()
 }

@@ -53,6 +53,7 @@ impl Declaration for Node {
         "clocks/ntp.toml",
         "clocks/ntp-swarm.toml",
         "clocks/sync-swarm.toml",
+        "clocks/error-bound-swarm.toml",
         "course/watch.toml",
         "museum/wall-clock-duration.toml",
         "museum/chrony-step-limit.toml",
@@ -61,6 +62,7 @@ impl Declaration for Node {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Settings>();
         rules.add_caution(options::find_too_few_servers);
+        bound::declare_promises(rules);
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
