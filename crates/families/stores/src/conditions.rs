@@ -23,3 +23,18 @@ pub(crate) fn job_has_operation(job: &Job<'_>, is_kind: fn(&ClientOperation) -> 
     job.workload.iter().any(|operation| is_kind(&operation.ask))
         || job.setup.populations.iter().any(|population| weight(&population.mix) > 0)
 }
+
+/// Whether every client waits at least this long for an answer, over all its attempts.
+pub(crate) fn clients_wait(scope: &Scope<'_>, duration_ns: f64) -> bool {
+    scope.job.setup.populations.iter().all(|population| {
+        let retrying = population.retries.map(|retries| retries.attempt_timeout.saturating_mul(retries.attempts.into()));
+        population.timeout.into_iter().chain(retrying).all(|patience| patience as f64 >= duration_ns)
+    })
+}
+
+/// A read may wait for another read's fetch and then for its own. Each can time out at the shared cache, and in every attempt.
+pub(crate) fn clients_outwait_fetches() -> Condition {
+    custom("clients that wait at least 2 * (retries + 2) * timeout", |scope| {
+        clients_wait(scope, 2.0 * (scope.number("retries") + 2.0) * scope.number("timeout"))
+    })
+}

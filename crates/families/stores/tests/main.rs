@@ -2,6 +2,7 @@
 
 mod adaptive;
 mod cache;
+mod invariants;
 mod multi_region;
 mod quorum_store;
 mod sharded;

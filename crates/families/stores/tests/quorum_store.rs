@@ -9,7 +9,7 @@ use quorate_lab::run::{RunReport, Verify, run_seed};
 use quorate_lab::text::{Files, Override, Source, parse_with};
 
 /// `changes` are separated by spaces, and each is as for `--set`. A leading dot stands for the protocol's options.
-fn load(scenario: &str, changes: &str) -> Result<Plan, String> {
+pub(crate) fn load(scenario: &str, changes: &str) -> Result<Plan, String> {
     let bytes = std::fs::read(format!("{}/../../../scenarios/{scenario}.toml", env!("CARGO_MANIFEST_DIR"))).unwrap();
     let (source, files) = (Source { name: scenario.to_string(), bytes: &bytes }, Files::default());
     let prefix = |change: &str| if change.starts_with('.') { "protocol.quorum-store" } else { "" };
@@ -27,7 +27,7 @@ fn run(plan: &Plan, seed: u64) -> RunReport<'_> {
     run_seed(plan, seed, Verify::IfExpected).unwrap_or_else(|failure| panic!("{failure}"))
 }
 
-fn verdict(plan: &Plan, seed: u64, check: &str) -> Verdict {
+pub(crate) fn verdict(plan: &Plan, seed: u64, check: &str) -> Verdict {
     run(plan, seed).checks.iter().find(|other| other.name == check).unwrap().verdict.clone()
 }
 
@@ -43,6 +43,29 @@ fn reads_are_fresh_exactly_if_r_and_w_exceed_n() {
         let is_refuted = unpromised_violation(&verdict).is_some_and(|text| text.contains("R + W <= N"));
         assert!(if r + w > n { verdict == Verdict::Ok } else { is_refuted }, "N {n}, R {r}, W {w}: {verdict:?}");
     }
+}
+
+#[test]
+fn a_regional_ballot_can_commit_a_compare_and_set_that_then_reports_failure() {
+    let text = r#"
+        schema = 1
+        name = "mixed-serial-levels"
+        duration = "740ms"
+        nodes = 6
+        regions = { ireland = "0..3", canada = "3..6" }
+        protocol.quorum-store = { heartbeats = true, interval = "300ms", read-level = "local-serial", strategy = "network-topology" }
+        network = { latency = { lognormal = { median = "3ms", p99 = "40ms" } }, duplication = 0.02 }
+        [[workload.clients]]
+        count = 6
+        sends = [
+            { at = "517ms", client = 1, to = 2, cas = 0 },
+            { at = "520ms", to = 4, read = 0 },
+            { at = "600ms", client = 5, to = 1, read = 0 },
+        ]"#;
+    let source = Source { name: "mixed".to_string(), bytes: text.as_bytes() };
+    let plan = parse_with(&Registry::new().and_family(&quorate_stores::FAMILY), &source, &[], &Files::default()).ok().unwrap();
+    let verdict = verdict(&plan, 15, "written");
+    assert!(unpromised_violation(&verdict).is_some_and(|text| text.contains("local-serial")), "{verdict:?}");
 }
 
 #[test]

@@ -1,14 +1,20 @@
 //! What the messages and replies of `adaptive-store` promise to be on disk, and which of them only a leader may send.
 
 use super::actor::Node;
+use super::invariants::{PATHS_KEPT, PathsKept};
 use super::message::{Message, Record, Update};
 use super::options::Settings;
+use crate::log_claims::{LogClaims, VERSIONS_TRUE};
 use quorate::prelude::*;
 use quorate_consensus::raft::actions as raft;
 use quorate_engine::actions::Reply;
 
-pub(super) const CHECKS: &[ActionCheck<Node>] =
-    &[ActionCheck::durable_promises::<OnDisk>(), ActionCheck::leader_actions::<Claims>()];
+pub(super) const CHECKS: &[ActionCheck<Node>] = &[
+    ActionCheck::durable_promises::<OnDisk>(),
+    ActionCheck::leader_actions::<Claims>(),
+    ActionCheck::invariant::<LogClaims<i64>>(VERSIONS_TRUE.name, VERSIONS_TRUE.summary),
+    ActionCheck::invariant::<PathsKept>(PATHS_KEPT.name, PATHS_KEPT.summary),
+];
 
 #[derive(Clone, Default)]
 struct OnDisk {

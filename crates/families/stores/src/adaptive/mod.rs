@@ -8,16 +8,22 @@
 mod accounts;
 mod actions;
 mod actor;
+mod invariants;
 mod message;
 mod modes;
 mod options;
 mod report;
 
+use crate::log_claims::VERSIONS_TRUE;
+use crate::resending::{enough_patience, slow_round_trip_ns};
+use crate::steps::excuse_lies_and_lost_disks;
 use crate::sums;
 use actor::Node;
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::machine::Request;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{above, custom};
 use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
@@ -35,7 +41,8 @@ impl Declaration for Node {
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
     const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Answers, &["never-overdrawn", "deposits-visible"]),
+        (Cases::Answers, &["never-overdrawn", "deposits-visible", "paths-kept"]),
+        (Cases::Records, &["versions-true"]),
         (Cases::Writes, &["counted-once"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
@@ -58,7 +65,27 @@ impl Declaration for Node {
         }
     }
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.promise(&["strong-keys-linearizable"], above("strong-keys", 0));
+        rules.promise(&["answered"], enough_patience());
+        rules.promise(
+            &["answered", "adaptive.behind"],
+            custom(
+                "an unreachable-after of at least 3 intervals, so that one late or lost version does not cut a node off",
+                |scope| scope.number("unreachable-after") >= 3.0 * scope.number("interval"),
+            ),
+        );
+        rules.promise(
+            &["answered", "converges", "counted-once"],
+            custom("an election-min of at least 2 heartbeats and a slow round trip", |scope| {
+                scope.number("election-min") >= 2.0 * scope.number("heartbeat") + slow_round_trip_ns(scope)
+            }),
+        );
+    }
+
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);
+        excuse_lies_and_lost_disks(report, &[VERSIONS_TRUE, invariants::PATHS_KEPT]);
     }
 }

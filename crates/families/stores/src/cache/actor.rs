@@ -1,6 +1,7 @@
 //! A node of `cache`: its state, and the dispatch of events to its parts.
 
 use super::expiry::Times;
+use super::invariants::{AGES_BOUNDED, AgesBounded, VersionsRespected};
 use super::message::Msg;
 use super::monitor::{FetchMonitor, OnDisk};
 use super::options::{DATABASE, Invalidation, Settings};
@@ -12,6 +13,7 @@ use super::writes::Dirty;
 use crate::caching::database::{Database, Record};
 use crate::caching::deadlines::{Deadline, Deadlines};
 use crate::caching::feed::{Feed, Notice};
+use crate::caching::invalidations::VERSIONS_RESPECTED;
 use crate::caching::level::Level;
 use crate::caching::{Event, Tier, Write};
 use quorate::objects::register::{Request, Response};
@@ -76,7 +78,11 @@ impl Actor for CacheNode {
     type Response = Response;
     type Monitor = FetchMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[
+        ActionCheck::durable_promises::<OnDisk>(),
+        ActionCheck::invariant::<VersionsRespected>(VERSIONS_RESPECTED.name, VERSIONS_RESPECTED.summary),
+        ActionCheck::invariant::<AgesBounded>(AGES_BOUNDED.name, AGES_BOUNDED.summary),
+    ];
 
     fn new(_: NodeId, _: u32, options: &Settings) -> CacheNode {
         let checks_leases = options.checks_leases();

@@ -16,6 +16,7 @@
 
 mod actor;
 mod expiry;
+mod invariants;
 mod message;
 mod mistake;
 mod monitor;
@@ -28,8 +29,14 @@ mod shared;
 mod tasks;
 mod writes;
 
+use crate::caching::invalidations::VERSIONS_RESPECTED;
+use crate::conditions::clients_outwait_fetches;
+use crate::steps::excuse_lies_and_lost_disks;
 use actor::CacheNode;
+use invariants::AGES_BOUNDED;
 pub(crate) use mistake::Mistake;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{above, custom, is, is_not, is_on};
 use quorate::prelude::*;
 
 /// The protocol's entry in the registry.
@@ -46,9 +53,9 @@ impl Declaration for CacheNode {
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("node 0 is its only database");
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
-    const TIMED_CHECKS: &'static [&'static str] = &["bounded-staleness"];
+    const TIMED_CHECKS: &'static [&'static str] = &["bounded-staleness", "ages-bounded"];
     const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Reads, &["bounded-staleness", "stays-invalidated"]),
+        (Cases::Reads, &["bounded-staleness", "stays-invalidated", "versions-respected", "ages-bounded"]),
         (Cases::Answers, &["coherent"]),
         (Cases::Messages(&["read"]), &["one-fetch", "fetches-end"]),
         (Cases::Writes, &["nothing-lost"]),
@@ -67,6 +74,7 @@ impl Declaration for CacheNode {
         "stores/cache-service.toml",
         "stores/cache-swarm.toml",
         "stores/cache-bound-swarm.toml",
+        "stores/cache-write-back-swarm.toml",
         "museum/cache-remote-ts.toml",
         "museum/cache-stale-set.toml",
         "museum/cache-stampede.toml",
@@ -78,7 +86,24 @@ impl Declaration for CacheNode {
         true
     }
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        rules.promise(&["cache.unanswered_reads"], clients_outwait_fetches());
+        rules.promise(&["bounded-staleness"], above("max-staleness", 0));
+        rules.promise(
+            &["bounded-staleness", "ages-bounded"],
+            custom("clocks that drift by at most drift-ppm", |scope| {
+                options::allows_for_drift(scope.job.setup, scope.number("drift-ppm") as i64)
+            }),
+        );
+        rules.promise(&["bounded-staleness", "stays-invalidated", "nothing-lost"], is_not("writes", "write-back"));
+        rules.promise(&["stays-invalidated", "coherent"], is("invalidation", "reliable").and(is_on("leases")));
+    }
+
     fn report(run: &RunView<'_, CacheNode>, report: &mut Report) {
         report::report(run, report);
+        excuse_lies_and_lost_disks(report, &[VERSIONS_RESPECTED, AGES_BOUNDED]);
+        let drifts_more = !options::allows_for_drift(run.job.setup, run.options.drift_ppm.into());
+        report.excuse(&[AGES_BOUNDED], drifts_more.then_some("a clock drifts by more than drift-ppm"));
     }
 }

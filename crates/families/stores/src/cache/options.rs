@@ -4,6 +4,8 @@ use super::Mistake;
 use crate::caching::eviction::Eviction;
 use quorate::options::conditions::{Condition, above, custom};
 use quorate::prelude::*;
+use quorate_engine::fault::Fault;
+use quorate_engine::setup::Setup;
 use quorate_engine::time::format_duration;
 
 pub(super) const DATABASE: NodeId = NodeId(0);
@@ -144,6 +146,15 @@ impl Settings {
     pub(super) fn l2_owner(&self, key: u32) -> Option<NodeId> {
         key.checked_rem(self.l2_nodes).map(|share| NodeId(1 + share))
     }
+}
+
+pub(super) fn allows_for_drift(setup: &Setup, drift_ppm: i64) -> bool {
+    const PPB_PER_PPM: i64 = 1_000;
+    let usual = setup.clocks.iter().flat_map(|clocks| clocks.nodes.iter()).map(|node| setup.usual_drift(node));
+    let injected =
+        setup.faults.iter().filter_map(|scheduled| if let Fault::Drift(_, ppb) = scheduled.fault { Some(ppb) } else { None });
+    let wander_ppb = setup.clocks.iter().filter_map(|clocks| Some(clocks.wander?.amplitude_ppb)).max().unwrap_or(0);
+    usual.chain(injected).all(|ppb| ppb.abs() + wander_ppb <= drift_ppm * PPB_PER_PPM)
 }
 
 fn has_caches() -> Condition {

@@ -4,7 +4,7 @@ use super::Tier;
 use quorate::prelude::*;
 
 /// A recipient that acknowledged nothing for a whole period is probably down, and gets only this many repeats.
-const PROBES_MAX: usize = 8;
+pub(super) const PROBES_MAX: usize = 8;
 
 /// Tells one tier of a node that a key has reached a version.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]

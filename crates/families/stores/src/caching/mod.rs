@@ -6,6 +6,7 @@ pub(crate) mod database;
 pub(crate) mod deadlines;
 pub(crate) mod eviction;
 pub(crate) mod feed;
+pub(crate) mod invalidations;
 pub(crate) mod level;
 pub(crate) mod metrics;
 pub(crate) mod observer;

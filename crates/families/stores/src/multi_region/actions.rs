@@ -1,12 +1,18 @@
 //! What the messages and replies of `multi-region` promise to be on disk.
 
 use super::actor::Replica;
-use super::message::{Message, Update};
+use super::invariants::{QUORUMS_HEARD, QuorumsHeard};
+use super::message::{Change, Message, Update};
 use super::options::Settings;
+use crate::log_claims::{LogClaims, VERSIONS_TRUE};
 use quorate::prelude::*;
 use quorate_engine::actions::Reply;
 
-pub(super) const CHECKS: &[ActionCheck<Replica>] = &[ActionCheck::durable_promises::<OnDisk>()];
+pub(super) const CHECKS: &[ActionCheck<Replica>] = &[
+    ActionCheck::durable_promises::<OnDisk>(),
+    ActionCheck::invariant::<LogClaims<Change>>(VERSIONS_TRUE.name, VERSIONS_TRUE.summary),
+    ActionCheck::invariant::<QuorumsHeard>(QUORUMS_HEARD.name, QUORUMS_HEARD.summary),
+];
 
 #[derive(Clone, Default)]
 struct OnDisk {

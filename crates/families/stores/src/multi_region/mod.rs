@@ -6,18 +6,24 @@
 
 mod actions;
 mod actor;
+mod invariants;
 mod message;
 mod options;
 mod report;
 mod values;
 mod write_order;
 
+use crate::log_claims::VERSIONS_TRUE;
+use crate::resending::enough_patience;
+use crate::steps::excuse_lies_and_lost_disks;
 use crate::sums;
 use actor::Replica;
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::judge;
 use quorate::machine::Request;
+use quorate::options::OptionRules;
+use quorate::options::conditions::{is, is_not};
 use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Replica>();
@@ -36,8 +42,12 @@ impl Declaration for Replica {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
-    const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Reads, &["regional-reads", "global-reads"]), (Cases::Writes, &["counted-once"])];
+    const CASES: &'static [CasesOfChecks] = &[
+        (Cases::Reads, &["regional-reads", "global-reads"]),
+        (Cases::Writes, &["counted-once"]),
+        (Cases::Answers, &["quorums-heard"]),
+        (Cases::Records, &["versions-true"]),
+    ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "stores/multi-region.toml",
@@ -69,7 +79,16 @@ impl Declaration for Replica {
         if options.object().has_values() { HistoryAdapter { model: Model::Register, ..adapter } } else { adapter }
     }
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.promise(&["regional-reads", "global-reads"], is_not("merge", "lww-wall-clock"));
+        rules.promise(&["global-reads"], is("writes", "all").or(is("writes", "quorum").and(is("reads", "confirmed"))));
+        rules.promise(&["linearizable"], is("merge", "lww").and(is_not("writes", "local")).and(is("reads", "confirmed")));
+        rules.promise(&["answered"], enough_patience());
+    }
+
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {
         report::report(run, report);
+        excuse_lies_and_lost_disks(report, &[VERSIONS_TRUE, invariants::QUORUMS_HEARD]);
     }
 }

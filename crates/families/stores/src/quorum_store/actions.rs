@@ -1,12 +1,21 @@
 //! What the answers of a replica promise to be on its disk.
 
 use super::actor::Node;
+use super::invariants::coordinators::QuorumsHeard;
+use super::invariants::grace::GraceKept;
+use super::invariants::replicas::NothingForgotten;
+use super::invariants::{GRACE_KEPT, NOTHING_FORGOTTEN, QUORUMS_HEARD};
 use super::message::{Message, Record};
 use super::options::Settings;
 use super::paxos::Ballot;
 use quorate::prelude::*;
 
-pub(super) const CHECKS: &[ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
+pub(super) const CHECKS: &[ActionCheck<Node>] = &[
+    ActionCheck::durable_promises::<OnDisk>(),
+    ActionCheck::invariant::<NothingForgotten>(NOTHING_FORGOTTEN.name, NOTHING_FORGOTTEN.summary),
+    ActionCheck::invariant::<QuorumsHeard>(QUORUMS_HEARD.name, QUORUMS_HEARD.summary),
+    ActionCheck::invariant::<GraceKept>(GRACE_KEPT.name, GRACE_KEPT.summary),
+];
 
 #[derive(Clone, Default)]
 struct OnDisk(ChunkMap<u32, Highest>);

@@ -49,7 +49,7 @@ pub(super) fn judge(
     let skipped = excuses.linearizable.map(|reason| Finding::not_judged(format!("not promised because {reason}")));
     [
         (CONVERGES, converges),
-        (WRITTEN, find(&find_unwritten_value).into_finding()),
+        (WRITTEN, find(&find_unwritten_value).into_finding().unless(excuses.written)),
         (NOTHING_LOST, nothing_lost),
         (FRESH_READS, limit(find(&|key| find_stale_read(run.options, key)).into_finding(), excuses.fresh_reads)),
         (LINEARIZABLE, skipped.unwrap_or_else(|| judge_linearizable(history))),

@@ -9,12 +9,13 @@
 //! | strict and sloppy quorums, timeouts, read repair | `round` |
 //! | compare-and-set ("lightweight transactions") | `paxos` |
 //! | the log, tombstones; hinted handoff, anti-entropy | `replica`; `repair` |
-//! | what the options guarantee, and the checks | `promises`, `checks`, `serial_reads` |
+//! | what the options guarantee, and the checks | `rules`, `promises`; `checks`, `serial_reads`, `invariants` |
 
 mod actions;
 mod actor;
 mod checks;
 mod coordinator;
+mod invariants;
 mod key_history;
 mod level;
 mod message;
@@ -29,9 +30,12 @@ mod repair;
 mod replica;
 mod round;
 mod row;
+mod rules;
 mod serial_reads;
 
+use crate::steps::excuse_lies_and_lost_disks;
 use actor::Node;
+use invariants::{GRACE_KEPT, NOTHING_FORGOTTEN, QUORUMS_HEARD};
 use object::{Registers, Request};
 pub(crate) use options::Mistake;
 use options::{Settings, Versioning};
@@ -55,9 +59,11 @@ impl Declaration for Node {
     const GUARANTEES: &'static [&'static str] = &[];
     const ADDED_EVENTS: &'static [&'static str] = &["hint-expired", "withheld", "heartbeat"];
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
+    const TIMED_CHECKS: &'static [&'static str] = &["grace-kept"];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Requests, &["converges"]),
-        (Cases::Answers, &["written"]),
+        (Cases::Answers, &["written", "quorums-heard"]),
+        (Cases::Records, &["nothing-forgotten", "grace-kept"]),
         (Cases::Writes, &["nothing-lost"]),
         (Cases::Reads, &["fresh-reads"]),
     ];
@@ -79,6 +85,7 @@ impl Declaration for Node {
         "stores/quorum-store-swarm.toml",
         "stores/quorum-store-eventual-swarm.toml",
         "stores/quorum-store-cas-swarm.toml",
+        "stores/quorum-store-regions-swarm.toml",
         "operations/alerts.toml",
         "museum/quorum-rw-le-n.toml",
         "museum/abd-no-writeback.toml",
@@ -87,9 +94,7 @@ impl Declaration for Node {
     ];
 
     fn declare_rules(rules: &mut OptionRules) {
-        rules.include::<Settings>();
-        rules.add_caution(options::find_read_at_any);
-        rules.add_caution(options::find_serial_write_level);
+        rules::declare(rules);
     }
 
     fn fault_model(options: &Settings, _: u32) -> FaultModel {
@@ -119,6 +124,9 @@ impl Declaration for Node {
         let history = quorate::history::history(&object::HISTORY_WITH_SIBLINGS, run, &report.outcome.operations);
         let keys = key_history::KeyHistory::of_run(run, &report.outcome);
         report.judge_all(checks::judge(run, &report.outcome, &keys, &history));
+        excuse_lies_and_lost_disks(report, &[NOTHING_FORGOTTEN, QUORUMS_HEARD, GRACE_KEPT]);
+        let clocks_differ = promises::clocks_differ(run.job.setup, &report.outcome);
+        report.excuse(&[GRACE_KEPT], clocks_differ.then_some("the clocks are not exact"));
         report.metrics = metrics::measure(run, &keys, &history, report);
         report.evidence = run.details_if_requested(|| {
             let Settings { placement, .. } = run.options;

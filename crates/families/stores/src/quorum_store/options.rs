@@ -258,7 +258,7 @@ fn has_spare_nodes() -> Condition {
     })
 }
 
-fn has_cas() -> Condition {
+pub(super) fn has_cas() -> Condition {
     custom("compare-and-set in the workload", |scope| has_operation(scope, is_cas, |mix| mix.cas))
 }
 
@@ -276,7 +276,7 @@ fn forgets_versions() -> Condition {
     has_removes().or(is_any("versioning", &["version-vector", "dotted"]))
 }
 
-fn has_removes() -> Condition {
+pub(super) fn has_removes() -> Condition {
     custom("removes in the workload", |scope| {
         has_operation(scope, |operation| matches!(operation, ClientOperation::Remove { .. }), |mix| mix.removes)
     })

@@ -35,7 +35,7 @@ impl fmt::Debug for Ballot {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub(super) struct Proposal {
-    value: Row,
+    pub value: Row,
     pub ballot: Ballot,
     /// The last write of each coordinator that led to this state. A coordinator runs one operation on a key at a time, so after
     /// a lost ballot this tells it whether a rival has completed its write.

@@ -5,16 +5,18 @@ use super::key_history::{Access, KeyHistory};
 use super::level::Quorum;
 use super::message::Fact;
 use super::options::{ReadRepair, Versioning};
+use super::rules::{are_mixed, has_inexact_clock_groups, moves_clocks};
 use quorate::prelude::*;
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::Outcome;
+use quorate_engine::setup::Setup;
 
 /// The reason why a guarantee is not promised; `None` if it is.
 pub(super) type Excuse = Option<&'static str>;
 
 pub(super) struct Excuses {
     pub converges: Excuse,
+    pub written: Excuse,
     pub nothing_lost: Excuse,
     pub fresh_reads: Excuse,
     pub linearizable: Excuse,
@@ -30,12 +32,17 @@ impl Excuses {
         let fresh_reads = disjoint_quorums.or(nothing_lost);
         Excuses {
             converges: (!run.run.options.anti_entropy).then_some("anti-entropy is off").or(run.withheld_tombstone()),
+            written: run.mixed_paxos(),
             nothing_lost,
             fresh_reads,
             linearizable: fresh_reads.or_else(|| run.non_atomic_operations()),
             serial_reads_settle: run.regional_paxos().or(nothing_lost),
         }
     }
+}
+
+pub(super) fn clocks_differ(setup: &Setup, outcome: &Outcome) -> bool {
+    has_inexact_clock_groups(setup) || outcome.faults().changes().iter().any(|(_, fault)| moves_clocks(fault))
 }
 
 struct Circumstances<'a> {
@@ -65,20 +72,13 @@ impl Circumstances<'_> {
         self.run.facts.iter().any(|(_, _, fact)| is_meant(fact))
     }
 
-    fn clocks_differ(&self) -> bool {
-        let mut groups = self.run.job.setup.clocks.iter();
-        groups.any(|group| {
-            [group.offset_ns, group.drift_ppb] != [Spread::ZERO; 2] || group.wander.is_some() || group.jumps.is_some()
-        }) || self.had_fault(|fault| matches!(fault, Fault::ClockJump(..) | Fault::Drift(..)))
-    }
-
     fn lost_disk(&self) -> Excuse {
         let has_loss = self.had_fault(|fault| matches!(fault, Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Leave(_)));
         has_loss.then_some("a disk lost durable records")
     }
 
     fn expired_tombstone(&self) -> Excuse {
-        let may_expire = self.run.options.gc_grace <= self.outcome.ended.0 || self.clocks_differ();
+        let may_expire = self.run.options.gc_grace <= self.outcome.ended.0 || clocks_differ(self.run.job.setup, self.outcome);
         let has_purged = self.had_fact(|fact| matches!(fact, Fact::Purged { .. }));
         (may_expire && has_purged).then_some("a tombstone was purged after gc-grace").or(self.withheld_tombstone())
     }
@@ -99,6 +99,12 @@ impl Circumstances<'_> {
     fn regional_paxos(&self) -> Excuse {
         let placement = &self.run.options.placement;
         self.serial_quorums().any(|quorum| !quorum.overlaps(quorum, placement)).then_some("each region runs its own Paxos")
+    }
+
+    /// A regional ballot can commit the value of a global one that its coordinator then finds, and takes for a rival's.
+    fn mixed_paxos(&self) -> Excuse {
+        let is_mixed = are_mixed(self.serial_quorums(), &self.run.options.placement);
+        is_mixed.then_some("serial and local-serial operations share the ballots of a key")
     }
 
     fn disjoint_quorums(&self) -> Excuse {
@@ -125,7 +131,7 @@ impl Circumstances<'_> {
         let is_tie = |pair: &[Access<'_>]| pair[0].end < pair[1].begin && pair[0].invoked == pair[1].invoked;
         if !relies_on_clocks {
             None
-        } else if self.clocks_differ() {
+        } else if clocks_differ(self.run.job.setup, self.outcome) {
             Some("the last writer wins by clocks that differ")
         } else {
             self.keys

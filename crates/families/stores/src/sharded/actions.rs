@@ -1,12 +1,17 @@
 //! What the messages of `sharded-store` promise to be on disk.
 
 use super::actor::Node;
+use super::invariants::{COMMITS_UNANIMOUS, CommitsUnanimous, KEYS_HELD_ONCE, KeysHeldOnce};
 use super::message::{Attempt, ControllerRecord, Message, Record, ShardRecord, Step, StepId};
 use super::options::Settings;
 use quorate::machine::Response;
 use quorate::prelude::*;
 
-pub(super) const CHECKS: &[ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
+pub(super) const CHECKS: &[ActionCheck<Node>] = &[
+    ActionCheck::durable_promises::<OnDisk>(),
+    ActionCheck::invariant::<KeysHeldOnce>(KEYS_HELD_ONCE.name, KEYS_HELD_ONCE.summary),
+    ActionCheck::invariant::<CommitsUnanimous>(COMMITS_UNANIMOUS.name, COMMITS_UNANIMOUS.summary),
+];
 
 #[derive(Clone, Default)]
 struct OnDisk {

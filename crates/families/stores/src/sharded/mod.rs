@@ -11,6 +11,7 @@ mod actions;
 mod actor;
 mod by_shard;
 mod controller;
+mod invariants;
 mod message;
 mod migration;
 mod options;
@@ -19,10 +20,13 @@ mod report;
 mod router;
 mod shard;
 
+use crate::resending::enough_patience;
+use crate::steps::excuse_lies_and_lost_disks;
 use actor::Node;
 pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::machine::{self, Request};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate_engine::workload::AdminCommand;
 
@@ -40,7 +44,11 @@ impl Declaration for Node {
     /// Empty because `report` builds the history once, for the check and for the metrics.
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Writes, &["keys-kept"])];
+    const CASES: &'static [CasesOfChecks] = &[
+        (Cases::Writes, &["keys-kept"]),
+        (Cases::Records, &["keys-held-once"]),
+        (Cases::Messages(&["commit", "abort"]), &["commits-unanimous"]),
+    ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const PARTS: &'static [PartTable] = &[by_shard::SHARDS];
     const SCENARIOS: &'static [&'static str] = &[
@@ -68,7 +76,13 @@ impl Declaration for Node {
         }
     }
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Settings>();
+        rules.promise(&["answered"], enough_patience());
+    }
+
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);
+        excuse_lies_and_lost_disks(report, &[invariants::KEYS_HELD_ONCE, invariants::COMMITS_UNANIMOUS]);
     }
 }

@@ -3,6 +3,7 @@
 use super::Mistake;
 use super::caches::{Caller, OpenCall};
 use super::databases::Promise;
+use super::invariants::VersionsRespected;
 use super::message::Msg;
 use super::monitor::OnDisk;
 use super::options::Settings;
@@ -10,6 +11,7 @@ use crate::caching::database::{Database, Record, raise_version};
 use crate::caching::deadlines::{Deadline, Deadlines};
 use crate::caching::eviction::Eviction;
 use crate::caching::feed::{Feed, Notice};
+use crate::caching::invalidations::VERSIONS_RESPECTED;
 use crate::caching::level::Level;
 use crate::caching::observer::Observer;
 use crate::caching::{Event, Tier, Write};
@@ -51,7 +53,10 @@ impl Actor for TaoNode {
     type Response = Response;
     type Monitor = Observer;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[
+        ActionCheck::durable_promises::<OnDisk>(),
+        ActionCheck::invariant::<VersionsRespected>(VERSIONS_RESPECTED.name, VERSIONS_RESPECTED.summary),
+    ];
 
     fn new(_: NodeId, _: u32, options: &Settings) -> TaoNode {
         let new_cache = |capacity| Level::new(capacity, Eviction::Lru, !options.has(Mistake::StaleFill));

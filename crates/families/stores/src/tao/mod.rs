@@ -11,14 +11,20 @@
 mod actor;
 mod caches;
 mod databases;
+mod invariants;
 mod layout;
 mod message;
 mod monitor;
 mod options;
 mod report;
 
+use crate::caching::invalidations::VERSIONS_RESPECTED;
+use crate::conditions::clients_outwait_fetches;
+use crate::steps::excuse_lies_and_lost_disks;
 use actor::TaoNode;
 pub(crate) use options::Mistake;
+use quorate::options::OptionRules;
+use quorate::options::conditions::is_on;
 use quorate::prelude::*;
 
 /// The protocol's entry in the registry.
@@ -37,7 +43,7 @@ impl Declaration for TaoNode {
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
     const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Reads, &["read-your-writes", "stays-invalidated"]),
+        (Cases::Reads, &["read-your-writes", "stays-invalidated", "versions-respected"]),
         (Cases::Answers, &["coherent"]),
         (Cases::Writes, &["nothing-lost"]),
     ];
@@ -49,7 +55,14 @@ impl Declaration for TaoNode {
         true
     }
 
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<options::Settings>();
+        rules.promise(&["cache.unanswered_reads"], clients_outwait_fetches());
+        rules.promise(&["read-your-writes"], is_on("track-writes"));
+    }
+
     fn report(run: &RunView<'_, TaoNode>, report: &mut Report) {
         report::report(run, report);
+        excuse_lies_and_lost_disks(report, &[VERSIONS_RESPECTED]);
     }
 }
