@@ -6,8 +6,10 @@ use quorate_engine::collections::CompactSort;
 
 /// The stretches between neighbouring ends of intervals, in ascending order: (start, end, number of intervals that cover it).
 fn coverage(intervals: &[Interval]) -> Vec<(Ns, Ns, usize)> {
+    // An answer that was meant for another node can give a negative round trip, and so an empty interval.
+    let intervals = intervals.iter().filter(|one| one.error >= Ns::ZERO);
     // A start sorts before an end at the same time, because intervals include their ends.
-    let mut edges: Vec<(Ns, bool)> = intervals.iter().flat_map(|one| [(one.earliest(), false), (one.latest(), true)]).collect();
+    let mut edges: Vec<(Ns, bool)> = intervals.flat_map(|one| [(one.earliest(), false), (one.latest(), true)]).collect();
     edges.compact_sort();
     let mut count = 0;
     let stretches = edges.windows(2).map(|pair| {
@@ -31,4 +33,15 @@ pub(crate) fn tolerant_intersection(intervals: &[Interval], false_count: usize) 
     let mut possible = coverage(intervals);
     possible.retain(|(_, _, count)| *count >= true_count);
     Some(Interval::between(possible.first()?.0, possible.last()?.1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_empty_interval_covers_nothing() {
+        let [empty, real] = [(0, -5), (100, 10)].map(|(time, error)| Interval { time: Ns(time), error: Ns(error) });
+        assert_eq!(tolerant_intersection(&[empty, real], 1), Some(real));
+    }
 }
