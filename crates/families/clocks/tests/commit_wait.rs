@@ -89,7 +89,10 @@ fn a_read_after_the_alarm_waits_for_a_write_that_was_stamped_in_the_future() {
     let jump = |at_ms, by_ms: i64| fault_at(at_ms, Fault::ClockJump(single_node(0), by_ms * MS));
     let setup = Setup { faults: vec![jump(100, 5_000), jump(1_500, -5_000)], ..with_offsets(&[0, 0, 0], 8) };
     for reaction in ["stop", "correct"] {
-        let report = run(&[("on-violation", Choice(reaction))], &setup, &write_then_read(200, 1_100));
+        let mut report = run(&[("on-violation", Choice(reaction))], &setup, &write_then_read(200, 1_100));
+        let stamps = verdict(&report, "stamps-bound-time");
+        assert!(stamps.starts_with("not-judged: violated") && stamps.contains("off by 5s"), "{stamps}");
+        report.checks.retain(|check| check.name != "stamps-bound-time");
         assert_passed(&report, reaction);
         assert_eq!(report.outcome.operations[1].completed().unwrap().0 / MILLISECOND, 5_410, "{reaction}");
     }

@@ -38,3 +38,10 @@ pub(crate) fn clients_outwait_fetches() -> Condition {
         clients_wait(scope, 2.0 * (scope.number("retries") + 2.0) * scope.number("timeout"))
     })
 }
+
+/// One message carries all that a replica has missed, and a link drops a message that is longer than its queue every time.
+pub(crate) fn links_carry_long_messages() -> Condition {
+    custom("links without a limit on their queue, since a repair is one message of any length", |scope| {
+        scope.job.setup.network.links.iter().all(|link| link.bandwidth.is_none_or(|bandwidth| bandwidth.queue_bytes.is_none()))
+    })
+}

@@ -14,6 +14,7 @@ mod modes;
 mod options;
 mod report;
 
+use crate::conditions::links_carry_long_messages;
 use crate::log_claims::VERSIONS_TRUE;
 use crate::resending::{enough_patience, slow_round_trip_ns};
 use crate::steps::excuse_lies_and_lost_disks;
@@ -68,6 +69,7 @@ impl Declaration for Node {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
         rules.promise(&["strong-keys-linearizable"], above("strong-keys", 0));
+        rules.promise(&["converges", "counted-once"], links_carry_long_messages());
         rules.promise(&["answered"], enough_patience());
         rules.promise(
             &["answered", "adaptive.behind"],

@@ -13,6 +13,7 @@ mod report;
 mod values;
 mod write_order;
 
+use crate::conditions::links_carry_long_messages;
 use crate::log_claims::VERSIONS_TRUE;
 use crate::resending::enough_patience;
 use crate::steps::excuse_lies_and_lost_disks;
@@ -84,6 +85,7 @@ impl Declaration for Replica {
         rules.promise(&["regional-reads", "global-reads"], is_not("merge", "lww-wall-clock"));
         rules.promise(&["global-reads"], is("writes", "all").or(is("writes", "quorum").and(is("reads", "confirmed"))));
         rules.promise(&["linearizable"], is("merge", "lww").and(is_not("writes", "local")).and(is("reads", "confirmed")));
+        rules.promise(&["converges", "counted-once"], links_carry_long_messages());
         rules.promise(&["answered"], enough_patience());
     }
 

@@ -5,7 +5,7 @@ use super::level::Quorum;
 use super::object::Request;
 use super::options::{self, ReadRepair, Settings, Versioning, has_cas, has_removes};
 use super::placement::Placement;
-use crate::conditions::has_operation;
+use crate::conditions::{has_operation, links_carry_long_messages};
 use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, custom, is_on};
 use quorate::prelude::*;
@@ -18,6 +18,7 @@ pub(super) fn declare(rules: &mut OptionRules) {
     rules.add_caution(options::find_read_at_any);
     rules.add_caution(options::find_serial_write_level);
     rules.promise(&["converges"], is_on("anti-entropy"));
+    rules.promise(&["converges"], links_carry_long_messages());
     rules.promise(
         &["converges"],
         custom("no compaction-delay for a tombstone that expires within the run", |scope| {
