@@ -49,6 +49,22 @@ fn a_later_bad_clock_does_not_excuse_a_mistake() {
     assert!(verdict(&(SUITE.protocol_named("commit-wait").run)(&job).unwrap(), "linearizable").starts_with("violation"));
 }
 
+#[test]
+fn invariants_catch_mistakes_in_single_steps() {
+    let cases = [
+        ("half-wait", "commit-wait", 1_500, "stamps-bound-time"),
+        ("read-during-wait", "commit-wait", 1_100, "stamps-bound-time"),
+        ("read-no-uncertainty", "read-restart", 1_001, "versions-visible"),
+    ];
+    for (variant, uncertainty, read_ms, check) in cases {
+        let options = SUITE.options_with("commit-wait", &[("epsilon", ms(100)), ("uncertainty", Choice(uncertainty))]);
+        let (setup, workload) = (with_offsets(&[100, 50], 2), write_then_read(1_000, read_ms));
+        let job = Job { variant, ..job(&setup, &options, &workload) };
+        let report = (SUITE.protocol_named("commit-wait").run)(&job).unwrap();
+        assert!(verdict(&report, check).starts_with("violation"), "{variant}: {}", verdict(&report, check));
+    }
+}
+
 /// The peers are at the edge of their bound, and half a round trip adds 10 ms.
 #[test]
 fn an_error_of_three_bounds_can_go_unnoticed() {
@@ -73,7 +89,10 @@ fn a_read_after_the_alarm_waits_for_a_write_that_was_stamped_in_the_future() {
     let jump = |at_ms, by_ms: i64| fault_at(at_ms, Fault::ClockJump(single_node(0), by_ms * MS));
     let setup = Setup { faults: vec![jump(100, 5_000), jump(1_500, -5_000)], ..with_offsets(&[0, 0, 0], 8) };
     for reaction in ["stop", "correct"] {
-        let report = run(&[("on-violation", Choice(reaction))], &setup, &write_then_read(200, 1_100));
+        let mut report = run(&[("on-violation", Choice(reaction))], &setup, &write_then_read(200, 1_100));
+        let stamps = verdict(&report, "stamps-bound-time");
+        assert!(stamps.starts_with("not-judged: violated") && stamps.contains("off by 5s"), "{stamps}");
+        report.checks.retain(|check| check.name != "stamps-bound-time");
         assert_passed(&report, reaction);
         assert_eq!(report.outcome.operations[1].completed().unwrap().0 / MILLISECOND, 5_410, "{reaction}");
     }
