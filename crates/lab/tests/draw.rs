@@ -145,6 +145,7 @@ fn the_scenario_decides_which_keys_are_drawn() {
             without(&["timeout", "hedge-after", "count", "share"]),
         ),
         ("draw.only = ['workload.clients[1]']", "", &[], "count every keys mix".to_string()),
+        ("draw = { only = [], among.batch = [7] }", "", &[], "batch".to_string()),
         ("draw.only = ['subject', 'hedge']", "hedge = true", &[], "hedge subject".to_string()),
         ("draw = { only = [], among.network.loss = [0.1, 0.2] }", "", &[], "loss".to_string()),
         ("draw = { only = [], among.'network.loss' = [0.1, 0.2] }", "", &["network.loss=0.5"], String::new()),
@@ -241,6 +242,7 @@ fn mistakes_in_the_section_are_explained() {
     for (top, expected) in [
         ("draw = 'yes'", "expected true or false"),
         ("draw.except = ['bach']", "\"bach\" is no key that this scenario can draw; did you mean \"batch\"?"),
+        ("draw = ['nodes']", "write draw.only"),
         ("draw.among.nodes = 3", "expected a list of values to draw from"),
         ("draw.among.nodes = [3, 0]", "the scenario is invalid with this value: nodes: "),
         ("draw.among.'network.los' = [0.1]", "unknown key \"los\""),
@@ -265,4 +267,21 @@ fn the_nodes_follow_drawn_options_that_describe_them() {
     let plans = drawn_plans(&parse_valid(text));
     let plan = plans.iter().find(|plan| plan.options.integer("service.db.replicas") == 4).unwrap();
     assert_eq!((plan.nodes, &plan.to_json()["nemesis"]["crash"]["nodes"]), (5, &json!("1..5")));
+}
+
+#[test]
+fn a_report_names_a_key_whose_values_were_all_refused() {
+    let plan = parse(&scenario("draw = { only = ['spares'], among.quorum = [1, 2] }", ""), &[]);
+    let results: Vec<_> = (1..=20).map(|seed| run_seed_result(&plan, seed).unwrap()).collect();
+    let summary =
+        quorate_lab::run::summarise(&plan, &results, quorate_lab::expect::StoppingRule::FixedSample).to_summary(Style::Plain);
+    assert!(summary.contains("Drawn        1 of 2 keys; never quorum\n"), "{summary}");
+}
+
+#[test]
+fn shrinking_stays_within_the_promises_that_the_failed_run_keeps() {
+    let plan = parse_valid(include_str!("data/background-repair.toml"));
+    let reduction = reduce(&plan, plan.seed, &ShrinkRequest::default(), &find_in_order).unwrap();
+    let options = &reduction.shrunk.plan.options;
+    assert_eq!(options.choice("read-repair"), "background", "{}", reduction.scenario);
 }

@@ -167,9 +167,14 @@ fn append_protocol_page(text: &mut String, protocol: &'static Protocol) {
     append_section(text, "Checks", protocol.checks.iter().map(|check| (check.name, sentence(check.summary))));
     let rules = protocol.extension().options;
     let subjects =
-        |promise: &Promise| if promise.subjects.is_empty() { "Every check".to_string() } else { promise.subjects.join(", ") };
-    let promises = rules.promises().iter().map(|promise| ("-", format!("{}: needs {}.", subjects(promise), promise.needs)));
-    append_section(text, "Promises: draw = true chooses no values that break one", promises);
+        |promise: &Promise| if promise.subjects.is_empty() { "every check".to_string() } else { promise.subjects.join(", ") };
+    text.extend(
+        (!rules.promises().is_empty())
+            .then_some("\nWhat the guarantees need: draw = true chooses no values that break a promise\n"),
+    );
+    for promise in rules.promises() {
+        append_wrapped(text, "  - ", &format!("For {}: {}.", subjects(promise), promise.needs));
+    }
     let facts = protocol.facts.iter().map(|fact| {
         let leader_note = if fact.leads { " Marks the node as the \"leader\"." } else { "" };
         (fact.name, format!("{}{leader_note}", sentence(fact.summary)))

@@ -79,8 +79,13 @@ impl Trial<'_> {
 /// The promises of the protocol whose conditions the run with this seed does not meet. The plan must draw nothing.
 pub fn broken_promises(plan: &Plan, seed: u64) -> Vec<Promise> {
     let rules = plan.protocol.extension().options;
-    let promises = rules.promises().iter().zip(with_job(plan, seed, |job| satisfied(&rules, plan, job)));
+    let promises = rules.promises().iter().zip(kept_promises(plan, seed));
     promises.filter(|(_, is_kept)| !is_kept).map(|(promise, _)| promise.clone()).collect()
+}
+
+/// For each promise of the protocol, whether the run with this seed meets its condition.
+pub(crate) fn kept_promises(plan: &Plan, seed: u64) -> Vec<bool> {
+    with_job(plan, seed, |job| plan.protocol.extension().options.kept_promises(plan.protocol.options, job))
 }
 
 fn satisfied(rules: &OptionRules, plan: &Plan, job: &Job<'_>) -> Vec<bool> {

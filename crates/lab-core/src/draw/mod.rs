@@ -16,6 +16,7 @@ use crate::text::{Errors, Files, Source, parse_with};
 use admission::Admission;
 #[doc(hidden)]
 pub use admission::broken_promises;
+pub(crate) use admission::kept_promises;
 use change::{Change, Selection, with_options};
 pub(crate) use keys::{DrawableKey, drawable_keys};
 use quorate_engine::attachment::Attachment;

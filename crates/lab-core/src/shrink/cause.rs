@@ -5,14 +5,15 @@ use super::expressions::scenario_with_expressions;
 use super::failure::{Failure, Recurrence, Symptom, run};
 use super::simplify::keep_only_property;
 use super::{FindFirst, Request, remove_idle_clients};
-use crate::draw::DrawnValue;
+use crate::draw::{DrawnValue, kept_promises};
 use crate::expect::VerdictStatus;
 use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::run::{RunFailure, RunReport, status_of_check};
 use crate::schedule::{ScheduleScope, rebuild, with_margins, write_out};
-use crate::text::{ending_fault, scenario_as_written};
+use crate::text::{RIGHT_VARIANT, ending_fault, scenario_as_written};
 use quorate_engine::fault::Fault;
 use quorate_engine::time::Nanos;
+use quorate_harness::options::Promise;
 use serde_json::Value;
 use std::mem::discriminant;
 
@@ -23,6 +24,8 @@ pub(super) struct Cause {
     written: Value,
     /// The values that the seed has drawn.
     pub(super) drawn: Vec<DrawnValue>,
+    /// For each promise of the protocol, whether the small run must keep it. Beyond it, the right protocol fails for a known reason.
+    promises: Vec<bool>,
     pub(super) cures: Vec<Cure>,
     /// Whether the controls are guesses, because no override explains the failure.
     pub(super) is_guessed: bool,
@@ -59,6 +62,7 @@ impl Cause {
         let starts = starting_points(&plan, seed, failure.depends_on_end)?;
         let written = request.source.as_ref().and_then(|source| scenario_as_written(source, request.overrides));
         let mut cause = Cause {
+            promises: promises_about(&plan, seed, &failure.property),
             failure,
             written: written.unwrap_or_default(),
             drawn,
@@ -96,6 +100,11 @@ impl Cause {
         // A fault that has lost its end blocks the system for good, which is another failure.
         let ends_alike =
             count_lasting_faults(&plan.faults) <= self.lasting_faults && (!keeps_duration || plan.duration == self.duration);
+        let keeps_promises =
+            || kept_promises(plan, plan.seed).iter().zip(&self.promises).all(|(is_kept, is_due)| *is_kept || !is_due);
+        if self.promises.contains(&true) && !keeps_promises() {
+            return false;
+        }
         (!depends_on_end || ends_alike) && self.cures.iter().all(|cure| cure.control.fits(plan))
     }
 
@@ -178,6 +187,17 @@ fn starting_points(plan: &Plan, seed: u64, may_stay_random: bool) -> Result<Vec<
         }
     }
     Ok(starts)
+}
+
+/// For each promise, whether the run of the right protocol keeps it, and the failed property depends on it.
+fn promises_about(plan: &Plan, seed: u64, property: &str) -> Vec<bool> {
+    let claim = plan.expectations.iter().find(|expectation| expectation.name == property).map(|expectation| &expectation.claim);
+    let subject = claim.and_then(|claim| claim.check().or(claim.metric().map(|metric| &*metric.name))).unwrap_or(property);
+    let rules = plan.protocol.extension().options;
+    let is_due = |(promise, is_kept): (&Promise, bool)| {
+        is_kept && plan.variant == RIGHT_VARIANT && (promise.subjects.is_empty() || promise.subjects.contains(&subject))
+    };
+    rules.promises().iter().zip(kept_promises(plan, seed)).map(is_due).collect()
 }
 
 fn worst_check(report: &RunReport<'_>) -> VerdictStatus {

@@ -2,6 +2,7 @@
 
 use super::data::parse_any;
 use super::error::ParseResult;
+use super::schema::SCENARIO;
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
 use crate::document::{self, Step};
@@ -20,6 +21,9 @@ const FIXED_KEYS: &[&str] = &["schema", "name", "seed", "branches", "variant", "
 /// Returns `None` if the scenario draws nothing.
 pub(super) fn parse_draws(root: &SpannedValue<'_>, plan: &Plan) -> ParseResult<Option<Draws>> {
     let Some(section) = root.get("draw") else { return Ok(None) };
+    if section.list().is_some() {
+        return Err(section.problem("expected true, false or a table; to choose the keys, write draw.only = [...]"));
+    }
     if !section.is_table() && !section.boolean()? {
         return Ok(None);
     }
@@ -31,6 +35,12 @@ pub(super) fn parse_draws(root: &SpannedValue<'_>, plan: &Plan) -> ParseResult<O
     let except = section.optional("except", |list| parse_patterns(list, root, &drawable))?.unwrap_or_default();
     let mut lists = Vec::new();
     section.get("among").iter().try_for_each(|table| collect_lists(table, "", &mut lists))?;
+    for (key, _) in &mut lists {
+        let option = drawable
+            .iter()
+            .find(|option| option_name(option) == Some(key) && !SCENARIO.iter().any(|top| is_within(key, top.name)));
+        option.into_iter().for_each(|option| key.clone_from(&option.name));
+    }
     let is_chosen = |key: &&DrawableKey| {
         let written: Vec<SpannedValue<'_>> = key.paths.iter().filter_map(|path| find(root, path)).collect();
         let is_named = only.iter().flatten().any(|pattern| names(pattern, key));
@@ -128,6 +138,7 @@ fn collect_lists<'a>(table: &SpannedValue<'a>, prefix: &str, lists: &mut Vec<(St
     for (key, value) in table.entries() {
         match value.list() {
             Some(items) if !items.is_empty() => lists.push((format!("{prefix}{key}"), value)),
+            Some(_) => return Err(value.problem("the list is empty; write the values to draw from")),
             None if value.is_table() => collect_lists(&value, &format!("{prefix}{key}."), lists)?,
             _ => return Err(value.problem(format!("expected a list of values to draw from, found {}", value.describe()))),
         }

@@ -31,9 +31,8 @@ impl Diagram<'_> {
             return Vec::from_iter((!content.is_empty()).then_some(content));
         }
         if let Some(lie) = self.trace.lie(send) {
-            let field = lie.split(' ').next().unwrap_or(lie);
             let is_short = lie.chars().count() <= 2 * CONTENT_LENGTH_MAX;
-            return vec![if is_short { lie.to_string() } else { format!("{field} falsified") }];
+            return [super::labels::FALSIFIED].into_iter().chain(is_short.then_some(lie)).map(String::from).collect();
         }
         let kind = self.trace.kinds[arrow.kind].name.replace('-', " ");
         let ends = [arrow.from, arrow.to].map(|node| node_name(self.trace, node));

@@ -9,6 +9,7 @@ use quorate_engine::collections::ChunkMap;
 const FONT_SIZE: u32 = 12;
 const LINE_HEIGHT: f64 = 14.0;
 const DUPLICATED: &str = "duplicated";
+pub(super) const FALSIFIED: &str = "falsified";
 
 /// The space that a text takes, as (left, top, right, bottom).
 pub(super) type TextBox = (f64, f64, f64, f64);
@@ -180,7 +181,10 @@ impl Diagram<'_> {
 fn arrangements(kind: &str, fields: Vec<String>) -> Vec<Vec<String>> {
     match &fields[..] {
         [] => vec![vec![kind.to_string()]],
-        [only] if only == DUPLICATED => vec![vec![format!("{kind}, {DUPLICATED}")]],
+        [only] if only == DUPLICATED || only == FALSIFIED => vec![vec![format!("{kind}, {only}")]],
+        [first, lie] if first == FALSIFIED => {
+            vec![vec![format!("{kind}, {first}:"), lie.clone()], vec![format!("{kind}, {first}")]]
+        }
         _ => vec![vec![format!("{kind}: {}", fields.join(", "))], [format!("{kind}:")].into_iter().chain(fields).collect()],
     }
 }

@@ -74,7 +74,8 @@ impl Diagram<'_> {
         text.extend(arrow.is_duplicate.then_some(", duplicated by the network"));
         text.extend(arrow.loss.map(|cause| format!(", lost: {}", cause.name())));
         let content = describe_content(self.trace, &self.trace.events[arrow.event], 160);
-        if content.is_empty() { text } else { format!("{text}: {content}") }
+        let lie = crate::describe::describe_lie(self.trace, &self.trace.events[arrow.event]);
+        if content.is_empty() { text + &lie } else { format!("{text}: {content}{lie}") }
     }
 
     pub(super) fn styles(&self) -> Vec<ArrowStyle> {

@@ -9,8 +9,9 @@ use crate::run::MultiRunReport;
 /// The short report names values up to this length in all.
 const SHORT_CHARS_MAX: usize = 140;
 
-/// The full report of many runs counts the draws of at most this many seeds.
+/// The full and the short report of many runs count the draws of at most this many seeds.
 const COUNTED_SEEDS_MAX: u64 = 400;
+const SHORT_COUNTED_SEEDS_MAX: u64 = 64;
 
 /// How many different values of a key it lists.
 const LISTED_VALUES_MAX: usize = 6;
@@ -39,19 +40,33 @@ pub(super) fn section(plan: &Plan) -> Option<Section> {
 
 impl MultiRunReport<'_> {
     pub(super) fn draws_fact(&self) -> Option<(&'static str, String)> {
-        let keys = count_with_noun(self.plan.draws()?.names().count() as u64, "key");
+        self.plan.draws()?;
         let sentence = match self.first_failed_seed.map(|seed| (seed, self.plan.for_seed(seed))) {
-            Some((seed, plan)) if plan.drawn_values().is_empty() => format!("{keys}; seed {seed} runs the scenario as written"),
-            Some((seed, plan)) => format!("{keys}; seed {seed} has {}", abbreviate(plan.drawn_values())),
-            None => format!("{keys}; the metrics mix all drawn scenarios"),
+            Some((seed, plan)) if plan.drawn_values().is_empty() => format!("nothing by seed {seed}"),
+            Some((seed, plan)) => format!("by seed {seed}: {}", abbreviate(plan.drawn_values())),
+            None => self.describe_undrawn_keys()?,
         };
         Some(("Drawn", sentence))
     }
 
-    /// For each key, how many seeds gave it another value, and the first of those values.
-    pub(super) fn draws_section(&self) -> Option<Section> {
+    /// A promise may refuse every value of a key, and the runs then say nothing about it.
+    fn describe_undrawn_keys(&self) -> Option<String> {
+        let seed_count = self.seeds.min(SHORT_COUNTED_SEEDS_MAX);
+        let keys = self.count_draws(seed_count)?;
+        // The keys whose values the scenario lists come last, and matter most.
+        let undrawn: Vec<&str> = keys.iter().rev().filter(|(_, count, _)| *count == 0).map(|(key, ..)| short_key(key)).collect();
+        let all = count_with_noun(keys.len() as u64, "key");
+        let Some((first, others)) = undrawn.split_first() else {
+            return Some(format!("{all}; the metrics mix all drawn scenarios"));
+        };
+        let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+        let seeds = if seed_count < self.seeds { format!(" in the first {seed_count} seeds") } else { String::new() };
+        Some(format!("{} of {all}{seeds}; never {first}{more}", keys.len() - undrawn.len()))
+    }
+
+    /// For each key, how many of the first seeds gave it another value, and those values.
+    fn count_draws(&self, seed_count: u64) -> Option<Vec<(&str, u64, Vec<String>)>> {
         let mut keys: Vec<(&str, u64, Vec<String>)> = self.plan.draws()?.names().map(|key| (key, 0, Vec::new())).collect();
-        let seed_count = self.seeds.min(COUNTED_SEEDS_MAX);
         for seed in (0..seed_count).map(|index| self.first_seed + index) {
             for drawn in self.plan.for_seed(seed).drawn_values() {
                 let Some((_, count, values)) = keys.iter_mut().find(|(key, ..)| *key == drawn.key) else { continue };
@@ -59,6 +74,12 @@ impl MultiRunReport<'_> {
                 values.extend(Some(format_value(&drawn.value)).filter(|value| !values.contains(value)));
             }
         }
+        Some(keys)
+    }
+
+    pub(super) fn draws_section(&self) -> Option<Section> {
+        let seed_count = self.seeds.min(COUNTED_SEEDS_MAX);
+        let keys = self.count_draws(seed_count)?;
         let line = |(key, count, values): (&str, u64, Vec<String>)| {
             let shown = if values.iter().any(|value| value.starts_with('{')) { 1 } else { values.len().min(LISTED_VALUES_MAX) };
             let more = if shown < values.len() { ", …" } else { "" };
@@ -71,8 +92,9 @@ impl MultiRunReport<'_> {
             }
         };
         let note = format!(
-            "Among the first {}. A value does not count if it was refused, or had no effect.",
-            count_with_noun(seed_count, "seed")
+            "Among the first {}. A value does not count if it is invalid, has no effect, or breaks a promise; quorate describe {} lists those.",
+            count_with_noun(seed_count, "seed"),
+            self.plan.protocol.name
         );
         let parts = keys.into_iter().map(line).chain([Part::Paragraph("  ".to_string(), note)]).collect();
         Some(Section { heading: "Seeds that drew each key", parts })

@@ -265,6 +265,21 @@ impl MultiRunReport<'_> {
         self.overview_beside(&parts).with_worst_part(&parts, |name| self.summary_of(name).map(|summary| summary.p50))
     }
 
+    /// Bounds the probability that a check fails, for those that never did.
+    fn describe_bounds_on_failures(&self) -> Option<String> {
+        let promised = self.checks.iter().filter(|check| check.unpromised_violation().is_none());
+        let bounds: Vec<f64> = promised.filter_map(|check| check.failures_below).collect();
+        let highest_below = |limit: f64| bounds.iter().copied().filter(|bound| *bound <= limit).reduce(f64::max);
+        let percent = |bound: f64| numbers::format_number(libm::ceil(bound * 1e4) / 100.0);
+        // A check that few runs have judged must not hide what is known of the others.
+        let usual = highest_below(4.0 * bounds.iter().copied().reduce(f64::min)?)?;
+        let scope = match bounds.iter().filter(|bound| **bound > usual).count() {
+            0 => "each".to_string(),
+            count => format!("each, or {}% for {count} that few runs judged", percent(highest_below(1.0)?)),
+        };
+        Some(format!("{} never failed: failure probability below {}% {scope} (95% confidence)", bounds.len(), percent(usual)))
+    }
+
     fn overview_beside(&self, parts: &PartTables<'_>) -> Overview {
         let findings = self.causes();
         let reason = describe_findings(&findings, self.verdict).unwrap_or_else(|| {
@@ -274,14 +289,7 @@ impl MultiRunReport<'_> {
         let placed = placed.map_or_else(String::new, |node| format!("; first leader placed on {}", locate(self.plan, node)));
         let mut facts = vec![("Protocol", describe_protocol(self.plan) + &placed)];
         facts.extend(self.draws_fact());
-        let bounds =
-            self.checks.iter().filter(|check| check.unpromised_violation().is_none()).filter_map(|check| check.failures_below);
-        let never_failed_count = bounds.clone().count();
-        if let Some(highest_bound) = bounds.reduce(f64::max) {
-            let percent = numbers::format_number(libm::ceil(highest_bound * 1e4) / 100.0);
-            let bound = format!("failure probability below {percent}% each (95% confidence)");
-            facts.push(("Checks", format!("{never_failed_count} never failed: {bound}")));
-        }
+        facts.extend(self.describe_bounds_on_failures().map(|content| ("Checks", content)));
         facts.extend(unpromised_fact(self.checks.iter().filter_map(CheckSummary::unpromised_violation)));
         facts.extend(self.describe_operations().map(|content| ("Operations", content)));
         facts.extend(harm_fact(self.plan, parts, |name, unit| {
