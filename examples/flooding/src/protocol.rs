@@ -1,8 +1,6 @@
 //! Broadcast by flooding: a node that receives a new message sends it to all its neighbours, and resends it until they
 //! acknowledge it.
 
-use quorate::harness::options::OptionRules;
-use quorate::harness::options::conditions::custom;
 use quorate::objects::broadcast::{Broadcast, Request, Response};
 use quorate::prelude::*;
 
@@ -123,16 +121,6 @@ impl Declaration for Node {
 
     const NAME: &'static str = "flooding";
     const SUMMARY: &'static str = "a node sends every new message to all its neighbours";
-
-    /// What the guarantees need. With `draw = true`, a scenario's seeds vary everything else.
-    fn declare_rules(rules: &mut OptionRules) {
-        rules.include::<Settings>();
-        let repeats_often = custom("repeat of at most a thirtieth of the run", |scope| {
-            30.0 * scope.number("repeat") <= scope.job.setup.duration as f64
-        });
-        rules.promise(&["nothing-lost"], repeats_often);
-        rules.allow_any_topology();
-    }
 }
 
 pub const PROTOCOL: Protocol = Protocol::of::<Node>();

@@ -1,8 +1,6 @@
 //! A register replicated with majority quorums, known as ABD (Attiya, Bar-Noy and Dolev, "Sharing memory robustly in
 //! message-passing systems", 1995).
 
-use quorate::harness::options::OptionRules;
-use quorate::harness::options::conditions::custom;
 use quorate::objects::register::{Register, Request, Response};
 use quorate::prelude::*;
 
@@ -132,14 +130,6 @@ impl Declaration for Replica {
 
     const NAME: &'static str = "majority-register";
     const SUMMARY: &'static str = "a register over majorities: reads write back what they return";
-
-    fn declare_rules(rules: &mut OptionRules) {
-        rules.include::<Settings>();
-        let writes_once = custom("clients that do not retry", |scope| {
-            scope.job.setup.populations.iter().all(|clients| clients.retries.is_none())
-        });
-        rules.promise(&["linearizable"], writes_once);
-    }
 }
 
 pub const PROTOCOL: Protocol = Protocol::of::<Replica>();
