@@ -156,3 +156,16 @@ fn impossible_options_are_refused() {
         assert!(matches!(&error, Some(JobError::Options(error)) if error.field == field), "{protocol}, {field}: {error:?}");
     }
 }
+
+#[test]
+fn a_node_refuses_a_handshake_with_itself() {
+    use quorate_lab::text::{Files, Source, parse_with};
+    // With this seed, the liar changes a hello so that n1 is both ends, and reflects the signature of n1 back to it.
+    let text = "schema = 1\nname = 'reflection'\nduration = '20ms'\nnodes = 3\nnetwork.latency = '3ms'\n\
+                protocol.secure-channel = { attack = 'impersonate', signature-bytes = 1 }\n\
+                faults = [{ at = '0s', byzantine = { nodes = 2, behaviour = { falsifying = 0.8 } } }]\n\
+                workload.clients = [{ sends = [{ at = '0s', to = 0, update = 0 }] }]\n";
+    let registry = quorate_harness::registry::Registry::new().and_family(SUITE.family);
+    let plan = parse_with(&registry, &Source { name: String::new(), bytes: text.as_bytes() }, &[], &Files::default()).unwrap();
+    assert_eq!(quorate_lab::run::simulate(&plan, 6).unwrap().violations, []);
+}

@@ -24,6 +24,10 @@ struct Channel {
 
 impl Responder {
     pub(super) fn handle_hello(&mut self, ctx: &mut Ctx<'_>, ends: Ends, initiator: KeyShare) {
+        // Both ends sign the same transcript, so an attacker could reflect this node's signature back to it.
+        if ends.initiator == ctx.node() {
+            return;
+        }
         let offer = self.offers.entry((ends, initiator)).or_insert_with(|| {
             let number = if ctx.options().mistake == Some(Mistake::ReusesKeyShare) { 0 } else { self.share_numbers.next(ctx) };
             let session = Session { initiator, responder: KeyShare::generate(ctx, number) };
