@@ -147,7 +147,10 @@ fn checks_that_depend_on_time_are_not_covered() {
         let output = explore(&folder, &["--set", variant, "--format", "json"]);
         check(&output, status, &[]);
         let report = output.json();
-        assert_eq!(items(&report["checks"]["depend_on_time"])[..], ["dead-instances-expire", "live-instances-listed"]);
+        assert_eq!(
+            items(&report["checks"]["depend_on_time"])[..],
+            ["dead-instances-expire", "live-instances-listed", "announcements-age"]
+        );
         assert_eq!((items(&report["checks"]["whole_runs"]).len(), items(&report["missed_violations"]).len()), (0, missed_count));
         assert_contains(report["not_covered"][0].as_str().unwrap(), &["depend on time", "live-instances-listed"]);
     }

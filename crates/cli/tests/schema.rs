@@ -36,8 +36,9 @@ fn the_schema_rejects_unknown_keys() {
     let mut rejected_count = 0;
     for file in scenario_files() {
         let scenario = read_toml(&file);
-        // The schema cannot list the kinds of message, because a program may have any.
-        for pointer in table_pointers(&scenario, "").into_iter().filter(|pointer| !pointer.ends_with("-by-kind")) {
+        // The schema cannot list the kinds of message, because a program may have any. Nor can it follow the paths in `among`.
+        let is_described = |pointer: &String| !pointer.ends_with("-by-kind") && !pointer.starts_with("/draw/among");
+        for pointer in table_pointers(&scenario, "").into_iter().filter(is_described) {
             let mut changed = scenario.clone();
             changed.pointer_mut(&pointer).unwrap()["no-such-key"] = "1s".into();
             if parser_accepts(&changed, "no-such-key") {

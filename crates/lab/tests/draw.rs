@@ -282,6 +282,13 @@ fn a_report_names_a_key_whose_values_were_all_refused() {
 fn shrinking_stays_within_the_promises_that_the_failed_run_keeps() {
     let plan = parse_valid(include_str!("data/background-repair.toml"));
     let reduction = reduce(&plan, plan.seed, &ShrinkRequest::default(), &find_in_order).unwrap();
-    let options = &reduction.shrunk.plan.options;
-    assert_eq!(options.choice("read-repair"), "background", "{}", reduction.scenario);
+    let broken = |plan: &Plan| -> BTreeSet<String> {
+        let promises = quorate_lab::draw::broken_promises(&plan.for_seed(plan.seed), plan.seed);
+        promises
+            .iter()
+            .filter(|promise| promise.subjects.contains(&"linearizable"))
+            .map(|promise| promise.needs.to_string())
+            .collect()
+    };
+    assert_eq!((broken(&plan).len(), broken(&reduction.shrunk.plan)), (1, broken(&plan)), "{}", reduction.scenario);
 }

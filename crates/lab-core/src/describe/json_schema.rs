@@ -222,11 +222,11 @@ impl TableUses {
 /// Returns how many keys the table under `key` may have. The answer is exactly one if its keys are alternatives, such as the
 /// distributions of a latency.
 fn allowed_key_count(key: &Key) -> KeyCount {
-    // A trigger has no required keys either, but its keys can be combined.
-    let is_trigger = table_identity(child_keys(key)) == table_identity(WHEN);
+    // A trigger and `draw` have no required keys either, but their keys can be combined.
+    let combines_keys = table_identity(child_keys(key)) == table_identity(WHEN) || key.name == "draw";
     let has_alternative_forms = matches!(key.shape, ValueShape::ValueOrTable(_) | ValueShape::Rows(_));
     let has_required_keys = child_keys(key).iter().any(|key| key.required);
-    if has_alternative_forms && !is_trigger && !has_required_keys { KeyCount::ExactlyOne } else { KeyCount::Any }
+    if has_alternative_forms && !combines_keys && !has_required_keys { KeyCount::ExactlyOne } else { KeyCount::Any }
 }
 
 /// Returns the schema of a latency outside the declared keys. It accepts any bare word, as an expression.

@@ -10,6 +10,7 @@ use crate::draw::{DrawableKey, Draws, drawable_keys, short_key};
 use crate::plan::Plan;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
+use quorate_engine::collections::CompactSort;
 use serde_json::Value;
 
 /// Selects all options that take a duration.
@@ -41,6 +42,8 @@ pub(super) fn parse_draws(root: &SpannedValue<'_>, plan: &Plan) -> ParseResult<O
             .find(|option| option_name(option) == Some(key) && !SCENARIO.iter().any(|top| is_within(key, top.name)));
         option.into_iter().for_each(|option| key.clone_from(&option.name));
     }
+    // A copy of the scenario may write them in another order.
+    lists.compact_sort_by_key(|(key, _)| key.clone());
     let is_chosen = |key: &&DrawableKey| {
         let written: Vec<SpannedValue<'_>> = key.paths.iter().filter_map(|path| find(root, path)).collect();
         let is_named = only.iter().flatten().any(|pattern| names(pattern, key));

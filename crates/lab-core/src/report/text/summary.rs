@@ -27,6 +27,7 @@ const FURTHER_EVIDENCE_CHARS_MAX: usize = 140;
 const DRAWING_LINES_MAX: usize = 9;
 const FURTHER_FAILURES_MAX: usize = 2;
 const EXPECTATIONS_MAX: usize = 7;
+const EXPECTATIONS_BESIDE_DRAWS_MAX: usize = 4;
 /// The tables of parts leave room for this many metrics of several runs, if they can.
 const METRIC_ROWS_RESERVED: usize = 4;
 const METRIC_ROWS_MIN: usize = 2;
@@ -377,12 +378,13 @@ impl MultiRunReport<'_> {
         if self.expectations.is_empty() {
             return String::new();
         }
+        let shown_max = if self.plan.draws().is_some() { EXPECTATIONS_BESIDE_DRAWS_MAX } else { EXPECTATIONS_MAX };
         let mut ordered: Vec<_> = self.plan.expectations.iter().zip(&self.expectations).collect();
-        if ordered.len() > EXPECTATIONS_MAX {
+        if ordered.len() > shown_max {
             ordered.compact_sort_by_key(|(_, result)| result.standing == VerdictStatus::Held);
         }
         let mut text = "\n  Expectations\n".to_string();
-        for (expectation, result) in ordered.iter().take(EXPECTATIONS_MAX) {
+        for (expectation, result) in ordered.iter().take(shown_max) {
             let observation = match (result.standing, &expectation.claim) {
                 (_, claim) if claim.event_rate().is_some() => Some(result.observed.clone()),
                 (
@@ -399,7 +401,7 @@ impl MultiRunReport<'_> {
             let line = format!("{}{observation}", one_line(expectation.text.trim()));
             text += &wrap_after(&verdict_mark(style, result.standing), 8, &line);
         }
-        match ordered.len().saturating_sub(EXPECTATIONS_MAX) {
+        match ordered.len().saturating_sub(shown_max) {
             0 => text,
             more => text + &format!("  and {} more\n", format_count(more as u64)),
         }
