@@ -3,7 +3,7 @@
 //! intervals hold jointly at [`LEVEL`]; without it, comparing fifty unchanged metrics would often report a regression.
 
 use crate::metrics::{self, Direction, Unit};
-use crate::report::text::numbers::format_value;
+use crate::numbers::format_value;
 use crate::statistics::{Interval, Moments, Support, hoeffding_interval, is_binary, mean, share_interval};
 use quorate_harness::registry::Registry;
 use serde_json::{Value, json};

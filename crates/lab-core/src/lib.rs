@@ -1,31 +1,49 @@
 //! Parses scenarios into validated [`plan::Plan`]s, runs them and checks the results against the scenario's expectations. This
 //! crate opens no files and uses no threads or clocks: callers pass in bytes, and storage for large results.
 
+// Imports point down, and form no circle; scripts/check-layers tests that.
+mod released;
+
+// Layer: units and numbers
 pub mod arithmetic;
+mod escape;
+pub mod metrics;
+mod numbers;
+pub mod statistics;
+mod suggest;
+pub mod units;
+
+// Layer: a scenario as data
+pub mod expect;
+mod launch;
+mod monitoring;
+pub mod plan;
+
+// Layer: a scenario as text
+mod document;
+pub mod draw;
+mod resolved;
+mod scenario;
+pub mod text;
+
+// Layer: one run and many runs
+pub mod run;
+pub mod schedule;
+
+// Layer: reports and help
+pub mod describe;
+pub mod report;
+
+// Layer: experiments
 #[doc(hidden)]
 pub mod bundle;
 pub mod compare;
-pub mod describe;
-mod document;
-pub mod draw;
-pub mod expect;
 pub mod explore;
 pub mod figures;
 pub mod guide;
-pub mod metrics;
-mod monitoring;
-pub mod plan;
-mod released;
-pub mod report;
-mod resolved;
-pub mod run;
-pub mod schedule;
+mod measure;
 pub mod search;
 pub mod shrink;
-pub mod statistics;
-mod suggest;
 pub mod sweep;
 pub mod table;
-pub mod text;
-pub mod units;
 pub mod why;

@@ -2,6 +2,7 @@
 //! metrics.
 
 use crate::statistics::Support;
+use crate::units::quoted;
 use quorate_harness::registry::{MetricInfo, Nature, Protocol};
 
 #[doc(hidden)]
@@ -215,7 +216,7 @@ pub fn unit_of(protocols: impl IntoIterator<Item = &'static Protocol>, name: &st
         "bytes" => Some(Unit::Bytes),
         _ => None,
     };
-    metric.or_else(filtered_count_unit).or_else(|| Some(crate::monitoring::alert_metric(name)?.ok()?.unit))
+    metric.or_else(filtered_count_unit).or_else(|| alert_unit(name)?.ok())
 }
 
 /// The declared nature of a common metric or of one of the protocol's, also for one of its named tables: `service.goodput(api)`.
@@ -258,6 +259,47 @@ pub fn is_in_every_run(name: &str) -> bool {
 /// Lists a protocol's metrics: the common metrics, the leader metrics if it reports leaders, then its own.
 pub fn for_protocol(protocol: &Protocol) -> impl Iterator<Item = &'static MetricInfo> + use<> {
     COMMON.iter().chain(leader_metrics(protocol)).chain(protocol.metrics)
+}
+
+/// Returns the unit's name in JSON reports and in the metric registry.
+pub(crate) fn unit_name(unit: Unit) -> &'static str {
+    match unit {
+        Unit::Seconds => "s",
+        Unit::Bytes => "bytes",
+        Unit::Ratio => "ratio",
+        Unit::Count => "",
+    }
+}
+
+pub(crate) fn parse_unit(name: &str) -> Option<Unit> {
+    [Unit::Seconds, Unit::Bytes, Unit::Ratio, Unit::Count].into_iter().find(|unit| unit_name(*unit) == name)
+}
+
+/// Each alert has the metrics `alerts.NAME.MEASURE`.
+pub(crate) const ALERT_MEASURES: [(&str, Unit); 5] = [
+    ("fired", Unit::Count),
+    ("false_alarms", Unit::Count),
+    ("missed", Unit::Count),
+    ("time_to_fire", Unit::Seconds),
+    ("firing_time", Unit::Seconds),
+];
+
+/// Splits a metric's name into those of the alert and of the measure.
+pub(crate) fn split_alert_metric(name: &str) -> Option<(&str, &str)> {
+    name.strip_prefix("alerts.").map(|rest| rest.split_once('.').unwrap_or((rest, "")))
+}
+
+/// The unit of a metric whose name begins with `alerts.`. The alert need not exist.
+pub(crate) fn alert_unit(name: &str) -> Option<Result<Unit, String>> {
+    let (alert, wanted) = split_alert_metric(name)?;
+    let found = ALERT_MEASURES.iter().find(|(measure, _)| *measure == wanted);
+    Some(found.map(|(_, unit)| *unit).ok_or_else(|| {
+        format!(
+            "{} is not a metric; write alerts.{alert}.{}",
+            quoted(name),
+            ALERT_MEASURES.map(|(measure, _)| measure).join(", .")
+        )
+    }))
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! Names from version 0.1, kept for existing programs. Each module here holds the aliases that the public module of the same name
-//! re-exports, and each method forwards to its current name. `crates/lab/tests/released.rs` uses the old names.
+//! Released names and paths. Each module here holds the aliases, and the items of higher layers, that the public module of the same
+//! name re-exports. Each method forwards to its current name. `crates/lab/tests/released.rs` uses the old names.
 
 use crate::arithmetic::{Quantity, Rational};
 use crate::expect::{Claim, MetricRef, RunResults, SequentialTest, Statistic, StoppingRule};
@@ -42,6 +42,12 @@ pub(crate) mod run {
 }
 
 pub(crate) mod text {
+    pub use crate::scenario::{
+        BUILT_IN_PREFIX, idle_options, parse_with, parse_with_warnings, risky_options, unused_settings, warnings, with_defaults,
+        with_paths,
+    };
+    pub use crate::table::parse::{is_table, parse_table_file};
+    #[doc(hidden)]
     pub use crate::text::{
         EditingSession as Trace, PathBase as Base, RequiredFile as Needed, SessionTransaction as Transaction,
         parse_edge_list as edge_list, required_files as files_needed,

@@ -9,10 +9,8 @@
 //!
 //! The caller limits the length of the text, which bounds the recursion depth.
 
-use super::quantity::{Dimension, Quantity};
-use super::rational::Rational;
 use super::token::{Cursor, Token, TokenKind};
-use super::{ExpressionError, NameResolver};
+use super::{Dimension, ExpressionError, NameResolver, Quantity, Rational};
 use crate::suggest::did_you_mean;
 use crate::units;
 use std::ops::Range;

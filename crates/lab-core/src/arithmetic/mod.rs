@@ -3,13 +3,11 @@
 
 mod expression;
 mod parameters;
-mod quantity;
-mod rational;
 mod token;
 
+pub use crate::units::quantity::{Dimension, Quantity};
+pub use crate::units::rational::Rational;
 pub use parameters::Parameters;
-pub use quantity::{Dimension, Quantity};
-pub use rational::Rational;
 
 pub(crate) use expression::{FUNCTIONS, evaluate_sum};
 pub(crate) use token::{Cursor, Token, TokenKind, tokenize};

@@ -1,9 +1,8 @@
 //! Stores the evaluated parameters of a scenario. Tracks which parameters are read, so that the parser can report an override
 //! that has no effect.
 
-use super::quantity::Quantity;
 use super::token::Token;
-use super::{ExpressionError, NameResolver};
+use super::{ExpressionError, NameResolver, Quantity};
 use crate::suggest::did_you_mean;
 use quorate_engine::collections::ChunkMap;
 use std::cell::Cell;

@@ -1,11 +1,12 @@
 //! Generates example snippets from the types of the keys. Every candidate is run through the parser, so only valid examples are
 //! shown.
 
-use super::keys::child_keys;
-use super::layout;
+use super::child_keys;
+use crate::resolved::layout;
+use crate::scenario::parse_with;
 use crate::text::schema::types::{Type, ValueType};
 use crate::text::schema::{FAULT, Key, ValueShape};
-use crate::text::{Files, Source, parse_with};
+use crate::text::{Files, Source};
 use quorate_harness::registry::Registry;
 
 /// The size of the cluster in the scenario that validates the examples.

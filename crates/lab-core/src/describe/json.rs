@@ -1,9 +1,9 @@
 //! Serializes the help topics of `quorate describe` as JSON, for use by other programs.
 
 use super::example::{fault_example, latency_example, nemesis_example, topology_example};
-use super::keys::{self, child_keys, meaning_and_default};
-use super::option::option_takes;
+use super::keys;
 use super::topic::{CheckMeaning, Topic};
+use super::{child_keys, meaning_and_default, option_takes};
 use crate::text::schema::Key;
 use quorate_check::checks::CHECKS;
 use quorate_harness::options::{Field, FieldKind};

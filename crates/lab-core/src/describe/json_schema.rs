@@ -1,9 +1,10 @@
 //! Generates a JSON Schema (draft 2020-12) for each file format from the key declarations and the protocol registry, for
 //! completion and validation in editors. The schema rejects unknown keys, but is more lenient about values than the parser.
 
-use super::keys::{child_keys, meaning_and_default, table_identity};
-use super::option::{option_default, option_takes};
+use super::keys::table_identity;
+use super::option::option_default;
 use super::shared_schemas::share_repeated;
+use super::{child_keys, meaning_and_default, option_takes};
 use crate::text::CHOICE_KEY;
 use crate::text::schema::types::ValueType;
 use crate::text::schema::{COMPARISON, FAULT, Key, MUSEUM, SCENARIO, TABLE, ValueShape, WHEN};

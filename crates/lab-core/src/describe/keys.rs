@@ -1,6 +1,7 @@
 //! Flattens the scenario schema into a list of dotted paths such as `faults.partition.groups`.
 
-use crate::text::schema::{Key, SCENARIO, ValueShape};
+use super::{child_keys, meaning_and_default};
+use crate::text::schema::{Key, SCENARIO};
 
 /// A scenario key and its location in the schema.
 #[derive(Clone, Debug)]
@@ -8,18 +9,6 @@ pub struct KeyEntry {
     /// Path from the top level, without list indices: `faults.at`.
     pub path: String,
     pub key: &'static Key,
-}
-
-/// Returns the keys of the table that `key` holds, or an empty slice if it holds no table.
-pub fn child_keys(key: &Key) -> &'static [Key] {
-    match key.shape {
-        ValueShape::Table(keys)
-        | ValueShape::Tables(keys)
-        | ValueShape::TableOrTables(keys)
-        | ValueShape::ValueOrTable(keys)
-        | ValueShape::Rows(keys) => keys,
-        ValueShape::Value | ValueShape::File | ValueShape::Protocol | ValueShape::Names => &[],
-    }
 }
 
 /// Returns all keys in schema order. A table that occurs in several places, such as a latency, is expanded only at its first
@@ -67,14 +56,6 @@ impl KeyEntry {
     /// Returns the default value stated in the key's description, if any.
     pub fn default(&self) -> Option<&'static str> {
         meaning_and_default(self.key).1
-    }
-}
-
-/// Splits a key's description, such as `Probability that a message is lost. Default: 0.`, into meaning and default.
-pub fn meaning_and_default(key: &Key) -> (&'static str, Option<&'static str>) {
-    match key.doc.split_once(" Default: ") {
-        Some((meaning, default)) => (meaning, Some(default.trim_end_matches('.'))),
-        None => (key.doc, None),
     }
 }
 

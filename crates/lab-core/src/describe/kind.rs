@@ -2,8 +2,8 @@
 
 use super::keys::keys;
 use super::topic::{CheckMeaning, Topic};
+use crate::expect::checks::ANSWERED;
 use crate::metrics::{COMMON, leader_metrics};
-use crate::run::ANSWERED;
 use crate::text::schema::{FAULT, Key, LATENCY, NEMESIS, TOPOLOGY};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::model::MODELS;

@@ -2,12 +2,14 @@
 //! on one of the protocol's own scenarios, or else on a partition of five replicas. Trial runs select the base and the checks, so
 //! that the generated scenario passes.
 
-use super::layout::{format_pair, format_scenario, format_tables, format_text};
-use super::option::{option_default, option_takes};
+use super::option::option_default;
+use super::option_takes;
 use crate::expect::VerdictStatus;
 use crate::plan::Plan;
+use crate::resolved::layout::{format_pair, format_scenario, format_tables, format_text};
 use crate::run::{Verify, run_seed};
-use crate::text::{Errors, Files, Source, parse_with, scenario_as_written, warnings};
+use crate::scenario::{parse_with, warnings};
+use crate::text::{Errors, Files, Source, scenario_as_written};
 use quorate_figure::wrap;
 use quorate_harness::options::{Field, FieldKind, table_keys};
 use quorate_harness::registry::{Protocol, Registry};

@@ -1,8 +1,9 @@
 //! A topic is anything that a scenario can name and `quorate describe` can explain. Each topic refers to the declaration that
 //! it documents.
 
-use super::keys::{KeyEntry, meaning_and_default};
+use super::keys::KeyEntry;
 use super::kind::TopicKind;
+use super::meaning_and_default;
 use crate::text::schema::Key;
 use quorate_check::checks;
 use quorate_check::history::model::ModelInfo;

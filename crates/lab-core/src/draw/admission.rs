@@ -1,7 +1,7 @@
 //! Decides whether a drawn scenario may stand in for the written one.
 
+use crate::launch::{validate_options, validation_setup};
 use crate::plan::Plan;
-use crate::run::{validate_options, validation_setup};
 use quorate_engine::setup::Setup;
 use quorate_harness::options::{OptionRules, Promise, Values};
 use quorate_harness::registry::Job;

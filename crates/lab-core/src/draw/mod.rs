@@ -7,44 +7,29 @@ mod admission;
 mod change;
 mod keys;
 mod node_sets;
+mod parse;
 mod values;
 
-use crate::describe::format_inline;
 use crate::document::{self, Step};
-use crate::plan::Plan;
-use crate::text::{Errors, Files, Source, parse_with};
+use crate::plan::{Draws, Plan};
+use crate::resolved::layout::format_inline;
+use crate::text::{Errors, Files, Source, parse_scenario};
 use admission::Admission;
 #[doc(hidden)]
 pub use admission::broken_promises;
 pub(crate) use admission::kept_promises;
 use change::{Change, Selection, with_options};
-pub(crate) use keys::{DrawableKey, drawable_keys};
+use keys::{DrawableKey, drawable_keys};
+pub(crate) use parse::add_draws;
 use quorate_engine::attachment::Attachment;
 use quorate_engine::collections::CompactSort;
 use quorate_harness::options::Values;
-use quorate_harness::registry::Registry;
 use serde_json::Value;
 use std::borrow::Cow;
 use values::Dice;
 
 /// The quarters of the keys that a seed draws, by its remainder modulo 4. The default seed, 1, runs the scenario as written.
 const QUARTERS_DRAWN: [u64; 4] = [3, 0, 1, 2];
-
-/// The keys that the seeds of a scenario draw.
-#[derive(Clone, Debug)]
-pub(crate) struct Draws {
-    /// Those whose values follow from their declarations, as [`DrawableKey::name`] has them.
-    pub(crate) keys: Vec<String>,
-    /// Those whose values the scenario lists.
-    pub(crate) listed: Vec<(String, Vec<Value>)>,
-    pub(crate) registry: Registry,
-}
-
-impl PartialEq for Draws {
-    fn eq(&self, other: &Draws) -> bool {
-        self.keys == other.keys && self.listed == other.listed
-    }
-}
 
 /// A value that a seed has drawn.
 #[derive(Clone, PartialEq, Debug)]
@@ -95,16 +80,6 @@ impl Plan {
     /// The values that [`Plan::for_seed`] has drawn for this plan.
     pub fn drawn_values(&self) -> &[DrawnValue] {
         self.links.settings().draws.get::<Vec<DrawnValue>>().map_or(&[], Vec::as_slice)
-    }
-
-    pub(crate) fn draws(&self) -> Option<&Draws> {
-        self.links.settings().draws.get()
-    }
-
-    pub(crate) fn with_attachment(self, attachment: Attachment) -> Plan {
-        let mut settings = self.links.settings().clone();
-        settings.draws = attachment;
-        Plan { links: self.links.with_settings(settings), ..self }
     }
 }
 
@@ -211,8 +186,8 @@ impl Draws {
             *place = value.clone();
         }
         let text = document.to_string();
-        let mut plan =
-            parse_with(&self.registry, &Source { name: base.name.clone(), bytes: text.as_bytes() }, &[], &Files::of_plan(base))?;
+        let source = Source { name: base.name.clone(), bytes: text.as_bytes() };
+        let (mut plan, _) = parse_scenario(&self.registry, &source, &[], &Files::of_plan(base), &|_, plan| Ok(plan))?;
         plan.share_sampling_tables(base);
         Ok(plan)
     }

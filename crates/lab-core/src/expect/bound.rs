@@ -3,7 +3,7 @@
 use super::{ExpressionError, Scope};
 use crate::arithmetic::{self, Cursor, Dimension, NameResolver, Quantity, Rational, Token};
 use crate::metrics::Unit;
-use crate::text::did_you_mean;
+use crate::suggest::did_you_mean;
 use quorate_engine::time::SECOND;
 use quorate_harness::options::{OptionValue, Value};
 

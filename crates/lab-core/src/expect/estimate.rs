@@ -5,7 +5,7 @@ use super::judge::NO_ANSWERED_OPERATION;
 use super::verdict::{ExpectationVerdict, StoppingRule, VerdictStatus};
 use super::{Comparator, Comparison, MetricRef, Statistic};
 use crate::metrics::{self, Unit};
-use crate::report::text::numbers::count_with_noun;
+use crate::numbers::count_with_noun;
 use crate::statistics::{
     ConfidenceSequence, Interval, Latencies, MeanMethod, MergedLatencies, Moments, OrderStatistics, Quantile, interval_between,
     quantile_ranks, sequential_quantile_ranks, share_interval,

@@ -10,7 +10,7 @@ use super::verdict::{ExpectationVerdict, RunResults, VerdictStatus};
 use super::{Claim, Comparison, ExpressionError, MetricRef, Scope, Statistic, Subject, range};
 use crate::arithmetic::{self, Cursor, Dimension, Rational, Token, TokenKind};
 use crate::metrics::{Unit, nature_of};
-use crate::report::text::numbers::{count_with_noun, format_count};
+use crate::numbers::{count_with_noun, format_count};
 use crate::statistics::{Interval, poisson_interval};
 use quorate_engine::time::SECOND;
 use quorate_harness::registry::Nature;
@@ -122,7 +122,7 @@ impl EventCounts {
 }
 
 pub(super) fn format_rate(per_hour: f64) -> String {
-    format!("{}{PER_HOUR}", crate::report::text::format_value(per_hour, Unit::Count))
+    format!("{}{PER_HOUR}", crate::numbers::format_value(per_hour, Unit::Count))
 }
 
 impl Comparison {

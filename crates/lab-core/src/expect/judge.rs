@@ -66,7 +66,8 @@ impl Claim {
         else {
             return None;
         };
-        crate::run::premature_metric_reason(&metric.name, run).filter(|_| !comparison.accepts(comparison.value_of(run)))
+        crate::expect::checks::premature_metric_reason(&metric.name, run)
+            .filter(|_| !comparison.accepts(comparison.value_of(run)))
     }
 
     /// If a single run cannot decide the claim, returns a noun phrase for the error message, such as "a rate".

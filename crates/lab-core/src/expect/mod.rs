@@ -4,6 +4,7 @@
 //! are unnecessary.
 
 mod bound;
+pub(crate) mod checks;
 mod estimate;
 mod event_rate;
 mod format;

@@ -20,11 +20,10 @@ use super::{
     bound, program, range,
 };
 use crate::arithmetic::{self, Cursor, LENGTH_MAX, NameResolver, Token, TokenKind};
+use crate::expect::checks::is_assertion;
 use crate::metrics::{self, Unit};
-use crate::monitoring::alert_metric;
-use crate::run::assertions::is_assertion;
 use crate::statistics::{LatencyScope, Quantile};
-use crate::text::did_you_mean;
+use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::actor::MessagePurpose;
 use quorate_harness::hosted;
@@ -55,7 +54,7 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
 }
 
 fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
-    scope.protocol.checks.iter().chain([&crate::run::ANSWERED]).map(|check| check.name)
+    scope.protocol.checks.iter().chain([&crate::expect::checks::ANSWERED]).map(|check| check.name)
 }
 
 /// Only the runs of a program know its assertions, so any message is accepted.
@@ -69,7 +68,7 @@ fn find_metric(name: &str, scope: &Scope<'_>) -> Option<&'static MetricInfo> {
 }
 
 fn is_metric(name: &str, scope: &Scope<'_>) -> bool {
-    find_metric(name, scope).is_some() || alert_metric(name).is_some_and(|metric| metric.is_ok())
+    find_metric(name, scope).is_some() || metrics::alert_unit(name).is_some_and(|unit| unit.is_ok())
 }
 
 fn is_known(name: &str, scope: &Scope<'_>) -> bool {
@@ -237,7 +236,8 @@ pub(crate) fn parse_metric(
     {
         return metric;
     }
-    if let Some(metric) = alert_metric(token.text).filter(|_| find_metric(token.text, scope).is_none()) {
+    if let Some(unit) = metrics::alert_unit(token.text).filter(|_| find_metric(token.text, scope).is_none()) {
+        let metric = unit.map(|unit| MetricRef::metric(hosted::intern(token.text), unit));
         return metric.map_err(|message| token.error(message));
     }
     find_metric(token.text, scope).map(to_metric_ref).ok_or_else(|| {

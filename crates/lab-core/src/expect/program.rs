@@ -2,8 +2,8 @@
 
 use super::{ExpressionError, MetricRef};
 use crate::arithmetic::{self, Cursor, Token, TokenKind};
+use crate::expect::checks::is_assertion;
 use crate::metrics::{self, PROGRAM, Unit};
-use crate::run::assertions::is_assertion;
 use quorate_harness::hosted::intern;
 use quorate_harness::options::metric_of_table;
 

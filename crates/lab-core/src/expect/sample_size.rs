@@ -4,7 +4,7 @@ use super::format::{format_value, percent};
 use super::verdict::{StoppingRule, VerdictStatus};
 use super::{Comparator, Comparison, MetricRef, Statistic};
 use crate::metrics;
-use crate::report::text::numbers::format_count;
+use crate::numbers::format_count;
 use crate::statistics::{Moments, Quantile, Support, runs_to_bound, sequential_runs_to_bound, share_interval};
 
 /// Below this number of runs, a sample of identical values gets a warning that other seeds may differ.

@@ -1,8 +1,7 @@
 //! Stores an expectation with its bound already evaluated, so that a sweep can be judged without its scenario or protocol.
 
 use super::{Claim, Comparator, Comparison, Expectation, MetricRef, MetricSource, Statistic, Subject};
-use crate::report::json::unit_name;
-use crate::sweep::parse_unit;
+use crate::metrics::{parse_unit, unit_name};
 use serde_json::{Value, json};
 
 /// Gives the stored name of a check or metric the lifetime of a registered name.

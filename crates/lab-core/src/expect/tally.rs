@@ -3,7 +3,7 @@
 
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Claim, EventCounts, Expectation, MetricRef, Statistic, Subject};
-use crate::run::assertions::is_assertion;
+use crate::expect::checks::is_assertion;
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_harness::judge::{Status, status_of};
 use std::borrow::Cow;

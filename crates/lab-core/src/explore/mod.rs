@@ -8,8 +8,9 @@ mod report;
 mod unjudged;
 
 use crate::expect::{Expectation, VerdictStatus};
+use crate::launch::run_protocol;
 use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, Verify, check_with_protocol, run_protocol, run_seed_with_detail};
+use crate::run::{ReportDetail, RunFailure, Verify, check_with_protocol, run_seed_with_detail};
 use crate::text::explore::{Bounds, bounds_of};
 pub use blocking::Blocking;
 use judge::Judge;

@@ -3,7 +3,7 @@
 use super::plans::Operations;
 use super::{Counterexample, Explored};
 use crate::expect::VerdictStatus;
-use crate::report::text::numbers::{count_with_noun, format_count};
+use crate::numbers::{count_with_noun, format_count};
 use crate::text::explore::{UNSET, explore_json};
 use quorate_engine::explore::{Coverage, Hints, SearchStop};
 use quorate_engine::time::{format_duration, seconds};

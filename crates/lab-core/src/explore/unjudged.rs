@@ -1,8 +1,8 @@
 //! Finds the checks and expectations of a scenario on which a search has no verdict.
 
 use super::Explored;
+use crate::expect::checks::ANSWERED;
 use crate::expect::{Claim, Expectation};
-use crate::run::ANSWERED;
 
 impl Explored {
     /// The checks that depend on time. The search has judged them only at the times that its paths happen to have.

@@ -147,7 +147,8 @@ mod tests {
     use super::*;
     use crate::figures::RunData;
     use crate::run::{Verify, run_seed};
-    use crate::text::{Files, Source, parse};
+    use crate::scenario::parse;
+    use crate::text::{Files, Source};
 
     /// The leader is down for 3 of 10 seconds, and clients send an operation every 20 ms.
     #[test]

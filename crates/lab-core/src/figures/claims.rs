@@ -2,7 +2,7 @@
 
 use super::{Figure, figure, labels, latency, legend_entry, scale_for};
 use crate::metrics::Unit;
-use crate::report::text::numbers::format_count;
+use crate::numbers::format_count;
 use crate::run::Unanswered;
 use crate::table::{Cell, CellVerdict, RowReport, TableReport};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};

@@ -2,8 +2,8 @@
 
 use super::run_data::{RunData, RunGroup};
 use super::{Figure, band_of_runs, figure, format_seed_count};
+use crate::numbers::format_count;
 use crate::plan::Plan;
-use crate::report::text::numbers::format_count;
 use crate::statistics::{Quantile, sorted};
 use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_figure::{Axis, Lane, Mark, Panel, Point, Scale, Series, Unit};

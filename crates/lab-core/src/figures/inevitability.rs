@@ -1,7 +1,7 @@
 //! Plots the share of a failing run's branches that still fail, by the moment of branching, with the run's faults.
 
 use super::{Figure, Width, figure};
-use crate::run::fault_periods::fault_periods;
+use crate::monitoring::fault_periods::fault_periods;
 use crate::statistics::share_interval;
 use crate::why::Inevitability;
 use quorate_engine::time::Time;

@@ -2,11 +2,11 @@
 //! states a large share of unanswered operations.
 
 use super::run_data::{RunData, RunGroup};
-use super::{Figure, error_bar, figure, format_seed_count, is_overloaded, line_name, scale_for};
+use super::{Figure, figure, format_seed_count, is_overloaded, line_name, scale_for};
+use crate::numbers::count_with_noun;
 use crate::plan::Plan;
-use crate::report::text::numbers::count_with_noun;
 use crate::run::Unanswered;
-use crate::statistics::{PooledLatencies, Quantile, Support};
+use crate::statistics::{PooledLatencies, Quantile, Support, error_bar};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, Unit};
 
 /// The maximum number of points in a cumulative distribution. Additional points would not be visible.

@@ -27,10 +27,9 @@ pub use sweep::{
 };
 
 use crate::metrics;
-use crate::report::text::numbers::count_with_noun;
+use crate::numbers::count_with_noun;
 use crate::run::Overloaded;
-use crate::statistics::{Interval, Quantile, Support};
-use crate::table::{Cell, RowReport};
+use crate::statistics::Quantile;
 use quorate_engine::outcome::Digest;
 use quorate_figure::{Mark, NEUTRAL, Panel, Point, Scale, Series};
 
@@ -62,34 +61,6 @@ fn scale_for(series: &[Series], value: fn(&Point) -> f64, log_ratio_min: f64) ->
     let values = || series.iter().flat_map(|series| &series.points).map(value);
     let (smallest, largest) = (values().fold(f64::INFINITY, f64::min), values().fold(0.0, f64::max));
     if smallest > 0.0 && largest > log_ratio_min * smallest { Scale::Log } else { Scale::Linear }
-}
-
-/// Converts an interval to an error bar, whose finite ends lie within `support`. Returns `None` if both ends are infinite.
-fn error_bar(interval: Interval, support: Support) -> Option<(f64, f64)> {
-    let range = match support {
-        Support::Share => Interval { low: 0.0, high: 1.0 },
-        Support::NonNegative => Interval { low: 0.0, high: f64::INFINITY },
-        Support::Real => Interval::UNBOUNDED,
-    };
-    let limit = |end: f64| if end.is_finite() { range.nearest(end) } else { end };
-    (interval != Interval::UNBOUNDED).then(|| (limit(interval.low), limit(interval.high)))
-}
-
-impl RowReport {
-    /// The interval of one of the row's cells, within the range of the row's measure.
-    pub(crate) fn error_bar(&self, cell: &Cell) -> Option<(f64, f64)> {
-        let (value, unit) = (cell.measured?, cell.unit?);
-        let supports =
-            self.measure.split(['(', ')', ' ', '+', '*', '/']).map(|name| metrics::support(name, metrics::Unit::Count));
-        let support = match unit {
-            _ if value < 0.0 || self.measure.contains('-') || supports.into_iter().any(|one| one == Support::Real) => {
-                Support::Real
-            }
-            metrics::Unit::Ratio if value <= 1.0 && !self.measure.contains(['+', '*', '/']) => Support::Share,
-            _ => Support::NonNegative,
-        };
-        error_bar(cell.interval?, support)
-    }
 }
 
 fn is_overloaded(overloaded_runs: u64, runs: u64) -> bool {

@@ -72,7 +72,7 @@ impl MetricsFigure {
     }
 
     pub fn measure(&self, report: &RunReport<'_>) -> MetricsRun {
-        let run = SampledRun::of(report);
+        let run = report.sampled();
         let lane = |(name, periods): (&str, Vec<(Time, Time)>)| Lane {
             name: name.to_string(),
             spans: periods.iter().map(|(from, until)| (from.seconds(), until.seconds())).collect(),

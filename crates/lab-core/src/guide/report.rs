@@ -2,8 +2,8 @@
 
 use super::Guide;
 use crate::expect::VerdictStatus;
+use crate::numbers::{count_with_noun, format_count};
 use crate::report::json::SCHEMA;
-use crate::report::text::numbers::{count_with_noun, format_count};
 use crate::report::text::{Style, describe_protocol, headline, paragraph_with_label};
 use crate::text::{RIGHT_VARIANT, format_branches};
 use serde_json::{Value, json};

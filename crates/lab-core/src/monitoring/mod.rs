@@ -3,21 +3,21 @@
 
 mod alert;
 mod alert_metrics;
+pub(crate) mod fault_periods;
 mod names;
 mod parse;
 mod signal;
 mod total;
 
 pub(crate) use alert::{Alert, AlertHistory};
-pub(crate) use alert_metrics::{alert_metric, alert_metric_refs, alert_metric_values, check_alert_exists};
+pub(crate) use alert_metrics::{alert_metric_refs, alert_metric_values, check_alert_exists};
 pub(crate) use parse::SignalParser;
 pub(crate) use signal::Signal;
 
 use crate::arithmetic::ExpressionError;
+use crate::numbers::round_slice_length;
 use crate::plan::{Plan, PlanScope};
-use crate::report::operations_over_time::round_slice_length;
-use crate::run::RunReport;
-use crate::run::fault_periods::{FaultPeriods, fault_periods};
+use fault_periods::{FaultPeriods, fault_periods};
 use quorate_check::Verdict;
 use quorate_engine::monitoring::{Monitoring, Sample};
 use quorate_engine::outcome::Outcome;
@@ -28,16 +28,6 @@ const DEFAULT_INTERVALS_MAX: u64 = 200;
 
 pub(crate) fn default_interval(duration: Nanos) -> Nanos {
     round_slice_length(duration, DEFAULT_INTERVALS_MAX)
-}
-
-impl Plan {
-    pub(crate) fn monitoring(&self) -> Option<&Monitoring> {
-        self.links.settings().monitoring.as_ref()
-    }
-
-    pub(crate) fn set_monitoring(&mut self, monitoring: Option<Monitoring>) {
-        self.links = self.links.clone().with_settings(self.links.settings().clone().with_monitoring(monitoring));
-    }
 }
 
 /// A scenario's named metrics and its alerts.
@@ -71,10 +61,6 @@ pub(crate) struct SampledRun<'r> {
 }
 
 impl<'r> SampledRun<'r> {
-    pub(crate) fn of(report: &'r RunReport<'_>) -> SampledRun<'r> {
-        SampledRun { plan: report.plan, outcome: &report.outcome, checks: &report.checks }
-    }
-
     pub(crate) fn samples(&self) -> &'r [Sample] {
         self.outcome.ledger.samples()
     }

@@ -5,7 +5,7 @@ use super::total::{Aggregate, Total, slide};
 use crate::arithmetic::Dimension;
 use crate::expect::{MessageFilter, dimension_of};
 use crate::metrics::Unit;
-use crate::report::text::format_value;
+use crate::numbers::format_value;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::monitoring::{Sample, Traffic};
 use quorate_engine::time::SECOND;

@@ -57,3 +57,24 @@ impl FaultAction {
         }
     }
 }
+
+/// Whether the fault leaves a node's presence as it is. A nemesis draws such faults for absent nodes too.
+pub(crate) fn is_of_machine(fault: &Fault) -> bool {
+    !matches!(fault, Fault::Crash(..) | Fault::Restart(_) | Fault::Pause(_) | Fault::Resume(_) | Fault::Leave(_) | Fault::Join(_))
+}
+
+/// Whether the fault undoes an earlier fault, as a heal undoes a partition. Slowdown factors are in thousandths, so 1,000
+/// restores normal speed.
+pub fn ends_another_fault(fault: &Fault) -> bool {
+    match fault {
+        Fault::Slow(_, factor) | Fault::SlowDisk(_, factor) => *factor == 1_000,
+        Fault::Heal(_)
+        | Fault::Mend(_)
+        | Fault::Restart(_)
+        | Fault::Resume(_)
+        | Fault::RoomOnDisk(_)
+        | Fault::Honest(_)
+        | Fault::UsualDrift(_) => true,
+        _ => false,
+    }
+}

@@ -4,8 +4,10 @@
 //! their own operations. The *nemesis* injects random faults.
 
 mod branches;
+mod draws;
+pub(crate) mod editing_session;
 mod engine_network;
-mod faults;
+pub(crate) mod faults;
 mod network;
 mod scope;
 mod traces;
@@ -13,20 +15,23 @@ mod unlinked;
 mod window;
 
 pub(crate) use branches::branch_off;
+pub(crate) use draws::Draws;
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
+pub(crate) use faults::is_of_machine;
 pub use faults::{FaultAction, FaultEntry, Flapping};
 pub use network::{ChangeEntry, ChangeKind, LinkEntry, LinkOptions, LinkSelection, Matrix, NetworkPlan, NodeSelection, Region};
 pub(crate) use scope::PlanScope;
-pub(crate) use traces::reference_table;
+pub(crate) use traces::{LISTED_ROWS_MAX, VALUE_BYTES_MAX, reference_table, select_rows, with_mean_size};
 pub(crate) use unlinked::starts_with_node_and_edge_counts;
 pub(crate) use window::Window;
 
 use crate::arithmetic::Quantity;
 use crate::expect::{Expectation, MetricRef, SIMULATED_TIME};
-use crate::text::EditingSession;
+use editing_session::EditingSession;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::id::NodeSet;
+use quorate_engine::monitoring::Monitoring;
 use quorate_engine::nemesis::{Nemesis, NemesisContext};
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::{Draw, Probability, Purpose, RandomStreams};
@@ -180,6 +185,14 @@ impl Plan {
     /// Whether the nodes are real programs, which makes each run thousands of times as expensive.
     pub fn is_hosted(&self) -> bool {
         quorate_harness::hosted::is_hosted(&self.protocol)
+    }
+
+    pub(crate) fn monitoring(&self) -> Option<&Monitoring> {
+        self.links.settings().monitoring.as_ref()
+    }
+
+    pub(crate) fn set_monitoring(&mut self, monitoring: Option<Monitoring>) {
+        self.links = self.links.clone().with_settings(self.links.settings().clone().with_monitoring(monitoring));
     }
 
     /// Whether the scenario spells out requests to a program, and its clients generate none.
@@ -384,4 +397,10 @@ impl fmt::Debug for ProtocolRef {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("ProtocolRef").field(&self.name).finish()
     }
+}
+
+/// The body that an operation's key stands for. `bodies` is the result of [`quorate_harness::hosted::bodies`].
+pub(crate) fn body_of<'b>(operation: &ClientOperation, bodies: &'b [serde_json::Value]) -> Option<&'b serde_json::Value> {
+    let (ClientOperation::Read { key } | ClientOperation::Update { key, .. }) = operation else { return None };
+    bodies.get(key.checked_sub(quorate_harness::hosted::FIRST_BODY_KEY)? as usize)
 }

@@ -1,11 +1,16 @@
 //! Reads and edits the recorded requests that populations replay. They travel in the network's settings.
 
 use super::Plan;
-use crate::text::request_trace::select_rows;
 use quorate_engine::setup::Population;
-use quorate_engine::workload::RequestTrace;
+use quorate_engine::workload::{RecordedOperation, RequestTrace};
 use serde_json::Value;
 use std::sync::Arc;
+
+/// A scenario that quorate writes lists at most this many rows, which fit its size limit. It refers to the file of a longer trace.
+pub(crate) const LISTED_ROWS_MAX: u32 = 200_000;
+
+/// A disk fault materialises the record that it hits, with all its values.
+pub(crate) const VALUE_BYTES_MAX: u32 = 4 << 20;
 
 impl Plan {
     pub(crate) fn request_trace(&self, population: &Population) -> Option<&RequestTrace> {
@@ -39,9 +44,7 @@ impl Plan {
         let rows: Vec<u32> = (0..self.rows_due(population) as u32).filter(|_| is_kept()).collect();
         // The rows of a long trace would not fit into a scenario, whereas its file serves for any number of first rows.
         let is_prefix = rows.len() == self.rows_due(population);
-        if rows.len() < trace.row_count as usize
-            && !(is_prefix && rows.len() > crate::text::request_trace::LISTED_ROWS_MAX as usize)
-        {
+        if rows.len() < trace.row_count as usize && !(is_prefix && rows.len() > LISTED_ROWS_MAX as usize) {
             self.set_request_trace(population_index, select_rows(trace, &rows));
         }
     }
@@ -61,4 +64,30 @@ impl Plan {
 /// The table that refers to the file of a long trace.
 pub(crate) fn reference_table(trace: &RequestTrace) -> Option<Value> {
     Some(serde_json::from_str(trace.reference.as_ref()?).expect("a reference is JSON"))
+}
+
+/// A trace of these rows only. It no longer equals any file.
+pub(crate) fn select_rows(trace: &RequestTrace, rows: &[u32]) -> RequestTrace {
+    fn select<T: Copy>(column: &[T], rows: &[u32]) -> Vec<T> {
+        rows.iter().filter_map(|row| column.get(*row as usize).copied()).collect()
+    }
+    with_mean_size(RequestTrace {
+        row_count: rows.len() as u32,
+        times: select(&trace.times, rows),
+        operations: select(&trace.operations, rows),
+        keys: select(&trace.keys, rows),
+        sizes: select(&trace.sizes, rows),
+        service_times: select(&trace.service_times, rows),
+        speed_ppm: trace.speed_ppm,
+        mean_size: None,
+        reference: None,
+    })
+}
+
+pub(crate) fn with_mean_size(trace: RequestTrace) -> RequestTrace {
+    let may_write = |row: &usize| trace.operations.get(*row).is_none_or(|operation| *operation == RecordedOperation::Update);
+    let rows = (0..trace.sizes.len()).filter(may_write);
+    let total: u64 = rows.clone().map(|row| u64::from(trace.sizes[row])).sum();
+    let mean = total.checked_div(rows.count() as u64).map(|mean| (mean as u32).min(VALUE_BYTES_MAX));
+    RequestTrace { mean_size: mean.map(quorate_engine::wire::ValueSize::new), ..trace }
 }

@@ -1,16 +1,7 @@
 //! Counts a run's operations by outcome, and separates reads from writes, because a service may serve one while the other fails.
 
-use crate::plan::Plan;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
-use quorate_engine::workload::Access;
-
-/// Returns either the reads or the writes of a run, as selected by `access`.
-pub fn operations<'a>(plan: &'a Plan, outcome: &'a Outcome, access: Access) -> impl Iterator<Item = &'a OperationOutcome> {
-    let planned_kinds = plan.workload.iter().map(|entry| entry.ask.access());
-    // `outcome.operations` lists the planned operations first, then those generated during the run.
-    let with_kind = planned_kinds.chain(outcome.accesses.iter().copied()).zip(&outcome.operations);
-    with_kind.filter(move |(kind, _)| *kind == access).map(|(_, operation)| operation)
-}
+pub use crate::run::measure::operations;
+use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct OperationCounts {

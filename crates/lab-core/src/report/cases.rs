@@ -2,7 +2,7 @@
 //! terminal, to JUnit files and to CI annotations.
 
 use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
-use crate::report::text::numbers::{count_with_noun, format_number, format_value};
+use crate::numbers::{count_with_noun, format_number, format_value};
 use crate::run::{CheckSummary, MultiRunReport};
 use crate::statistics::Interval;
 

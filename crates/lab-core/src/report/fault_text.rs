@@ -2,6 +2,7 @@
 //! role, such as "the leader". A *repair* is an event that ends a fault, such as a restart.
 
 use super::fault_totals::ends_another_fault;
+use crate::plan::{FaultAction, FaultEntry};
 use crate::units::format_signed_duration;
 use quorate_engine::FactKind;
 use quorate_engine::collections::ChunkSet;
@@ -124,4 +125,15 @@ fn describe(fault: &Fault, describe_set: impl Fn(usize, &NodeSet) -> String) -> 
         Fault::Byzantine(_, behaviour) => format!("byzantine {affected} ({behaviour})"),
         Fault::Honest(_) => format!("{affected} no longer byzantine"),
     }
+}
+
+/// Describes a fault without its time.
+pub(crate) fn describe_fault(entry: &FaultEntry, facts: &[FactKind]) -> String {
+    // The IDs of `Heal` and `Mend` are placeholders.
+    let fault = match &entry.action {
+        FaultAction::Single(fault) => fault.clone(),
+        FaultAction::HealAll => Fault::Heal(0),
+        FaultAction::MendAll => Fault::Mend(0),
+    };
+    describe_planned(&ScheduledFault { at: entry.at, trigger: entry.trigger.clone(), target: entry.target.clone(), fault }, facts)
 }

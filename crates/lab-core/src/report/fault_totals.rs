@@ -1,5 +1,6 @@
 //! Determines whether each fault of a run had an effect (and if not, why), and sums the effects by kind of fault.
 
+pub use crate::plan::faults::ends_another_fault;
 use quorate_engine::fault::{Fault, ScheduledFault, TargetSelector};
 use quorate_engine::id::NodeSetUnion;
 use quorate_engine::outcome::FaultRecord;
@@ -50,22 +51,6 @@ impl FaultResult {
                 _ => "it changed no node's state".to_string(),
             },
         })
-    }
-}
-
-/// Whether the fault undoes an earlier fault, as a heal undoes a partition. Slowdown factors are in thousandths, so 1,000
-/// restores normal speed.
-pub fn ends_another_fault(fault: &Fault) -> bool {
-    match fault {
-        Fault::Slow(_, factor) | Fault::SlowDisk(_, factor) => *factor == 1_000,
-        Fault::Heal(_)
-        | Fault::Mend(_)
-        | Fault::Restart(_)
-        | Fault::Resume(_)
-        | Fault::RoomOnDisk(_)
-        | Fault::Honest(_)
-        | Fault::UsualDrift(_) => true,
-        _ => false,
     }
 }
 

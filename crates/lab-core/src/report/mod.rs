@@ -3,7 +3,6 @@
 
 pub mod access;
 pub mod cases;
-pub mod escape;
 pub mod fault_text;
 pub mod fault_totals;
 pub mod html;
@@ -13,3 +12,8 @@ pub mod operations_over_time;
 pub(crate) mod parts;
 pub mod section;
 pub mod text;
+
+/// Escapes user-supplied text for each output format.
+pub mod escape {
+    pub use crate::escape::*;
+}

@@ -1,6 +1,7 @@
 //! Divides a run into equal time slices and counts the operations that began in each slice.
 
 use super::access::OperationCounts;
+use crate::numbers::round_slice_length;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::Nanos;
 
@@ -39,18 +40,6 @@ impl OperationsOverTime {
 
 fn slice_length(run_length: Nanos) -> Nanos {
     round_slice_length(run_length, SLICES_MAX)
-}
-
-/// Returns the smallest slice length of the form 1, 2 or 5 times a power of ten that needs at most `slices_max` slices.
-pub(crate) fn round_slice_length(run_length: Nanos, slices_max: u64) -> Nanos {
-    let mut power_of_ten = 1;
-    loop {
-        let is_long_enough = |length: &Nanos| length.saturating_mul(slices_max) >= run_length;
-        if let Some(length) = [power_of_ten, 2 * power_of_ten, 5 * power_of_ten].into_iter().find(is_long_enough) {
-            return length;
-        }
-        power_of_ten *= 10;
-    }
 }
 
 #[cfg(test)]

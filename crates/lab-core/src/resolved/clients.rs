@@ -3,8 +3,7 @@
 use super::latency::random_duration_json;
 use super::request_trace::trace_json;
 use super::{JsonTable, nodes_json};
-use crate::plan::PopulationEntry;
-use crate::schedule::bodies::body_of;
+use crate::plan::{PopulationEntry, body_of};
 use crate::text::schema::words::{REPLICA_CHOICES, keyword_for};
 use crate::units::{Rate, format_rate};
 use quorate_engine::id::NodeSet;

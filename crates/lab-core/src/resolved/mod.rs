@@ -3,6 +3,7 @@
 mod clients;
 mod faults;
 mod latency;
+pub(crate) mod layout;
 mod monitoring;
 mod nemesis;
 mod network;
@@ -11,9 +12,7 @@ mod schedule;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
-use crate::draw::Draws;
-use crate::plan::{OperationEntry, Plan, SCHEMA};
-use crate::schedule::bodies::body_of;
+use crate::plan::{Draws, OperationEntry, Plan, SCHEMA, body_of};
 use crate::text::explore::{bounds_of, explore_json};
 use crate::text::schema::words::{STOP_CONDITIONS, TIE_BREAKS, keyword_for};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};

@@ -1,20 +1,15 @@
 //! The check `answered`. No protocol promises it for every timeout and network, so it runs only if a scenario expects it.
 
 use super::reruns;
+use crate::numbers::{count_with_noun, format_count};
 use crate::plan::Plan;
-use crate::report::text::numbers::{count_with_noun, format_count};
 use quorate_engine::OpId;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome, StopReason};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{SECOND, Time};
 use quorate_harness::judge::{Finding, Status};
-use quorate_harness::registry::{CheckInfo, Job};
-
-pub(crate) const ANSWERED: CheckInfo = CheckInfo::new(
-    "answered",
-    "every operation that starts after the last fault has ended gets a response or a refusal; checked only if the scenario expects it",
-);
+use quorate_harness::registry::Job;
 
 /// No protocol promises an answer from a node in such a state.
 const OTHER_EXCUSES: &[Impairment] = &[Impairment::Crashed, Impairment::Absent, Impairment::Byzantine, Impairment::Drifting];

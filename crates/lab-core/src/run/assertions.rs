@@ -3,26 +3,13 @@
 
 use super::CheckSummary;
 use crate::expect::VerdictStatus;
-use crate::report::text::numbers::format_count;
+use crate::expect::checks::{is_assertion, message_of};
+use crate::numbers::format_count;
 use quorate_check::Verdict;
 use quorate_harness::judge::IntoFinding;
 
 /// A sentence names at most this many assertions.
 const NAMED_MAX: usize = 3;
-
-/// The name of the check of an assertion.
-pub(crate) fn check_name(message: &str) -> String {
-    format!("assertion({message})")
-}
-
-/// The inverse of [`check_name`].
-pub(crate) fn message_of(check: &str) -> Option<&str> {
-    check.strip_prefix("assertion(")?.strip_suffix(')')
-}
-
-pub(crate) fn is_assertion(check: &str) -> bool {
-    message_of(check).is_some()
-}
 
 /// Fails the assertions that none of several runs has reached.
 pub(super) fn fail_unreached(checks: &mut [CheckSummary], runs: u64) {

@@ -1,7 +1,8 @@
 //! Counts how often each check failed, over runs that arrive one at a time.
 
 use super::SeedResult;
-use super::assertions::{fail_unreached, is_assertion};
+use super::assertions::fail_unreached;
+use crate::expect::checks::is_assertion;
 use crate::expect::{RunResults, VerdictStatus};
 use quorate_check::Verdict;
 use quorate_harness::judge::{Finding, IntoFinding, Status, status_of};

@@ -1,7 +1,8 @@
 //! Judges the checks that a scenario expects, or that a measure names, although the protocol does not promise them.
 
-use super::answered::{self, ANSWERED};
+use super::answered;
 use super::{has_expectation_on, reruns, run_protocol};
+use crate::expect::checks::ANSWERED;
 use crate::expect::{Claim, Expectation};
 use crate::plan::Plan;
 use quorate_check::checks::find_check;

@@ -6,7 +6,6 @@ use super::window::WindowedRun;
 use crate::expect::{MetricRef, MetricSource};
 use crate::metrics;
 use crate::plan::Plan;
-use crate::report::access::operations;
 use crate::statistics::{Quantile, Summary, Support};
 use quorate_engine::actor::MessagePurpose;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
@@ -259,6 +258,14 @@ fn quantile_of(mut latencies: Vec<f64>, quantile: Quantile) -> Option<f64> {
 fn mean_over_answered(outcome: &Outcome, value: fn(&OperationOutcome) -> f64) -> Option<f64> {
     let values: Vec<f64> = answered_operations(outcome).map(value).collect();
     (!values.is_empty()).then(|| crate::statistics::mean(&values))
+}
+
+/// Returns either the reads or the writes of a run, as selected by `access`.
+pub fn operations<'a>(plan: &'a Plan, outcome: &'a Outcome, access: Access) -> impl Iterator<Item = &'a OperationOutcome> {
+    let planned_kinds = plan.workload.iter().map(|entry| entry.ask.access());
+    // `outcome.operations` lists the planned operations first, then those generated during the run.
+    let with_kind = planned_kinds.chain(outcome.accesses.iter().copied()).zip(&outcome.operations);
+    with_kind.filter(move |(kind, _)| *kind == access).map(|(_, operation)| operation)
 }
 
 #[cfg(test)]

@@ -15,10 +15,9 @@ mod check_tally;
 mod columns;
 mod expected_checks;
 mod explanation;
-pub(crate) mod fault_periods;
 mod goodput;
 mod marks;
-mod measure;
+pub(crate) mod measure;
 mod multi_run;
 mod overload;
 pub(crate) mod parts;
@@ -32,8 +31,8 @@ mod stored_runs;
 mod unanswered;
 mod window;
 
+pub use crate::launch::{RunFailure, check_with_protocol};
 pub use accumulator::RunAccumulator;
-pub(crate) use answered::ANSWERED;
 pub use caveat::Caveat;
 pub use check_tally::CheckSummary;
 pub(crate) use check_tally::summarise_checks;
@@ -44,13 +43,14 @@ pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs};
 pub(crate) use overload::OverloadSign;
 pub use overload::Overloaded;
-pub(crate) use reruns::{is_too_short, longest_timer, premature_metric_reason};
+pub(crate) use reruns::longest_timer;
 pub use sequential::{SequentialRuns, StoppingTest};
 pub(crate) use stored_runs::{Judgement, StoredRuns};
 pub use unanswered::Unanswered;
 pub(crate) use window::{WindowedRun, busiest_queue};
 
 use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
+use crate::launch::run_protocol;
 use crate::monitoring::{SampledRun, alert_metric_values};
 use crate::plan::Plan;
 use crate::statistics::{Latencies, LatencyScope};
@@ -59,19 +59,14 @@ use quorate_check::history::History;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::meter::MeteredPeriod;
-use quorate_engine::nemesis::Pattern;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
 use quorate_engine::setup::Setup;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::judge::{Finding, Status, finding_of};
-use quorate_harness::options::Values;
 pub use quorate_harness::registry::ReportDetail;
-use quorate_harness::registry::{Check, ClientOperation, Job, JobError, Report};
-use quorate_harness::{hosted, settings};
+use quorate_harness::registry::{Check, Job, JobError, Report};
 use std::borrow::Cow;
-use std::fmt;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 #[doc(hidden)]
@@ -131,35 +126,6 @@ pub struct SeedResult {
     /// The latencies of the answered operations.
     pub latencies: Latencies,
 }
-
-/// The reason why a run could not be completed. Unless the protocol panicked, the scenario is at fault and the message says what
-/// to change.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct RunFailure {
-    /// The scenario key or the flag at fault, such as `protocol.gossip.fanout` or `--seed`. Empty if there is none.
-    pub path: String,
-    /// What is wrong.
-    pub message: String,
-    /// Whether the protocol panicked, or the machine could not run a program.
-    pub is_panic: bool,
-}
-
-impl RunFailure {
-    pub(crate) fn new(path: impl Into<String>, message: impl Into<String>) -> RunFailure {
-        RunFailure { path: path.into(), message: message.into(), is_panic: false }
-    }
-}
-
-impl fmt::Display for RunFailure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.path.is_empty() {
-            write!(f, "{}: ", self.path)?;
-        }
-        f.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for RunFailure {}
 
 /// Runs one seed.
 ///
@@ -337,32 +303,6 @@ pub(crate) fn record_with_evidence(plan: &Plan, seed: u64) -> Result<(Outcome, R
     Ok((outcome, *record, report.evidence))
 }
 
-/// Lets the protocol validate the plan's options and operations. Protocols validate at startup, so a 1 ns run per combination of
-/// options is enough.
-///
-/// # Errors
-/// The first rejected option or operation.
-pub fn check_with_protocol(plan: &Plan) -> Result<(), RunFailure> {
-    let setup = validation_setup(plan, plan.setup(plan.seed));
-    (0..plan.option_combinations())
-        .try_for_each(|combination| validate_options(plan, &setup, &plan.options_of_combination(combination)))
-}
-
-/// Turns a setup of the plan into that of a 1 ns run with all groups of clients.
-pub(crate) fn validation_setup(plan: &Plan, setup: Setup) -> Setup {
-    let populations = plan.populations.iter().map(|entry| entry.population.clone()).collect();
-    Setup { duration: 1, faults: Vec::new(), populations, ..setup }
-}
-
-/// `setup` comes from [`validation_setup`].
-pub(crate) fn validate_options(plan: &Plan, setup: &Setup, options: &Values) -> Result<(), RunFailure> {
-    match run_protocol(plan, || (plan.protocol.run)(&plan.job(setup, options))) {
-        // Ignore failures that point to no scenario key: they may be artefacts of the truncated run.
-        Err(failure) if failure.is_panic || !failure.path.is_empty() => Err(failure),
-        _ => Ok(()),
-    }
-}
-
 impl RunReport<'_> {
     fn with_plan(self, plan: &Plan) -> RunReport<'_> {
         let RunReport { plan: _, seed, verdict, expectations, checks, metrics, slices, outcome, evidence, history } = self;
@@ -372,6 +312,10 @@ impl RunReport<'_> {
     /// If the plan draws, renders the report with the scenario that the seed has drawn.
     pub(crate) fn as_drawn<T>(&self, render: impl FnOnce(&RunReport<'_>) -> T) -> Option<T> {
         self.plan.draws().map(|_| render(&self.clone().with_plan(&self.plan.for_seed(self.seed))))
+    }
+
+    pub(crate) fn sampled(&self) -> SampledRun<'_> {
+        SampledRun { plan: self.plan, outcome: &self.outcome, checks: &self.checks }
     }
 
     /// The results of the checks as data, in the order of [`RunReport::checks`].
@@ -492,68 +436,4 @@ pub(crate) fn status_of_check(verdict: &Verdict) -> VerdictStatus {
 /// Returns the worst of the statuses, or `Held` if there are none.
 fn combine_statuses(statuses: impl Iterator<Item = VerdictStatus>) -> VerdictStatus {
     statuses.max().unwrap_or(VerdictStatus::Held)
-}
-
-/// Calls into the protocol and converts a panic to an error, so that the report can name the seed.
-pub(crate) fn run_protocol<T>(plan: &Plan, run: impl FnOnce() -> Result<T, JobError>) -> Result<T, RunFailure> {
-    match catch_unwind(AssertUnwindSafe(run)) {
-        Ok(result) => result.map_err(|error| locate_failure(plan, error)),
-        Err(panic) => {
-            let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-            let message = format!("the protocol {} panicked: {}", plan.protocol.name, text.unwrap_or("without a message"));
-            let note = if has_falsifying_nodes(plan) { FALSIFYING_NOTE } else { "" };
-            Err(RunFailure { is_panic: true, ..RunFailure::new("", message + note) })
-        }
-    }
-}
-
-const FALSIFYING_NOTE: &str = "\nbyzantine nodes of this scenario falsify their messages, and a protocol that trusts a false field can \
-    panic. If it must tolerate liars, validate the field; otherwise choose another behaviour than falsifying";
-
-fn has_falsifying_nodes(plan: &Plan) -> bool {
-    let mut patterns = plan.nemesis.iter().flat_map(|nemesis| &nemesis.kinds).map(|kind| &kind.pattern);
-    plan.timeline.iter().any(|scheduled| scheduled.fault.is_falsifying())
-        || patterns.any(|pattern| matches!(pattern, Pattern::Byzantine(behaviour) if behaviour.as_falsifying().is_some()))
-}
-
-/// Finds the scenario key that caused an error.
-fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
-    match error {
-        JobError::Options(error) if ["variant", settings::FIRST_LEADER, settings::VALUE_SIZE].contains(&error.field) => {
-            RunFailure::new(error.field, error.message)
-        }
-        JobError::Options(error) if error.field == hosted::MACHINE => {
-            RunFailure { is_panic: true, ..RunFailure::new("", error.message) }
-        }
-        JobError::Options(error) if error.field == "roles" && plan.options.get("roles").is_none() => {
-            RunFailure::new(if plan.links.settings().roles.is_empty() { "nodes" } else { "roles" }, error.message)
-        }
-        JobError::Options(error) => RunFailure::new(format!("protocol.{}.{}", plan.protocol.name, error.field), error.message),
-        JobError::Workload(index, message) => {
-            let operation = &plan.workload[index];
-            // Each membership change is a separate entry in the file, so the error can point to the exact entry.
-            let membership_changes = plan.asks.iter().filter(|entry| matches!(entry.ask, ClientOperation::Administer(_)));
-            let index = membership_changes
-                .clone()
-                .position(|entry| entry.ask == operation.ask && entry.from.contains(operation.to) && entry.at <= operation.at);
-            let path = match index {
-                Some(_) if membership_changes.count() == 1 => "workload.changes".to_string(),
-                Some(index) => format!("workload.changes[{index}]"),
-                None => "workload".to_string(),
-            };
-            RunFailure::new(path, format!("operation for {} at {}: {message}", operation.to, operation.at))
-        }
-        JobError::Population(index, message) => {
-            let trace = plan.populations.get(index).and_then(|entry| plan.request_trace(&entry.population));
-            let message = match trace.filter(|trace| !trace.operations.is_empty()) {
-                Some(_) => format!(
-                    "operation in the trace: {message}; to change or omit its rows, add a list such as updates = [\"delete\"] or skip = [\"delete\"]"
-                ),
-                None => format!("operation sent by these clients: {message}"),
-            };
-            RunFailure::new(format!("workload.clients[{index}]"), message)
-        }
-        JobError::Unexplorable(reason) => RunFailure::new("protocol", format!("exhaustive search is not available: {reason}")),
-        JobError::Run(error) => RunFailure::new("", error.to_string()),
-    }
 }

@@ -40,6 +40,13 @@ pub struct MultiRunReport<'p> {
 }
 
 impl MultiRunReport<'_> {
+    /// Looks up the statistics of a metric or of a filtered message count by name.
+    pub(crate) fn summary_of(&self, name: &str) -> Option<&Summary> {
+        let metrics = self.metrics.iter().map(|(metric, summary)| (*metric, summary));
+        let message_counts = self.plan.slices.iter().map(|count| &*count.name).zip(&self.slices);
+        metrics.chain(message_counts).find(|(metric, _)| *metric == name)?.1.as_ref()
+    }
+
     /// The operations of all runs that the latencies omit, if their share is large.
     pub fn unanswered(&self) -> Option<Unanswered> {
         self.unanswered_in(LatencyScope::Run)

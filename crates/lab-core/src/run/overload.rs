@@ -5,8 +5,7 @@
 
 use super::window::WindowedRun;
 use crate::expect::RunResults;
-use crate::report::text::numbers::{count_with_noun, format_count};
-use crate::sweep::{Manifest, PointSummary};
+use crate::numbers::{count_with_noun, format_count};
 use quorate_engine::meter::{MeteredLoad, QueueLoad};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::{Nanos, Time};
@@ -234,17 +233,6 @@ impl Overloaded {
     pub(crate) fn of_runs(runs: &[impl RunResults]) -> Option<Overloaded> {
         let count = runs.iter().filter(|run| run.metric(Overloaded::METRIC) == Some(1.0)).count() as u64;
         (count > 0).then_some(Overloaded { count, runs: runs.len() as u64 })
-    }
-
-    /// The index of [`Overloaded::METRIC`] among the columns of a sweep. The sweeps of earlier releases lack it.
-    pub(crate) fn column(manifest: &Manifest) -> Option<usize> {
-        manifest.columns.iter().position(|column| column.name == Overloaded::METRIC)
-    }
-
-    /// Returns `None` unless the point of the sweep is overloaded as a whole.
-    pub(crate) fn of_point(manifest: &Manifest, point: &PointSummary) -> Option<Overloaded> {
-        let summary = point.metrics[Overloaded::column(manifest)?].as_ref()?;
-        Overloaded::from_mean(summary.mean, summary.values).filter(|overloaded| overloaded.is_typical())
     }
 
     /// Whether at least half of the runs are overloaded, which marks a point of a sweep or a cell of a table.

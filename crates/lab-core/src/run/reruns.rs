@@ -8,7 +8,7 @@
 
 use super::repairs::Repairs;
 use super::{answered, answered_operations, has_expectation_on, run_with_checks};
-use crate::expect::RunResults;
+use crate::expect::checks::{ANSWERED, CLIENTS_KEY};
 use crate::plan::Plan;
 use quorate_check::Verdict;
 use quorate_engine::fault::ScheduledFault;
@@ -21,7 +21,7 @@ use quorate_harness::judge::{
 };
 use quorate_harness::options::{OptionValue, Value, Values};
 use quorate_harness::registry::{CheckInfo, Job, Report, ReportDetail};
-use quorate_harness::run::{CONVERGES, DIGESTS_MATCH_STATES};
+use quorate_harness::run::DIGESTS_MATCH_STATES;
 
 /// No later event undoes a violation of these checks.
 const SAFETY_CHECKS: [CheckInfo; 5] =
@@ -41,33 +41,6 @@ const WORK_BUDGET_MIN: u64 = 1_000_000;
 const TIMERS_AWAITED: u64 = 2;
 /// The same for a timer that is longer than the run. Nothing shows how often it has to fire, such as once at each node of a ring.
 const LONG_TIMERS_AWAITED: u64 = 16;
-
-const CLIENTS_KEY: &str = "workload.clients";
-
-/// Whether a check is undecided because the run ended too soon.
-pub(crate) fn is_too_short(verdict: &Verdict) -> bool {
-    status_of(verdict) == Status::TooShort
-}
-
-/// The checks of a program whose violation ends the run.
-const PROGRAM_CONDUCT: [&str; 5] = ["well-formed", "initialises", "keeps-running", "yields", "no-flood"];
-
-/// Returns the reason why a missed bound is undecided: a program has ended the run, or the metric describes the replicas' agreement
-/// at the end, but they were still converging because clients sent until then.
-pub(crate) fn premature_metric_reason<'r>(metric: &str, run: &'r impl RunResults) -> Option<&'r str> {
-    if PROGRAM_CONDUCT.iter().any(|check| matches!(run.check(check), Some(Verdict::Violation(_)))) {
-        return Some("not judged, because the run ended early");
-    }
-    let describes_end = metric.starts_with("convergence.") || ["messages.to_convergence", "updates.lost"].contains(&metric);
-    let verdict = describes_end.then(|| run.check(CONVERGES.name)).flatten()?;
-    let is_of_program = run.check(PROGRAM_CONDUCT[0]).is_some();
-    if is_of_program && matches!(verdict, Verdict::Unknown(_)) {
-        return verdict.evidence().lines().next();
-    }
-    let verdict = Some(verdict).filter(|verdict| is_too_short(verdict))?;
-    // Stored runs keep only the verdict, so the remedy has to tell whether clients were still sending.
-    verdict.evidence().lines().next().filter(|remedy| remedy.contains(CLIENTS_KEY))
-}
 
 /// Withdraws the checks that a lasting fault leaves undecided, and each violation that the repair of such faults cures.
 pub(super) fn excuse_violations_that_await_repairs(plan: &Plan, job: &Job<'_>, report: &mut Report) {
@@ -103,7 +76,7 @@ fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
     let is_final = |check: &str| {
         SAFETY_CHECKS.iter().any(|safety| safety.name == check)
             || outcome.violations.iter().any(|violation| violation.broken.property == check)
-            || check == answered::ANSWERED.name && answered::has_timeout_expired(job, outcome)
+            || check == ANSWERED.name && answered::has_timeout_expired(job, outcome)
     };
     // The checks of programs judge only reads that came late enough.
     let open = report.checks.iter().filter(|check| matches!(status_of(&check.verdict), Status::Violated | Status::Undecided));

@@ -3,9 +3,8 @@
 
 use crate::expect::{Claim, Comparison, ExpectationVerdict, RunResults, Subject};
 use crate::metrics;
-use crate::report::text::numbers::{count_with_noun, format_count, format_number};
+use crate::numbers::{count_with_noun, format_count, format_number};
 use crate::statistics::LatencyScope;
-use crate::sweep::{Manifest, PointSummary};
 use quorate_harness::registry::{Nature, Protocol};
 use std::fmt;
 
@@ -49,17 +48,6 @@ impl Unanswered {
     pub(crate) fn from_counts(count: u64, answered: u64) -> Option<Unanswered> {
         Some(Unanswered { count, requested: count + answered, scope: LatencyScope::Run })
             .filter(|unanswered| unanswered.share() >= LARGE_SHARE)
-    }
-
-    /// Pools the operations of one point of a sweep. Returns `None` if the share is small.
-    pub(crate) fn of_point(manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
-        Unanswered::of_point_in(LatencyScope::Run, manifest, point)
-    }
-
-    /// Like [`Unanswered::of_point`], for either scope.
-    pub(crate) fn of_point_in(scope: LatencyScope, manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
-        let summary = |name: &str| point.metrics[manifest.columns.iter().position(|column| column.name == name)?].as_ref();
-        Unanswered::in_scope(scope, |name| summary(name).map_or(0.0, |summary| summary.mean * summary.values as f64))
     }
 
     /// Pools the operations of the runs. Returns `None` if the share is small.

@@ -6,12 +6,6 @@ use quorate_harness::hosted::{self, BODIES, FIRST_BODY_KEY};
 use quorate_harness::options::OptionValue;
 use serde_json::Value;
 
-/// The body that an operation's key stands for. `bodies` is the result of [`hosted::bodies`].
-pub(crate) fn body_of<'b>(operation: &ClientOperation, bodies: &'b [Value]) -> Option<&'b Value> {
-    let (ClientOperation::Read { key } | ClientOperation::Update { key, .. }) = operation else { return None };
-    bodies.get(key.checked_sub(FIRST_BODY_KEY)? as usize)
-}
-
 /// Adds bodies to those of a plan. The plan must be rebuilt afterwards.
 pub(crate) struct Bodies(Vec<Value>);
 

@@ -1,7 +1,7 @@
 //! Converts the random faults drawn by a nemesis (the fault injector) to `[[faults]]` entries. The engine represents the start
 //! and the end of a fault as two events, which this module pairs into one entry with a duration.
 
-use crate::plan::{FaultAction, FaultEntry, Plan};
+use crate::plan::{FaultAction, FaultEntry, Plan, is_of_machine};
 use crate::text::ending_fault;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::{Fault, ScheduledFault};
@@ -28,11 +28,6 @@ pub(super) fn to_entries(plan: &Plan, seed: u64, outcome: &Outcome) -> Vec<Fault
     let departures = final_departures(&setup);
     let timed = timed.filter_map(|entry| without_departed_nodes(entry, &departures));
     timed.chain(triggered.chunks_exact(2).map(|pair| triggered_entry(&pair[0], &pair[1]))).collect()
-}
-
-/// Whether the fault leaves a node's presence as it is. A nemesis draws such faults for absent nodes too.
-pub(crate) fn is_of_machine(fault: &Fault) -> bool {
-    !matches!(fault, Fault::Crash(..) | Fault::Restart(_) | Fault::Pause(_) | Fault::Resume(_) | Fault::Leave(_) | Fault::Join(_))
 }
 
 /// The nodes that leave at a fixed time and never join again, with those times.

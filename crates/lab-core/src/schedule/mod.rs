@@ -4,12 +4,11 @@
 pub(crate) mod bodies;
 mod faults;
 
-pub(crate) use faults::is_of_machine;
-
 use crate::plan::{Plan, PopulationEntry, Schedule};
 use crate::run::{RunFailure, WindowedRun, record_with_evidence};
+use crate::scenario::parse_with;
 use crate::text::sends::mix_of_operations;
-use crate::text::{Errors, Files, SOURCE_BYTES_MAX, Source, parse_with};
+use crate::text::{Errors, Files, SOURCE_BYTES_MAX, Source};
 use quorate_engine::meter::WindowMargins;
 use quorate_engine::random::Probability;
 use quorate_engine::time::Time;

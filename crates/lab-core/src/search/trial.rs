@@ -2,10 +2,10 @@
 
 use super::{SearchError, Simulator};
 use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, MetricSource, VerdictStatus};
+use crate::measure::Measure;
 use crate::plan::Plan;
 use crate::run::{Judgement, SeedResult, StoredRuns, Unanswered};
 use crate::statistics::{Latencies, LatencyScope};
-use crate::table::Measure;
 use crate::text::Override;
 use std::io;
 

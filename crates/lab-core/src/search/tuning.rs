@@ -6,13 +6,12 @@ use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
 use super::{Budget, SearchError, Simulator};
-use crate::expect::RunResults;
-use crate::expect::VerdictStatus;
+use crate::expect::{RunResults, VerdictStatus};
+use crate::measure::Measure;
 use crate::metrics::Unit;
 use crate::plan::Plan;
 use crate::run::{SeedResult, Unanswered};
 use crate::statistics::Interval;
-use crate::table::Measure;
 use crate::text::Override;
 
 /// Whether the measure should be small or large.

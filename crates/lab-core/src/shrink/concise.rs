@@ -1,7 +1,7 @@
 //! Writes a scenario as minimal TOML, omitting every key whose removal leaves its meaning unchanged.
 
-use crate::describe::format_scenario;
 use crate::document::{self, Step};
+use crate::resolved::layout::format_scenario;
 use serde_json::Value;
 
 /// In a longer scenario, the entries of lists keep all their keys, because each attempt to remove one parses the whole scenario.

@@ -3,9 +3,9 @@
 
 use crate::document::{self, Step};
 use crate::plan::{FaultAction, FaultEntry, Plan};
+use crate::report::fault_text::describe_fault;
 use crate::schedule::{parse_json_scenario, rebuild};
 use crate::text::{Override, RIGHT_VARIANT};
-use crate::why::describe_fault;
 use quorate_engine::fault::Trigger;
 use serde_json::Value;
 use std::mem::discriminant;

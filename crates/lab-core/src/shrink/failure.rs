@@ -3,9 +3,10 @@
 
 use super::condition::expectation_of_one_run;
 use super::{count_closed_clients, first_failure};
+use crate::expect::checks::check_name;
 use crate::expect::{Claim, Expectation, VerdictStatus};
 use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, RunReport, Verify, assertions, run_seed_with_detail, status_of_check};
+use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, status_of_check};
 use quorate_check::Verdict;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{Nanos, SECOND};
@@ -92,9 +93,7 @@ impl Failure {
         // The message of an assertion stands for its check.
         let is_taken =
             report.checks.iter().any(|check| check.name == name) || plan.expectations.iter().any(|other| other.name == name);
-        let name = Some(assertions::check_name(&name))
-            .filter(|check| !is_taken && check_status(&report, check).is_some())
-            .unwrap_or(name);
+        let name = Some(check_name(&name)).filter(|check| !is_taken && check_status(&report, check).is_some()).unwrap_or(name);
         let mut plan = plan.clone();
         let (property, is_bound) = if check_status(&report, &name) == Some(VerdictStatus::Failed) {
             (name, false)

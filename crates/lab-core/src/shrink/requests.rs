@@ -3,8 +3,8 @@
 use super::nodes::remove_range;
 use super::sample::Rng;
 use super::{Shrinker, count_listed};
-use crate::plan::Plan;
-use crate::schedule::bodies::{Bodies, body_of};
+use crate::plan::{Plan, body_of};
+use crate::schedule::bodies::Bodies;
 use quorate_engine::workload::{ListedOperation, LoadModel};
 use quorate_harness::hosted::{self, OPERATION};
 use quorate_harness::options::OptionValue;

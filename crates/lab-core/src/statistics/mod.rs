@@ -167,6 +167,17 @@ pub fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
 
+/// Converts an interval to an error bar, whose finite ends lie within `support`. Returns `None` if both ends are infinite.
+pub(crate) fn error_bar(interval: Interval, support: Support) -> Option<(f64, f64)> {
+    let range = match support {
+        Support::Share => Interval { low: 0.0, high: 1.0 },
+        Support::NonNegative => Interval { low: 0.0, high: f64::INFINITY },
+        Support::Real => Interval::UNBOUNDED,
+    };
+    let limit = |end: f64| if end.is_finite() { range.nearest(end) } else { end };
+    (interval != Interval::UNBOUNDED).then(|| (limit(interval.low), limit(interval.high)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,6 @@
 
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
-use crate::report::json::unit_name;
 use crate::run::SeedResult;
 
 /// The columns that every row has in addition to the varied keys and the metrics.
@@ -14,10 +13,6 @@ pub(super) const FIXED_COLUMNS: [&str; 3] = ["seed", "digest", "verdict"];
 pub struct Column {
     pub name: String,
     pub unit: Unit,
-}
-
-pub(crate) fn parse_unit(name: &str) -> Option<Unit> {
-    [Unit::Seconds, Unit::Bytes, Unit::Ratio, Unit::Count].into_iter().find(|unit| unit_name(*unit) == name)
 }
 
 /// Returns the union of the plans' columns and, for each plan, the column index of each of its [`column_values`].

@@ -1,12 +1,11 @@
 //! The manifest of a sweep, stored as `sweep.json` in its folder. It holds everything needed to read the results without the
 //! scenario. A *point* is one combination of the varied values, a *row* is one run, and a *part* is one file of rows.
 
-use super::columns::parse_unit;
 use super::grid::value_indices;
 use super::{Axis, Column, Partitioning, settings};
 #[cfg(test)]
 use crate::metrics::Unit;
-use crate::report::json::unit_name;
+use crate::metrics::{parse_unit, unit_name};
 use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
 use serde_json::{Value, json};

@@ -22,7 +22,6 @@ mod verdicts;
 
 pub use cells::{Cell, Cells};
 pub use columns::Column;
-pub(crate) use columns::parse_unit;
 pub use dictionary::Dictionary;
 pub use evidence::Evidence;
 pub use grid::{Axis, grid, settings};
@@ -220,7 +219,8 @@ mod tests {
     use super::*;
     use crate::expect::VerdictStatus;
     use crate::run::{Verify, run_seed};
-    use crate::text::{Files, Override, Source, parse};
+    use crate::scenario::parse;
+    use crate::text::{Files, Override, Source};
 
     fn sweep(text: &str, vary: &str, set: &[(&str, &str)], seeds: u64, first: u64) -> Sweep {
         let source = Source { name: "x.toml".to_string(), bytes: text.as_bytes() };

@@ -4,10 +4,11 @@
 use super::quantities::CsvQuantities;
 use super::summary::{MetricSummary, PointSummary};
 use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
-use crate::report::json::unit_name;
-use crate::report::text::numbers::{format_count, format_value};
+use crate::escape;
+use crate::metrics::unit_name;
+use crate::numbers::{format_count, format_value};
+use crate::report::html;
 use crate::report::text::window::{describe_pooled, omission};
-use crate::report::{escape, html};
 use crate::run::{Overloaded, Unanswered};
 use crate::statistics::{Interval, LatencyScope, MeanMethod};
 

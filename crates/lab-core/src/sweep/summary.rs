@@ -4,7 +4,8 @@
 use super::column_totals::{ColumnTotals, Ranks};
 use super::{Cells, Manifest, Rows};
 use crate::expect::VerdictStatus;
-use crate::statistics::{Interval, MeanMethod, Moments, Quantile};
+use crate::run::{Overloaded, Unanswered};
+use crate::statistics::{Interval, LatencyScope, MeanMethod, Moments, Quantile};
 use quorate_engine::collections::ChunkMap;
 
 const QUANTILES: [Quantile; 3] = [Quantile::P50, Quantile::P90, Quantile::P99];
@@ -139,6 +140,32 @@ impl PointSummary {
                 self.first_failed_seed.get_or_insert(seed);
             }
         }
+    }
+}
+
+impl Unanswered {
+    /// Pools the operations of one point of a sweep. Returns `None` if the share is small.
+    pub(crate) fn of_point(manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
+        Unanswered::of_point_in(LatencyScope::Run, manifest, point)
+    }
+
+    /// Like [`Unanswered::of_point`], for either scope.
+    pub(crate) fn of_point_in(scope: LatencyScope, manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
+        let summary = |name: &str| point.metrics[manifest.columns.iter().position(|column| column.name == name)?].as_ref();
+        Unanswered::in_scope(scope, |name| summary(name).map_or(0.0, |summary| summary.mean * summary.values as f64))
+    }
+}
+
+impl Overloaded {
+    /// The index of [`Overloaded::METRIC`] among the columns of a sweep. The sweeps of earlier releases lack it.
+    pub(crate) fn column(manifest: &Manifest) -> Option<usize> {
+        manifest.columns.iter().position(|column| column.name == Overloaded::METRIC)
+    }
+
+    /// Returns `None` unless the point of the sweep is overloaded as a whole.
+    pub(crate) fn of_point(manifest: &Manifest, point: &PointSummary) -> Option<Overloaded> {
+        let summary = point.metrics[Overloaded::column(manifest)?].as_ref()?;
+        Overloaded::from_mean(summary.mean, summary.values).filter(|overloaded| overloaded.is_typical())
     }
 }
 

@@ -2,10 +2,10 @@
 
 use super::quantities::{CsvQuantities, quantities_json};
 use super::{Finding, Manifest, PointVerdict};
+use crate::escape::{self, one_line};
 use crate::expect::VerdictStatus;
-use crate::report::escape::{self, one_line};
+use crate::numbers::count_with_noun;
 use crate::report::json::{interval_json, number_json, pooled_latencies_json};
-use crate::report::text::numbers::count_with_noun;
 use crate::report::text::window::{describe_pooled, omission};
 use serde_json::{Value, json};
 

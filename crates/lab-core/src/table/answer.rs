@@ -3,7 +3,7 @@
 
 use super::{Cell, TableReport};
 use crate::metrics::Unit;
-use crate::report::text::numbers::{format_number, format_value};
+use crate::numbers::{format_number, format_value};
 
 /// A parsed answer: literal text and references to cells.
 #[derive(Clone, Debug)]

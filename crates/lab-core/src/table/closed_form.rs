@@ -5,7 +5,7 @@
 use super::Table;
 use crate::arithmetic::{self, ExpressionError, NameResolver, Quantity, Token};
 use crate::expect::Scope;
-use crate::text::did_you_mean;
+use crate::suggest::did_you_mean;
 
 /// Evaluates a closed form in the scope of one cell. Stops at the first error.
 pub(super) fn evaluate(text: &str, table: &Table, scope: &Scope<'_>) -> Result<Quantity, ExpressionError> {

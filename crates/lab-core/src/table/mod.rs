@@ -13,8 +13,8 @@ mod cell;
 mod closed_form;
 mod comparison;
 mod growth;
-pub(crate) mod measure;
 mod museum;
+pub(crate) mod parse;
 mod plan;
 mod print;
 mod quick;
@@ -31,7 +31,6 @@ pub use comparison::{ClaimOutcome, ClaimVerdict, Comparison, ComparisonReport, P
 pub(crate) use comparison::{NODES_MAX, NODES_MIN, NOT_DOMINATED, QUANTITIES, TRAFFIC_CLASSES};
 pub(crate) use growth::EXPONENT_COLUMN;
 pub use growth::{GrowthFit, GrowthOrder};
-pub(crate) use measure::Measure;
 pub(crate) use museum::COLUMNS as MUSEUM_COLUMNS;
 pub use museum::{BugFound, BugSearch};
 pub use plan::{Job, TablePlan};
@@ -43,7 +42,8 @@ pub(crate) use searches::{RANK_ROW, RowSearch};
 
 use crate::arithmetic::Quantity;
 use crate::search::Method;
-use crate::text::{self, Errors, Override, Source, UnparsedValue};
+use crate::table::parse::UnparsedValue;
+use crate::text::{Errors, Override, Source};
 
 /// A parsed table file. Its expressions stay unparsed until the scenarios of the cells are known.
 #[derive(Clone, Debug)]
@@ -170,7 +170,7 @@ pub(crate) struct ScenarioChange {
 /// # Errors
 /// Reports every error in syntax, keys and values that can be detected without loading the scenarios.
 pub fn parse(source: &Source<'_>) -> Result<Table, Errors> {
-    text::parse_table_file(source)
+    parse::parse_table_file(source)
 }
 
 impl SourceKind {

@@ -1,14 +1,15 @@
 //! Combines a table with its parsed scenarios ([`Plan`]s), and lists the runs as jobs. Parses each cell's *measure* (the
 //! statistic to compute) and *closed form* (the formula that predicts it) against the cell's scenario.
 
-use super::measure::Measure;
 use super::museum::BugRuns;
 use super::scenarios::{CellRuns, SkipReason};
 use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
 use crate::arithmetic::Quantity;
+use crate::expect::checks::ANSWERED;
 use crate::expect::{Statistic, dimension_of, in_unit};
+use crate::measure::Measure;
 use crate::plan::{Plan, PlanScope};
-use crate::run::{ANSWERED, Overloaded, RunFailure, SeedResult, Unanswered, run_seed_result};
+use crate::run::{Overloaded, RunFailure, SeedResult, Unanswered, run_seed_result};
 use crate::text::{Errors, Problem};
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::run::DIGESTS_MATCH_STATES;

@@ -1,17 +1,18 @@
 //! Turns the results of a table's runs into a report, with a verdict and notes for each cell. The verdict compares the measured
 //! value with the value that the table's source claims, or with a *closed form* (a formula that predicts the value).
 
-use super::measure::{Estimate, unit_of};
 use super::museum;
 use super::plan::{Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
 use super::scenarios::SkipReason;
 use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKind};
 use crate::expect::{RunResults, VerdictStatus, in_unit};
+use crate::measure::{Estimate, unit_of};
+use crate::metrics;
 use crate::metrics::Unit;
+use crate::numbers::format_count;
 use crate::plan::PlanScope;
-use crate::report::text::numbers::format_count;
 use crate::run::{CheckSummary, Overloaded, SeedResult, Unanswered, digest_of_runs, summarise_checks};
-use crate::statistics::{Interval, MeanMethod};
+use crate::statistics::{Interval, MeanMethod, Support, error_bar};
 use quorate_engine::outcome::Digest;
 
 /// The results of a table. The descriptive fields are copied from the [`super::Table`].
@@ -324,6 +325,23 @@ impl Margin {
             Margin::Sigmas(sigmas) => sigmas * standard_error.unwrap_or(0.0),
         };
         (value - expected).abs() <= allowed + epsilon
+    }
+}
+
+impl RowReport {
+    /// The interval of one of the row's cells, within the range of the row's measure.
+    pub(crate) fn error_bar(&self, cell: &Cell) -> Option<(f64, f64)> {
+        let (value, unit) = (cell.measured?, cell.unit?);
+        let supports =
+            self.measure.split(['(', ')', ' ', '+', '*', '/']).map(|name| metrics::support(name, metrics::Unit::Count));
+        let support = match unit {
+            _ if value < 0.0 || self.measure.contains('-') || supports.into_iter().any(|one| one == Support::Real) => {
+                Support::Real
+            }
+            metrics::Unit::Ratio if value <= 1.0 && !self.measure.contains(['+', '*', '/']) => Support::Share,
+            _ => Support::NonNegative,
+        };
+        error_bar(cell.interval?, support)
     }
 }
 

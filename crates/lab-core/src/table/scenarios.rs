@@ -3,7 +3,9 @@
 
 use super::museum::BugRuns;
 use super::{RunSettings, ScenarioChange, Table};
-use crate::text::{Errors, Origin, Override, Problem, UnparsedValue, did_you_mean};
+use crate::suggest::did_you_mean;
+use crate::table::parse::UnparsedValue;
+use crate::text::{Errors, Origin, Override, Problem};
 use quorate_harness::registry::Registry;
 
 /// A table with the scenarios that its cells need.

@@ -3,7 +3,7 @@
 
 mod column_choice;
 mod comments;
-pub(super) mod numbers;
+pub(crate) mod numbers;
 
 pub(super) use column_choice::ColumnChoice;
 use comments::Comments;
@@ -11,44 +11,44 @@ use std::ops::Range;
 
 /// The text of a cell, stripped of surrounding whitespace and quotes, and its byte range in the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Cell<'a> {
-    pub(super) text: &'a str,
-    pub(super) span: Range<usize>,
+pub(crate) struct Cell<'a> {
+    pub(crate) text: &'a str,
+    pub(crate) span: Range<usize>,
 }
 
 /// An error or warning about a byte range of a data file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Diagnostic {
-    pub(super) span: Range<usize>,
-    pub(super) message: String,
+pub(crate) struct Diagnostic {
+    pub(crate) span: Range<usize>,
+    pub(crate) message: String,
 }
 
 impl Diagnostic {
-    pub(super) fn new(span: Range<usize>, message: impl Into<String>) -> Diagnostic {
+    pub(crate) fn new(span: Range<usize>, message: impl Into<String>) -> Diagnostic {
         Diagnostic { span, message: message.into() }
     }
 }
 
 impl Cell<'_> {
-    pub(super) fn diagnostic(&self, message: impl Into<String>) -> Diagnostic {
+    pub(crate) fn diagnostic(&self, message: impl Into<String>) -> Diagnostic {
         Diagnostic::new(self.span.clone(), message)
     }
 }
 
 /// Counts the instances of one warning, which is then shown once, at the first.
 #[derive(Default)]
-pub(super) struct Repeated {
+pub(crate) struct Repeated {
     first: Option<Diagnostic>,
     count: usize,
 }
 
 impl Repeated {
-    pub(super) fn add(&mut self, warning: impl FnOnce() -> Diagnostic) {
+    pub(crate) fn add(&mut self, warning: impl FnOnce() -> Diagnostic) {
         self.first.get_or_insert_with(warning);
         self.count += 1;
     }
 
-    pub(super) fn into_warning(self) -> Option<Diagnostic> {
+    pub(crate) fn into_warning(self) -> Option<Diagnostic> {
         let first = self.first?;
         let others = if self.count > 1 { format!(" (and {} more like it)", self.count - 1) } else { String::new() };
         Some(Diagnostic::new(first.span, first.message + &others))
@@ -57,7 +57,7 @@ impl Repeated {
 
 /// The form of a table, which decides the meaning of white space.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Shape {
+pub(crate) enum Shape {
     /// One value in each row. Spaces belong to the value.
     Column,
     /// Whole numbers, none of which is missing. Any run of tabs and spaces is one separator.
@@ -67,7 +67,7 @@ pub(super) enum Shape {
 }
 
 /// Stands for any run of white space as a separator.
-pub(super) const SPACES: char = ' ';
+pub(crate) const SPACES: char = ' ';
 
 /// Maximum number of cells in a row: the width of a sheet in Excel.
 const CELLS_MAX: usize = 1 << 14;
@@ -77,7 +77,7 @@ const LINE_BYTES_MAX: usize = 1 << 20;
 
 /// Calls `visit` for each row that is neither blank nor a comment, and stops at the first error. Holds one row at a time.
 /// Returns the separator of the first row, or `None` if that row has a single cell.
-pub(super) fn for_each_row<'a>(
+pub(crate) fn for_each_row<'a>(
     text: &'a str,
     shape: Shape,
     warnings: &mut Vec<Diagnostic>,
@@ -87,7 +87,7 @@ pub(super) fn for_each_row<'a>(
 }
 
 /// Like [`for_each_row`], for a table with free text: a `#` within a word, as in `user#7`, starts no comment.
-pub(super) fn for_each_record<'a>(
+pub(crate) fn for_each_record<'a>(
     text: &'a str,
     shape: Shape,
     warnings: &mut Vec<Diagnostic>,
@@ -97,7 +97,7 @@ pub(super) fn for_each_record<'a>(
 }
 
 /// The first `count` rows of [`for_each_record`], and their separator.
-pub(super) fn first_records(text: &str, shape: Shape, count: usize) -> Result<(Vec<Vec<Cell<'_>>>, Option<char>), Diagnostic> {
+pub(crate) fn first_records(text: &str, shape: Shape, count: usize) -> Result<(Vec<Vec<Cell<'_>>>, Option<char>), Diagnostic> {
     let mut rows = Vec::new();
     let separator = visit_rows(text, shape, Comments::between_words(), count, &mut Vec::new(), |row| {
         rows.push(row.to_vec());
@@ -156,17 +156,17 @@ fn visit_rows<'a>(
 }
 
 /// Returns the row without the empty cells that spreadsheets add at its end, but with at least one cell.
-pub(super) fn trimmed<'r, 'a>(row: &'r [Cell<'a>]) -> &'r [Cell<'a>] {
+pub(crate) fn trimmed<'r, 'a>(row: &'r [Cell<'a>]) -> &'r [Cell<'a>] {
     &row[..=row.iter().rposition(|cell| !cell.text.is_empty()).unwrap_or(0)]
 }
 
 /// Counts the columns that have no name at the start of a header: the index that pandas and R write, or an empty margin.
-pub(super) fn unnamed_columns(header: &[Cell<'_>]) -> usize {
+pub(crate) fn unnamed_columns(header: &[Cell<'_>]) -> usize {
     header.iter().take_while(|cell| cell.text.is_empty()).count()
 }
 
 /// Returns the cells from the first to the last as one.
-pub(super) fn joined<'a>(text: &'a str, cells: &[Cell<'a>]) -> Cell<'a> {
+pub(crate) fn joined<'a>(text: &'a str, cells: &[Cell<'a>]) -> Cell<'a> {
     let span = cells[0].span.start..cells[cells.len() - 1].span.end;
     Cell { text: &text[span.clone()], span }
 }

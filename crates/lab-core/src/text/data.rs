@@ -15,7 +15,7 @@ pub(super) fn parse_data(value: &SpannedValue<'_>) -> ParseResult<Value> {
     parse_any(value)
 }
 
-pub(super) fn parse_any(value: &SpannedValue<'_>) -> ParseResult<Value> {
+pub(crate) fn parse_any(value: &SpannedValue<'_>) -> ParseResult<Value> {
     let number = |number: Option<Number>| {
         number.map(Value::Number).ok_or_else(|| value.problem("JSON has no such number; write a finite one of at most 64 bits"))
     };

@@ -5,6 +5,7 @@
 //!
 //! Values stay unparsed text until their turn, because a tree of the whole file would take up to 40 times its size.
 
+use crate::plan::editing_session::{EditingSession, SessionTransaction};
 use quorate_engine::workload::TextEdit;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -20,28 +21,6 @@ const VERSION_ENTRIES_MAX: usize = 1 << 26;
 
 /// Limit on the patches, and on the parents, of one transaction. No valid patches reach it within the size of an included file.
 const ITEMS_MAX: usize = 8_000_000;
-
-/// A recorded editing session.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct EditingSession {
-    /// Number of agents, which are numbered from 0.
-    pub agents: u32,
-    /// The transactions of all agents, in causal order.
-    pub transactions: Vec<SessionTransaction>,
-    /// The final text.
-    pub end: String,
-}
-
-/// Edits that an agent made together.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SessionTransaction {
-    /// The agent that made the edits.
-    pub agent: u32,
-    /// Version vector: for each agent, the number of its transactions that causally precede this transaction.
-    pub seen: Vec<u32>,
-    /// The edits in order. Each edit applies to the result of the previous edit.
-    pub edits: Vec<TextEdit>,
-}
 
 /// An error in a recorded session.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,6 +1,7 @@
 //! Recognises a file that was given in place of a scenario, so that the error can name its kind instead of a fault of syntax.
 
 use super::Source;
+use super::tree::SyntaxNode;
 use serde::de::IgnoredAny;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -48,4 +49,14 @@ fn kind_by_extension(path: &Path) -> Option<(&'static str, &'static str)> {
         "py" | "js" | "sh" | "rb" => ("a program", "use quorate test"),
         _ => return None,
     })
+}
+
+/// Recognises a table file: it has `rows`, `columns` or `bugs`, and lacks the `duration` that every scenario has.
+pub(crate) fn is_table_syntax(root: &SyntaxNode) -> bool {
+    let has_key = |name: &str| root.entries().iter().any(|entry| entry.key == name);
+    (has_key("rows") || has_key("columns") || has_key("bugs") || is_comparison(root)) && !has_key("duration")
+}
+
+pub(crate) fn is_comparison(root: &SyntaxNode) -> bool {
+    root.entries().iter().any(|entry| ["quantities", "mechanisms", "compare"].contains(&entry.key.as_str()))
 }

@@ -8,7 +8,7 @@ use super::request_trace::{is_inline, is_trace_key};
 use super::schema::{self, Key, ValueShape};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
-use crate::report::escape::one_line;
+use crate::escape::one_line;
 use crate::units::quoted;
 use quorate_check::decode::decode;
 use quorate_engine::collections::ChunkMap;
@@ -86,7 +86,7 @@ impl Files {
 }
 
 /// Formats a warning about the file `name` as one line, with its position.
-pub(super) fn format_warning(name: &str, bytes: &[u8], warning: &Diagnostic) -> String {
+pub(crate) fn format_warning(name: &str, bytes: &[u8], warning: &Diagnostic) -> String {
     let (line, column) = line_column(bytes, warning.span.start);
     format!("{}:{line}:{column}: warning: {}", one_line(name), one_line(&warning.message))
 }

@@ -12,25 +12,21 @@
 #![warn(missing_docs)]
 
 mod branches;
-mod cells;
-mod check_keys;
+pub(crate) mod cells;
+pub(crate) mod check_keys;
 mod clients;
 mod clocks;
-mod comparison;
-mod copy;
-mod data;
+pub(crate) mod data;
 mod disks;
-mod draw;
 mod editing_session;
-mod error;
+pub(crate) mod error;
 mod expectations;
 pub(crate) mod explore;
 mod expression;
 mod faults;
-mod file_kind;
-mod files;
+pub(crate) mod file_kind;
+pub(crate) mod files;
 mod hosts;
-mod idle_options;
 mod intervals;
 mod invisible;
 mod json;
@@ -44,60 +40,47 @@ mod nodes;
 mod overrides;
 pub(crate) mod own_requests;
 mod parameters;
-mod prices;
-mod protocol;
-mod regions;
+pub(crate) mod protocol;
+pub(crate) mod regions;
 pub(crate) mod request_trace;
 mod roles;
 mod samples;
-mod scenario;
+pub(crate) mod scenario;
 pub(crate) mod schedule;
 pub mod schema;
 pub(crate) mod sends;
 mod settings;
-mod spanned_value;
-mod table;
-mod table_references;
+pub(crate) mod spanned_value;
 mod targets;
 mod timeline;
 mod topology;
-mod tree;
-mod unused;
+pub(crate) mod tree;
 mod window;
 mod workload;
 mod written;
 
+pub use crate::plan::editing_session::{EditingSession, SessionTransaction};
 pub use branches::format_branches;
 pub(crate) use clients::NO_BACKOFF;
-pub use copy::{with_defaults, with_paths};
-pub use editing_session::{EditingSession, SessionTransaction};
 pub use error::{Errors, Origin, Problem, line_column};
 pub use files::{Files, INCLUDED_BYTES_MAX, PathBase, RequiredFile};
 pub(crate) use hosts::{IMMEDIATE, SERVICE_BY_KIND};
-pub use idle_options::{BUILT_IN_PREFIX, idle_options, risky_options};
 pub use matrix::BuiltInMatrix;
-pub(crate) use prices::parse_price_file;
 pub(crate) use protocol::{CHOICE_KEY, RIGHT_VARIANT};
 pub use request_trace::TRACE_BYTES_MAX;
-pub(crate) use table::UnparsedValue;
-pub use table::{is_table, parse_table_file};
 pub(crate) use timeline::ending_fault;
 pub use topology::{EdgeListError, parse_edge_list};
-pub use unused::unused_settings;
 pub(crate) use written::scenario_as_written;
 
 use crate::arithmetic::Parameters;
-use crate::expect::Expectation;
 use crate::plan::Plan;
-use crate::report::escape::one_line;
-pub(crate) use crate::suggest::did_you_mean;
 use error::{ParseResult, Problems};
 use quorate_harness::registry::Registry;
 use spanned_value::{SpannedValue, ValueContext};
 use std::cell::RefCell;
 use tree::SyntaxNode;
 
-#[doc(hidden)]
+#[doc(inline)]
 pub use crate::released::text::*;
 
 /// Maximum size of a scenario: 16 MiB.
@@ -144,31 +127,13 @@ pub fn required_traces(source: &Source<'_>, overrides: &[Override]) -> Vec<Requi
     parse_tree(source, overrides).map_or(Vec::new(), |root| with_empty_context(&root, files::collect_traces))
 }
 
-/// Parses a scenario of a built-in protocol, like the function of this name in `quorate-lab`.
-#[cfg(test)]
-pub(crate) fn parse(source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<Plan, Errors> {
-    parse_with(&quorate_protocols::registry::builtin(), source, overrides, files)
-}
-
-/// Parses a scenario for a protocol in `registry` and applies the overrides. `files` must hold the contents of the files that
-/// [`required_files`] listed.
-///
-/// # Errors
-/// Returns all problems of the first step that fails. The steps are syntax, overrides, keys, parameters and values.
-pub fn parse_with(registry: &Registry, source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<Plan, Errors> {
-    parse_with_warnings(registry, source, overrides, files).map(|(plan, _)| plan)
-}
-
-/// Like [`parse_with`], but also returns one line for each warning about an included file: an ambiguous number, or data that was
-/// skipped.
-///
-/// # Errors
-/// Fails in the same cases as [`parse_with`].
-pub fn parse_with_warnings(
+/// Returns the plan and the warnings about included files. `finish` parses the keys that need the rest of the plan.
+pub(crate) fn parse_scenario(
     registry: &Registry,
     source: &Source<'_>,
     overrides: &[Override],
     files: &Files,
+    finish: &dyn Fn(&SpannedValue<'_>, Plan) -> ParseResult<Plan>,
 ) -> Result<(Plan, Vec<String>), Errors> {
     let root = parse_tree(source, overrides)?;
     let context =
@@ -181,6 +146,7 @@ pub fn parse_with_warnings(
     let parameters = parameters::parse_parameters(&SpannedValue::root(&root, context), &mut problems);
     let root = SpannedValue::root(&root, ValueContext { parameters: &parameters, ..context });
     let plan = if problems.list.is_empty() { scenario::parse_plan(&root, &mut problems) } else { None };
+    let plan = plan.and_then(|plan| problems.record(finish(&root, plan)));
     if plan.is_some() {
         problems.list.extend(parameters::unused_overrides(&root, &parameters));
     }
@@ -229,46 +195,6 @@ fn problem_at_path(root: &SpannedValue<'_>, path: &str, message: &str) -> Option
     Some(value.problem(format!("{missing_key_prefix}{message}")))
 }
 
-/// Warns about expectations that can never fail, nodes without any link, risky options, and settings without effect. Each warning
-/// is one line.
-pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
-    let warning = |section: &str, key: &str, message: String| {
-        let line = line_of(source, overrides, section, key).map_or(String::new(), |line| format!(":{line}"));
-        format!("{}{line}: warning: {section}.{}: {message}", source.name, one_line(key))
-    };
-    let expectations = plan.expectations.iter();
-    let never_failing = expectations.filter_map(|expectation| {
-        Some(warning("expect", &expectation.name, expectation.never_fails().or_else(|| sparse_reads(plan, expectation))?))
-    });
-    let unlinked = plan.network.unlinked_warning(plan.nodes).map(|message| warning("network", "topology", message));
-    let idle = idle_options(plan, source, overrides).into_iter().map(|(_, warning)| warning);
-    let risky = risky_options(plan, source, overrides);
-    let no_draws = plan.draws().filter(|draws| draws.names().next().is_none());
-    let no_draws =
-        no_draws.map(|_| format!("{}: warning: draw: this has no effect, because no key is left to draw", source.name));
-    never_failing
-        .chain(no_draws)
-        .chain(unlinked)
-        .chain(idle)
-        .chain(risky)
-        .chain(unused_settings(plan, source, overrides, &[]))
-        .collect()
-}
-
-/// Warns of a bound on the convergence of a program whose nodes are not read repeatedly after the updates.
-fn sparse_reads(plan: &Plan, expectation: &Expectation) -> Option<String> {
-    let is_convergence = expectation.claim.metric().is_some_and(|metric| metric.name.starts_with("convergence."));
-    let is_own = plan.is_hosted() && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
-    if is_own && is_convergence && !plan.has_probes() {
-        return Some("nothing says on what the nodes must agree; add converges = \"FIELD\" to the table of a read".to_string());
-    }
-    (plan.is_hosted() && is_convergence && !plan.has_repeated_reads()).then(|| {
-        "a program's convergence is seen only by reads; let [workload.reads] start with the last update, and repeat: count = 101, \
-         every = \"100ms\""
-            .to_string()
-    })
-}
-
 /// Returns the line on which the file sets `section.key`, or `None` if the key is unset or comes from an override.
 pub fn line_of(source: &Source<'_>, overrides: &[Override], section: &str, key: &str) -> Option<usize> {
     let root = parse_tree(source, overrides).ok()?;
@@ -278,7 +204,7 @@ pub fn line_of(source: &Source<'_>, overrides: &[Override], section: &str, key: 
 }
 
 /// Calls `visit` on the root of a tree, in a context without parameters, files or protocols.
-fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
+pub(crate) fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
     let context = ValueContext {
         parameters: &Parameters::default(),
         files: &Files::default(),
@@ -290,7 +216,7 @@ fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue<'_>
 }
 
 /// Parses the syntax and applies the overrides.
-fn parse_tree(source: &Source<'_>, overrides: &[Override]) -> Result<SyntaxNode, Errors> {
+pub(crate) fn parse_tree(source: &Source<'_>, overrides: &[Override]) -> Result<SyntaxNode, Errors> {
     let to_errors = |problems| Errors::new(&source.name, problems);
     let document = parse_document(source.bytes, EMPTY_SCENARIO);
     if !document.as_ref().is_ok_and(|root| root.get("duration").is_some())
@@ -300,7 +226,7 @@ fn parse_tree(source: &Source<'_>, overrides: &[Override]) -> Result<SyntaxNode,
     }
     let mut root = document.map_err(|problem| to_errors(vec![*problem]))?;
     // Detect a table file early; otherwise each of its keys would be reported as unknown.
-    if table::is_table_syntax(&root) {
+    if file_kind::is_table_syntax(&root) {
         return Err(to_errors(vec![*Problem::without_position("this is a table, not a scenario; run it with quorate table")]));
     }
     let problems = overrides::apply_overrides(&mut root, overrides);
@@ -310,7 +236,7 @@ fn parse_tree(source: &Source<'_>, overrides: &[Override]) -> Result<SyntaxNode,
 const EMPTY_SCENARIO: &str = "the file is empty; a scenario needs schema, name, duration, nodes and [protocol.NAME]";
 
 /// Parses TOML or JSON into a syntax tree. Fails with `empty_message` if the document has no keys.
-fn parse_document(bytes: &[u8], empty_message: &str) -> ParseResult<SyntaxNode> {
+pub(crate) fn parse_document(bytes: &[u8], empty_message: &str) -> ParseResult<SyntaxNode> {
     if bytes.len() > SOURCE_BYTES_MAX {
         // The caller may have stopped reading at the limit, so the real length is unknown.
         let message = format!("the file is too long; the maximum for a scenario is {SOURCE_BYTES_MAX} bytes (16 MiB)");
@@ -328,7 +254,7 @@ fn parse_document(bytes: &[u8], empty_message: &str) -> ParseResult<SyntaxNode> 
 }
 
 /// Decodes UTF-8, or returns a problem that points at the first invalid byte.
-fn decode_utf8(bytes: &[u8]) -> ParseResult<&str> {
+pub(crate) fn decode_utf8(bytes: &[u8]) -> ParseResult<&str> {
     std::str::from_utf8(bytes).map_err(|error| {
         let valid_length = error.valid_up_to();
         let length = error.error_len().unwrap_or(bytes.len() - valid_length);

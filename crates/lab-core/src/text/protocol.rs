@@ -5,7 +5,7 @@ use super::error::{ParseResult, Problems};
 use super::latency::parse_free_form_duration;
 use super::spanned_value::SpannedValue;
 use super::tree::Position;
-use crate::describe::option_takes;
+use crate::text::schema::help::option_takes;
 use quorate_engine::time::format_duration;
 use quorate_harness::hosted::{intern, with_own_checks};
 use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Value, Values, fields_of_table, table_keys};

@@ -22,7 +22,6 @@ use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, pr
 use crate::expect::{Expectation, MetricRef, Scope};
 use crate::monitoring::alert_metric_refs;
 use crate::plan::{Plan, ProtocolRef, SCHEMA, engine_network};
-use quorate_engine::attachment::Attachment;
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::time::Nanos;
 use quorate_harness::registry::{Footprint, Protocol};
@@ -148,10 +147,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     plan.slices = alert_metric_refs(&plan);
     let metrics: Vec<MetricRef> = plan.expectations.iter().filter_map(Expectation::reading).cloned().collect();
     metrics.iter().for_each(|metric| plan.add_message_count(metric));
-    match problems.record(super::draw::parse_draws(root, &plan))? {
-        Some(draws) => Some(plan.with_attachment(Attachment::new(draws))),
-        None => Some(plan),
-    }
+    Some(plan)
 }
 
 /// Fails unless the file uses the supported format version.

@@ -5,15 +5,13 @@ use super::nodes::{Cluster, parse_node_set};
 use super::regions::normalize_region_name;
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
+use crate::plan::VALUE_BYTES_MAX;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::id::NodeId;
 use quorate_engine::setup::Settings;
 use quorate_engine::wire::ValueSize;
 use quorate_harness::settings::FIRST_LEADER;
-
-/// A disk fault materialises the record that it hits, with all its values.
-pub(super) const VALUE_BYTES_MAX: u32 = 4 << 20;
 
 pub(super) fn add_protocol_settings(
     settings: Settings,

@@ -2,9 +2,10 @@
 //! clients that generate random operations. Entries are expanded to individual operations only after their total has been checked
 //! against the limits.
 
+use super::EditingSession;
 use super::cells::Diagnostic;
 use super::clients::{PopulationSettings, parse_clients};
-use super::editing_session::{self, EditingSession};
+use super::editing_session;
 use super::error::{ParseResult, Problems};
 use super::files::IncludedFile;
 use super::nodes::{Cluster, parse_node_set};

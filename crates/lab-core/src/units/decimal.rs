@@ -1,6 +1,6 @@
 //! Parses decimal numbers without exponents exactly, avoiding floating-point rounding.
 
-use crate::arithmetic::Rational;
+use super::Rational;
 
 /// The number `digits / 10^places`.
 pub(super) struct Decimal {

@@ -1,8 +1,7 @@
 //! Parses literals that consist of a number and a unit. Error messages suggest the literal that the user probably meant.
 
 use super::decimal::{Decimal, ScaleError};
-use super::{quoted, too_many_digits_message};
-use crate::arithmetic::Rational;
+use super::{Rational, quoted, too_many_digits_message};
 
 /// The units of one kind of quantity, and the wording of its error messages.
 pub(super) struct Units {

@@ -6,14 +6,17 @@
 
 mod decimal;
 mod literal;
+pub(crate) mod quantity;
 mod rates;
+pub(crate) mod rational;
 
-use crate::arithmetic::{Dimension, Quantity, Rational};
 use decimal::Decimal;
 use literal::{BYTE_UNITS, DURATION_UNITS, split_number};
+use quantity::{Dimension, Quantity};
 use quorate_engine::NodeSet;
 use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, format_duration};
+use rational::Rational;
 
 pub(crate) use literal::corrected_spelling;
 pub use rates::{Rate, format_bytes_per_second, format_rate, parse_bytes_per_second, parse_rate};

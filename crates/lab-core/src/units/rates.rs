@@ -2,8 +2,7 @@
 
 use super::decimal::Decimal;
 use super::literal::{BYTE_UNITS, split_number};
-use super::{format_bytes, quoted, too_many_digits_message};
-use crate::arithmetic::{Dimension, Quantity, Rational};
+use super::{Dimension, Quantity, Rational, format_bytes, quoted, too_many_digits_message};
 use quorate_engine::time::Nanos;
 
 /// A rate of events as a reduced fraction: `500/s` is 1 event per 2 ms.

@@ -6,14 +6,12 @@ mod when_report;
 
 pub use when::Inevitability;
 
-use crate::plan::{FaultAction, FaultEntry, Plan};
-use crate::report::fault_text::describe_planned;
+use crate::plan::{FaultEntry, Plan};
+use crate::report::fault_text::describe_fault;
 use crate::run::RunFailure;
 use crate::schedule::{ScheduleScope, rebuild, write_out};
 use crate::shrink::{Failure, Recurrence};
-use quorate_engine::FactKind;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::time::{Nanos, Time};
 use serde_json::{Value, json};
 
@@ -129,17 +127,6 @@ impl LeaveOneOut {
             faults: faults.collect(),
         }
     }
-}
-
-/// Describes a fault without its time.
-pub(crate) fn describe_fault(entry: &FaultEntry, facts: &[FactKind]) -> String {
-    // The IDs of `Heal` and `Mend` are placeholders.
-    let fault = match &entry.action {
-        FaultAction::Single(fault) => fault.clone(),
-        FaultAction::HealAll => Fault::Heal(0),
-        FaultAction::MendAll => Fault::Mend(0),
-    };
-    describe_planned(&ScheduledFault { at: entry.at, trigger: entry.trigger.clone(), target: entry.target.clone(), fault }, facts)
 }
 
 impl Influences {

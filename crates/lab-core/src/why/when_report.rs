@@ -1,9 +1,9 @@
 //! Reports the result of `quorate why --when`, as text and as JSON.
 
 use super::when::{Inevitability, Interval};
+use crate::numbers::{count_with_noun, format_count};
 use crate::report::fault_text::describe_planned;
 use crate::report::text::layout::paragraph;
-use crate::report::text::numbers::{count_with_noun, format_count};
 use crate::report::text::paragraph_with_label;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::ScheduledFault;

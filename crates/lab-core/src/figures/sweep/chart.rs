@@ -7,12 +7,12 @@ use super::plots::{Drawing, group_by_axis};
 use super::shown::{Shown, Values, comparison, find_expectation};
 use super::verdicts::describe_verdicts;
 use super::{MEASURE_DEFAULT, SweepFigureOptions};
+use crate::escape::one_line;
 use crate::expect::{Expectation, Subject};
 use crate::figures::{Appearance, format_seed_count, labels, latency};
-use crate::report::escape::one_line;
-use crate::report::text::numbers::{count_with_noun, format_count};
+use crate::numbers::{count_with_noun, format_count};
+use crate::suggest::did_you_mean;
 use crate::sweep::{Manifest, PointSummary, PointVerdict};
-use crate::text::did_you_mean;
 use quorate_engine::collections::CompactSort;
 use quorate_figure::Chart;
 

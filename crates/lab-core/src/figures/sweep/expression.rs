@@ -4,10 +4,10 @@ use super::keys::{Amount, amounts};
 use crate::arithmetic::{self, Dimension, ExpressionError, FUNCTIONS, NameResolver, Quantity, Token};
 use crate::expect::Statistic;
 use crate::figures::labels;
+use crate::measure::to_rational;
 use crate::metrics::Unit;
+use crate::suggest::did_you_mean;
 use crate::sweep::{Cells, Manifest, Rows};
-use crate::table::measure::to_rational;
-use crate::text::did_you_mean;
 
 const SECOND_NS: f64 = 1e9;
 /// An expression over more shares than this is not tested for being a share itself.

@@ -2,8 +2,8 @@
 
 use super::SweepFigureOptions;
 use super::keys::{amounts, unquoted};
+use crate::suggest::did_you_mean;
 use crate::sweep::{self, Axis};
-use crate::text::did_you_mean;
 use quorate_engine::collections::CompactSort;
 
 /// More lines than this are hard to tell apart.

@@ -2,12 +2,12 @@
 
 use super::expression::Expression;
 use crate::expect::Statistic;
-use crate::figures::{OVERLOADED_METRIC, error_bar, is_overloaded, labels};
+use crate::figures::{OVERLOADED_METRIC, is_overloaded, labels};
 use crate::metrics::{self, Unit};
 use crate::run::Unanswered;
-use crate::statistics::{MeanMethod, Quantile, Support, share_interval};
+use crate::statistics::{MeanMethod, Quantile, Support, error_bar, share_interval};
+use crate::suggest::did_you_mean;
 use crate::sweep::{Column, Manifest, PointSummariser, PointSummary, Rows};
-use crate::text::did_you_mean;
 
 /// A pseudo-metric: the fraction of runs that failed.
 pub(super) const FAILED: &str = "failed";

@@ -5,10 +5,10 @@ use super::keys::{amounts, describe_briefly, describe_point};
 use super::measure::Estimate;
 use super::shown::{Shown, Values, bounded_metric, comparison, finding};
 use super::verdicts::{culprits, verdict_marks};
+use crate::escape::one_line;
 use crate::figures::legend_entry;
 use crate::figures::scaling_law::ScalingLaw;
 use crate::metrics::Unit;
-use crate::report::escape::one_line;
 use crate::sweep::PointVerdict;
 use quorate_figure::{Axis, Bound, Curve, Mark, NEUTRAL, Plot, PlotAxis, Point, Sample, Scale};
 

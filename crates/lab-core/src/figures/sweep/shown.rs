@@ -2,12 +2,12 @@
 //! judges.
 
 use super::measure::{Estimate, FAILED, Read, SweepMeasure, statistic_name, without_spaces};
+use crate::escape::one_line;
 use crate::expect::{Claim, Comparison, Expectation, Statistic, Subject};
-use crate::figures::{error_bar, labels};
+use crate::figures::labels;
 use crate::metrics::{self, Unit};
-use crate::report::escape::one_line;
 use crate::run::Unanswered;
-use crate::statistics::{Quantile, Support, share_interval};
+use crate::statistics::{Quantile, Support, error_bar, share_interval};
 use crate::sweep::{Finding, Manifest, PointVerdict};
 
 #[derive(Clone, PartialEq, Debug)]

@@ -1,7 +1,7 @@
 //! Shows verdicts in the figure of a sweep: marks the points that did not hold, and counts them in the note.
 
+use crate::escape::one_line;
 use crate::expect::VerdictStatus;
-use crate::report::escape::one_line;
 use crate::sweep::{Finding, PointVerdict};
 use quorate_figure::{Curve, Mark, NEUTRAL, Point, Sample};
 

@@ -132,16 +132,6 @@ fn summary_json(summary: &Summary) -> Value {
     })
 }
 
-/// Returns the unit's name in JSON reports and in the metric registry.
-pub(crate) fn unit_name(unit: Unit) -> &'static str {
-    match unit {
-        Unit::Seconds => "s",
-        Unit::Bytes => "bytes",
-        Unit::Ratio => "ratio",
-        Unit::Count => "",
-    }
-}
-
 pub(crate) fn interval_json(interval: Interval) -> Value {
     json!([number_json(interval.low), number_json(interval.high)])
 }

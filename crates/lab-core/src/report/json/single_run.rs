@@ -3,7 +3,6 @@
 use super::monitoring::monitoring_json;
 use super::{SCHEMA, expectations_json, into_map, metrics_json};
 use crate::draw::DrawnValue;
-use crate::monitoring::SampledRun;
 use crate::plan::Plan;
 use crate::report::access::{self, OperationCounts};
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
@@ -67,7 +66,7 @@ impl RunReport<'_> {
             let to_json = |drawn: &DrawnValue| json!({ "key": drawn.key, "value": drawn.value, "instead_of": drawn.instead_of });
             report["drawn"] = plan.drawn_values().iter().map(to_json).collect();
         }
-        if let Some(monitoring) = monitoring_json(SampledRun::of(self)) {
+        if let Some(monitoring) = monitoring_json(self.sampled()) {
             report["monitoring"] = monitoring;
         }
         self.part_tables().add_to_json(&mut report);

@@ -1,6 +1,6 @@
 //! Formats availability over time and for each *side*: a group of nodes that can reach each other, or that are down.
 
-use super::numbers::{count_with_noun, format_count, format_nanos, list_counts};
+use crate::numbers::{count_with_noun, format_count, format_nanos, list_counts};
 use crate::report::access::OperationCounts;
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::Part;

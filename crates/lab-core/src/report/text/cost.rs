@@ -1,7 +1,7 @@
 //! Builds the "Cost" section of a report: messages, queueing times and disk writes. The counts come from the run's ledger.
 
-use super::numbers::{count_with_noun, format_count, format_nanos, format_number, format_seconds, format_value, list_counts};
 use crate::metrics::Unit;
+use crate::numbers::{count_with_noun, format_count, format_nanos, format_number, format_seconds, format_value, list_counts};
 use crate::report::section::{Part, Section};
 use quorate_engine::histogram::WaitTimes;
 use quorate_engine::ledger::{DropCause, MessageCounts};

@@ -1,6 +1,6 @@
 //! Draws a bar chart of how an update spreads: the number of replicas that hold it ("holders") after each round of time.
 
-use super::numbers::{format_count, format_nanos};
+use crate::numbers::{format_count, format_nanos};
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::time::Nanos;
 

@@ -1,7 +1,7 @@
 //! Describes the values that seeds have drawn.
 
-use super::numbers::{count_with_noun, format_count};
 use crate::draw::{DrawnValue, format_value, short_key};
+use crate::numbers::{count_with_noun, format_count};
 use crate::plan::Plan;
 use crate::report::section::{Part, Section};
 use crate::run::MultiRunReport;

@@ -1,10 +1,11 @@
 //! Builds the fault sections of a report. Faults are listed individually, or grouped by kind if there are many. A *repair* is an
 //! event that ends a fault: a restart, a heal (of a partition) or a mend (of a degraded link).
 
-use super::numbers::{count_with_noun, format_count, format_seconds};
+use crate::numbers::{count_with_noun, format_count, format_seconds};
 use crate::plan::Plan;
+use crate::plan::faults::ends_another_fault;
 use crate::report::fault_text;
-use crate::report::fault_totals::{FaultResult, FaultTotals, ends_another_fault, totals_by_kind};
+use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
 use crate::report::section::{Part, Section};
 use crate::units::format_nanos;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};

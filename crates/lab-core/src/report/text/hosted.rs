@@ -1,9 +1,9 @@
 //! The lines of the short report that only runs of real programs have: the figures that Maelstrom reports.
 
-use super::numbers::{format_number, format_value};
+use crate::escape::one_line;
 use crate::metrics::Unit;
+use crate::numbers::{format_number, format_value};
 use crate::plan::Plan;
-use crate::report::escape::one_line;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::{LoadModel, Population};
 use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD};

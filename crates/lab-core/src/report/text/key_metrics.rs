@@ -2,11 +2,12 @@
 //! metrics that are informative for this run.
 
 use super::layout::WIDTH;
-use super::numbers;
 use crate::expect::MetricRef;
-use crate::metrics::{COMMON, LEADERS, Unit};
+use crate::metrics::{COMMON, LEADERS, Unit, is_censored};
+use crate::numbers;
 use crate::plan::Plan;
 use crate::report::parts::PartTables;
+use crate::run::parts::follows_window;
 
 /// A metric selected for the short report. `value` is the run's value, or the median if there are several runs.
 #[derive(Clone, PartialEq, Debug)]
@@ -170,6 +171,20 @@ pub(super) fn grid(metrics: &[KeyMetric]) -> String {
     }
     let right = right.iter().map(String::as_str).chain(std::iter::repeat(""));
     left.iter().zip(right).map(|(left, right)| format!("{}\n", format!("  {left}    {right}").trim_end())).collect()
+}
+
+/// Whether a metric measures a feature that the run did not use, such as queues, relays or disk faults. Text reports omit such
+/// metrics.
+pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
+    let is_optional = ["links.", "hosts.", "disk.", "messages.relayed", "ops.unanswered", "ops.overloaded"]
+        .iter()
+        .any(|prefix| metric.starts_with(prefix));
+    match value {
+        None if is_optional || follows_window(metric) || ["ops.goodput", "ops.offered"].contains(&metric) => true,
+        // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.
+        None => metric.starts_with("availability.") && !is_censored(metric),
+        Some(value) => value == 0.0 && is_optional && metric != "disk.forced_writes",
+    }
 }
 
 #[cfg(test)]

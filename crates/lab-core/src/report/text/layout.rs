@@ -1,8 +1,8 @@
 //! Lays out tables and wrapped paragraphs in at most [`WIDTH`] columns. Control and invisible characters in the input are
 //! escaped, so only [`Style`] can emit ANSI sequences.
 
+use crate::escape::{escape_hidden, one_line};
 use crate::expect::VerdictStatus;
-use crate::report::escape::{escape_hidden, one_line};
 use quorate_figure::wrap;
 use std::borrow::Cow;
 

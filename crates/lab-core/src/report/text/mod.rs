@@ -9,25 +9,25 @@ mod faults;
 mod hosted;
 mod key_metrics;
 pub(crate) mod layout;
+mod marks;
 mod monitoring;
 mod multi_run;
-pub(crate) mod numbers;
 mod single_run;
 mod summary;
 pub(crate) mod window;
 
+pub use crate::numbers::format_value;
 pub use key_metrics::KeyMetric;
 pub use layout::Style;
-pub use numbers::format_value;
 pub use summary::Overview;
 pub(crate) use summary::{describe_protocol, paragraph_with_label};
 
+use crate::escape::{escape_hidden, one_line};
 use crate::expect::{ExpectationVerdict, VerdictStatus, describe_unjudged};
+use crate::numbers::count_with_noun;
 use crate::plan::Plan;
-use crate::report::escape::{escape_hidden, one_line};
 use crate::run::Caveat;
 use layout::{WIDTH, heading, indent_lines, paragraph, wrap_after};
-use numbers::count_with_noun;
 use quorate_engine::setup::StopCondition;
 use quorate_engine::time::format_duration;
 use quorate_harness::options::{OptionValue, table_keys};
@@ -75,7 +75,7 @@ fn preset_lines(plan: &Plan, seed: Option<u64>) -> String {
 /// Formats the value of an option. A long distribution, such as a list of samples, is described by its median.
 fn brief_option(value: &OptionValue) -> String {
     const LENGTH_MAX: usize = 80;
-    let text = crate::describe::option_text(value);
+    let text = crate::resolved::layout::option_text(value);
     match value {
         OptionValue::Distribution(duration) if text.len() > LENGTH_MAX => {
             format!("with median {}", format_duration(duration.distribution().quantile(0.5) as u64))

@@ -1,8 +1,8 @@
 //! Describes the alerts and the metrics over time of monitored runs.
 
 use super::availability::SHADES;
-use super::numbers::{count_with_noun, format_nanos, format_number, format_seconds};
 use crate::monitoring::{AlertHistory, Dashboard, SampledRun, Signal};
+use crate::numbers::{count_with_noun, format_nanos, format_number, format_seconds};
 use crate::report::section::{Part, Section};
 use crate::run::MultiRunReport;
 use quorate_engine::time::format_duration;
@@ -104,8 +104,7 @@ fn metrics_section(dashboard: &Dashboard, run: SampledRun<'_>) -> Section {
 }
 
 fn with_roles(name: &str, signal: &Signal, run: SampledRun<'_>) -> Vec<(String, Signal)> {
-    let parts =
-        signal.by_role(run).into_iter().map(|(role, part)| (format!("  {}", crate::report::escape::one_line(&role)), part));
+    let parts = signal.by_role(run).into_iter().map(|(role, part)| (format!("  {}", crate::escape::one_line(&role)), part));
     [(name.to_string(), signal.clone())].into_iter().chain(parts).collect()
 }
 

@@ -1,14 +1,15 @@
 //! Renders the full text report for several runs.
 
+use super::key_metrics::is_unused_feature;
 use super::layout::{Style, paragraph};
-use super::numbers::{self, count_with_noun, format_count};
 use super::{
     CheckResult, describe_causes, describe_held, describe_held_counts, qualified_headline, replay_line, scenario_lines,
     unjudged_line, verdict_line, verdict_section, window,
 };
+use crate::escape::one_line;
 use crate::expect::VerdictStatus;
 use crate::metrics::{self, Unit};
-use crate::report::escape::one_line;
+use crate::numbers::{self, count_with_noun, format_count};
 use crate::report::section::{Part, Section};
 use crate::run::{CheckSummary, MarkTally, MultiRunReport};
 use crate::statistics::{Interval, MeanMethod, Summary};
@@ -118,14 +119,14 @@ impl MultiRunReport<'_> {
                 continue;
             }
             match summary {
-                Some(summary) if numbers::is_unused_feature(name, Some(summary.max)) => {}
+                Some(summary) if is_unused_feature(name, Some(summary.max)) => {}
                 Some(summary) => {
                     rows.push(metric_row(name, summary, Unit::of_metric(metric)));
                     if summary.count < self.seeds {
                         missing_notes.push(format!("{name} ({})", format_count(self.seeds - summary.count)));
                     }
                 }
-                None if numbers::is_unused_feature(name, None) => {}
+                None if is_unused_feature(name, None) => {}
                 None => missing_notes.push(format!("{name} (all)")),
             }
         }

@@ -1,20 +1,21 @@
 //! Renders the full text report for a single run.
 
+use super::key_metrics::is_unused_feature;
 use super::layout::{Style, heading, paragraph};
-use super::numbers::{self, count_with_noun, format_count, format_nanos};
 use super::{
     CheckResult, availability, cost, curve, describe_causes, describe_held, describe_held_counts, faults, monitoring,
     qualified_headline, replay_line, scenario_lines, unjudged_line, verdict_line, verdict_section, window,
 };
+use crate::escape::one_line;
+use crate::expect::checks::is_too_short;
 use crate::expect::{RunResults, VerdictStatus};
 use crate::metrics::{self, Unit};
-use crate::monitoring::SampledRun;
+use crate::numbers::{self, count_with_noun, format_count, format_nanos};
 use crate::report::access::{self, OperationCounts};
-use crate::report::escape::one_line;
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::{Part, Section};
 use crate::run::sides::Sides;
-use crate::run::{RunReport, answered_operations, is_too_short, status_of_check, summarise_latencies};
+use crate::run::{RunReport, answered_operations, status_of_check, summarise_latencies};
 use quorate_check::Verdict;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::format_duration;
@@ -37,7 +38,7 @@ impl RunReport<'_> {
         text += &cost::section(&self.outcome).to_text(style);
         text += &faults::sections(self.plan, &self.outcome).iter().map(|faults| faults.to_text(style)).collect::<String>();
         text += &self.operations().to_text(style);
-        text.extend(monitoring::sections(SampledRun::of(self)).iter().map(|section| section.to_text(style)));
+        text.extend(monitoring::sections(self.sampled()).iter().map(|section| section.to_text(style)));
         text += &self.verdicts(style);
         text += &self.metrics().to_text(style);
         text += &evidence_section(style, &self.evidence);
@@ -52,7 +53,7 @@ impl RunReport<'_> {
     pub fn sections(&self) -> Vec<Section> {
         let mut sections = vec![cost::section(&self.outcome), self.operations()];
         sections.extend(faults::sections(self.plan, &self.outcome));
-        sections.extend(monitoring::sections(SampledRun::of(self)));
+        sections.extend(monitoring::sections(self.sampled()));
         sections.extend([self.convergence(), self.metrics()]);
         sections
     }
@@ -223,7 +224,7 @@ impl RunReport<'_> {
         // Separate metrics for reads and writes would only repeat the overall metrics unless both kinds of operation occurred.
         let has_reads_and_writes = ["reads.availability", "writes.availability"].iter().all(|kind| self.metric(kind).is_some());
         let is_shown = |name: &str, value: Option<f64>| {
-            !numbers::is_unused_feature(name, value)
+            !is_unused_feature(name, value)
                 && !window::is_redundant(self.plan, name)
                 && (has_reads_and_writes || !metrics::covers_reads_or_writes_only(name))
         };

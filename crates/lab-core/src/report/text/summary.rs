@@ -3,17 +3,15 @@
 
 use super::key_metrics::{KeyMetric, grid, harm_fact, key_metrics, shorten, without_harm};
 use super::layout::{Style, WIDTH, paragraph, table, wrap_after};
-use super::{curve, describe_held, describe_held_counts, faults, hosted, monitoring, numbers, qualified_headline, verdict_mark};
+use super::{curve, describe_held, describe_held_counts, faults, hosted, monitoring, qualified_headline, verdict_mark};
+use crate::escape::{escape_hidden, one_line};
+use crate::expect::checks::{is_assertion, premature_metric_reason};
 use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, RunResults, Subject, VerdictStatus};
-use crate::monitoring::SampledRun;
+use crate::numbers;
 use crate::plan::Plan;
 use crate::report::access::OperationCounts;
-use crate::report::escape::{escape_hidden, one_line};
 use crate::report::parts::PartTables;
-use crate::run::{
-    Caveat, CheckSummary, MarkTally, MultiRunReport, RunReport, Unanswered, assertions, premature_metric_reason, status_of_check,
-};
-use crate::statistics::Summary;
+use crate::run::{Caveat, CheckSummary, MarkTally, MultiRunReport, RunReport, Unanswered, assertions, status_of_check};
 use numbers::{count_with_noun, format_count, format_nanos};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::Fault;
@@ -122,7 +120,7 @@ impl RunReport<'_> {
         }));
         // Without any answer, the checks that held are probably not those that the user has in mind.
         let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
-        let idle: Vec<&str> = idle.filter(|check| !assertions::is_assertion(check)).collect();
+        let idle: Vec<&str> = idle.filter(|check| !is_assertion(check)).collect();
         if counts.ok == 0 && !idle.is_empty() {
             facts.push(("Not judged", format!("for lack of cases: {}", idle.join(", "))));
         }
@@ -133,7 +131,7 @@ impl RunReport<'_> {
         facts.extend(self.unanswered().filter(|_| counts.ok + counts.refused > 0).map(latency_fact));
         facts.extend(self.window_facts());
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
-        facts.extend(monitoring::alert_facts(SampledRun::of(self)));
+        facts.extend(monitoring::alert_facts(self.sampled()));
         facts.extend(default_part_fact(self.plan, parts));
         let metrics = key_metrics(self.plan, parts, shown_elsewhere, |name| self.metric(name));
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
@@ -336,13 +334,6 @@ impl MultiRunReport<'_> {
             format(availability.mean),
             worst.map_or_else(String::new, |worst| format!(", in the worst run {}", format(worst))),
         ))
-    }
-
-    /// Looks up the statistics of a metric or of a filtered message count by name.
-    pub(crate) fn summary_of(&self, name: &str) -> Option<&Summary> {
-        let metrics = self.metrics.iter().map(|(metric, summary)| (*metric, summary));
-        let message_counts = self.plan.slices.iter().map(|count| &*count.name).zip(&self.slices);
-        metrics.chain(message_counts).find(|(metric, _)| *metric == name)?.1.as_ref()
     }
 
     /// Returns the checks that caused the verdict. Expectations have their own section, so they are returned only if no check is

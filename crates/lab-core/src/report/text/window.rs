@@ -1,7 +1,7 @@
 //! Describes the measurement window and an overload, as `(label, sentence)` pairs for the short and the full report.
 
-use super::numbers::{count_with_noun, format_interval, format_nanos, format_number, format_seconds};
 use crate::expect::RunResults;
+use crate::numbers::{count_with_noun, format_interval, format_nanos, format_number, format_seconds};
 use crate::plan::Plan;
 use crate::run::{MultiRunReport, OperationLatencies, OverloadSign, RunReport, Unanswered, WindowedRun, busiest_queue};
 use crate::statistics::{Interval, LatencyScope, Quantile};

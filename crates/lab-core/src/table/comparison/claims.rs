@@ -5,8 +5,8 @@ use super::grid::format_cell;
 use super::plan::CellIndex;
 use super::report::Cells;
 use super::{Claim, ClaimTest, Comparison};
+use crate::table::parse::UnparsedValue;
 use crate::table::{Cell, CellVerdict};
-use crate::text::UnparsedValue;
 
 /// The evidence lists at most this many values. For more, it gives a count and up to [`EXAMPLES_MAX`] counterexamples.
 const VALUES_LISTED_MAX: usize = 6;

@@ -3,7 +3,7 @@
 use super::report::Cells;
 use super::{Comparison, QuantityKind};
 use crate::metrics::Unit;
-use crate::report::text::numbers::{format_count, format_value};
+use crate::numbers::{format_count, format_value};
 use crate::table::Cell;
 
 /// A group of columns with a common heading.

@@ -26,7 +26,9 @@ pub(crate) use report::NOT_DOMINATED;
 pub use report::{ComparisonReport, QuantityReport};
 
 use super::RunSettings;
-use crate::text::{Errors, UnparsedValue, did_you_mean};
+use crate::suggest::did_you_mean;
+use crate::table::parse::UnparsedValue;
+use crate::text::Errors;
 use crate::units::quoted;
 use quorate_engine::collections::ChunkMap;
 

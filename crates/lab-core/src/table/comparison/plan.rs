@@ -6,10 +6,12 @@ use super::{ClaimTest, Comparison, NODES_MAX, NODES_MIN, QuantityColumn, Quantit
 use crate::expect::{dimension_of, in_unit};
 use crate::plan::{Plan, PlanScope};
 use crate::run::{RunFailure, SeedResult};
+use crate::suggest::did_you_mean;
+use crate::table::parse::UnparsedValue;
 use crate::table::plan::PlannedScenario;
 use crate::table::scenarios::CellRuns;
 use crate::table::{Job, RunSettings, ScenarioChange, Table, TableScenario, closed_form};
-use crate::text::{Origin, Override, Problem, UnparsedValue, did_you_mean};
+use crate::text::{Origin, Override, Problem};
 use crate::units::quoted;
 use quorate_check::checks::find_check;
 use quorate_engine::collections::ChunkMap;

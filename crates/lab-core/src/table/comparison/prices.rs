@@ -1,6 +1,7 @@
 //! Computes the price of network traffic from a price list with tiers by monthly volume.
 
-use crate::text::{self, Errors, Source};
+use crate::table::parse::parse_price_file;
+use crate::text::{Errors, Source};
 
 /// The kinds of link that have a price, under the names that the engine's message counts use.
 pub(crate) const TRAFFIC_CLASSES: [&str; 3] = ["in-zone", "in-region", "between-regions"];
@@ -27,7 +28,7 @@ impl Prices {
     /// # Errors
     /// Fails on the first invalid cell, or if a traffic class has no price.
     pub fn parse(source: &Source<'_>) -> Result<Prices, Errors> {
-        text::parse_price_file(source)
+        parse_price_file(source)
     }
 
     /// One line for each ambiguous number or skipped part of the file.

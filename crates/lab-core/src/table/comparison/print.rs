@@ -3,10 +3,10 @@
 use super::claims::ClaimVerdict;
 use super::grid::{TextColumn, format_cell};
 use super::{ComparisonReport, QuantityReport};
-use crate::report::escape::{markdown, one_line};
+use crate::escape::{markdown, one_line};
+use crate::numbers::count_with_noun;
 use crate::report::html::escape_markup;
 use crate::report::text::layout::{WIDTH, paragraph};
-use crate::report::text::numbers::count_with_noun;
 use crate::table::TableReport;
 use serde_json::{Value, json};
 

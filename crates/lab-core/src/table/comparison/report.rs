@@ -9,7 +9,7 @@ use super::plan::CellIndex;
 use super::probe::Probe;
 use super::{Comparison, QuantityColumn, QuantityKind};
 use crate::expect::RunResults;
-use crate::report::text::numbers::count_with_noun;
+use crate::numbers::count_with_noun;
 use crate::run::SeedResult;
 use crate::statistics::{Interval, Moments, Support, mean};
 use crate::table::plan::Margin;

@@ -1,8 +1,8 @@
 //! Formats a table's report as CSV, with one line per cell. Values are in the unit of their metric; missing values are empty.
 
 use super::verdict_name;
-use crate::report::escape;
-use crate::report::json::unit_name;
+use crate::escape;
+use crate::metrics::unit_name;
 use crate::table::{Cell, TableReport};
 
 const HEADER: &str = "table,row,column,claimed,closed_form,measured,low,high,unit,tolerance,verdict,seeds,first_seed,digest,note";

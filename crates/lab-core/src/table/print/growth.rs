@@ -1,9 +1,9 @@
 //! Formats each row's claimed order of growth, such as O(n log n), beside the order fitted to its measurements.
 
 use super::verdict_name;
-use crate::report::escape::one_line;
+use crate::escape::one_line;
+use crate::numbers::format_interval;
 use crate::report::text::layout::paragraph;
-use crate::report::text::numbers::format_interval;
 use crate::table::{GrowthFit, TableReport};
 
 /// Leaves room for the values on an 80-character line. A longer name goes on a line of its own.

@@ -1,6 +1,7 @@
 //! Formats a table's report as JSON.
 
-use crate::report::json::{interval_json, number_json, unit_name};
+use crate::metrics::unit_name;
+use crate::report::json::{interval_json, number_json};
 use crate::table::report::RowReport;
 use crate::table::{Cell, CellVerdict, FailedCheck, TableReport};
 use serde_json::{Value, json};

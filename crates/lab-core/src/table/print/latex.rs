@@ -1,8 +1,8 @@
 //! Formats a table's report as LaTeX: a line for each cell, grouped by the cell's row, followed by the notes.
 
 use super::{CellText, DisplayUnit, text, verdict_name};
+use crate::numbers::count_with_noun;
 use crate::report::latex::{Column, Document, Tabular, Text};
-use crate::report::text::numbers::count_with_noun;
 use crate::table::{Cell, GrowthFit, GrowthOrder, RowReport, TableReport};
 
 impl TableReport {

@@ -1,7 +1,7 @@
 //! Formats a table's report as Markdown: one line per cell, followed by the notes.
 
 use super::{CellText, verdict_name};
-use crate::report::escape;
+use crate::escape;
 use crate::table::TableReport;
 
 impl TableReport {

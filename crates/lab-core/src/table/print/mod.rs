@@ -11,7 +11,7 @@ mod text;
 
 use super::Cell;
 use crate::metrics::Unit;
-use crate::report::text::numbers::{format_interval, time_unit};
+use crate::numbers::{format_interval, time_unit};
 use crate::statistics::Interval;
 use crate::units;
 

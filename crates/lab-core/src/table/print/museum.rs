@@ -1,8 +1,8 @@
 //! Formats a *museum*, a table of published bugs, as text or Markdown, with one line per bug.
 
 use super::CellText;
-use crate::report::escape::{markdown, one_line};
-use crate::report::text::numbers::count_with_noun;
+use crate::escape::{markdown, one_line};
+use crate::numbers::count_with_noun;
 use crate::table::museum::COLUMNS;
 use crate::table::report::RowReport;
 use crate::table::{Cell, TableReport};

@@ -1,9 +1,9 @@
 //! Formats a table as text of at most 80 columns. Each row becomes a block with one line per cell.
 
 use super::{CellText, verdict_name};
-use crate::report::escape::one_line;
+use crate::escape::one_line;
+use crate::numbers::{count_with_noun, format_count};
 use crate::report::text::layout::{WIDTH, paragraph};
-use crate::report::text::numbers::{count_with_noun, format_count};
 use crate::table::report::RowReport;
 use crate::table::{Cell, CellVerdict, TableReport};
 

@@ -9,7 +9,7 @@ const GROUP_MARKS: [char; 5] = ['\'', '’', '\u{a0}', '\u{202f}', '\u{2009}'];
 
 /// How a table writes its numbers.
 #[derive(Clone, PartialEq, Eq, Default)]
-pub(in crate::text) struct NumberFormat {
+pub(crate) struct NumberFormat {
     /// The mark that groups thousands in a number such as `72,240`. Any other mark in such a number is a decimal mark.
     thousands_mark: Option<char>,
 }
@@ -30,7 +30,7 @@ enum Marks {
 impl NumberFormat {
     /// Infers the format from all numbers of a table. If they leave the meaning of a mark open, it is a decimal mark with a
     /// warning, or an error where the separator or another number speaks against that.
-    pub(in crate::text) fn detect<'c, 'a: 'c>(
+    pub(crate) fn detect<'c, 'a: 'c>(
         cells: impl Iterator<Item = &'c Cell<'a>>,
         separator: Option<char>,
         warnings: &mut Vec<Diagnostic>,
@@ -41,7 +41,7 @@ impl NumberFormat {
     }
 
     /// Rewrites the number in a cell with a decimal point and without thousands separators. Keeps any sign and unit.
-    pub(in crate::text) fn normalize(&self, cell: &str) -> String {
+    pub(crate) fn normalize(&self, cell: &str) -> String {
         let Some((prefix, digits, rest)) = split_number(cell) else { return cell.to_string() };
         let thousands_mark = match classify(digits, rest) {
             Marks::None => return cell.to_string(),
@@ -56,13 +56,13 @@ impl NumberFormat {
 
 /// The first number of a table with each use of marks.
 #[derive(Default)]
-pub(in crate::text) struct MarkExamples<'a> {
+pub(crate) struct MarkExamples<'a> {
     examples: Vec<(Marks, Cell<'a>)>,
     has_hundreds: bool,
 }
 
 impl<'a> MarkExamples<'a> {
-    pub(in crate::text) fn add(&mut self, cell: &Cell<'a>) {
+    pub(crate) fn add(&mut self, cell: &Cell<'a>) {
         let marks = split_number(cell.text).map_or(Marks::None, |(_, digits, rest)| classify(digits, rest));
         self.has_hundreds |= cell.text.len() == 3 && is_digits(cell.text);
         if !self.examples.iter().any(|(seen, _)| *seen == marks) {
@@ -71,11 +71,7 @@ impl<'a> MarkExamples<'a> {
     }
 
     /// See [`NumberFormat::detect`].
-    pub(in crate::text) fn format(
-        &self,
-        separator: Option<char>,
-        warnings: &mut Vec<Diagnostic>,
-    ) -> Result<NumberFormat, Diagnostic> {
+    pub(crate) fn format(&self, separator: Option<char>, warnings: &mut Vec<Diagnostic>) -> Result<NumberFormat, Diagnostic> {
         let example = |wanted: Marks| self.examples.iter().find(|(marks, _)| *marks == wanted).map(|(_, cell)| cell);
         let mut thousands_mark = None;
         for (mark, other) in [(',', '.'), ('.', ',')] {
@@ -149,26 +145,26 @@ fn classify(digits: &str, rest: &str) -> Marks {
     }
 }
 
-pub(in crate::text) fn is_digits(text: &str) -> bool {
+pub(crate) fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-pub(in crate::text) fn starts_with_digit(text: &str) -> bool {
+pub(crate) fn starts_with_digit(text: &str) -> bool {
     text.as_bytes().first().is_some_and(u8::is_ascii_digit)
 }
 
 /// Whether the texts count 0, 1, 2 or 1, 2, 3, like the labels that pandas and R give to rows without names.
-pub(in crate::text) fn is_counting<'a>(texts: impl Iterator<Item = &'a str> + Clone) -> bool {
+pub(crate) fn is_counting<'a>(texts: impl Iterator<Item = &'a str> + Clone) -> bool {
     (0..=1).any(|first: usize| texts.clone().zip(first..).all(|(text, number)| text.parse() == Ok(number)))
 }
 
 /// Splits a header into words of letters and digits.
-pub(in crate::text) fn words(header: &str) -> impl DoubleEndedIterator<Item = &str> + Clone {
+pub(crate) fn words(header: &str) -> impl DoubleEndedIterator<Item = &str> + Clone {
     header.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty())
 }
 
 /// Returns the symbol of a unit of latencies, however the file spells it. Minutes are missing, because `m` is probably a mistake.
-pub(in crate::text) fn time_unit(word: &str) -> Option<&'static str> {
+pub(crate) fn time_unit(word: &str) -> Option<&'static str> {
     Some(match &*word.to_lowercase() {
         "ns" | "nsec" | "nanos" | "nanosecond" | "nanoseconds" => "ns",
         // The micro sign and the Greek letter mu look alike.
@@ -180,19 +176,19 @@ pub(in crate::text) fn time_unit(word: &str) -> Option<&'static str> {
 }
 
 /// Whether the word is a unit of time or data.
-pub(super) fn is_unit(word: &str) -> bool {
+pub(crate) fn is_unit(word: &str) -> bool {
     !starts_with_digit(word) && (time_unit(word).is_some() || units::bytes_per_unit(word).is_some())
 }
 
 /// Splits `0.9 ms` into the number and the unit, which may be empty.
-pub(in crate::text) fn split_unit(cell: &str) -> (&str, &str) {
+pub(crate) fn split_unit(cell: &str) -> (&str, &str) {
     let (number, unit) = cell.split_at(cell.trim_end_matches(char::is_alphabetic).len());
     (number.trim_end(), unit)
 }
 
 /// Parses a duration with a decimal point. Its unit is the cell's own, as in `0.9 ms`, or else `default_unit`. Truncates to whole
 /// nanoseconds. Returns `None` if the cell is not a number, or has no known unit.
-pub(in crate::text) fn parse_duration_in(cell: &str, default_unit: Option<&str>) -> Option<Result<Nanos, String>> {
+pub(crate) fn parse_duration_in(cell: &str, default_unit: Option<&str>) -> Option<Result<Nanos, String>> {
     let (number, cell_unit) = split_unit(cell);
     let unit = if cell_unit.is_empty() { default_unit? } else { time_unit(cell_unit)? };
     let decimal = expand_exponent(number)?;
@@ -210,7 +206,7 @@ pub(in crate::text) fn parse_duration_in(cell: &str, default_unit: Option<&str>)
 }
 
 /// Converts scientific notation to a plain decimal: `8.5e-05` becomes `0.000085`.
-pub(in crate::text) fn expand_exponent(number: &str) -> Option<String> {
+pub(crate) fn expand_exponent(number: &str) -> Option<String> {
     let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
     let exponent: i32 = exponent.parse().ok().filter(|exponent| (-30..=30).contains(exponent))?;
     let (sign, unsigned) = mantissa.split_at(usize::from(mantissa.starts_with('-')));

@@ -1,7 +1,7 @@
 //! Reports the pairs of regions for which a matrix has no latency.
 
+use crate::escape::one_line;
 use crate::plan::{Matrix, Region};
-use crate::report::escape::one_line;
 use crate::suggest::nearest;
 use crate::text::error::ParseResult;
 use crate::text::nodes::Cluster;

@@ -13,7 +13,8 @@ use super::schema::types;
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use super::written::to_json;
-use crate::report::escape::one_line;
+use crate::escape::one_line;
+use crate::plan::{LISTED_ROWS_MAX, select_rows, with_mean_size};
 use keys::KeyName;
 pub(super) use keys::{highest_drawn_key, highest_planned_key, number_keys};
 use layout::Choices;
@@ -28,9 +29,6 @@ pub(super) use unused::warn_of_unused_data;
 /// Maximum size of the file of a trace: 1 GiB.
 #[doc(hidden)]
 pub const TRACE_BYTES_MAX: usize = 1 << 30;
-
-/// A scenario that quorate writes lists at most this many rows, which fit its size limit. It refers to the file of a longer trace.
-pub(crate) const LISTED_ROWS_MAX: u32 = 200_000;
 
 /// Times that begin below this count from the start of the recording. Later ones are those of a clock.
 pub(crate) const CLOCK_TIME_MIN: Nanos = 60 * SECOND;
@@ -49,12 +47,12 @@ pub(crate) const OPERATION_WORDS: [(RecordedOperation, &[&str]); 3] = [
 ];
 
 /// Whether a key with this type holds a trace: the path of its file, or its rows.
-pub(super) fn is_trace_key(key: &super::schema::Key) -> bool {
+pub(crate) fn is_trace_key(key: &super::schema::Key) -> bool {
     [types::TRACE.text, types::TRACE_ROWS.text].contains(&key.takes)
 }
 
 /// Whether the text is the content of a trace, and no path.
-pub(super) fn is_inline(text: &str) -> bool {
+pub(crate) fn is_inline(text: &str) -> bool {
     text.contains('\n') || text.trim_start().starts_with('{')
 }
 
@@ -255,32 +253,6 @@ fn spread_ties(times: &mut [Nanos]) {
         let count = tied.len() as u128;
         tied.iter_mut().zip(0..).for_each(|(time, index)| *time = time.saturating_add((tick * index / count) as Nanos));
     }
-}
-
-/// A trace of these rows only. It no longer equals any file.
-pub(crate) fn select_rows(trace: &RequestTrace, rows: &[u32]) -> RequestTrace {
-    fn select<T: Copy>(column: &[T], rows: &[u32]) -> Vec<T> {
-        rows.iter().filter_map(|row| column.get(*row as usize).copied()).collect()
-    }
-    with_mean_size(RequestTrace {
-        row_count: rows.len() as u32,
-        times: select(&trace.times, rows),
-        operations: select(&trace.operations, rows),
-        keys: select(&trace.keys, rows),
-        sizes: select(&trace.sizes, rows),
-        service_times: select(&trace.service_times, rows),
-        speed_ppm: trace.speed_ppm,
-        mean_size: None,
-        reference: None,
-    })
-}
-
-fn with_mean_size(trace: RequestTrace) -> RequestTrace {
-    let may_write = |row: &usize| trace.operations.get(*row).is_none_or(|operation| *operation == RecordedOperation::Update);
-    let rows = (0..trace.sizes.len()).filter(may_write);
-    let total: u64 = rows.clone().map(|row| u64::from(trace.sizes[row])).sum();
-    let mean = total.checked_div(rows.count() as u64).map(|mean| (mean as u32).min(super::settings::VALUE_BYTES_MAX));
-    RequestTrace { mean_size: mean.map(quorate_engine::wire::ValueSize::new), ..trace }
 }
 
 /// The mix of clients that replay the trace, unless it is the usual default. Its weights say only which operations occur.

@@ -25,6 +25,7 @@ mod topology;
 pub(crate) mod types;
 #[rustfmt::skip]
 mod workload;
+pub(crate) mod help;
 pub(crate) mod words;
 
 pub use comparison::COMPARISON;

@@ -1,8 +1,7 @@
 //! Tracks the state of all nodes and links along the fault timeline, and rejects faults that are impossible at their time.
 
 use super::{TimelineContext, ending_fault, is_active_at_end};
-use crate::plan::FaultAction;
-use crate::schedule::is_of_machine;
+use crate::plan::{FaultAction, is_of_machine};
 use crate::text::error::ParseResult;
 use crate::text::faults::ParsedFault;
 use crate::text::intervals::Intervals;

@@ -1,15 +1,16 @@
 //! Parses `draw`, and works out which keys it stands for.
 
-use super::data::parse_any;
-use super::error::ParseResult;
-use super::schema::SCENARIO;
-use super::spanned_value::SpannedValue;
-use super::tree::{Content, Position};
+use super::{DrawableKey, drawable_keys, short_key};
 use crate::document::{self, Step};
-use crate::draw::{DrawableKey, Draws, drawable_keys, short_key};
-use crate::plan::Plan;
+use crate::plan::{Draws, Plan};
 use crate::suggest::did_you_mean;
+use crate::text::data::parse_any;
+use crate::text::error::ParseResult;
+use crate::text::schema::SCENARIO;
+use crate::text::spanned_value::SpannedValue;
+use crate::text::tree::{Content, Position};
 use crate::units::quoted;
+use quorate_engine::attachment::Attachment;
 use quorate_engine::collections::CompactSort;
 use serde_json::Value;
 
@@ -19,8 +20,15 @@ const DURATIONS: &str = "durations";
 /// The top-level keys that say what is run and how it is judged, which must be the same for all seeds.
 const FIXED_KEYS: &[&str] = &["schema", "name", "seed", "branches", "variant", "draw", "expect", "alerts", "monitoring", "ci"];
 
+pub(crate) fn add_draws(root: &SpannedValue<'_>, plan: Plan) -> ParseResult<Plan> {
+    Ok(match parse_draws(root, &plan)? {
+        Some(draws) => plan.with_attachment(Attachment::new(draws)),
+        None => plan,
+    })
+}
+
 /// Returns `None` if the scenario draws nothing.
-pub(super) fn parse_draws(root: &SpannedValue<'_>, plan: &Plan) -> ParseResult<Option<Draws>> {
+fn parse_draws(root: &SpannedValue<'_>, plan: &Plan) -> ParseResult<Option<Draws>> {
     let Some(section) = root.get("draw") else { return Ok(None) };
     if section.list().is_some() {
         return Err(section.problem("expected true, false or a table; to choose the keys, write draw.only = [...]"));

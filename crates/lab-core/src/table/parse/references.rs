@@ -1,9 +1,9 @@
 //! Parses the keys of a table file that refer to its rows and columns by name: `answer`, `quick` and `without`.
 
-use super::did_you_mean;
-use super::error::{ParseResult, Problems};
-use super::spanned_value::SpannedValue;
+use crate::suggest::did_you_mean;
 use crate::table::{Answer, AnswerPart, QUICK_SEEDS_DEFAULT, Quick};
+use crate::text::error::{ParseResult, Problems};
+use crate::text::spanned_value::SpannedValue;
 use crate::units::quoted;
 
 /// The row and column names of a table's report. In a museum, a table of published bugs, each bug is a row.

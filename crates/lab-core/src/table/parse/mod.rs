@@ -2,22 +2,29 @@
 //! bugs, and a comparison measures protocols against each other. An expression in a table file depends on the scenario of its
 //! cell, so it stays an [`UnparsedValue`] until the scenarios have been parsed.
 
-use super::comparison::parse_comparison;
-use super::error::{Errors, ParseResult, Problem, Problems};
-use super::scenario::{check_format_version, parse_name};
-use super::schema::{COMPARISON, MUSEUM, TABLE};
-use super::spanned_value::SpannedValue;
-use super::table_references::{CellNames, parse_answer, parse_names, parse_quick};
-use super::tree::{Content, SyntaxNode};
-use super::{Override, Source, check_keys, parse_document, with_empty_context};
+mod comparison;
+mod prices;
+mod references;
+
+pub(crate) use prices::parse_price_file;
+
 use crate::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
 use crate::search::{self, Goal, Method};
 use crate::table::{
     Bug, ClaimedValue, Column, EXPONENT_COLUMN, GrowthOrder, MUSEUM_COLUMNS, RANK_ROW, Row, RowSearch, RunSettings,
     ScenarioChange, SourceKind, Table, Tolerance,
 };
+use crate::text::error::{Errors, ParseResult, Problem, Problems};
+use crate::text::file_kind::{is_comparison, is_table_syntax};
+use crate::text::scenario::{check_format_version, parse_name};
+use crate::text::schema::{COMPARISON, MUSEUM, TABLE};
+use crate::text::spanned_value::SpannedValue;
+use crate::text::tree::{Content, SyntaxNode};
+use crate::text::{Override, Source, check_keys, parse_document, with_empty_context};
 use crate::units::{self, quoted};
+use comparison::parse_comparison;
 use quorate_engine::collections::ChunkSet;
+use references::{CellNames, parse_answer, parse_names, parse_quick};
 
 /// An unevaluated value of a table file. Keeps its location, so that later errors can point at it.
 #[derive(Clone, Debug)]
@@ -106,16 +113,6 @@ fn parse_root(root: &SpannedValue<'_>, file: &str) -> Result<Table, Vec<Problem>
 /// Whether the file is a table file. Returns false for anything else, including files that do not parse.
 pub fn is_table(source: &Source<'_>) -> bool {
     parse_document(source.bytes, EMPTY_TABLE).is_ok_and(|root| is_table_syntax(&root))
-}
-
-/// Recognises a table file: it has `rows`, `columns` or `bugs`, and lacks the `duration` that every scenario has.
-pub(super) fn is_table_syntax(root: &SyntaxNode) -> bool {
-    let has_key = |name: &str| root.entries().iter().any(|entry| entry.key == name);
-    (has_key("rows") || has_key("columns") || has_key("bugs") || is_comparison(root)) && !has_key("duration")
-}
-
-fn is_comparison(root: &SyntaxNode) -> bool {
-    root.entries().iter().any(|entry| ["quantities", "mechanisms", "compare"].contains(&entry.key.as_str()))
 }
 
 fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> Option<Table> {

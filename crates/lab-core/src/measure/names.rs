@@ -3,7 +3,7 @@
 use crate::arithmetic::{ExpressionError, NameResolver, Quantity, Rational, Token};
 use crate::expect::{Scope, dimension_of};
 use crate::metrics::{self, Unit};
-use crate::text::did_you_mean;
+use crate::suggest::did_you_mean;
 use crate::units;
 
 /// Returns the value of a metric in a run.

@@ -2,14 +2,16 @@
 //! columns are quantities, measured on one or more networks. A guarantee names a set of checks that all held, and a claim is a
 //! rule of thumb that the table tests against the measurements.
 
-use super::Override;
-use super::error::{ParseResult, Problems};
-use super::spanned_value::SpannedValue;
-use super::table::{UnparsedValue, non_empty_text, parse_column, parse_entries, parse_run_settings, parse_scenario_change};
-use super::table_references::require_known_name;
-use super::tree::Content;
-use crate::table::{Claim, ClaimTest, Comparison, Guarantee, Mechanism, NODES_MAX, NODES_MIN, Network, QUANTITIES};
-use crate::table::{QuantityColumn, QuantityKind, ScenarioChange};
+use super::references::require_known_name;
+use super::{UnparsedValue, non_empty_text, parse_column, parse_entries, parse_run_settings, parse_scenario_change};
+use crate::table::{
+    Claim, ClaimTest, Comparison, Guarantee, Mechanism, NODES_MAX, NODES_MIN, Network, QUANTITIES, QuantityColumn, QuantityKind,
+    ScenarioChange,
+};
+use crate::text::Override;
+use crate::text::error::{ParseResult, Problems};
+use crate::text::spanned_value::SpannedValue;
+use crate::text::tree::Content;
 use crate::units::quoted;
 
 /// Every network needs a region: without regions, a partition would not cut clients off from the replicas on the other side.

@@ -1,11 +1,11 @@
 //! Warns about the options that a scenario sets although they cannot have an effect, or although the protocol advises against them.
 
-use super::error::{Origin, line_column};
-use super::spanned_value::SpannedValue;
-use super::{Override, Source, parse_tree, with_empty_context};
-use crate::describe::option_text;
+use crate::escape::one_line;
 use crate::plan::Plan;
-use crate::report::escape::one_line;
+use crate::resolved::layout::option_text;
+use crate::text::error::{Origin, line_column};
+use crate::text::spanned_value::SpannedValue;
+use crate::text::{Override, Source, parse_tree, with_empty_context};
 use quorate_engine::setup::Setup;
 use quorate_harness::options::{Caution, IdleOption};
 

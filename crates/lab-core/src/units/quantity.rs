@@ -47,7 +47,7 @@ impl Dimension {
     }
 
     /// Returns the dimension of a product, or `None` if that dimension is unsupported.
-    pub(super) fn times(self, other: Dimension) -> Option<Dimension> {
+    pub(crate) fn times(self, other: Dimension) -> Option<Dimension> {
         let ((time, data), (other_time, other_data)) = (self.exponents(), other.exponents());
         Dimension::from_exponents((time + other_time, data + other_data))
     }
@@ -89,7 +89,7 @@ impl Quantity {
     }
 
     /// Rounds to a whole number of display units and converts the result back to the base unit.
-    pub(super) fn rounded(self, round: fn(Rational) -> Rational) -> Option<Rational> {
+    pub(crate) fn rounded(self, round: fn(Rational) -> Rational) -> Option<Rational> {
         round(self.in_display_unit()?).checked_div(Rational::from_integer(self.dimension.display_unit_factor())?)
     }
 

@@ -1,14 +1,16 @@
 //! Writes a plan (a parsed scenario) as readable TOML: plain keys first, then the sections in schema order, lists of tables as
 //! `[[faults]]`, and short tables inline. A block is a value that gets its own `[header]`.
 
+use super::option_json;
+use crate::escape;
 use crate::plan::Plan;
-use crate::report::escape;
 use quorate_figure::wrap;
+use quorate_harness::options::OptionValue;
 use serde_json::{Map, Value};
 
 /// Preferred maximum line length: 80 columns minus the indentation of `quorate describe`. Longer lists are wrapped, and longer
 /// inline tables become sections.
-pub(super) const LINE_WIDTH: usize = 78;
+pub(crate) const LINE_WIDTH: usize = 78;
 
 /// Formats the plan as a scenario file with all defaults filled in. The text parses back to the same plan.
 pub fn plan_to_toml(plan: &Plan) -> String {
@@ -26,7 +28,7 @@ pub(crate) fn format_scenario(scenario: &Map<String, Value>) -> String {
 }
 
 /// Formats each of the named tables below `path` under a header of its own.
-pub(super) fn format_tables(path: &[&str], tables: &Map<String, Value>) -> String {
+pub(crate) fn format_tables(path: &[&str], tables: &Map<String, Value>) -> String {
     let mut text = String::new();
     for (name, table) in tables.iter().filter_map(|(name, table)| Some((name, table.as_object()?))) {
         write_block(&mut text, &[path, &[name]].concat(), ["[", "]"], table);
@@ -103,7 +105,7 @@ fn fits_on_line(key: &str, value: &Value) -> bool {
 }
 
 /// Formats `key = value`, wrapping a long list.
-pub(super) fn format_pair(key: &str, value: &Value) -> String {
+pub(crate) fn format_pair(key: &str, value: &Value) -> String {
     match value {
         Value::Array(items) if !fits_on_line(key, value) => format!("{} = {}\n", format_key(key), format_list(items, 0)),
         _ => format!("{} = {}\n", format_key(key), format_inline(value)),
@@ -145,8 +147,16 @@ fn format_key(key: &str) -> String {
 }
 
 /// Formats a TOML string literal. JSON's escapes are also valid in TOML.
-pub(super) fn format_text(text: &str) -> String {
+pub(crate) fn format_text(text: &str) -> String {
     escape::json(&Value::from(text).to_string()).into_owned()
+}
+
+/// Formats a value as `--set` takes it: like a TOML value, but without quotes around a duration or a choice.
+pub fn option_text(value: &OptionValue) -> String {
+    match option_json(value) {
+        serde_json::Value::String(text) => text,
+        other => format_inline(&other),
+    }
 }
 
 #[cfg(test)]

@@ -1,14 +1,15 @@
 //! Writes a copy of a scenario that behaves like the original, also under overrides. [`Plan::to_json`] cannot do that, because it
 //! has a value wherever the original has an expression, a set such as `"all"`, or a default that follows another key.
 
-use super::error::Errors;
-use super::protocol::CHOICE_KEY;
-use super::request_trace::{is_inline, is_trace_key};
-use super::schema::{Key, LATENCY, SCENARIO, ValueShape};
-use super::tree::{self, Content, Position, SyntaxNode};
-use super::{Override, Source, parse_tree};
-use crate::describe::{child_keys, format_scenario, meaning_and_default};
 use crate::plan::Plan;
+use crate::resolved::layout::format_scenario;
+use crate::text::error::Errors;
+use crate::text::protocol::CHOICE_KEY;
+use crate::text::request_trace::{is_inline, is_trace_key};
+use crate::text::schema::help::{child_keys, meaning_and_default};
+use crate::text::schema::{Key, LATENCY, SCENARIO, ValueShape};
+use crate::text::tree::{self, Content, Position, SyntaxNode};
+use crate::text::{Override, Source, parse_tree};
 use quorate_engine::collections::CompactSort;
 use serde_json::{Map, Value};
 

@@ -1,7 +1,6 @@
 //! Formats numbers with four significant digits, units and thousands separators. JSON reports have the exact values.
 
-use crate::metrics::{Unit, is_censored};
-use crate::run::parts::follows_window;
+use crate::metrics::Unit;
 use crate::statistics::Interval;
 use quorate_engine::time::{Nanos, seconds};
 
@@ -16,20 +15,6 @@ pub fn format_value(value: f64, unit: Unit) -> String {
     }
 }
 
-/// Whether a metric measures a feature that the run did not use, such as queues, relays or disk faults. Text reports omit such
-/// metrics.
-pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
-    let is_optional = ["links.", "hosts.", "disk.", "messages.relayed", "ops.unanswered", "ops.overloaded"]
-        .iter()
-        .any(|prefix| metric.starts_with(prefix));
-    match value {
-        None if is_optional || follows_window(metric) || ["ops.goodput", "ops.offered"].contains(&metric) => true,
-        // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.
-        None => metric.starts_with("availability.") && !is_censored(metric),
-        Some(value) => value == 0.0 && is_optional && metric != "disk.forced_writes",
-    }
-}
-
 /// Formats a number with the SI prefix M if it is at least `mega_threshold`, or G if it is 1,000 times that.
 fn format_with_si_prefix(value: f64, mega_threshold: f64, separator: &str) -> String {
     let (scale, prefix) = match value.abs() {
@@ -40,12 +25,12 @@ fn format_with_si_prefix(value: f64, mega_threshold: f64, separator: &str) -> St
     format!("{}{separator}{prefix}", format_number(libm::round(value / scale * 100.0) / 100.0))
 }
 
-pub(super) fn format_nanos(nanos: Nanos) -> String {
+pub(crate) fn format_nanos(nanos: Nanos) -> String {
     format_seconds(seconds(nanos))
 }
 
 /// Formats a duration in a suitable unit, such as `12.35s` or `5.321ms`.
-pub(super) fn format_seconds(seconds: f64) -> String {
+pub(crate) fn format_seconds(seconds: f64) -> String {
     let (units_per_second, unit) = time_unit(seconds);
     format!("{}{unit}", format_number(seconds * units_per_second))
 }
@@ -110,7 +95,7 @@ pub(crate) fn count_with_noun(count: u64, noun: &str) -> String {
 }
 
 /// Lists the nonzero counts, such as `10 ok, 2 refused`.
-pub(super) fn list_counts(counts: &[(u64, &str)]) -> String {
+pub(crate) fn list_counts(counts: &[(u64, &str)]) -> String {
     let counts = counts.iter().filter(|(count, _)| *count > 0);
     counts.map(|(count, name)| format!("{} {name}", format_count(*count))).collect::<Vec<_>>().join(", ")
 }
@@ -127,6 +112,18 @@ fn group_thousands(text: &str) -> String {
         grouped.push(digit);
     }
     grouped + &digits[digit_count..]
+}
+
+/// Returns the smallest slice length of the form 1, 2 or 5 times a power of ten that needs at most `slices_max` slices.
+pub(crate) fn round_slice_length(run_length: Nanos, slices_max: u64) -> Nanos {
+    let mut power_of_ten = 1;
+    loop {
+        let is_long_enough = |length: &Nanos| length.saturating_mul(slices_max) >= run_length;
+        if let Some(length) = [power_of_ten, 2 * power_of_ten, 5 * power_of_ten].into_iter().find(is_long_enough) {
+            return length;
+        }
+        power_of_ten *= 10;
+    }
 }
 
 #[cfg(test)]

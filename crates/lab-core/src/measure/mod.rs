@@ -4,7 +4,7 @@ mod names;
 mod parse;
 
 pub(crate) use names::to_rational;
-pub(super) use parse::{parse, unit_of};
+pub(crate) use parse::{parse, unit_of};
 
 use crate::arithmetic::{self, ExpressionError};
 use crate::expect::{Expectation, MetricRef, MetricSource, RunResults, Scope, Statistic, VerdictStatus, in_unit};
@@ -23,7 +23,7 @@ use std::borrow::Cow;
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Measure {
     /// How the values of the runs are combined.
-    pub(super) statistic: Statistic,
+    pub(crate) statistic: Statistic,
     pub(crate) unit: Unit,
     per_run: RunValue,
 }
@@ -44,21 +44,21 @@ enum RunValue {
 
 /// The result of a measure over the runs of a cell.
 #[derive(Clone, Copy, PartialEq, Default, Debug)]
-pub(super) struct Estimate {
+pub(crate) struct Estimate {
     /// The point estimate; `None` if no run has a value.
-    pub(super) value: Option<f64>,
+    pub(crate) value: Option<f64>,
     /// The 95 % confidence interval, if the statistic has one and there are enough runs.
-    pub(super) interval: Option<Interval>,
+    pub(crate) interval: Option<Interval>,
     /// The method of `interval`, if the statistic is a mean.
-    pub(super) method: Option<MeanMethod>,
+    pub(crate) method: Option<MeanMethod>,
     /// The 99.9 % confidence interval, if known.
-    pub(super) wide_interval: Option<Interval>,
+    pub(crate) wide_interval: Option<Interval>,
     /// The standard error, if the statistic is a mean.
     standard_error: Option<f64>,
     /// The number of trials, if the result is a proportion of runs.
     trials: Option<usize>,
     /// The number of runs without a value.
-    pub(super) missing_count: usize,
+    pub(crate) missing_count: usize,
 }
 
 /// The confidence level of reported intervals.
@@ -75,7 +75,7 @@ impl Measure {
         Ok(measure)
     }
 
-    pub(super) fn in_plan(text: &str, plan: &Plan) -> Result<Measure, ExpressionError> {
+    pub(crate) fn in_plan(text: &str, plan: &Plan) -> Result<Measure, ExpressionError> {
         let measure = parse(text, &PlanScope::of(plan).scope())?;
         check_alert_exists(plan, measure.metric()).map_err(|message| ExpressionError::new(message, 0..text.len()))?;
         Ok(measure)
@@ -110,7 +110,7 @@ impl Measure {
     }
 
     /// Returns the underlying metric, or `None` if the measure is an expression or a pooled quantile.
-    pub(super) fn metric(&self) -> Option<&MetricRef> {
+    pub(crate) fn metric(&self) -> Option<&MetricRef> {
         match &self.per_run {
             RunValue::Metric(metric) | RunValue::Check(metric) => Some(metric),
             RunValue::Condition(expectation) => expectation.reading(),
@@ -129,7 +129,7 @@ impl Measure {
     }
 
     /// Evaluates the measure over the runs of a cell.
-    pub(super) fn estimate<S: RunResults>(&self, runs: &[S], scope: &Scope<'_>) -> Estimate {
+    pub(crate) fn estimate<S: RunResults>(&self, runs: &[S], scope: &Scope<'_>) -> Estimate {
         self.estimate_from(runs.iter().filter_map(|run| self.value(run, scope)).collect(), runs)
     }
 
@@ -195,7 +195,7 @@ impl Measure {
 impl Estimate {
     /// The standard error under the hypothesis that the true mean is `expected`. For a proportion this is the binomial standard
     /// error; otherwise it is the sample's.
-    pub(super) fn standard_error_under(&self, expected: f64) -> Option<f64> {
+    pub(crate) fn standard_error_under(&self, expected: f64) -> Option<f64> {
         match self.trials {
             Some(count) if (0.0..=1.0).contains(&expected) => Some(libm::sqrt(expected * (1.0 - expected) / count as f64)),
             _ => self.standard_error,

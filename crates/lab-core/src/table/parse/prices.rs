@@ -1,13 +1,14 @@
 //! Parses price files. Each row is a price tier: a traffic class, the monthly volume at which the tier starts, and the price. The
 //! price is in dollars per GB, unless a header states another unit.
 
-use super::cells::numbers::{self, NumberFormat, words};
-use super::cells::{self, Cell, Diagnostic, Shape};
-use super::error::{Errors, ParseResult, Problem};
-use super::files::format_warning;
-use super::regions::normalize_region_name;
-use super::{Source, decode_utf8, did_you_mean};
+use crate::suggest::did_you_mean;
 use crate::table::{Prices, TRAFFIC_CLASSES, Tier};
+use crate::text::cells::numbers::{self, NumberFormat, words};
+use crate::text::cells::{self, Cell, Diagnostic, Shape};
+use crate::text::error::{Errors, ParseResult, Problem};
+use crate::text::files::format_warning;
+use crate::text::regions::normalize_region_name;
+use crate::text::{Source, decode_utf8};
 use crate::units::{bytes_per_unit, parse_bytes, quoted};
 
 const EXAMPLE_ROW: &str = "between-regions, 100GB, 0.09";

@@ -1,6 +1,6 @@
 //! Groups the timeline of a run by the kind of fault, for figures and alerts.
 
-use crate::report::fault_totals::ends_another_fault;
+use crate::plan::faults::ends_another_fault;
 use quorate_engine::fault::Fault;
 use quorate_engine::fault::timeline::{Impairment, Period, Periods};
 use quorate_engine::outcome::Outcome;

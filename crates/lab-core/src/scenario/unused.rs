@@ -1,11 +1,11 @@
 //! Warns about settings that overrides leave without effect: options of a protocol that does not run, values that a later override
 //! replaces, and parameters on which no run depends.
 
-use super::protocol::CHOICE_KEY;
-use super::tree::{Content, Position, SyntaxNode};
-use super::{Override, Source, parse_tree};
+use crate::escape::one_line;
 use crate::plan::Plan;
-use crate::report::escape::one_line;
+use crate::text::protocol::CHOICE_KEY;
+use crate::text::tree::{Content, Position, SyntaxNode};
+use crate::text::{Override, Source, parse_tree};
 
 /// A warning lists at most this many options.
 const OPTIONS_LISTED_MAX: usize = 4;

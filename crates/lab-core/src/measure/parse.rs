@@ -22,7 +22,7 @@ use std::ops::Range;
 ///
 /// # Errors
 /// The first error, with its position.
-pub(in crate::table) fn parse(text: &str, scope: &Scope<'_>) -> Result<Measure, ExpressionError> {
+pub(crate) fn parse(text: &str, scope: &Scope<'_>) -> Result<Measure, ExpressionError> {
     if text.len() > LENGTH_MAX {
         let message = format!("the measure has {} characters; write at most {LENGTH_MAX}", text.len());
         return Err(ExpressionError::new(message, 0..text.len()));
@@ -117,7 +117,7 @@ fn parse_value(text: &str, statistic: Statistic, scope: &Scope<'_>) -> Result<Me
 }
 
 /// Returns the unit in which reports show values of this dimension, or `None` if reports cannot show them.
-pub(in crate::table) fn unit_of(dimension: Dimension) -> Option<Unit> {
+pub(crate) fn unit_of(dimension: Dimension) -> Option<Unit> {
     match dimension {
         Dimension::Plain => Some(Unit::Count),
         Dimension::Time => Some(Unit::Seconds),

@@ -1,0 +1,85 @@
+//! Reads a whole scenario, with its draws, and warns of what it sets in vain. Users find these functions in [`crate::text`].
+
+mod copy;
+mod idle_options;
+mod unused;
+
+pub use copy::{with_defaults, with_paths};
+pub use idle_options::{BUILT_IN_PREFIX, idle_options, risky_options};
+pub use unused::unused_settings;
+
+use crate::draw::add_draws;
+use crate::escape::one_line;
+use crate::expect::Expectation;
+use crate::plan::Plan;
+use crate::text::{self, Errors, Files, Override, Source, line_of, own_requests};
+use quorate_harness::registry::Registry;
+
+/// Parses a scenario of a built-in protocol, like the function of this name in `quorate-lab`.
+#[cfg(test)]
+pub(crate) fn parse(source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<Plan, Errors> {
+    parse_with(&quorate_protocols::registry::builtin(), source, overrides, files)
+}
+
+/// Parses a scenario for a protocol in `registry` and applies the overrides. `files` must hold the contents of the files that
+/// [`required_files`] listed.
+///
+/// # Errors
+/// Returns all problems of the first step that fails. The steps are syntax, overrides, keys, parameters and values.
+pub fn parse_with(registry: &Registry, source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<Plan, Errors> {
+    parse_with_warnings(registry, source, overrides, files).map(|(plan, _)| plan)
+}
+
+/// Like [`parse_with`], but also returns one line for each warning about an included file: an ambiguous number, or data that was
+/// skipped.
+///
+/// # Errors
+/// Fails in the same cases as [`parse_with`].
+pub fn parse_with_warnings(
+    registry: &Registry,
+    source: &Source<'_>,
+    overrides: &[Override],
+    files: &Files,
+) -> Result<(Plan, Vec<String>), Errors> {
+    text::parse_scenario(registry, source, overrides, files, &add_draws)
+}
+
+/// Warns about expectations that can never fail, nodes without any link, risky options, and settings without effect. Each warning
+/// is one line.
+pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
+    let warning = |section: &str, key: &str, message: String| {
+        let line = line_of(source, overrides, section, key).map_or(String::new(), |line| format!(":{line}"));
+        format!("{}{line}: warning: {section}.{}: {message}", source.name, one_line(key))
+    };
+    let expectations = plan.expectations.iter();
+    let never_failing = expectations.filter_map(|expectation| {
+        Some(warning("expect", &expectation.name, expectation.never_fails().or_else(|| sparse_reads(plan, expectation))?))
+    });
+    let unlinked = plan.network.unlinked_warning(plan.nodes).map(|message| warning("network", "topology", message));
+    let idle = idle_options(plan, source, overrides).into_iter().map(|(_, warning)| warning);
+    let risky = risky_options(plan, source, overrides);
+    let no_draws = plan.draws().filter(|draws| draws.names().next().is_none());
+    let no_draws =
+        no_draws.map(|_| format!("{}: warning: draw: this has no effect, because no key is left to draw", source.name));
+    never_failing
+        .chain(no_draws)
+        .chain(unlinked)
+        .chain(idle)
+        .chain(risky)
+        .chain(unused_settings(plan, source, overrides, &[]))
+        .collect()
+}
+
+/// Warns of a bound on the convergence of a program whose nodes are not read repeatedly after the updates.
+fn sparse_reads(plan: &Plan, expectation: &Expectation) -> Option<String> {
+    let is_convergence = expectation.claim.metric().is_some_and(|metric| metric.name.starts_with("convergence."));
+    let is_own = plan.is_hosted() && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
+    if is_own && is_convergence && !plan.has_probes() {
+        return Some("nothing says on what the nodes must agree; add converges = \"FIELD\" to the table of a read".to_string());
+    }
+    (plan.is_hosted() && is_convergence && !plan.has_repeated_reads()).then(|| {
+        "a program's convergence is seen only by reads; let [workload.reads] start with the last update, and repeat: count = 101, \
+         every = \"100ms\""
+            .to_string()
+    })
+}
