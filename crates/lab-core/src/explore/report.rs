@@ -4,7 +4,8 @@ use super::plans::Operations;
 use super::{Counterexample, Explored};
 use crate::expect::VerdictStatus;
 use crate::numbers::{count_with_noun, format_count};
-use crate::text::explore::{UNSET, explore_json};
+use crate::text::explore::UNSET;
+use crate::text::schema::scenario::EXPLORE;
 use quorate_engine::explore::{Coverage, Hints, SearchStop};
 use quorate_engine::time::{format_duration, seconds};
 use serde_json::{Value, json};
@@ -197,7 +198,7 @@ impl Explored {
             "verdict": self.verdict().name(),
             "summary": self.headline(),
             "seed": self.plan.seed,
-            "bounds": explore_json(&self.bounds),
+            "bounds": EXPLORE.write(&self.bounds),
             "states": coverage.states,
             "transitions": coverage.transitions,
             "depth": coverage.depth,

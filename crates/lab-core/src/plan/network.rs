@@ -104,7 +104,7 @@ pub struct LinkEntry {
 }
 
 /// Overrides for a link's properties. `None` leaves a property unchanged.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Default, Debug)]
 pub struct LinkOptions {
     pub latency: Option<Distribution>,
     pub loss: Option<Probability>,

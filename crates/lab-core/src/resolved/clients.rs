@@ -1,18 +1,16 @@
 //! Serializes the entries of `[[workload.clients]]` (client populations) as JSON, with all defaults filled in.
 
-use super::latency::random_duration_json;
 use super::request_trace::trace_json;
 use super::{JsonTable, nodes_json};
 use crate::plan::{PopulationEntry, body_of};
-use crate::text::schema::words::{REPLICA_CHOICES, keyword_for};
+use crate::text::latency::random_duration_json;
+use crate::text::schema::workload::{ASK, CLIENTS, MIX};
 use crate::units::{Rate, format_rate};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Settings;
-use quorate_engine::time::{Nanos, format_duration};
-use quorate_engine::workload::{
-    AdminCommand, Backoff, ClientOperation, KeyDistribution, ListedOperation, LoadModel, OperationMix, Population, RetryPolicy,
-};
+use quorate_engine::time::format_duration;
+use quorate_engine::workload::{AdminCommand, ClientOperation, KeyDistribution, ListedOperation, LoadModel, Population};
 use serde_json::{Value, json};
 
 pub(super) fn population_json(entry: &PopulationEntry, settings: &Settings, bodies: &[Value]) -> Value {
@@ -29,10 +27,7 @@ pub(super) fn population_json(entry: &PopulationEntry, settings: &Settings, bodi
         load_model => with_generator_keys(table, population, load_model, settings)
             .with_some("one-at-a-time", settings.one_at_a_time.contains(&population.number).then_some(true)),
     };
-    table
-        .with_some("timeout", population.timeout.map(format_duration))
-        .with_some("retries", population.retries.as_ref().map(retries_json))
-        .into()
+    table.with_section(&CLIENTS, population).into()
 }
 
 /// Adds the keys that apply only to clients that generate operations, as opposed to sending a fixed list.
@@ -53,12 +48,12 @@ fn with_generator_keys(table: JsonTable, population: &Population, load_model: &L
     };
     table
         .with_some("trace", trace.map(|trace| trace_json(trace)))
-        .with_some("mix", trace.is_none_or(|trace| trace.operations.is_empty()).then(|| mix_json(&population.mix)))
+        .with_some("mix", trace.is_none_or(|trace| trace.operations.is_empty()).then(|| (MIX.write)(&population.mix)))
         .with_some(
             "keys",
             trace.is_none_or(|trace| trace.keys.is_empty()).then(|| keys_json(&population.keys, settings.first_key(population))),
         )
-        .with("ask", keyword_for(REPLICA_CHOICES, population.replica_choice))
+        .with_key(&ASK, &population.replica_choice)
 }
 
 fn listed_operation_json(listed: &ListedOperation, bodies: &[Value]) -> Value {
@@ -88,22 +83,6 @@ fn listed_operation_json(listed: &ListedOperation, bodies: &[Value]) -> Value {
     table.into()
 }
 
-fn mix_json(mix: &OperationMix) -> Value {
-    let (length_min, length_max) = mix.transaction_length;
-    json!({
-        "reads": mix.reads,
-        "updates": mix.updates,
-        "removes": mix.removes,
-        "cas": mix.cas,
-        "transactions": mix.transactions,
-        "locks": mix.locks,
-        "joins": mix.joins,
-        "leaves": mix.leaves,
-        "transfers": mix.transfers,
-        "length": [length_min, length_max],
-    })
-}
-
 pub(crate) fn keys_json(keys: &KeyDistribution, first_key: u32) -> Value {
     let (count, skew) = match keys {
         KeyDistribution::Uniform { keys } if first_key == 0 => return (*keys).into(),
@@ -115,24 +94,4 @@ pub(crate) fn keys_json(keys: &KeyDistribution, first_key: u32) -> Value {
         .with_some("first", (first_key > 0).then_some(first_key))
         .with_some("zipf", skew)
         .into()
-}
-
-fn retries_json(retries: &RetryPolicy) -> Value {
-    let table = JsonTable::default()
-        .with("attempts", retries.attempts)
-        .with("patience", format_duration(retries.attempt_timeout))
-        .with("backoff", backoff_json(&retries.backoff))
-        .with("elsewhere", retries.use_next_replica)
-        .with("refusals", retries.retry_refused)
-        .with_some("budget", retries.budget.map(|budget| budget.to_f64()));
-    table.into()
-}
-
-fn backoff_json(backoff: &Backoff) -> Value {
-    let table = JsonTable::default()
-        .with("first", format_duration(backoff.initial))
-        .with("factor", f64::from(backoff.factor) / 1e3)
-        .with_some("most", (backoff.max < Nanos::MAX).then(|| format_duration(backoff.max)))
-        .with("jitter", backoff.jitter);
-    table.into()
 }

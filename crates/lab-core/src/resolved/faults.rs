@@ -1,10 +1,11 @@
 //! Serializes `[[faults]]` as JSON. A fault may have a *dynamic target*: a node, such as the current leader, that is looked up
 //! during the run.
 
-use super::latency::random_duration_json;
-use super::network::{bursts_json, corruption_json, reordering_json};
-use super::{JsonTable, items_and_nodes_json, nodes_json, ppm_json};
+use super::{JsonTable, items_and_nodes_json, nodes_json};
 use crate::plan::{FaultAction, FaultEntry};
+use crate::text::clocks::ppm_json;
+use crate::text::latency::random_duration_json;
+use crate::text::schema::faults::{BITS, DEGRADE, FLAPPING};
 use crate::units::format_signed_duration;
 use quorate_engine::fault::{
     Behaviour, Degradation, DynamicTarget, Fault, Partition, TargetSelector, Trigger, TriggerEvent, UnsyncedTail,
@@ -58,7 +59,7 @@ fn action_json(entry: &FaultEntry, node_count: u32) -> Value {
             json!({ "nodes": set_json(set), "factor": number_from_thousandths(*factor) })
         }
         Fault::Degrade(_, degradation) => degradation_json(target, degradation),
-        Fault::Corrupt(set, bits) => json!({ "nodes": set_json(set), "bits": bits }),
+        Fault::Corrupt(set, bits) => JsonTable::default().with("nodes", set_json(set)).with_key(&BITS, bits).into(),
         Fault::ClockJump(set, by) => json!({ "nodes": set_json(set), "by": format_signed_duration(*by) }),
         Fault::Drift(set, ppb) => json!({ "nodes": set_json(set), "ppm": ppm_json(*ppb) }),
         Fault::Byzantine(set, behaviour) => json!({ "nodes": set_json(set), "behaviour": behaviour_json(behaviour) }),
@@ -100,9 +101,7 @@ fn partition_json(entry: &FaultEntry, partition: &Partition, node_count: u32) ->
         }
         Partition::OneWay(from, to) => JsonTable::default().with("from", side_json(0, from)).with("to", side_json(1, to)),
     };
-    let flapping =
-        entry.flapping.map(|flapping| json!({ "down": format_duration(flapping.down), "up": format_duration(flapping.up) }));
-    table.with_some("flapping", flapping).into()
+    table.with_some("flapping", entry.flapping.as_ref().map(FLAPPING.write)).into()
 }
 
 fn degradation_json(target: Option<&DynamicTarget>, degradation: &Degradation) -> Value {
@@ -119,19 +118,7 @@ fn degradation_json(target: Option<&DynamicTarget>, degradation: &Degradation) -
     } else {
         JsonTable::default().with("between", json!([side_json(0, from), side_json(1, to)]))
     };
-    with_link_effects(table, degradation).into()
-}
-
-/// Adds the keys that describe how a degradation affects messages.
-pub(super) fn with_link_effects(table: JsonTable, degradation: &Degradation) -> JsonTable {
-    let Degradation { delay, loss, bursts, duplication, reordering, corruption, .. } = degradation;
-    table
-        .with_some("delay", delay.as_ref().map(random_duration_json))
-        .with("loss", loss.to_f64())
-        .with_some("bursts", bursts.as_ref().map(bursts_json))
-        .with("duplication", duplication.to_f64())
-        .with_some("reordering", reordering.as_ref().map(reordering_json))
-        .with_some("corruption", corruption.as_ref().map(corruption_json))
+    table.with_section(&DEGRADE, degradation).into()
 }
 
 pub(super) fn behaviour_json(behaviour: &Behaviour) -> Value {

@@ -2,9 +2,7 @@
 
 mod clients;
 mod faults;
-mod latency;
 pub(crate) mod layout;
-mod monitoring;
 mod nemesis;
 mod network;
 mod request_trace;
@@ -13,16 +11,17 @@ mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
 use crate::plan::{Draws, OperationEntry, Plan, SCHEMA, body_of};
-use crate::text::explore::{bounds_of, explore_json};
-use crate::text::schema::words::{STOP_CONDITIONS, TIE_BREAKS, keyword_for};
+use crate::text::explore::bounds_of;
+use crate::text::latency::random_duration_json;
+use crate::text::network::bandwidth_json;
+use crate::text::schema::scenario::{ALERT, CI, CLOCKS, DISKS, EXPLORE, TOP_LEVEL, WINDOW};
+use crate::text::schema::{declared::Declared, section::Section, workload::WORKLOAD};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
-use crate::units::{float_to_rational, format_signed_duration};
+use crate::units::float_to_rational;
 pub(crate) use clients::keys_json;
-pub(crate) use latency::random_duration_json;
-use quorate_engine::clock::Spread;
 use quorate_engine::id::NodeSet;
-use quorate_engine::meter::WindowMargins;
-use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, HostGroup, OverflowPolicy, Settings, Wander};
+use quorate_engine::monitoring::Monitoring;
+use quorate_engine::setup::{HostGroup, OverflowPolicy, Settings};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::{AdminCommand, TextEdit};
 use quorate_harness::hosted::{self, BODIES};
@@ -47,6 +46,15 @@ impl JsonTable {
             Some(value) => self.with(key, value),
             None => self,
         }
+    }
+
+    fn with_key<V>(self, declared: &Declared<V>, value: &V) -> JsonTable {
+        self.with_some(declared.key.name, declared.write(Some(value)))
+    }
+
+    /// Inserts the keys that have a place in `target` among those that the table already has.
+    fn with_section<T, S>(self, section: &Section<T, S>, target: &T) -> JsonTable {
+        JsonTable(section.write_among(target, self.0))
     }
 
     /// Adds a list, unless it is empty.
@@ -94,6 +102,7 @@ impl From<JsonTable> for Value {
 impl Plan {
     /// Serializes the plan as a valid scenario, with all defaults filled in and the keys in a fixed order.
     pub fn to_json(&self) -> Value {
+        let settings = self.links.settings();
         let option_value = |name: &str, value| match self.drawn.iter().find(|(random_name, _)| *random_name == name) {
             Some((_, values)) => {
                 json!({ "any": values.iter().map(|value| option_json(&self.options.candidate(name, value))).collect::<Vec<_>>() })
@@ -113,40 +122,35 @@ impl Plan {
         JsonTable::default()
             .with("schema", SCHEMA)
             .with("name", self.name.as_str())
-            .with("summary", self.summary.as_str())
-            .with_some("teaches", self.teaches.as_deref())
-            .with("seed", self.seed)
             .with_some("branches", crate::text::format_branches(self.branches()))
             .with("duration", format_duration(self.duration))
-            .with("until", keyword_for(STOP_CONDITIONS, self.until))
             .with("variant", self.variant)
-            .with("ties", keyword_for(TIE_BREAKS, self.ties))
             .with("nodes", self.nodes)
-            .with_some("first-leader", self.links.settings().first_leader.map(|node| node.0))
+            .with_some("first-leader", settings.first_leader.map(|node| node.0))
             .with_entries("parameters", self.parameters.iter().map(|(name, value)| (name, parameter_json(*value))))
             .with("protocol", JsonTable::default().with(self.protocol.name, options))
             .with_entries("regions", self.regions.iter().map(|region| (&region.name, nodes_json(&region.nodes))))
-            .with_entries("roles", self.links.settings().roles.iter().map(|(name, nodes)| (name, nodes_json(nodes))))
-            .with("network", network::network_json(&self.network, self.links.settings()))
-            .with_groups("hosts", &self.hosts, self.nodes, |group| &group.nodes, |group| hosts_json(group, self.links.settings()))
-            .with_groups("disks", &self.disks, self.nodes, |group| &group.nodes, disks_json)
-            .with_groups("clocks", &self.clocks, self.nodes, |group| &group.nodes, clocks_json)
+            .with_entries("roles", settings.roles.iter().map(|(name, nodes)| (name, nodes_json(nodes))))
+            .with("network", network::network_json(&self.network, settings))
+            .with_groups("hosts", &self.hosts, self.nodes, |group| &group.nodes, |group| hosts_json(group, settings))
+            .with_groups("disks", &self.disks, self.nodes, |group| &group.nodes, |group| JsonTable(DISKS.write(group)))
+            .with_groups("clocks", &self.clocks, self.nodes, |group| &group.nodes, |group| JsonTable(CLOCKS.write(group)))
             .with("faults", self.faults.iter().map(|entry| faults::fault_json(entry, self.nodes)).collect::<Vec<_>>())
             .with_some(
                 "nemesis",
-                self.nemesis
-                    .as_ref()
-                    .map(|nemesis| nemesis::nemesis_json(nemesis, self.links.settings().nemesis.as_ref(), self.duration)),
+                self.nemesis.as_ref().map(|nemesis| nemesis::nemesis_json(nemesis, settings.nemesis.as_ref(), self.duration)),
             )
             .with_some("draw", self.draws().map(draws_json))
             .with("workload", workload_json(self))
-            .with_some("window", self.window_margins().map(window_json))
-            .with_some("monitoring", self.monitoring().map(monitoring::monitoring_json))
-            .with_items("alerts", self.monitoring().into_iter().flat_map(|section| &section.alerts).map(monitoring::alert_json))
-            .with_some("schedule", schedule::schedule_json(&self.schedule, self.links.settings(), self.nodes))
-            .with_some("explore", self.links.settings().search_bounds.map(|_| explore_json(&bounds_of(self.links.settings()))))
+            .with_some("window", self.window_margins().map(|margins| WINDOW.write(&margins)))
+            .with_some("monitoring", self.monitoring().map(monitoring_json))
+            .with_items("alerts", self.monitoring().into_iter().flat_map(|section| &section.alerts).map(|rule| ALERT.write(rule)))
+            .with_some("schedule", schedule::schedule_json(&self.schedule, settings, self.nodes))
+            .with_some("explore", settings.search_bounds.map(|_| EXPLORE.write(&bounds_of(settings))))
             .with("expect", expect)
-            .with("ci", json!({ "seeds": self.ci.seeds, "skip": self.ci.skip }))
+            .with("ci", CI.write(&self.ci))
+            .with_section(&TOP_LEVEL, self)
+            .with_section(&TOP_LEVEL.settings(), settings)
             .into()
     }
 }
@@ -191,8 +195,9 @@ fn draws_json(draws: &Draws) -> JsonTable {
     JsonTable::default().with("only", draws.keys.clone()).with_entries("among", listed)
 }
 
-fn window_json(margins: WindowMargins) -> Value {
-    json!({ "warm-up": format_duration(margins.warm_up), "cool-down": format_duration(margins.cool_down) })
+fn monitoring_json(monitoring: &Monitoring) -> JsonTable {
+    let metrics = monitoring.metrics.iter().map(|(name, definition)| (name, definition.as_str().into()));
+    JsonTable::default().with("interval", format_duration(monitoring.interval)).with_entries("metrics", metrics)
 }
 
 fn hosts_json(hosts: &HostGroup, settings: &Settings) -> JsonTable {
@@ -203,7 +208,7 @@ fn hosts_json(hosts: &HostGroup, settings: &Settings) -> JsonTable {
         .with_entries(SERVICE_BY_KIND, by_kind)
         .with_some("inbox", hosts.inbox)
         .with_some("overflow", hosts.inbox.map(|_| overflow_json(hosts.overflow)))
-        .with_some("egress", hosts.egress.as_ref().map(network::bandwidth_json))
+        .with_some("egress", hosts.egress.as_ref().map(bandwidth_json))
 }
 
 fn overflow_json(overflow: OverflowPolicy) -> Value {
@@ -212,44 +217,6 @@ fn overflow_json(overflow: OverflowPolicy) -> Value {
         OverflowPolicy::Crash { restart_after: None } => "crash".into(),
         OverflowPolicy::Crash { restart_after: Some(after) } => json!({ "crash": { "restart-after": format_duration(after) } }),
     }
-}
-
-fn disks_json(disks: &DiskGroup) -> JsonTable {
-    JsonTable::default()
-        .with_some("sync", disks.sync.as_ref().map(random_duration_json))
-        .with_some("capacity", disks.capacity_bytes.map(|bytes| format!("{bytes}B")))
-}
-
-fn clocks_json(clocks: &ClockGroup) -> JsonTable {
-    let duration_json = |ns| format_signed_duration(ns).into();
-    let wander_json = |wander: &Wander| {
-        JsonTable::default().with("ppm", ppm_json(wander.amplitude_ppb)).with("period", format_duration(wander.period))
-    };
-    let jumps_json = |jumps: &ClockJumps| {
-        JsonTable::default()
-            .with("every", random_duration_json(&jumps.every))
-            .with("by", spread_json(&jumps.by_ns, duration_json))
-    };
-    JsonTable::default()
-        .with("offset", spread_json(&clocks.offset_ns, duration_json))
-        .with("drift_ppm", spread_json(&clocks.drift_ppb, ppm_json))
-        .with_some("wander", clocks.wander.as_ref().map(wander_json))
-        .with_some("jumps", clocks.jumps.as_ref().map(jumps_json))
-        .with_some("bound", clocks.bound_ns.map(format_duration))
-}
-
-fn spread_json(spread: &Spread, to_json: fn(i64) -> Value) -> Value {
-    match *spread {
-        Spread::Constant(value) => to_json(value),
-        Spread::Uniform(low, high) => json!({ "uniform": [to_json(low), to_json(high)] }),
-        // The mean and the deviation were parsed from integers, so the casts are exact.
-        Spread::Normal(mean, stddev) => json!({ "normal": { "mean": to_json(mean as i64), "stddev": to_json(stddev as i64) } }),
-    }
-}
-
-/// Converts parts per billion to parts per million.
-fn ppm_json(ppb: i64) -> Value {
-    if ppb % 1_000 == 0 { (ppb / 1_000).into() } else { (ppb as f64 / 1e3).into() }
 }
 
 /// Serializes a node set in scenario syntax: a number, a range, or a list of numbers and ranges.
@@ -267,13 +234,11 @@ fn items_and_nodes_json(mut items: Vec<Value>, set: &NodeSet) -> Value {
 }
 
 fn workload_json(plan: &Plan) -> JsonTable {
-    let bodies = hosted::bodies(&plan.options);
+    let (bodies, settings) = (hosted::bodies(&plan.options), plan.links.settings());
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
         plan.asks.iter().filter(|entry| is_kind(&entry.ask)).map(|entry| operation_json(entry, &bodies)).collect::<Vec<Value>>()
     };
-    let value_size = Some(plan.links.settings().value_size).filter(|size| !size.is_default());
     JsonTable::default()
-        .with_some("value-size", value_size.map(|size| format!("{}B", size.bytes())))
         .with("updates", entries_of_kind(|operation| matches!(operation, ClientOperation::Update { .. })))
         .with("reads", entries_of_kind(|operation| matches!(operation, ClientOperation::Read { .. })))
         .with_items("removes", entries_of_kind(|operation| matches!(operation, ClientOperation::Remove { .. })))
@@ -283,11 +248,9 @@ fn workload_json(plan: &Plan) -> JsonTable {
         .with_items("transactions", entries_of_kind(|operation| matches!(operation, ClientOperation::Transaction(_))))
         .with_items("changes", entries_of_kind(|operation| matches!(operation, ClientOperation::Administer(_))))
         .with_some("trace", plan.trace.as_ref().map(|entry| entry.written.as_str()))
-        .with_some("contacts", plan.links.settings().contacts.as_ref().map(nodes_json))
-        .with_items(
-            "clients",
-            plan.populations.iter().map(|entry| clients::population_json(entry, plan.links.settings(), &bodies)),
-        )
+        .with_some("contacts", settings.contacts.as_ref().map(nodes_json))
+        .with_items("clients", plan.populations.iter().map(|entry| clients::population_json(entry, settings, &bodies)))
+        .with_section(&WORKLOAD.settings(), settings)
 }
 
 /// Serializes an entry of `[workload]`. Most of the keys depend on the kind of operation.

@@ -1,10 +1,10 @@
 //! Serializes `[nemesis]` as JSON.
 
-use super::faults::{behaviour_json, number_from_thousandths, with_link_effects};
-use super::latency::random_duration_json;
-use super::{JsonTable, nodes_json, ppm_json, spread_json};
-use crate::text::schema::words::{TAILS, keyword_for};
-use crate::units::format_signed_duration;
+use super::faults::{behaviour_json, number_from_thousandths};
+use super::{JsonTable, nodes_json};
+use crate::text::latency::random_duration_json;
+use crate::text::schema::faults::{BITS, DEGRADE, TAIL};
+use crate::text::schema::{codecs::keyword_for, scenario::DRIFT, scenario::OFFSET};
 use quorate_engine::fault::TriggerEvent;
 use quorate_engine::nemesis::{Absence, FaultKind, Nemesis, PATTERNS, PartitionShape, Pattern, TargetNodes};
 use quorate_engine::nemesis::{FaultClass, Preset, Reaction, ReactiveNemesis, TriggeredKind};
@@ -76,35 +76,33 @@ fn pattern_json(kind: &FaultKind) -> JsonTable {
             | Pattern::Churn { .. }
     ) || matches!(kind.targets, TargetNodes::LastToState(_));
     let table = if has_no_count { table } else { table.with("count", kind.node_count) };
-    let tail_keyword = |tail| keyword_for(TAILS, tail);
     match &kind.pattern {
         Pattern::Partition(shapes) => {
             table.with("ways", shapes.iter().map(|shape: &PartitionShape| shape.name()).collect::<Vec<_>>())
         }
         Pattern::FlappingLink { down, up } => table.with("down", random_duration_json(down)).with("up", random_duration_json(up)),
-        Pattern::Degrade(degradation) => with_link_effects(table.with("one-way", !degradation.both_ways), degradation),
-        Pattern::Crash(tail) => table.with("tail", tail_keyword(*tail)),
-        Pattern::CrashStorm { gap, down, tail } => table
-            .with("gap", random_duration_json(gap))
-            .with("down", random_duration_json(down))
-            .with("tail", tail_keyword(*tail)),
-        Pattern::RollingRestart { gap, tail } => table.with("gap", random_duration_json(gap)).with("tail", tail_keyword(*tail)),
+        Pattern::Degrade(degradation) => table.with("one-way", !degradation.both_ways).with_section(&DEGRADE, degradation),
+        Pattern::Crash(tail) => table.with_key(&TAIL, tail),
+        Pattern::CrashStorm { gap, down, tail } => {
+            table.with("gap", random_duration_json(gap)).with("down", random_duration_json(down)).with_key(&TAIL, tail)
+        }
+        Pattern::RollingRestart { gap, tail } => table.with("gap", random_duration_json(gap)).with_key(&TAIL, tail),
         Pattern::Outage { of_region, tail } => {
-            table.with("of", if *of_region { "region" } else { "everything" }).with("tail", tail_keyword(*tail))
+            table.with("of", if *of_region { "region" } else { "everything" }).with_key(&TAIL, tail)
         }
         Pattern::Churn { up, away, how } => {
             let table = table.with("up", random_duration_json(up)).with("away", random_duration_json(away));
             match how {
                 Absence::Left => table.with("by", "leave"),
                 Absence::Paused => table.with("by", "pause"),
-                Absence::Crashed(tail) => table.with("by", "crash").with("tail", tail_keyword(*tail)),
+                Absence::Crashed(tail) => table.with("by", "crash").with_key(&TAIL, tail),
             }
         }
         Pattern::Pause | Pattern::FullDisk | Pattern::Wipe => table,
         Pattern::Slow(factor) | Pattern::SlowDisk(factor) => table.with("factor", number_from_thousandths(*factor)),
-        Pattern::Corrupt(bits) => table.with("bits", *bits),
-        Pattern::ClockJump { by_ns, .. } => table.with("by", spread_json(by_ns, |ns| format_signed_duration(ns).into())),
-        Pattern::Drift(ppb) => table.with("ppm", spread_json(ppb, ppm_json)),
+        Pattern::Corrupt(bits) => table.with_key(&BITS, bits),
+        Pattern::ClockJump { by_ns, .. } => table.with("by", (OFFSET.write)(by_ns)),
+        Pattern::Drift(ppb) => table.with("ppm", (DRIFT.write)(ppb)),
         Pattern::Byzantine(behaviour) => table.with("behaviour", behaviour_json(behaviour)),
     }
 }

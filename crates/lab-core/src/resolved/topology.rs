@@ -1,7 +1,7 @@
 //! Serializes a topology as JSON: a string if the topology has no options, otherwise an object.
 
 use super::JsonTable;
-use crate::text::schema::words::{GROUP_LINKS, keyword_for};
+use crate::text::schema::types::GROUP_LINKS;
 use quorate_engine::topology::{EdgeDensity, RandomGraphModel, Topology};
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ pub(crate) fn topology_json(topology: &Topology) -> Value {
         Topology::Grid { columns, wraps } => JsonTable::default().with_some("columns", columns).with("wraps", wraps),
         Topology::TwoLevel { groups, gateways, inside: intra_group_links } => {
             let table = JsonTable::default().with("groups", groups).with("gateways", gateways);
-            table.with("inside", keyword_for(GROUP_LINKS, intra_group_links))
+            table.with("inside", (GROUP_LINKS.write)(&intra_group_links))
         }
         Topology::Random { model, connected, seed } => {
             // Scale-free graphs are always connected, so they have no `connected` option.

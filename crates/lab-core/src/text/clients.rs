@@ -8,7 +8,7 @@ use super::nodes::{Cluster, parse_node_set};
 use super::request_trace::{
     check_entry, highest_drawn_key, highest_planned_key, implied_mix, is_editing_session, number_keys, parse_trace,
 };
-use super::schema::words::REPLICA_CHOICES;
+use super::schema::workload::{ASK, BACKOFF, CLIENTS, MIX, TRANSACTION_LENGTH};
 use super::sends::{mix_of_operations, parse_sends};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, SyntaxNode};
@@ -22,7 +22,7 @@ use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::{
-    Backoff, KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice, RequestTrace, RetryPolicy, Zipf,
+    Backoff, KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice, RequestTrace, Zipf,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -30,13 +30,8 @@ use std::sync::Arc;
 /// Maximum number of clients per entry.
 const CLIENTS_MAX: u32 = 1_000_000;
 
-/// Maximum weight of one kind of operation in a mix.
-const WEIGHT_MAX: u32 = 1_000_000;
-
 /// Maximum number of operations in a transaction.
 const TRANSACTION_LENGTH_MAX: u32 = 1_000;
-
-const ATTEMPTS_MAX: u32 = 10_000;
 
 /// Maximum Zipf exponent. With a higher skew, nearly all operations would use the first register.
 const SKEW_MAX: f64 = 100.0;
@@ -144,10 +139,10 @@ fn parse_entry(
         };
     let mix = match &load_model {
         LoadModel::Listed { operations } => Some(mix_of_operations(operations)),
-        _ => value.optional("mix", parse_mix)?.or_else(|| implied_mix(trace?)),
+        _ => value.optional("mix", MIX.read)?.or_else(|| implied_mix(trace?)),
     };
     let contacts = contacts.cloned().unwrap_or_else(|| cluster.all_nodes());
-    let population = Population {
+    let mut population = Population {
         number: name.as_deref().map_or(index, population_number),
         clients,
         homes: value.optional("homes", |homes| parse_node_set(homes, cluster))?.unwrap_or_else(|| contacts.clone()),
@@ -155,12 +150,13 @@ fn parse_entry(
         until,
         operations: value.optional("operations", |operations_max| operations_max.integer(1..=u32::MAX))?,
         load_model,
-        mix: mix.unwrap_or(OperationMix { transaction_length: DEFAULT_TRANSACTION_LENGTH, ..OperationMix::READS_AND_UPDATES }),
+        mix: mix.unwrap_or(OperationMix { transaction_length: TRANSACTION_LENGTH.default(), ..OperationMix::READS_AND_UPDATES }),
         keys: value.optional("keys", parse_key_distribution)?.unwrap_or(KeyDistribution::Uniform { keys: 1 }),
-        replica_choice: value.optional("ask", |ask| ask.choice(REPLICA_CHOICES))?.unwrap_or(ReplicaChoice::Home),
-        timeout: value.optional("timeout", SpannedValue::positive_duration)?,
-        retries: value.optional("retries", parse_retries)?,
+        replica_choice: ASK.read(value)?,
+        timeout: None,
+        retries: None,
     };
+    CLIENTS.read_into(value, &mut population)?;
     trace.map_or(Ok(()), |trace| check_entry(value, trace, &population.mix))?;
     let starts_at_home = matches!(population.replica_choice, ReplicaChoice::Home | ReplicaChoice::Sticky);
     if let Some(home) = population.homes.without(&contacts).nth(0).filter(|_| starts_at_home && value.get("sends").is_none()) {
@@ -238,29 +234,14 @@ fn parse_poisson_rate(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
     Ok(interval)
 }
 
-pub(super) const DEFAULT_TRANSACTION_LENGTH: (u32, u32) = (2, 2);
-
-fn parse_mix(value: &SpannedValue<'_>) -> ParseResult<OperationMix> {
-    let weight = |name| value.optional(name, |weight| weight.integer(0..=WEIGHT_MAX)).map(Option::unwrap_or_default);
-    let mix = OperationMix {
-        reads: weight("reads")?,
-        updates: weight("updates")?,
-        removes: weight("removes")?,
-        cas: weight("cas")?,
-        transactions: weight("transactions")?,
-        locks: weight("locks")?,
-        joins: weight("joins")?,
-        leaves: weight("leaves")?,
-        transfers: weight("transfers")?,
-        transaction_length: value.optional("length", parse_transaction_length)?.unwrap_or(DEFAULT_TRANSACTION_LENGTH),
-    };
+pub(super) fn check_mix(value: &SpannedValue<'_>, mix: &OperationMix) -> ParseResult<()> {
     match mix.weights().iter().max() {
         Some(0) => Err(value.problem("has no weight above 0; add one, such as reads = 9")),
-        _ => Ok(mix),
+        _ => Ok(()),
     }
 }
 
-fn parse_transaction_length(value: &SpannedValue<'_>) -> ParseResult<(u32, u32)> {
+pub(super) fn parse_transaction_length(value: &SpannedValue<'_>) -> ParseResult<(u32, u32)> {
     let [min, max] = value.pair("[2, 4]")?;
     let (min, max) = (min.integer(1..=TRANSACTION_LENGTH_MAX)?, max.integer(1..=TRANSACTION_LENGTH_MAX)?);
     if min > max {
@@ -287,42 +268,30 @@ fn parse_first_key(keys: &SpannedValue<'_>) -> ParseResult<u32> {
     first.integer(0..=u32::MAX - (keys.require("count")?.integer(1..=u32::MAX)? - 1))
 }
 
-fn parse_retries(value: &SpannedValue<'_>) -> ParseResult<RetryPolicy> {
-    let boolean_or_false = |name| value.optional(name, SpannedValue::boolean).map(Option::unwrap_or_default);
-    Ok(RetryPolicy {
-        attempts: value.require("attempts")?.integer(2..=ATTEMPTS_MAX)?,
-        attempt_timeout: value.require("patience")?.positive_duration()?,
-        backoff: value.optional("backoff", parse_backoff)?.unwrap_or(NO_BACKOFF),
-        use_next_replica: boolean_or_false("elsewhere")?,
-        retry_refused: boolean_or_false("refusals")?,
-        budget: value.optional("budget", SpannedValue::probability)?,
-    })
-}
-
 /// A backoff that retries immediately. `factor` is in thousandths.
 pub(crate) const NO_BACKOFF: Backoff = Backoff { initial: 0, factor: 1_000, max: 0, jitter: false };
 
 /// Parses a retry backoff: a plain duration for a constant wait, or a table for exponential backoff.
-fn parse_backoff(value: &SpannedValue<'_>) -> ParseResult<Backoff> {
+pub(super) fn parse_backoff(value: &SpannedValue<'_>) -> ParseResult<Backoff> {
     if !value.is_table() {
         let wait = value.duration()?;
         return Ok(Backoff { initial: wait, factor: 1_000, max: wait, jitter: false });
     }
-    let initial = value.require("first")?.duration()?;
-    let factor = value.optional("factor", parse_backoff_factor)?.unwrap_or(2_000);
-    let max = value.optional("most", SpannedValue::duration)?.unwrap_or(Nanos::MAX);
-    if max < initial {
+    let mut backoff = Backoff { max: Nanos::MAX, ..NO_BACKOFF };
+    // A problem of the two waits is reported before one of a later key.
+    let result = BACKOFF.read_into(value, &mut backoff);
+    if backoff.max < backoff.initial {
         return Err(value.problem(format!(
             "the first wait of {} is above the maximum of {}; raise \"most\"",
-            format_duration(initial),
-            format_duration(max)
+            format_duration(backoff.initial),
+            format_duration(backoff.max)
         )));
     }
-    Ok(Backoff { initial, factor, max, jitter: value.optional("jitter", SpannedValue::boolean)?.unwrap_or(true) })
+    result.map(|()| backoff)
 }
 
 /// Parses the backoff multiplier and returns it in thousandths.
-fn parse_backoff_factor(value: &SpannedValue<'_>) -> ParseResult<u32> {
+pub(super) fn parse_backoff_factor(value: &SpannedValue<'_>) -> ParseResult<u32> {
     let number = value.number()?;
     to_thousandths(number).filter(|_| (1.0..=1e6).contains(&number)).ok_or_else(|| {
         value.problem(format!(

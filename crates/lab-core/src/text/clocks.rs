@@ -1,56 +1,48 @@
-//! Parses an entry of `[clocks]`: the offset, drift, wander and jumps of the nodes' clocks.
+//! Parses and writes the values of `[clocks]`: the offset, drift, wander and jumps of the nodes' clocks.
 
 use super::error::ParseResult;
-use super::latency::parse_random_duration;
+use super::schema::scenario::CLOCKS;
 use super::spanned_value::SpannedValue;
 use crate::units::{self, quoted};
 use quorate_engine::clock::{DRIFT_PPB_MAX, Spread, WANDER_PPB_MAX};
 use quorate_engine::id::NodeSet;
-use quorate_engine::setup::{ClockGroup, ClockJumps, Wander};
+use quorate_engine::setup::{ClockGroup, ClockJumps};
 use quorate_engine::time::MILLISECOND;
+use serde_json::{Value, json};
 
 /// Upper bound on a normal sample's distance from the mean, in standard deviations. The engine samples from 52 random bits, which
 /// reach at most 8.3.
 const STANDARD_DEVIATIONS_MAX: f64 = 9.0;
 
 pub(crate) fn parse_clock_group(value: &SpannedValue<'_>, nodes: NodeSet) -> ParseResult<ClockGroup> {
-    let spread_or_zero =
-        |name, quantity| value.optional(name, |value| parse_spread(value, quantity)).map(|spread| spread.unwrap_or(Spread::ZERO));
-    Ok(ClockGroup {
-        nodes,
-        offset_ns: spread_or_zero("offset", &OFFSET)?,
-        drift_ppb: spread_or_zero("drift_ppm", &DRIFT)?,
-        wander: value.optional("wander", parse_wander)?,
-        jumps: value.optional("jumps", parse_jumps)?,
-        bound_ns: value.optional("bound", SpannedValue::duration)?,
-    })
+    let mut clocks =
+        ClockGroup { nodes, offset_ns: Spread::ZERO, drift_ppb: Spread::ZERO, wander: None, jumps: None, bound_ns: None };
+    CLOCKS.read_into(value, &mut clocks).map(|()| clocks)
 }
 
-/// Parses wander, a periodic variation of the drift.
-fn parse_wander(value: &SpannedValue<'_>) -> ParseResult<Wander> {
-    let amplitude = value.require("ppm")?;
-    let amplitude_ppb = parse_drift_ppb(&amplitude)?;
-    if !(1..=WANDER_PPB_MAX).contains(&amplitude_ppb) {
-        return Err(amplitude.problem(format!("{} is out of range; write a number from 0.001 to 90000", amplitude.describe())));
+/// Parses the amplitude of wander, a periodic variation of the drift.
+pub(super) fn parse_wander_ppb(value: &SpannedValue<'_>) -> ParseResult<i64> {
+    match parse_drift_ppb(value)? {
+        ppb @ 1..=WANDER_PPB_MAX => Ok(ppb),
+        _ => Err(value.problem(format!("{} is out of range; write a number from 0.001 to 90000", value.describe()))),
     }
-    let period = value.require("period")?;
-    let period_ns = period.duration()?;
-    if period_ns < WANDER_PERIOD_MIN {
-        return Err(period.problem(format!("{} is too short; write a period of at least 1ms", period.describe())));
+}
+
+pub(super) fn parse_wander_period(value: &SpannedValue<'_>) -> ParseResult<u64> {
+    match value.duration()? {
+        period @ WANDER_PERIOD_MIN.. => Ok(period),
+        _ => Err(value.problem(format!("{} is too short; write a period of at least 1ms", value.describe()))),
     }
-    Ok(Wander { amplitude_ppb, period: period_ns })
 }
 
 /// Minimum period of wander, in ns. Wander models temperature changes, so a shorter period would only be noise.
 const WANDER_PERIOD_MIN: u64 = MILLISECOND;
 
-fn parse_jumps(value: &SpannedValue<'_>) -> ParseResult<ClockJumps> {
-    let every = value.require("every")?;
-    let jumps = ClockJumps { every: parse_random_duration(&every)?, by_ns: parse_jump_spread(&value.require("by")?)? };
+pub(super) fn check_jumps(value: &SpannedValue<'_>, jumps: &ClockJumps) -> ParseResult<()> {
     if jumps.every.distribution().mean() < JUMP_INTERVAL_NS_MIN as f64 {
-        return Err(every.problem("the mean time between jumps is too short; write at least \"1us\""));
+        return Err(value.problem_at("every", "the mean time between jumps is too short; write at least \"1us\""));
     }
-    Ok(jumps)
+    Ok(())
 }
 
 /// Minimum mean interval between jumps. More frequent jumps would keep a run from finishing.
@@ -81,13 +73,8 @@ pub(crate) fn parse_jump_ns(value: &SpannedValue<'_>) -> ParseResult<i64> {
     }
 }
 
-/// Parses a drift distribution in parts per million and converts it to parts per billion.
-pub(crate) fn parse_drift_spread(value: &SpannedValue<'_>) -> ParseResult<Spread> {
-    parse_spread(value, &DRIFT)
-}
-
 /// Describes how to parse and bound a clock offset or drift.
-struct ClockQuantity {
+pub(super) struct ClockQuantity {
     parse: fn(&SpannedValue<'_>) -> ParseResult<i64>,
     /// Largest absolute value that a sample can have.
     limit: i64,
@@ -95,7 +82,7 @@ struct ClockQuantity {
     example: &'static str,
 }
 
-const OFFSET: ClockQuantity =
+pub(super) const OFFSET: ClockQuantity =
     ClockQuantity { parse: parse_offset_ns, limit: OFFSET_NS_MAX, limit_text: "100 years", example: "[\"-50ms\", \"50ms\"]" };
 
 /// The maximum offset: 100 years of 365 days. A clock can represent 292 years, so timestamps never saturate during a run.
@@ -107,11 +94,11 @@ fn parse_offset_ns(value: &SpannedValue<'_>) -> ParseResult<i64> {
     Ok(offset)
 }
 
-const DRIFT: ClockQuantity =
+pub(super) const DRIFT: ClockQuantity =
     ClockQuantity { parse: parse_drift_ppb, limit: DRIFT_PPB_MAX, limit_text: "900000 ppm", example: "[-20, 20]" };
 
 /// Parses a constant, uniform or normal distribution of the quantity.
-fn parse_spread(value: &SpannedValue<'_>, quantity: &ClockQuantity) -> ParseResult<Spread> {
+pub(super) fn parse_spread(value: &SpannedValue<'_>, quantity: &ClockQuantity) -> ParseResult<Spread> {
     let parse = quantity.parse;
     if !value.is_table() {
         return parse(value).map(Spread::Constant);
@@ -152,4 +139,18 @@ fn check_limit(value: &SpannedValue<'_>, largest_sample: f64, quantity: &ClockQu
         format!("{} is", value.describe())
     };
     Err(value.problem(format!("{subject} beyond {}, the maximum clock error; write a smaller value", quantity.limit_text)))
+}
+
+pub(super) fn spread_json(spread: &Spread, to_json: fn(i64) -> Value) -> Value {
+    match *spread {
+        Spread::Constant(value) => to_json(value),
+        Spread::Uniform(low, high) => json!({ "uniform": [to_json(low), to_json(high)] }),
+        // The mean and the deviation were parsed from integers, so the casts are exact.
+        Spread::Normal(mean, stddev) => json!({ "normal": { "mean": to_json(mean as i64), "stddev": to_json(stddev as i64) } }),
+    }
+}
+
+/// Converts parts per billion to parts per million.
+pub(crate) fn ppm_json(ppb: i64) -> Value {
+    if ppb % 1_000 == 0 { (ppb / 1_000).into() } else { (ppb as f64 / 1e3).into() }
 }

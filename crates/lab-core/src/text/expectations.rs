@@ -1,10 +1,9 @@
-//! Parses `[expect]`, the conditions that runs must meet, and `[ci]`, the settings for continuous integration.
+//! Parses `[expect]`, the conditions that runs must meet.
 
 use super::error::{ParseResult, Problems};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use crate::expect::{Expectation, Scope};
-use crate::plan::{CI_SEEDS, Ci};
 
 /// Parses the expectations in file order. Invalid expectations are reported and skipped.
 pub(crate) fn parse_expectations(
@@ -26,10 +25,4 @@ fn parse_expectation(name: &str, value: &SpannedValue<'_>, scope: &Scope<'_>) ->
     }
     let text = value.text()?;
     Expectation::parse(name, text, scope).map_err(|error| value.expression_problem(text, 0, error))
-}
-
-pub(crate) fn parse_ci(section: Option<SpannedValue<'_>>, problems: &mut Problems) -> Ci {
-    let Some(section) = section else { return Ci { seeds: CI_SEEDS, skip: false } };
-    let seeds = problems.optional(&section, "seeds", |seeds| seeds.integer(1..=u32::MAX)).unwrap_or(CI_SEEDS);
-    Ci { seeds, skip: problems.optional(&section, "skip", SpannedValue::boolean).unwrap_or(false) }
 }

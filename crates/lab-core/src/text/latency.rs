@@ -1,12 +1,15 @@
-//! Parses latencies: a duration, or a table with a distribution.
+//! Parses and writes latencies: a duration, or a table with a distribution.
 
 use super::check_keys::check_keys;
 use super::error::{ParseResult, Problems};
 use super::samples::parse_samples;
 use super::schema::LATENCY;
+use super::schema::codecs::table_json;
 use super::spanned_value::SpannedValue;
 use crate::units::quoted;
 use quorate_engine::latency::{Component, Distribution, RandomDuration};
+use quorate_engine::time::format_duration;
+use serde_json::{Value, json};
 
 /// Parses and validates a latency distribution, without building sampling tables.
 pub(crate) fn parse_latency(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
@@ -80,4 +83,38 @@ fn parse_component(value: &SpannedValue<'_>) -> ParseResult<Component> {
 /// Returns the items of a list, or fails with a message that shows `example` as a valid item.
 fn require_list<'a>(value: &SpannedValue<'a>, example: &str) -> ParseResult<Vec<SpannedValue<'a>>> {
     value.list().ok_or_else(|| value.problem(format!("expected a list such as [{example}], found {}", value.describe())))
+}
+
+pub(crate) fn random_duration_json(duration: &RandomDuration) -> Value {
+    latency_json(duration.distribution())
+}
+
+pub(crate) fn latency_json(distribution: &Distribution) -> Value {
+    match distribution {
+        Distribution::Constant { ns } => format_duration(*ns).into(),
+        Distribution::Uniform { low_ns, high_ns } => json!({ "uniform": [format_duration(*low_ns), format_duration(*high_ns)] }),
+        Distribution::Lognormal { median_ns, p99_ns } => {
+            json!({ "lognormal": { "median": format_duration(*median_ns), "p99": format_duration(*p99_ns) } })
+        }
+        Distribution::Exponential { mean_ns } => json!({ "exponential": { "mean": format_duration(*mean_ns) } }),
+        Distribution::Normal { mean_ns, stddev_ns } => {
+            json!({ "normal": { "mean": format_duration(*mean_ns), "stddev": format_duration(*stddev_ns) } })
+        }
+        Distribution::Pareto { scale_ns, shape } => json!({ "pareto": { "scale": format_duration(*scale_ns), "shape": shape } }),
+        Distribution::Mixture { components } => json!({ "mixture": components.iter().map(component_json).collect::<Vec<_>>() }),
+        Distribution::Empirical { samples_ns } => {
+            json!({ "empirical": { "samples": samples_ns.iter().map(|&ns| format_duration(ns)).collect::<Vec<_>>() } })
+        }
+        Distribution::Shifted { by_ns, latency } => {
+            json!({ "shifted": { "by": format_duration(*by_ns), "latency": latency_json(latency) } })
+        }
+        Distribution::Truncated { latency, low_ns, high_ns } => {
+            let [low, high] = [low_ns, high_ns].map(|bound| bound.map(|ns| format_duration(ns).into()));
+            json!({ "truncated": table_json(&mut [("low", low), ("high", high), ("latency", Some(latency_json(latency)))]) })
+        }
+    }
+}
+
+fn component_json(component: &Component) -> Value {
+    json!({ "weight": component.weight, "latency": latency_json(&component.latency) })
 }

@@ -1,6 +1,7 @@
 //! Parses `[monitoring]` and `[[alerts]]`.
 
 use super::error::{ParseResult, Problems};
+use super::schema::scenario::ALERT;
 use super::spanned_value::SpannedValue;
 use crate::expect::Scope;
 use crate::monitoring::{SignalParser, check_alert_exists, default_interval};
@@ -90,9 +91,9 @@ fn parse_alert(entry: &SpannedValue<'_>, monitoring: &Monitoring, parser: &Signa
     if monitoring.alerts.iter().any(|other| other.name == rule.name) {
         return Err(name.problem(format!("two alerts have the name {}; rename one", quoted(&rule.name))));
     }
-    rule.window = entry.optional("window", SpannedValue::positive_duration)?.unwrap_or(interval);
-    rule.pending = entry.optional("for", SpannedValue::duration)?.unwrap_or(0);
-    rule.grace = entry.optional("grace", SpannedValue::duration)?.unwrap_or(rule.window.saturating_add(rule.pending));
+    rule.window = interval;
+    ALERT.read_into(entry, &mut rule)?;
+    rule.grace = if entry.get("grace").is_some() { rule.grace } else { rule.window.saturating_add(rule.pending) };
     check_periods(entry, &rule, interval)?;
     parser.parse_alert(&rule).map_err(|error| condition.expression_problem(&rule.condition, 0, error))?;
     Ok(rule)

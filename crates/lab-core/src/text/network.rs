@@ -2,11 +2,11 @@
 
 use super::error::{ParseResult, Problem, Problems};
 use super::is_plain_name;
-use super::latency::{parse_free_form_duration, parse_latency, parse_random_duration};
+use super::latency::parse_free_form_duration;
 use super::matrix::parse_matrix;
 use super::nodes::{Cluster, parse_node_set};
 use super::regions::parse_node_selection;
-use super::schema::words::ROUTINGS;
+use super::schema::network::{LINKS, NETWORK_SECTION};
 use super::spanned_value::SpannedValue;
 use super::topology::parse_topology;
 use crate::plan::{
@@ -15,15 +15,13 @@ use crate::plan::{
 };
 use crate::units::quoted;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::fault::{BurstLoss, Corruption};
+use quorate_engine::fault::BurstLoss;
 use quorate_engine::latency::Distribution;
-use quorate_engine::random::Probability;
-use quorate_engine::setup::{Bandwidth, LINK_CLASSES_MAX, Link, Packets, Reordering, Routing, Settings};
-use quorate_engine::time::{MILLISECOND, Nanos};
+use quorate_engine::setup::{Bandwidth, LINK_CLASSES_MAX, Link, Routing, Settings};
+use quorate_engine::time::Nanos;
 use quorate_engine::topology::Topology;
 use quorate_harness::hosted;
-
-const DEFAULT_LATENCY: Distribution = Distribution::Constant { ns: MILLISECOND };
+use serde_json::{Value, json};
 
 /// Largest mesh whose links can change during the run. Such changes require an explicit graph of all node pairs.
 const MESH_NODES_MAX: u32 = 4_000;
@@ -35,22 +33,19 @@ pub(crate) fn parse_network(
     run_duration: Nanos,
     problems: &mut Problems,
 ) -> NetworkPlan {
-    let mut network = NetworkPlan {
-        topology: Topology::Mesh,
+    let topology = section.as_ref().and_then(|table| problems.record(parse_topology(&table.get("topology")?, cluster.count)));
+    let (topology, edge_entries) = topology.unwrap_or((Topology::Mesh, Vec::new()));
+    let blank = NetworkPlan {
+        topology,
         routing: Routing::FewestHops,
-        link: Link::faultless(DEFAULT_LATENCY),
+        link: Link::faultless(Distribution::Constant { ns: 0 }),
         client_latency: None,
         matrix: None,
         links: Vec::new(),
         changes: Vec::new(),
     };
+    let mut network = NETWORK_SECTION.read_all(section.as_ref(), blank, problems);
     let Some(section) = section else { return network };
-    let topology = problems.optional(&section, "topology", |value| parse_topology(value, cluster.count));
-    let (topology, edge_entries) = topology.unwrap_or((Topology::Mesh, Vec::new()));
-    network.topology = topology;
-    network.routing = problems.optional(&section, "routing", |routing| routing.choice(ROUTINGS)).unwrap_or(Routing::FewestHops);
-    parse_link_options(&section, problems).apply(&mut network.link);
-    network.client_latency = problems.optional(&section, "client-latency", parse_random_duration);
     network.matrix =
         problems.optional(&section, "matrix", |value| parse_matrix(value, cluster, section.get("latency").is_some()));
     for value in section.list_at("links") {
@@ -75,9 +70,8 @@ pub(crate) fn parse_network(
 
 /// Parses the keys of the section that the engine takes as [`Settings`].
 pub(crate) fn parse_settings(section: Option<SpannedValue<'_>>, cluster: &Cluster<'_>, problems: &mut Problems) -> Settings {
-    let Some(section) = section else { return Settings::default() };
-    let is_ordered = problems.optional(&section, "ordered", SpannedValue::boolean).unwrap_or(false);
-    let mut settings = Settings::default().with_ordered_links(is_ordered);
+    let mut settings = NETWORK_SECTION.settings().read_all(section.as_ref(), Settings::default(), problems);
+    let Some(section) = section else { return settings };
     let mut orders_by_name = ChunkMap::new();
     for entry in section.list_at("links") {
         let order = problems.optional(&entry, "ordered", SpannedValue::boolean);
@@ -129,38 +123,7 @@ pub(super) fn check_entry_count(count: usize, node_count: u32, entries: &str) ->
     ))
 }
 
-/// Parses the link properties that `value` sets. Invalid properties are reported and left unset.
-fn parse_link_options(value: &SpannedValue<'_>, problems: &mut Problems) -> LinkOptions {
-    LinkOptions {
-        latency: problems.optional(value, "latency", parse_latency),
-        loss: problems.optional(value, "loss", SpannedValue::probability),
-        duplication: problems.optional(value, "duplication", SpannedValue::probability),
-        reordering: problems.optional(value, "reordering", parse_reordering),
-        bursts: problems.optional(value, "bursts", parse_bursts),
-        corruption: problems.optional(value, "corruption", parse_corruption),
-        packets: problems.optional(value, "packets", parse_packets),
-        bandwidth: problems.optional(value, "bandwidth", parse_bandwidth),
-    }
-}
-
-/// Parses reordering, which delays a fraction of the messages so that others overtake them.
-pub(crate) fn parse_reordering(value: &SpannedValue<'_>) -> ParseResult<Reordering> {
-    Ok(Reordering {
-        probability: value.require("probability")?.probability()?,
-        extra: parse_random_duration(&value.require("extra")?)?,
-    })
-}
-
-/// Parses burst loss, in which a link alternates between a good and a bad state (the Gilbert-Elliott model).
-pub(crate) fn parse_bursts(value: &SpannedValue<'_>) -> ParseResult<BurstLoss> {
-    let probability =
-        |name, default| value.optional(name, SpannedValue::probability).map(|probability| probability.unwrap_or(default));
-    let bursts = BurstLoss {
-        good_to_bad: probability("begin", Probability::never())?,
-        bad_to_good: probability("end", Probability::never())?,
-        loss_good: probability("loss-good", Probability::never())?,
-        loss_bad: probability("loss-bad", Probability::always())?,
-    };
+pub(super) fn check_bursts(value: &SpannedValue<'_>, bursts: &BurstLoss) -> ParseResult<()> {
     for (name, probability, consequence) in [
         ("begin", bursts.good_to_bad, "links would never turn bad"),
         ("end", bursts.bad_to_good, "bad links would never recover"),
@@ -174,25 +137,14 @@ pub(crate) fn parse_bursts(value: &SpannedValue<'_>) -> ParseResult<BurstLoss> {
         let message = "a bad link must lose more messages than a good one; raise loss-bad, or write loss instead of bursts";
         return Err(value.problem_at(key, message));
     }
-    Ok(bursts)
+    Ok(())
 }
 
-/// Parses the probability that a message is corrupted, and the probability that corruption goes undetected.
-pub(crate) fn parse_corruption(value: &SpannedValue<'_>) -> ParseResult<Corruption> {
-    let undetected = value.optional("undetected", SpannedValue::probability)?.unwrap_or(Probability::never());
-    Ok(Corruption { probability: value.require("probability")?.probability()?, undetected })
-}
-
-fn parse_packets(value: &SpannedValue<'_>) -> ParseResult<Packets> {
-    let parse_size = |name: &str, min_bytes: u64| -> ParseResult<u32> {
-        let value = value.require(name)?;
-        let bytes = value.bytes()?;
-        match u32::try_from(bytes) {
-            Ok(bytes) if u64::from(bytes) >= min_bytes => Ok(bytes),
-            _ => Err(value.problem(format!("{} is out of range; write a size from {min_bytes} B to 4 GB", value.describe()))),
-        }
-    };
-    Ok(Packets { payload_bytes: parse_size("payload", 1)?, header_bytes: parse_size("header", 0)? })
+pub(super) fn parse_packet_bytes(value: &SpannedValue<'_>, min_bytes: u32) -> ParseResult<u32> {
+    match u32::try_from(value.bytes()?) {
+        Ok(bytes) if bytes >= min_bytes => Ok(bytes),
+        _ => Err(value.problem(format!("{} is out of range; write a size from {min_bytes} B to 4 GB", value.describe()))),
+    }
 }
 
 /// Parses a bandwidth: either a plain rate, or a table with a rate and a queue size.
@@ -207,11 +159,19 @@ pub(crate) fn parse_bandwidth(value: &SpannedValue<'_>) -> ParseResult<Bandwidth
     Ok(Bandwidth { bytes_per_second: value.require("rate")?.bytes_per_second()?, queue_bytes })
 }
 
+pub(crate) fn bandwidth_json(bandwidth: &Bandwidth) -> Value {
+    let rate = format!("{}B/s", bandwidth.bytes_per_second);
+    match bandwidth.queue_bytes {
+        None => rate.into(),
+        Some(queue) => json!({ "rate": rate, "queue": format!("{queue}B") }),
+    }
+}
+
 /// Parses an entry of `[[network.links]]`. A missing name yields `None` silently, because `check_keys` has already reported it.
 fn parse_link_entry(value: &SpannedValue<'_>, cluster: &Cluster<'_>, problems: &mut Problems) -> Option<LinkEntry> {
     let name = problems.record(parse_class_name(&value.require("name").ok()?));
     let ends = problems.record(parse_link_selection(value, cluster));
-    let options = parse_link_options(value, problems);
+    let options = LINKS.read_all(Some(value), LinkOptions::default(), problems);
     Some(LinkEntry { name: name?, ends: ends?, options })
 }
 

@@ -5,7 +5,7 @@ use super::clients::parse_one_at_a_time;
 use super::clocks::parse_clock_group;
 use super::disks::parse_disk_group;
 use super::error::{ParseResult, Problems};
-use super::expectations::{parse_ci, parse_expectations};
+use super::expectations::parse_expectations;
 use super::explore::parse_explore;
 use super::hosts::{parse_hosts, parse_node_groups};
 use super::layout;
@@ -14,14 +14,14 @@ use super::monitoring::{check_expected_alerts, parse_monitoring};
 use super::nodes::Cluster;
 use super::request_trace::warn_of_unused_data;
 use super::schedule::{parse_late_timers, parse_schedule};
-use super::schema::words::{STOP_CONDITIONS, TIE_BREAKS};
+use super::schema::scenario::{CI, TOP_LEVEL, WINDOW};
 use super::spanned_value::SpannedValue;
-use super::window::{check_window, parse_window};
+use super::window::check_window;
 use super::workload::{Workload, parse_workload, schedule_operations};
 use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, roles, settings, timeline};
 use crate::expect::{Expectation, MetricRef, Scope};
 use crate::monitoring::alert_metric_refs;
-use crate::plan::{Plan, ProtocolRef, SCHEMA, engine_network};
+use crate::plan::{Ci, Plan, ProtocolRef, SCHEMA, engine_network};
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::time::Nanos;
 use quorate_harness::registry::{Footprint, Protocol};
@@ -33,15 +33,11 @@ pub(crate) const MEMORY_MAX: u64 = 16 << 30;
 pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Option<Plan> {
     problems.record(check_format_version(root));
     let name = problems.record(parse_name(root, "a scenario"));
-    let summary = problems.optional(root, "summary", SpannedValue::text).unwrap_or_default().to_string();
-    let teaches = problems.optional(root, "teaches", SpannedValue::text).map(str::to_string);
-    let seed = problems.optional(root, "seed", |seed| seed.integer(0..=u64::MAX)).unwrap_or(1);
-    let until = problems.optional(root, "until", |until| until.choice(STOP_CONDITIONS)).unwrap_or(StopCondition::Duration);
-    let ties = problems.optional(root, "ties", |ties| ties.choice(TIE_BREAKS)).unwrap_or(TieBreak::Permuted);
+    TOP_LEVEL.check(root, problems);
     let duration = problems.record(root.require("duration").and_then(|duration| duration.positive_duration()));
     let parse_nodes = || root.require("nodes")?.integer(1..=u64::MAX);
     let nodes = problems.record((!layout::is_automatic(root)).then(parse_nodes).transpose());
-    let ci = parse_ci(root.get("ci"), problems);
+    let ci = CI.read_all(root.get("ci").as_ref(), Ci { seeds: 0, skip: false }, problems);
     let mut protocol = protocol::parse_protocol(root, problems);
     let bodies = super::own_requests::collect_bodies(root, protocol.as_mut(), problems);
     let implied_roles = protocol.as_ref().and_then(|choice| layout::implied_roles(root, choice));
@@ -67,8 +63,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let network = network::parse_network(root.get("network"), &cluster, duration, problems);
     let settings = network::parse_settings(root.get("network"), &cluster, problems);
     let settings = settings::add_protocol_settings(settings, root, &cluster, problems);
-    let mut settings =
-        settings.with_window(root.get("window").map(|window| parse_window(&window, problems))).with_roles(roles.clone());
+    let window = root.get("window").map(|window| WINDOW.read_all(Some(&window), Default::default(), problems));
+    let mut settings = settings.with_window(window).with_roles(roles.clone());
     let hosts = parse_hosts(root.get("hosts"), &cluster, &mut settings, problems);
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
@@ -92,7 +88,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     settings.branches = problems.optional(root, "branches", |value| parse_branches(value, duration)).unwrap_or_default();
     let schedule = parse_schedule(root.get("schedule"), nodes, problems);
     settings.late_timers = parse_late_timers(root.get("schedule"), nodes, problems);
-    (settings.search_bounds, settings.exploration) = root.get("explore").map(|section| parse_explore(&section, problems)).unzip();
+    (settings.search_bounds, settings.exploration) =
+        root.get("explore").map(|table| parse_explore(Some(&table), problems)).unzip();
     let protocol::ProtocolChoice { protocol, options, random_options } = protocol?;
     // Expectations can use only the options that are the same for all seeds.
     let mut fixed_options = options.clone();
@@ -107,18 +104,13 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
         return None;
     }
     let (workload, clients) = schedule_operations(&planned_operations, editing_session.as_ref());
-    let mut plan = Plan {
+    let plan = Plan {
         name: name?,
-        summary,
-        teaches,
-        seed,
         duration,
-        until,
         protocol: ProtocolRef(protocol),
         options,
         drawn: random_options,
         variant,
-        ties,
         nodes,
         parameters: root.context.parameters.to_list(),
         clients,
@@ -139,7 +131,14 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
         expectations,
         slices: Vec::new(),
         ci,
+        // `TOP_LEVEL` fills these in.
+        summary: String::new(),
+        teaches: None,
+        seed: 0,
+        until: StopCondition::Duration,
+        ties: TieBreak::Permuted,
     };
+    let mut plan = TOP_LEVEL.read_all(Some(root), plan, problems);
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
     problems.record(root.get("expect").map_or(Ok(()), |section| check_expected_alerts(&section, &plan)))?;
     root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));

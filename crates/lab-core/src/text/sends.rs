@@ -1,7 +1,7 @@
 //! Parses the `sends` key of `[[workload.clients]]`, which lists operations that the clients send at fixed times.
 
-use super::clients::DEFAULT_TRANSACTION_LENGTH;
 use super::error::ParseResult;
+use super::schema::workload::TRANSACTION_LENGTH;
 use super::spanned_value::SpannedValue;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::id::{NodeId, NodeSet};
@@ -76,7 +76,7 @@ fn parse_accesses(value: &SpannedValue<'_>) -> ParseResult<Vec<ClientOperation>>
 /// Returns a mix with weight 1 for each kind of operation in the list. The mix is used to check that the protocol supports these
 /// kinds.
 pub(crate) fn mix_of_operations(operations: &[ListedOperation]) -> OperationMix {
-    let mut mix = OperationMix { transaction_length: DEFAULT_TRANSACTION_LENGTH, ..OperationMix::EMPTY };
+    let mut mix = OperationMix { transaction_length: TRANSACTION_LENGTH.default(), ..OperationMix::EMPTY };
     let mut lengths = Vec::new();
     for listed in operations {
         let weight = match &listed.operation {

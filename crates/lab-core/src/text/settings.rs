@@ -1,8 +1,10 @@
-//! Parses the keys that mean the same in every protocol, but need its cooperation: `first-leader` and `workload.value-size`.
+//! Parses the settings of the top level and of `[workload]`. `first-leader` and `workload.value-size` mean the same in every
+//! protocol, but need its cooperation.
 
 use super::error::{ParseResult, Problems};
 use super::nodes::{Cluster, parse_node_set};
 use super::regions::normalize_region_name;
+use super::schema::{scenario::TOP_LEVEL, workload::WORKLOAD};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use crate::plan::VALUE_BYTES_MAX;
@@ -20,8 +22,8 @@ pub(super) fn add_protocol_settings(
     problems: &mut Problems,
 ) -> Settings {
     let first_leader = problems.optional(root, FIRST_LEADER, |value| parse_first_leader(value, cluster));
-    let value_size = root.get("workload").and_then(|workload| problems.optional(&workload, "value-size", parse_value_size));
-    settings.with_first_leader(first_leader).with_value_size(value_size.unwrap_or_default())
+    let settings = WORKLOAD.settings().read_all(root.get("workload").as_ref(), settings, problems);
+    TOP_LEVEL.settings().read_all(Some(root), settings.with_first_leader(first_leader), problems)
 }
 
 fn parse_first_leader(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<NodeId> {
@@ -52,7 +54,7 @@ fn parse_first_leader(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseR
     }
 }
 
-fn parse_value_size(value: &SpannedValue<'_>) -> ParseResult<ValueSize> {
+pub(super) fn parse_value_size(value: &SpannedValue<'_>) -> ParseResult<ValueSize> {
     let bytes = u32::try_from(value.bytes()?).ok().filter(|bytes| *bytes <= VALUE_BYTES_MAX);
     bytes.map(ValueSize::new).ok_or_else(|| value.problem(format!("{} is too large; write at most \"4MiB\"", value.describe())))
 }

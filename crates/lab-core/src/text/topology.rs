@@ -9,7 +9,7 @@ pub use edge_list::{EdgeListError, parse_edge_list};
 
 use super::error::ParseResult;
 use super::schema::TOPOLOGY;
-use super::schema::words::GROUP_LINKS;
+use super::schema::types::GROUP_LINKS;
 use super::spanned_value::SpannedValue;
 use crate::plan::LinkEntry;
 use crate::units::quoted;
@@ -50,7 +50,7 @@ fn parse_options(options: &TopologyOptions<'_>) -> ParseResult<Topology> {
         "two-level" => Topology::TwoLevel {
             groups: options.positive_integer("groups")?,
             gateways: options.integer_or("gateways", 1.., 1)?,
-            inside: options.value.optional("inside", |inside| inside.choice(GROUP_LINKS))?.unwrap_or(GroupLinks::Mesh),
+            inside: options.value.optional("inside", GROUP_LINKS.read)?.unwrap_or(GroupLinks::Mesh),
         },
         "random-regular" => {
             parse_random_graph(options, RandomGraphModel::Regular { degree: options.positive_integer("degree")? })?

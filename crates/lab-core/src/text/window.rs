@@ -1,15 +1,9 @@
-//! Parses `[window]`, the warm-up and the cool-down of the measurement window.
+//! Checks `[window]`, the warm-up and the cool-down of the measurement window.
 
-use super::error::{ParseResult, Problems};
+use super::error::ParseResult;
 use super::spanned_value::SpannedValue;
 use crate::plan::Plan;
-use quorate_engine::meter::WindowMargins;
 use quorate_engine::time::format_duration;
-
-pub(super) fn parse_window(section: &SpannedValue<'_>, problems: &mut Problems) -> WindowMargins {
-    let mut margin = |key| problems.optional(section, key, SpannedValue::duration).unwrap_or(0);
-    WindowMargins::new(margin("warm-up"), margin("cool-down"))
-}
 
 /// Fails if the window is empty in every run.
 pub(super) fn check_window(section: &SpannedValue<'_>, plan: &Plan) -> ParseResult<()> {

@@ -1,26 +1,15 @@
 //! Parses the `degrade` fault, which adds delay, loss or other errors to selected links. Most options match those of `[network]`.
 
 use crate::text::error::ParseResult;
-use crate::text::latency::parse_random_duration;
-use crate::text::network::{parse_bursts, parse_corruption, parse_reordering};
+use crate::text::schema::faults::DEGRADE;
 use crate::text::spanned_value::SpannedValue;
 use crate::text::targets::TargetParser;
 use quorate_engine::fault::Degradation;
-use quorate_engine::random::Probability;
 
 /// Parses the effects on messages and adds them to `links`, a degradation that selects links but has no effect yet.
 pub(crate) fn parse_link_effects(value: &SpannedValue<'_>, links: Degradation) -> ParseResult<Degradation> {
-    let probability =
-        |name| value.optional(name, SpannedValue::probability).map(|probability| probability.unwrap_or(Probability::never()));
-    let degradation = Degradation {
-        delay: value.optional("delay", parse_random_duration)?,
-        loss: probability("loss")?,
-        bursts: value.optional("bursts", parse_bursts)?,
-        duplication: probability("duplication")?,
-        reordering: value.optional("reordering", parse_reordering)?,
-        corruption: value.optional("corruption", parse_corruption)?,
-        ..links.clone()
-    };
+    let mut degradation = links.clone();
+    DEGRADE.read_into(value, &mut degradation)?;
     if degradation == links {
         return Err(value.problem("has no effect; write delay, loss, bursts, duplication, reordering or corruption"));
     }

@@ -12,7 +12,7 @@ use super::error::{ParseResult, Problems};
 use super::latency::parse_random_duration;
 use super::nodes::{Cluster, parse_node_set};
 use super::schema;
-use super::schema::words::TAILS;
+use super::schema::faults::{BITS, TAIL};
 use super::spanned_value::SpannedValue;
 use super::targets::{TargetParser, reject_dynamic_targets};
 use crate::plan::{FaultAction, FaultEntry};
@@ -135,7 +135,7 @@ fn parse_action(
         "heal" => return value.one_of(["all"]).map(|_| FaultAction::HealAll),
         "mend" => return value.one_of(["all"]).map(|_| FaultAction::MendAll),
         "partition" => Fault::Partition(index, parse_partition(value, targets)?),
-        "crash" if value.is_table() => Fault::Crash(parse_nodes()?, parse_tail(value)?),
+        "crash" if value.is_table() => Fault::Crash(parse_nodes()?, TAIL.read(value)?),
         "crash" => Fault::Crash(targets.parse_only_set(value)?, UnsyncedTail::Lost),
         "restart" => Fault::Restart(parse_static_nodes("crash")?),
         "pause" => Fault::Pause(targets.parse_only_set(value)?),
@@ -162,7 +162,7 @@ fn parse_action(
         }
         "corrupt" => {
             require_disk_usage("record to corrupt")?;
-            Fault::Corrupt(parse_nodes()?, parse_bits(value)?)
+            Fault::Corrupt(parse_nodes()?, BITS.read(value)?)
         }
         "wipe" => {
             require_disk_usage("disk to wipe")?;
@@ -173,16 +173,6 @@ fn parse_action(
         "byzantine" => Fault::Byzantine(parse_nodes()?, parse_behaviour(&value.require("behaviour")?)?),
         other => return Err(value.problem(format!("unknown fault {other}"))),
     }))
-}
-
-/// Parses `tail`, which decides what happens to unsynced records in a crash.
-pub(crate) fn parse_tail(value: &SpannedValue<'_>) -> ParseResult<UnsyncedTail> {
-    Ok(value.optional("tail", |tail| tail.choice(TAILS))?.unwrap_or(UnsyncedTail::Lost))
-}
-
-/// Parses `bits`, the number of bits that a corruption flips.
-pub(crate) fn parse_bits(value: &SpannedValue<'_>) -> ParseResult<u32> {
-    Ok(value.optional("bits", |bits| bits.integer(1..=u32::MAX))?.unwrap_or(1))
 }
 
 const SLOWDOWN_FACTOR_MAX: f64 = 1e6;

@@ -2,6 +2,7 @@
 
 use crate::plan::Flapping;
 use crate::text::error::ParseResult;
+use crate::text::schema::faults::FLAPPING;
 use crate::text::spanned_value::SpannedValue;
 use crate::text::targets::TargetParser;
 use quorate_engine::fault::Partition;
@@ -126,7 +127,7 @@ pub(super) fn parse_flapping(value: &SpannedValue<'_>, fault_duration: Option<Na
     let Some(duration) = fault_duration else {
         return Err(value.problem("a flapping partition needs a duration; add for = \"10s\""));
     };
-    let (down, up) = (value.require("down")?.positive_duration()?, value.require("up")?.positive_duration()?);
+    let Flapping { down, up } = (FLAPPING.read)(value)?;
     if down >= duration {
         return Err(value.problem(format!(
             "a down phase of {} covers the whole fault of {}, so the partition never heals; shorten \"down\", or remove \"flapping\"",

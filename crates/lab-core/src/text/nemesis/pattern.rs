@@ -2,10 +2,11 @@
 //! the scenario's limit on how many nodes may be unavailable at once.
 
 use super::NemesisContext;
-use crate::text::clocks::{parse_drift_spread, parse_jump_spread};
+use crate::text::clocks::parse_jump_spread;
 use crate::text::error::ParseResult;
-use crate::text::faults::{parse_behaviour, parse_bits, parse_link_effects, parse_slowdown_factor, parse_tail};
+use crate::text::faults::{parse_behaviour, parse_link_effects, parse_slowdown_factor};
 use crate::text::latency::parse_random_duration;
+use crate::text::schema::{faults::BITS, faults::TAIL, scenario::DRIFT};
 use crate::text::spanned_value::SpannedValue;
 use quorate_engine::fault::Degradation;
 use quorate_engine::id::NodeSet;
@@ -29,14 +30,14 @@ pub(super) fn parse_pattern(
             let no_links = Degradation::without_effect(NodeSet::default(), NodeSet::default());
             Pattern::Degrade(parse_link_effects(value, Degradation { both_ways: !one_way, ..no_links })?)
         }
-        "crash" => Pattern::Crash(parse_tail(value)?),
+        "crash" => Pattern::Crash(TAIL.read(value)?),
         "crash-storm" => {
-            Pattern::CrashStorm { gap: random_duration("gap")?, down: random_duration("down")?, tail: parse_tail(value)? }
+            Pattern::CrashStorm { gap: random_duration("gap")?, down: random_duration("down")?, tail: TAIL.read(value)? }
         }
-        "rolling-restart" => Pattern::RollingRestart { gap: random_duration("gap")?, tail: parse_tail(value)? },
+        "rolling-restart" => Pattern::RollingRestart { gap: random_duration("gap")?, tail: TAIL.read(value)? },
         "outage" => {
             let of_region = value.require("of")?.one_of(["region", "everything"])? == "region";
-            Pattern::Outage { of_region, tail: parse_tail(value)? }
+            Pattern::Outage { of_region, tail: TAIL.read(value)? }
         }
         "churn" => Pattern::Churn { up: random_duration("up")?, away: random_duration("away")?, how: parse_absence(value)? },
         "pause" => Pattern::Pause,
@@ -64,7 +65,7 @@ pub(super) fn parse_pattern(
         }
         "corrupt" => {
             require_disk_usage("record to corrupt")?;
-            Pattern::Corrupt(parse_bits(value)?)
+            Pattern::Corrupt(BITS.read(value)?)
         }
         "wipe" => {
             require_disk_usage("disk to wipe")?;
@@ -73,7 +74,7 @@ pub(super) fn parse_pattern(
         "clock-jump" => {
             Pattern::ClockJump { by_ns: parse_jump_spread(&value.require("by")?)?, back: value.get("lasts").is_some() }
         }
-        "drift" => Pattern::Drift(parse_drift_spread(&value.require("ppm")?)?),
+        "drift" => Pattern::Drift((DRIFT.read)(&value.require("ppm")?)?),
         "byzantine" => Pattern::Byzantine(parse_behaviour(&value.require("behaviour")?)?),
         other => return Err(value.problem(format!("unknown pattern {other}"))),
     })
@@ -107,7 +108,7 @@ fn parse_partition_shapes(value: &SpannedValue<'_>, targets: &TargetNodes) -> Pa
 fn parse_absence(value: &SpannedValue<'_>) -> ParseResult<Absence> {
     let by = value.optional("by", |by| by.one_of(["leave", "crash", "pause"]))?.unwrap_or("leave");
     match (by, value.get("tail")) {
-        ("crash", _) => parse_tail(value).map(Absence::Crashed),
+        ("crash", _) => TAIL.read(value).map(Absence::Crashed),
         (_, Some(tail)) => Err(tail.problem("\"tail\" applies to crashes only; add by = \"crash\", or remove it")),
         ("pause", None) => Ok(Absence::Paused),
         (_, None) => Ok(Absence::Left),

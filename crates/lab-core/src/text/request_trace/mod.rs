@@ -9,7 +9,7 @@ mod values;
 
 use super::cells::Diagnostic;
 use super::error::{ParseResult, line_column};
-use super::schema::types;
+use super::schema::{types, workload::TRANSACTION_LENGTH};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use super::written::to_json;
@@ -257,7 +257,7 @@ fn spread_ties(times: &mut [Nanos]) {
 
 /// The mix of clients that replay the trace, unless it is the usual default. Its weights say only which operations occur.
 pub(super) fn implied_mix(trace: &RequestTrace) -> Option<OperationMix> {
-    let empty = OperationMix { transaction_length: super::clients::DEFAULT_TRANSACTION_LENGTH, ..OperationMix::EMPTY };
+    let empty = OperationMix { transaction_length: TRANSACTION_LENGTH.default(), ..OperationMix::EMPTY };
     if trace.operations.is_empty() {
         return (!trace.keys.is_empty()).then_some(OperationMix { reads: 1, ..empty });
     }

@@ -1,7 +1,12 @@
 //! Declares the keys of `[[faults]]`.
 
+use super::codecs::{Codec, POSITIVE_DURATION, RANDOM_DURATION, codec};
+use super::declared::{Declared, optional, required};
 use super::network::{BURSTS_KEY, CORRUPTION_KEY, DUPLICATION_KEY, LOSS_KEY, REORDERING_KEY};
-use super::{Key, key, latency_key, types};
+use super::{Key, key, latency_key, section::Section, types};
+use crate::plan::Flapping;
+use quorate_engine::fault::{Degradation, UnsyncedTail};
+use quorate_engine::latency::RandomDuration;
 
 /// The keys of an entry of `[[faults]]`. An entry needs `at` or `when` and exactly one fault, and may have `for`.
 pub const FAULT: &[Key] = &[
@@ -24,7 +29,7 @@ pub const FAULT: &[Key] = &[
     key("join", types::SET,
         "Starts the nodes with empty disks. A node whose first fault is `join` is absent at the start of the run."),
     key("slow", types::table("{ nodes = NODES, factor = 10 }"), "Multiplies the processing time of hosts by a factor.").table(SLOW),
-    key("degrade", types::table("{ between = [NODES, NODES], loss = 0.3 }"), "Adds delay, loss or other errors to links.").table(DEGRADE),
+    key("degrade", types::table("{ between = [NODES, NODES], loss = 0.3 }"), "Adds delay, loss or other errors to links.").table(DEGRADE.keys),
     key("mend", types::EVERYTHING, "Ends all `degrade` faults."),
     key("slow-disk", types::table("{ nodes = NODES, factor = 10 }"), "Multiplies the duration of forced writes by a factor.").table(SLOW),
     key("full-disk", types::NODES, "Fills the disks, so that they accept no more records."),
@@ -58,30 +63,30 @@ const PARTITION: &[Key] = &[
     key("ring-of-majorities", types::SET,
         "4 to 64 nodes in a ring. Each node reaches only its nearest neighbours, so each sees a different majority."),
     key("partial", types::NODES_PAIR, "Two sets that cannot reach each other. All other nodes reach both."),
-    key("flapping", types::table("{ down = \"300ms\", up = \"200ms\" }"),
-        "Heals and restores the partition repeatedly while the fault lasts. Default: no flapping.").table(FLAPPING),
+    FLAPPING.key("flapping", "Heals and restores the partition repeatedly while the fault lasts. Default: no flapping."),
 ];
-const FLAPPING: &[Key] = &[
-    key("down", types::DURATION, "Duration of each partitioned phase. The first starts immediately.").required(),
-    key("up", types::DURATION, "Duration of each healed phase.").required(),
-];
-const CRASH: &[Key] = &[key("nodes", types::NODES, "Nodes to crash.").required(), TAIL_KEY];
-pub(super) const TAIL_KEY: Key = key("tail", types::TAIL,
-    "What remains of records that were not forced to disk: nothing (\"lost\") or a random part (\"torn\"). Default: \"lost\".");
+pub(crate) const FLAPPING: Codec<Flapping> = record!("{ down = \"300ms\", up = \"200ms\" }", Flapping {
+    down: required("down", POSITIVE_DURATION, "Duration of each partitioned phase. The first starts immediately."),
+    up: required("up", POSITIVE_DURATION, "Duration of each healed phase."),
+});
+const CRASH: &[Key] = &[key("nodes", types::NODES, "Nodes to crash.").required(), TAIL.key];
+pub(crate) const TAIL: Declared<UnsyncedTail> = defaulted!("tail", types::TAIL, "lost",
+    "What remains of records that were not forced to disk: nothing (\"lost\") or a random part (\"torn\").");
 const SLOW: &[Key] = &[key("nodes", types::NODES, "Nodes to slow down.").required(), FACTOR_KEY];
 pub(super) const FACTOR_KEY: Key =
     key("factor", types::FACTOR, "Slowdown factor: above 1, in steps of 0.001.").required();
-const DEGRADE: &[Key] = &[
+pub(crate) const DEGRADE: Section<Degradation> = section![
     key("from", types::NODES, "Senders, for links in one direction. Default: all other nodes."),
     key("to", types::NODES, "Receivers, for links in one direction. Default: all other nodes."),
     key("between", types::NODES_PAIR, "Links between two sets, in both directions."),
     key("within", types::NODES, "Links between nodes of the set."),
     key("around", types::NODES, "All links from and to these nodes."),
-    DELAY_KEY, LOSS_KEY, BURSTS_KEY, DUPLICATION_KEY, REORDERING_KEY, CORRUPTION_KEY,
+    DELAY_KEY => .delay, LOSS_KEY => .loss, BURSTS_KEY => .bursts, DUPLICATION_KEY => .duplication,
+    REORDERING_KEY => .reordering, CORRUPTION_KEY => .corruption,
 ];
-pub(super) const DELAY_KEY: Key = latency_key("delay", "Additional delay of each message. Default: 0.");
-const CORRUPT: &[Key] = &[key("nodes", types::NODES, "Nodes whose disks are corrupted.").required(), BITS_KEY];
-pub(super) const BITS_KEY: Key = key("bits", types::INTEGER, "Number of bits to flip on each disk. Default: 1.");
+pub(super) const DELAY_KEY: Declared<RandomDuration> = optional("delay", RANDOM_DURATION, "Additional delay of each message. Default: 0.");
+const CORRUPT: &[Key] = &[key("nodes", types::NODES, "Nodes whose disks are corrupted.").required(), BITS.key];
+pub(crate) const BITS: Declared<u32> = defaulted!("bits", integer!(1..=u32::MAX), 1, "Number of bits to flip on each disk.");
 const CLOCK_JUMP: &[Key] = &[
     key("nodes", types::NODES, "Nodes whose clocks jump.").required(),
     key("by", types::SIGNED_DURATION, "Size of the jump.").required(),

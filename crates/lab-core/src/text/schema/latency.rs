@@ -52,7 +52,7 @@ static TRUNCATED: [Key; 3] = [
 
 /// Declares an optional key whose value is a latency.
 pub(super) const fn latency_key(name: &'static str, doc: &'static str) -> Key {
-    key(name, types::LATENCY, doc).value_or_table(LATENCY)
+    super::codecs::LATENCY.key(name, doc)
 }
 
 /// Declares the required `latency` key of a distribution that wraps another latency.

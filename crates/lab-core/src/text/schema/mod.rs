@@ -1,20 +1,31 @@
 //! Declares the keys of scenario files and table files. `check_keys` validates files against these declarations, and the help,
-//! the reference page and the JSON Schema are generated from them. The section parsers validate the values.
+//! the reference page and the JSON Schema are generated from them.
 //!
-//! The submodules are exempt from rustfmt, so that each key takes only one or two lines.
+//! A key that is declared with `required`, `optional` or `defaulted!`, and with its place in a `section!` or `record!`, needs no
+//! other code: its parser and its writer follow. A key that is only listed with `key` depends on other keys. Its section's parser
+//! validates it, and `resolved` writes it.
+//!
+//! The lists of keys are exempt from rustfmt, so that each key takes only one or two lines.
+
+#[macro_use]
+pub(crate) mod codecs;
+#[macro_use]
+pub(crate) mod declared;
+#[macro_use]
+pub(crate) mod section;
 
 #[rustfmt::skip]
 mod comparison;
 #[rustfmt::skip]
-mod faults;
+pub(crate) mod faults;
 #[rustfmt::skip]
 mod latency;
 #[rustfmt::skip]
 mod nemesis;
 #[rustfmt::skip]
-mod network;
+pub(crate) mod network;
 #[rustfmt::skip]
-mod scenario;
+pub(crate) mod scenario;
 #[rustfmt::skip]
 mod schedule;
 #[rustfmt::skip]
@@ -24,9 +35,8 @@ mod topology;
 #[rustfmt::skip]
 pub(crate) mod types;
 #[rustfmt::skip]
-mod workload;
+pub(crate) mod workload;
 pub(crate) mod help;
-pub(crate) mod words;
 
 pub use comparison::COMPARISON;
 pub use faults::{BEHAVIOUR, FAULT, WHEN};

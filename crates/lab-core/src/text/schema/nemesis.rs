@@ -1,8 +1,8 @@
 //! Declares the keys of `[nemesis]`, which injects random faults.
 
-use super::faults::{BEHAVIOUR_KEY, BITS_KEY, DELAY_KEY, FACTOR_KEY, TAIL_KEY};
+use super::faults::{BEHAVIOUR_KEY, BITS, DELAY_KEY, FACTOR_KEY, TAIL};
 use super::network::{BURSTS_KEY, CORRUPTION_KEY, DUPLICATION_KEY, LOSS_KEY, REORDERING_KEY};
-use super::scenario::SPREAD;
+use super::scenario::{DRIFT as DRIFT_SPREAD, OFFSET};
 use super::{Key, key, latency_key, types};
 
 /// The keys of `[nemesis]`: its time window, its limits, and one key per pattern of random faults.
@@ -64,7 +64,7 @@ const COUNT: Key = key("count", types::AFFECTED_COUNT, "How many of the nodes to
 
 /// The keys of patterns whose faults end automatically and need no further options.
 const TEMPORARY: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT];
-const CRASH: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT, TAIL_KEY];
+const CRASH: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT, TAIL.key];
 const TRIGGERED: &[Key] = &[
     latency_key("every", "Time from the end of one episode, or from the start of the nemesis, until the pattern waits for its event again.").required(),
     LASTS,
@@ -92,25 +92,25 @@ const DEGRADE: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
     key("count", types::AFFECTED_COUNT, "How many of the nodes get degraded links, chosen at random each time. Default: \"all\"."),
     key("one-way", types::FLAG, "Whether to affect only the messages that these nodes send. Default: false."),
-    DELAY_KEY, LOSS_KEY, BURSTS_KEY, DUPLICATION_KEY, REORDERING_KEY, CORRUPTION_KEY,
+    DELAY_KEY.key, LOSS_KEY.key, BURSTS_KEY.key, DUPLICATION_KEY.key, REORDERING_KEY.key, CORRUPTION_KEY.key,
 ];
 const CRASH_STORM: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
     latency_key("gap", "Time from one crash to the next.").required(),
     latency_key("down", "How long each node is down. Several can be down at once.").required(),
-    TAIL_KEY,
+    TAIL.key,
 ];
 const ROLLING_RESTART: &[Key] = &[
     latency_key("every", "Time from the end of one round, or from the start of the nemesis, to the next round.").required(),
     latency_key("lasts", "How long each node is down.").required(),
     latency_key("gap", "Time from one node's restart to the next node's crash.").required(),
     key("nodes", types::SET, "Nodes to restart. Default: all."),
-    TAIL_KEY,
+    TAIL.key,
 ];
 const OUTAGE: &[Key] = &[
     EVERY, LASTS,
     key("of", types::OUTAGE_EXTENT, "Which nodes crash: a random region of [regions], or all nodes.").required(),
-    TAIL_KEY,
+    TAIL.key,
 ];
 const CHURN: &[Key] = &[
     latency_key("up", "How long a node is up each time.").required(),
@@ -118,20 +118,19 @@ const CHURN: &[Key] = &[
     NODES,
     key("by", types::DEPARTURE,
         "How nodes go away: \"leave\" (losing their disks), \"crash\" or \"pause\". Default: \"leave\"."),
-    TAIL_KEY,
+    TAIL.key,
 ];
 const SLOW: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT, FACTOR_KEY];
-const CORRUPT: &[Key] = &[EVERY, NODES_OR_TARGET, COUNT, BITS_KEY];
+const CORRUPT: &[Key] = &[EVERY, NODES_OR_TARGET, COUNT, BITS.key];
 const WIPE: &[Key] = &[EVERY, NODES_OR_TARGET, COUNT];
 const CLOCK_JUMP: &[Key] = &[
     EVERY,
     latency_key("lasts", "Time after which the clocks jump back. Default: never."),
     NODES_OR_TARGET, COUNT,
-    key("by", types::DURATION_SPREAD, "Size of a jump.").required().value_or_table(SPREAD),
+    OFFSET.key("by", "Size of a jump.").required(),
 ];
 const DRIFT: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET, COUNT,
-    key("ppm", types::NUMBER_SPREAD,
-        "How much faster the clock runs than true time, in parts per million.").required().value_or_table(SPREAD),
+    DRIFT_SPREAD.key("ppm", "How much faster the clock runs than true time, in parts per million.").required(),
 ];
 const BYZANTINE: &[Key] = &[NODES_OR_TARGET, COUNT, BEHAVIOUR_KEY];

@@ -1,42 +1,52 @@
 //! Declares the keys of `[network]` and `[hosts]`.
 
-use super::{Key, LATENCY, TOPOLOGY, ValueShape, key, latency_key, types};
+use super::codecs::{self, Codec, FLAG, PROBABILITY, RANDOM_DURATION, bytes_json, codec};
+use super::declared::{Declared, optional, required};
+use super::{Key, LATENCY, TOPOLOGY, ValueShape, key, latency_key, section::Section, types};
+use crate::plan::{LinkOptions, NetworkPlan};
+use crate::text::network::{bandwidth_json, check_bursts, parse_bandwidth, parse_packet_bytes};
+use quorate_engine::fault::{BurstLoss, Corruption};
+use quorate_engine::random::Probability;
+use quorate_engine::setup::{Bandwidth, Packets, Reordering, Settings};
 
 /// The keys of `[network]`.
-pub const NETWORK: &[Key] = &[
+pub const NETWORK: &[Key] = NETWORK_SECTION.keys;
+pub(crate) const NETWORK_SECTION: Section<NetworkPlan, Settings> = section![
     key("topology", types::TOPOLOGY,
         "Which nodes are linked. Default: \"mesh\".").value_or_table(TOPOLOGY),
-    key("routing", types::ROUTING,
-        "Whether messages to nodes without a direct link take the shortest path or are lost (\"neighbours\"). Default: \"fewest-hops\"."),
-    latency_key("latency", "One-way delay of a message. Default: \"1ms\"."),
-    LOSS_KEY, DUPLICATION_KEY, REORDERING_KEY, BURSTS_KEY, CORRUPTION_KEY, BANDWIDTH_KEY, PACKETS_KEY,
-    key("ordered", types::FLAG,
-        "Whether links deliver messages in the order of sending, as TCP does: a late message holds back the later ones. Default: false."),
+    defaulted!("routing", types::ROUTING, "fewest-hops",
+        "Whether messages to nodes without a direct link take the shortest path or are lost (\"neighbours\").") => .routing,
+    defaulted!("latency", codecs::LATENCY, "1ms", "One-way delay of a message.") => .link.latency,
+    LOSS_KEY => .link.loss, DUPLICATION_KEY => .link.duplication, REORDERING_KEY => .link.reordering,
+    BURSTS_KEY => .link.bursts, CORRUPTION_KEY => .link.corruption,
+    optional("bandwidth", LINK_BANDWIDTH,
+        "Bandwidth of each link. Every ordered pair of nodes has its own link. Default: unlimited.") => .link.bandwidth,
+    optional("packets", PACKETS, "How to split messages into packets. Headers count as bytes sent. Default: no packets.") => .link.packets,
+    defaulted!("ordered", FLAG, false,
+        "Whether links deliver messages in the order of sending, as TCP does: a late message holds back the later ones.").hiding_default() => settings.ordered_links,
     key("delay-by-kind", types::table("{ append = \"10ms\" }"),
         "A latency that each link between nodes adds to its own for a kind of message. Default: none.")
     .with_shape(ValueShape::Names),
-    latency_key("client-latency",
-        "One-way delay between a client and its home replica. With [regions], the link from the home to another replica adds its own delay. Default: 0."),
+    optional("client-latency", RANDOM_DURATION,
+        "One-way delay between a client and its home replica. With [regions], the link from the home to another replica adds its own delay. Default: 0.") => .client_latency,
     key("matrix", types::table("[network.matrix]"),
         "Latencies between regions. `latency` applies where the matrix has no value.").table(MATRIX),
     key("links", types::table("[[network.links]]"),
-        "Overrides the properties of selected links. The first entry that matches a link applies.").tables(LINKS),
+        "Overrides the properties of selected links. The first entry that matches a link applies.").tables(LINKS.keys),
     key("changes", types::table("[[network.changes]]"), "Changes to links and node locations during the run.").tables(CHANGES),
+    ; reads_after: ("bandwidth", "packets")
 ];
 
-pub(super) const LOSS_KEY: Key = key("loss", types::PROBABILITY, "Probability that a message is lost. Default: 0.");
-pub(super) const DUPLICATION_KEY: Key =
-    key("duplication", types::PROBABILITY, "Probability that a message arrives twice. Default: 0.");
-pub(super) const REORDERING_KEY: Key = key("reordering", types::table("{ probability = 0.1, extra = \"20ms\" }"),
-    "Additional delay of some messages, so that others overtake them. Default: none.").table(REORDERING);
-pub(super) const BURSTS_KEY: Key = key("bursts", types::table("{ begin = 0.01, end = 0.2 }"),
-    "Burst loss: each link switches between a good and a bad state (Gilbert-Elliott model). Default: none.").table(BURSTS);
-pub(super) const CORRUPTION_KEY: Key =
-    key("corruption", types::table("{ probability = 0.01 }"), "Corruption of messages in transit. Default: none.").table(CORRUPTION);
-const BANDWIDTH_KEY: Key = key("bandwidth", types::BANDWIDTH,
-    "Bandwidth of each link. Every ordered pair of nodes has its own link. Default: unlimited.").value_or_table(BANDWIDTH);
-const PACKETS_KEY: Key = key("packets", types::table("{ payload = \"1460B\", header = \"40B\" }"),
-    "How to split messages into packets. Headers count as bytes sent. Default: no packets.").table(PACKETS);
+pub(super) const LOSS_KEY: Declared<Probability> = defaulted!("loss", PROBABILITY, 0, "Probability that a message is lost.");
+pub(super) const DUPLICATION_KEY: Declared<Probability> =
+    defaulted!("duplication", PROBABILITY, 0, "Probability that a message arrives twice.");
+pub(super) const REORDERING_KEY: Declared<Reordering> = optional("reordering", REORDERING,
+    "Additional delay of some messages, so that others overtake them. Default: none.");
+pub(super) const BURSTS_KEY: Declared<BurstLoss> = optional("bursts", BURSTS,
+    "Burst loss: each link switches between a good and a bad state (Gilbert-Elliott model). Default: none.");
+pub(super) const CORRUPTION_KEY: Declared<Corruption> =
+    optional("corruption", CORRUPTION, "Corruption of messages in transit. Default: none.");
+const LINK_BANDWIDTH: Codec<Bandwidth> = codec(types::BANDWIDTH, parse_bandwidth, bandwidth_json).or_table(BANDWIDTH);
 
 /// The table form of a bandwidth. A bandwidth can also be a plain rate.
 pub(super) const BANDWIDTH: &[Key] = &[
@@ -45,10 +55,10 @@ pub(super) const BANDWIDTH: &[Key] = &[
         "Size of the queue, including the message being sent. Messages that do not fit are lost. Default: unlimited."),
 ];
 
-const PACKETS: &[Key] = &[
-    key("payload", types::BYTES, "Maximum payload per packet.").required(),
-    key("header", types::BYTES, "Header size per packet.").required(),
-];
+const PACKETS: Codec<Packets> = record!("{ payload = \"1460B\", header = \"40B\" }", Packets {
+    payload_bytes: required("payload", codec(types::BYTES, |value| parse_packet_bytes(value, 1), bytes_json), "Maximum payload per packet."),
+    header_bytes: required("header", codec(types::BYTES, |value| parse_packet_bytes(value, 0), bytes_json), "Header size per packet."),
+});
 
 const MATRIX: &[Key] = &[
     key("regions", types::REGION_NAMES, "Regions or zones, in the order of the rows and columns."),
@@ -70,26 +80,23 @@ const MATRIX: &[Key] = &[
 ];
 
 /// A link inherits each property that its entry omits from `[network]` or the matrix.
-const LINKS: &[Key] = &[
+pub(crate) const LINKS: Section<LinkOptions> = section![
     key("name", types::NAME,
         "Name under which the report counts the messages of these links. Entries named \"plain\" lie beneath all others.").required(),
     key("from", types::SET, "Senders, for links in one direction. Requires `to`."),
     key("to", types::SET, "Receivers, for links in one direction."),
     key("between", types::SET_PAIR, "Links between two sets, in both directions."),
     key("within", types::SET, "Links between nodes of the set."),
-    latency_key("latency", "One-way delay of a message. Default: inherited."),
-    key("loss", types::PROBABILITY, "Probability that a message is lost. Default: inherited."),
-    key("duplication", types::PROBABILITY, "Probability that a message arrives twice. Default: inherited."),
-    key("reordering", types::table("{ probability = 0.1, extra = \"20ms\" }"),
-        "Additional delay of some messages. Default: inherited.").table(REORDERING),
-    key("bursts", types::table("{ begin = 0.01, end = 0.2 }"), "Burst loss. Default: inherited.").table(BURSTS),
-    key("corruption", types::table("{ probability = 0.01 }"),
-        "Corruption of messages in transit. Default: inherited.").table(CORRUPTION),
-    key("bandwidth", types::BANDWIDTH,
-        "Bandwidth per link, not shared between links. Default: inherited.").value_or_table(BANDWIDTH),
-    key("packets", types::table("{ payload = \"1460B\", header = \"40B\" }"),
-        "How to split messages into packets. Default: inherited.").table(PACKETS),
+    optional("latency", codecs::LATENCY, "One-way delay of a message. Default: inherited.") => .latency,
+    optional("loss", PROBABILITY, "Probability that a message is lost. Default: inherited.") => .loss,
+    optional("duplication", PROBABILITY, "Probability that a message arrives twice. Default: inherited.") => .duplication,
+    optional("reordering", REORDERING, "Additional delay of some messages. Default: inherited.") => .reordering,
+    optional("bursts", BURSTS, "Burst loss. Default: inherited.") => .bursts,
+    optional("corruption", CORRUPTION, "Corruption of messages in transit. Default: inherited.") => .corruption,
+    optional("bandwidth", LINK_BANDWIDTH, "Bandwidth per link, not shared between links. Default: inherited.") => .bandwidth,
+    optional("packets", PACKETS, "How to split messages into packets. Default: inherited.") => .packets,
     key("ordered", types::FLAG, "Whether these links deliver messages in the order of sending. Default: inherited."),
+    ; reads_after: ("bandwidth", "packets")
 ];
 
 const CHANGES: &[Key] = &[
@@ -107,23 +114,23 @@ const ATTACH: &[Key] =
 const MOVE: &[Key] =
     &[key("nodes", types::SET, "Nodes to move.").required(), key("to", types::REGION, "The new location.").required()];
 
-pub(super) const REORDERING: &[Key] = &[
-    key("probability", types::PROBABILITY, "Probability that a message gets the additional delay.").required(),
-    latency_key("extra", "The additional delay.").required(),
-];
+const REORDERING: Codec<Reordering> = record!("{ probability = 0.1, extra = \"20ms\" }", Reordering {
+    probability: required("probability", PROBABILITY, "Probability that a message gets the additional delay."),
+    extra: required("extra", RANDOM_DURATION, "The additional delay."),
+});
 
-const BURSTS: &[Key] = &[
-    key("begin", types::PROBABILITY, "Probability, per message, that a good link turns bad.").required(),
-    key("end", types::PROBABILITY, "Probability, per message, that a bad link turns good.").required(),
-    key("loss-good", types::PROBABILITY, "Probability that a good link loses a message. Default: 0."),
-    key("loss-bad", types::PROBABILITY, "Probability that a bad link loses a message. Default: 1."),
-];
+const BURSTS: Codec<BurstLoss> = record!("{ begin = 0.01, end = 0.2 }", BurstLoss {
+    good_to_bad: required("begin", PROBABILITY, "Probability, per message, that a good link turns bad."),
+    bad_to_good: required("end", PROBABILITY, "Probability, per message, that a bad link turns good."),
+    loss_good: defaulted!("loss-good", PROBABILITY, 0, "Probability that a good link loses a message."),
+    loss_bad: defaulted!("loss-bad", PROBABILITY, 1, "Probability that a bad link loses a message."),
+}, check: check_bursts);
 
-const CORRUPTION: &[Key] = &[
-    key("probability", types::PROBABILITY, "Probability that a message is corrupted.").required(),
-    key("undetected", types::PROBABILITY,
-        "Probability that the checksum misses the corruption. Messages with detected corruption are dropped. Default: 0."),
-];
+const CORRUPTION: Codec<Corruption> = record!("{ probability = 0.01 }", Corruption {
+    probability: required("probability", PROBABILITY, "Probability that a message is corrupted."),
+    undetected: defaulted!("undetected", PROBABILITY, 0,
+        "Probability that the checksum misses the corruption. Messages with detected corruption are dropped."),
+}, first: undetected);
 
 /// The policies for messages and requests that arrive when a host's inbox is full.
 pub const OVERFLOW: &[Key] = &[

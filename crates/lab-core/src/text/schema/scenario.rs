@@ -1,25 +1,32 @@
 //! Declares the top-level keys of a scenario file and the keys of its smaller sections.
 
-use super::schedule::SCHEDULE;
-use super::workload::WORKLOAD;
-use super::{FAULT, HOSTS, Key, NEMESIS, NETWORK, ValueShape, key, latency_key, types};
+use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, RANDOM_DURATION, TEXT, bytes_json, codec};
+use super::declared::{Declared, optional, required};
+use super::{FAULT, HOSTS, Key, NEMESIS, NETWORK, ValueShape, key, schedule::SCHEDULE, section::Section, types, workload::WORKLOAD};
+use crate::plan::{Ci, Plan};
+use crate::text::explore::{Bounds, UNSET};
+use crate::text::{clocks, disks};
+use crate::units::format_signed_duration;
+use quorate_engine::{clock::Spread, meter::WindowMargins, monitoring::AlertRule};
+use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, Settings, Wander};
 
 /// The top-level keys of a scenario.
-pub const SCENARIO: &[Key] = &[
+pub const SCENARIO: &[Key] = TOP_LEVEL.keys;
+pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
     key("schema", types::FORMAT_VERSION, "Version of the file format.").required(),
     key("name", types::NAME, "Name of the scenario, used in reports and file names.").required(),
-    key("summary", types::TEXT, "What happens in the scenario, in one sentence."),
-    key("teaches", types::TEXT, "What students can learn from the scenario."),
-    key("seed", types::INTEGER, "Seed that determines all random choices of a run. Default: 1."),
+    optional("summary", TEXT, "What happens in the scenario, in one sentence.") => .summary,
+    optional("teaches", TEXT, "What students can learn from the scenario.") => .teaches,
+    defaulted!("seed", integer!(0..=u64::MAX), 1, "Seed that determines all random choices of a run.") => .seed,
     key("branches", types::TEXT,
         "Moments from which the run takes its random choices from another seed, such as \"1.5s/7,2s/9/priorities\". `quorate run --guided` prints them. Default: none."),
     key("duration", types::DURATION, "Simulated time at which the run ends.").required(),
-    key("until", types::STOP_CONDITION,
-        "When to end a run: after the full \"duration\", or earlier, once all replicas have converged. Default: \"duration\"."),
+    defaulted!("until", types::STOP_CONDITION, "duration",
+        "When to end a run: after the full \"duration\", or earlier, once all replicas have converged.") => .until,
     key("variant", types::VARIANT,
         "Variant of the protocol to run: the correct one (\"right\"), or one with a planted bug. Default: \"right\"."),
-    key("ties", types::TIE_BREAK,
-        "Order of simultaneous events: shuffled by the seed, or by node number. Default: \"permuted\"."),
+    defaulted!("ties", types::TIE_BREAK, "permuted",
+        "Order of simultaneous events: shuffled by the seed, or by node number.") => .ties,
     key("nodes", types::INTEGER, "Number of nodes. They are numbered from 0.").required(),
     key("parameters", types::table("[parameters]"),
         "Named values for use in expressions: with f = 1, nodes = \"3*f+1\" is 4.").with_shape(ValueShape::Names),
@@ -35,54 +42,61 @@ pub const SCENARIO: &[Key] = &[
     key("hosts", types::table("[hosts] or [[hosts]]"),
         "Processing time and queues of the nodes' machines. Default: no processing time.").table_or_tables(HOSTS),
     key("disks", types::table("[disks] or [[disks]]"),
-        "Speed and size of the nodes' disks. Default: instant and unlimited.").table_or_tables(DISKS),
-    key("clocks", types::table("[clocks] or [[clocks]]"), "Errors of the nodes' clocks. Default: exact clocks.").table_or_tables(CLOCKS),
+        "Speed and size of the nodes' disks. Default: instant and unlimited.").table_or_tables(DISKS.keys),
+    key("clocks", types::table("[clocks] or [[clocks]]"), "Errors of the nodes' clocks. Default: exact clocks.").table_or_tables(CLOCKS.keys),
     key("faults", types::table("[[faults]]"), "Faults that start at a fixed time or on a trigger event.").tables(FAULT),
     key("nemesis", types::table("[nemesis]"), "Random faults, drawn from the seed.").table(NEMESIS),
     key("draw", types::DRAW,
         "Lets the seeds draw the options, the numbers of nodes, clients and keys, the topology and the workload, around the scenario's values. Default: false.").value_or_table(DRAW),
-    key("workload", types::table("[workload]"), "Operations that clients send.").table(WORKLOAD),
+    key("workload", types::table("[workload]"), "Operations that clients send.").table(WORKLOAD.keys),
     key("window", types::table("[window]"),
-        "The measurement window of ops.goodput, ops.offered, ops.unanswered, ops.overloaded, the utilisations and window.*. Default: the time in which clients are active.").table(WINDOW),
+        "The measurement window of ops.goodput, ops.offered, ops.unanswered, ops.overloaded, the utilisations and window.*. Default: the time in which clients are active.").table(WINDOW.keys),
     key("monitoring", types::table("[monitoring]"), "Metrics over time, for reports, figures and alerts.").table(MONITORING),
     key("alerts", types::table("[[alerts]]"),
-        "Thresholds on metrics over time. Each adds the metrics alerts.NAME.fired, .false_alarms, .missed, .time_to_fire and .firing_time.").tables(ALERT),
+        "Thresholds on metrics over time. Each adds the metrics alerts.NAME.fired, .false_alarms, .missed, .time_to_fire and .firing_time.").tables(ALERT.keys),
     key("schedule", types::table("[schedule]"), "Scripted outcomes that replace random draws. `quorate run --record` writes a run's schedule.").table(SCHEDULE),
-    key("explore", types::table("[explore]"), "Bounds of the exhaustive search of `quorate explore`. Runs ignore them.").table(EXPLORE),
+    key("explore", types::table("[explore]"), "Bounds of the exhaustive search of `quorate explore`. Runs ignore them.").table(EXPLORE.keys),
     key("expect", types::table("[expect]"),
         "Conditions that every run must satisfy, each as NAME = \"check or bound\".").with_shape(ValueShape::Names),
-    key("ci", types::table("[ci]"), "How `quorate check` runs the scenario.").table(CI),
+    key("ci", types::table("[ci]"), "How `quorate check` runs the scenario.").table(CI.keys),
 ];
 
-const DISKS: &[Key] = &[
+pub(crate) const DISKS: Section<DiskGroup> = section![
     key("nodes", types::SET, "Nodes that this entry applies to. Default: all."),
-    latency_key("sync", "Duration of a forced write (fsync). Writes queue behind each other. Default: 0."),
-    key("capacity", types::BYTES, "Size of the disk. Each record takes 12 bytes in addition to its content. Default: unlimited."),
+    optional("sync", RANDOM_DURATION, "Duration of a forced write (fsync). Writes queue behind each other. Default: 0.") => .sync,
+    optional("capacity", codec(types::BYTES, disks::parse_capacity, bytes_json),
+        "Size of the disk. Each record takes 12 bytes in addition to its content. Default: unlimited.") => .capacity_bytes,
 ];
 
-const CLOCKS: &[Key] = &[
+pub(crate) const CLOCKS: Section<ClockGroup> = section![
     key("nodes", types::SET, "Nodes that this entry applies to. Default: all."),
-    key("offset", types::DURATION_SPREAD,
-        "Error of the wall clock at the start of the run. Default: 0.").value_or_table(SPREAD),
-    key("drift_ppm", types::NUMBER_SPREAD,
-        "How much faster the clock runs than true time, in parts per million. Default: 0.").value_or_table(SPREAD),
-    key("wander", types::table("{ ppm = 5, period = \"1h\" }"),
-        "Periodic variation of the drift, as caused by temperature. Default: none.").table(WANDER),
-    key("bound", types::DURATION, "Maximum clock error that replicas assume, even if the actual error is larger. Default: none."),
-    key("jumps", types::table("{ every = \"10m\", by = \"200ms\" }"), "Repeated jumps of the wall clock. Default: none.").table(JUMPS),
+    defaulted!("offset", OFFSET, "0s" as 0, "Error of the wall clock at the start of the run.") => .offset_ns,
+    defaulted!("drift_ppm", DRIFT, 0, "How much faster the clock runs than true time, in parts per million.") => .drift_ppb,
+    optional("wander", WANDER, "Periodic variation of the drift, as caused by temperature. Default: none.") => .wander,
+    optional("bound", DURATION, "Maximum clock error that replicas assume, even if the actual error is larger. Default: none.") => .bound_ns,
+    optional("jumps", JUMPS, "Repeated jumps of the wall clock. Default: none.") => .jumps,
+    ; reads_after: ("bound", "jumps"); writes_after: ("bound", "jumps")
 ];
 
-const WANDER: &[Key] = &[
-    key("ppm", types::NUMBER, "Largest change of the drift in either direction, in parts per million.").required(),
-    key("period", types::DURATION, "Time from one maximum to the next. Each clock starts at a random phase.").required(),
-];
-const JUMPS: &[Key] = &[
-    latency_key("every", "Time between two jumps.").required(),
-    key("by", types::DURATION_SPREAD, "Size of a jump.").required().value_or_table(SPREAD),
-];
+const WANDER: Codec<Wander> = record!("{ ppm = 5, period = \"1h\" }", Wander {
+    amplitude_ppb: required("ppm", codec(types::NUMBER, clocks::parse_wander_ppb, |ppb| clocks::ppm_json(*ppb)),
+        "Largest change of the drift in either direction, in parts per million."),
+    period: required("period", Codec { read: clocks::parse_wander_period, ..DURATION },
+        "Time from one maximum to the next. Each clock starts at a random phase."),
+});
+const JUMPS: Codec<ClockJumps> = record!("{ every = \"10m\", by = \"200ms\" }", ClockJumps {
+    every: required("every", RANDOM_DURATION, "Time between two jumps."),
+    by_ns: required("by", Codec { read: clocks::parse_jump_spread, ..OFFSET }, "Size of a jump."),
+}, check: clocks::check_jumps);
+
+pub(crate) const OFFSET: Codec<Spread> = codec(types::DURATION_SPREAD, |value| clocks::parse_spread(value, &clocks::OFFSET),
+    |spread| clocks::spread_json(spread, |ns| format_signed_duration(ns).into())).or_table(SPREAD);
+/// Scenarios write parts per million, and the engine takes parts per billion.
+pub(crate) const DRIFT: Codec<Spread> = codec(types::NUMBER_SPREAD, |value| clocks::parse_spread(value, &clocks::DRIFT),
+    |spread| clocks::spread_json(spread, clocks::ppm_json)).or_table(SPREAD);
 
 /// The distributions of a clock offset or drift. A constant can also be written as a plain value.
-pub(super) const SPREAD: &[Key] = &[
+const SPREAD: &[Key] = &[
     key("constant", types::VALUE, "The same value each time."),
     key("uniform", types::VALUE_RANGE, "Uniform between two values, both included."),
     key("normal", types::table("{ mean = 0, stddev = 20 }"), "Normal distribution.").table(NORMAL),
@@ -98,9 +112,9 @@ const DRAW: &[Key] = &[
         "The values to draw from for any further keys, each as \"KEY\" = [VALUE, …].").with_shape(ValueShape::Names),
 ];
 
-const WINDOW: &[Key] = &[
-    key("warm-up", types::DURATION, "Time after the start of the first clients that is not measured. Default: 0."),
-    key("cool-down", types::DURATION, "Time before the end of the last clients that is not measured. Default: 0."),
+pub(crate) const WINDOW: Section<WindowMargins> = section![
+    defaulted!("warm-up", DURATION, "0s" as 0, "Time after the start of the first clients that is not measured.") => .warm_up,
+    defaulted!("cool-down", DURATION, "0s" as 0, "Time before the end of the last clients that is not measured.") => .cool_down,
 ];
 
 const MONITORING: &[Key] = &[
@@ -110,30 +124,33 @@ const MONITORING: &[Key] = &[
         "Metrics over time to report, each as NAME = \"definition\", such as \"rate(ops.retries)\" or \"ops.refused / ops.started\".").with_shape(ValueShape::Names),
 ];
 
-const ALERT: &[Key] = &[
-    key("name", types::TEXT, "Name of the alert in reports and metrics.").required(),
-    key("when", types::TEXT, "A metric over time and its threshold, such as \"ops.failure_rate > 1%\" or \"replication.lag > 5s\".").required(),
-    key("window", types::DURATION, "The metric is computed over this much of the past. Default: one interval."),
-    key("for", types::DURATION, "The alert fires when its condition has held for this long. Default: 0."),
-    key("grace", types::DURATION,
-        "An alert that fires within this time after the end of a fault is no false alarm. Default: the sum of \"window\" and \"for\"."),
+pub(crate) const ALERT: Section<AlertRule> = section![
+    required("name", TEXT, "Name of the alert in reports and metrics.") => .name,
+    required("when", TEXT, "A metric over time and its threshold, such as \"ops.failure_rate > 1%\" or \"replication.lag > 5s\".") => .condition,
+    optional("window", POSITIVE_DURATION, "The metric is computed over this much of the past. Default: one interval.") => .window,
+    defaulted!("for", DURATION, "0s" as 0, "The alert fires when its condition has held for this long.") => .pending,
+    optional("grace", DURATION,
+        "An alert that fires within this time after the end of a fault is no false alarm. Default: the sum of \"window\" and \"for\".") => .grace,
 ];
 
-const EXPLORE: &[Key] = &[
-    key("operations", types::INTEGER, "Maximum number of client operations on a path. Default: the planned operations, and 2 more if there are clients."),
-    key("timers", types::INTEGER, "Maximum number of timers that fire on a path, including timeouts of clients. Default: 2."),
-    key("crashes", types::INTEGER, "Maximum number of crashes on a path. Default: 0."),
-    key("restarts", types::FLAG,
-        "Whether a crashed node may restart at any time. If not, the search also looks for states in which the live nodes can never decide. Default: true."),
-    key("losses", types::INTEGER, "Maximum number of lost messages on a path. Any message may be late without this. Default: 0."),
-    key("duplicates", types::INTEGER, "Maximum number of messages on a path that arrive twice. Default: 0."),
-    key("lies", types::INTEGER, "Maximum number of forged messages on a path, from the nodes that a byzantine fault names. Default: 0."),
-    key("depth", types::INTEGER, "Maximum number of steps of a path. Default: no limit."),
-    key("states", types::INTEGER, "The search gives up after this many states, and is undecided. Default: 2000000."),
-    key("final-states", types::FLAG, "Whether to run all checks in each state in which only timers and faults remain. Default: true."),
+const BOUND: Codec<u32> = Codec { write: |count| (*count != UNSET).then_some(*count).into(), ..integer!(0..=1_000_000_u32) };
+pub(crate) const EXPLORE: Section<Bounds> = section![
+    optional("operations", BOUND, "Maximum number of client operations on a path. Default: the planned operations, and 2 more if there are clients.") => .1.operations,
+    defaulted!("timers", BOUND, 2, "Maximum number of timers that fire on a path, including timeouts of clients.") => .1.timers,
+    defaulted!("crashes", BOUND, 0, "Maximum number of crashes on a path.") => .0.crashes,
+    defaulted!("restarts", FLAG, true,
+        "Whether a crashed node may restart at any time. If not, the search also looks for states in which the live nodes can never decide.")
+    .hiding_default() => .1.allows_restarts,
+    defaulted!("losses", BOUND, 0, "Maximum number of lost messages on a path. Any message may be late without this.") => .0.losses,
+    defaulted!("duplicates", BOUND, 0, "Maximum number of messages on a path that arrive twice.") => .0.duplications,
+    defaulted!("lies", BOUND, 0, "Maximum number of forged messages on a path, from the nodes that a byzantine fault names.") => .1.lies,
+    optional("depth", BOUND, "Maximum number of steps of a path. Default: no limit.") => .0.depth,
+    defaulted!("states", integer!(1..=1_u64 << 31), 2000000, "The search gives up after this many states, and is undecided.") => .0.states,
+    defaulted!("final-states", FLAG, true, "Whether to run all checks in each state in which only timers and faults remain.") => .1.judges_final_states,
+    ; reads_after: ("restarts", "final-states"); writes_after: ("restarts", "final-states")
 ];
 
-const CI: &[Key] = &[
-    key("seeds", types::INTEGER, "Maximum number of seeds to run. Default: 20."),
-    key("skip", types::FLAG, "Whether to skip the scenario. Default: false."),
+pub(crate) const CI: Section<Ci> = section![
+    defaulted!("seeds", integer!(1..=u32::MAX), 20, "Maximum number of seeds to run.") => .seeds,
+    defaulted!("skip", FLAG, false, "Whether to skip the scenario.") => .skip,
 ];

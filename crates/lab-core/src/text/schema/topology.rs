@@ -38,7 +38,7 @@ const GRID: &[Key] = &[
 const TWO_LEVEL: &[Key] = &[
     key("groups", types::INTEGER, "Number of groups, of nearly equal size.").required(),
     key("gateways", types::INTEGER, "Number of gateways in each group. All gateways are linked to each other. Default: 1."),
-    key("inside", types::GROUP_LINKS,
+    key("inside", types::GROUP_LINKS.takes,
         "Links inside a group: \"mesh\" (all to all) or \"star\" (all to the gateways only). Default: \"mesh\"."),
 ];
 

@@ -4,7 +4,10 @@
 //! up. A type therefore has to be listed here, unless it is a [`table`].
 
 use super::Key;
+use super::codecs::{Codec, codec, keyword_for};
 use ValueType::{Any, Duration, Flag, Integer, List, Number, NumberOrDuration, OneOf, Pair, Text};
+use quorate_engine::setup::{Routing, StopCondition, TieBreak};
+use quorate_engine::{fault::UnsyncedTail, topology::GroupLinks, workload::ReplicaChoice};
 
 /// The type of a key's value.
 #[derive(Clone, Copy, Debug)]
@@ -88,6 +91,26 @@ macro_rules! types {
     };
 }
 
+/// Declares the types whose words stand for the variants of an enum.
+macro_rules! choices {
+    ($($name:ident: $enum:ident = [$($word:literal => $variant:ident),+];)+) => {
+        $(pub(crate) const $name: Codec<$enum> = {
+            const KEYWORDS: &[(&str, $enum)] = &[$(($word, $enum::$variant)),+];
+            codec(words![$($word),+], |value| value.choice(KEYWORDS), |value| keyword_for(KEYWORDS, *value).into())
+        };)+
+        const CHOICES: &[Type] = &[$($name.takes),+];
+    };
+}
+
+choices! {
+    STOP_CONDITION: StopCondition = ["duration" => Duration, "converged" => Converged];
+    TIE_BREAK: TieBreak = ["permuted" => Permuted, "source" => Source];
+    ROUTING: Routing = ["fewest-hops" => FewestHops, "neighbours" => Neighbours];
+    GROUP_LINKS: GroupLinks = ["mesh" => Mesh, "star" => Star];
+    TAIL: UnsyncedTail = ["lost" => Lost, "torn" => Torn];
+    REPLICA_CHOICE: ReplicaChoice = ["home" => Home, "any" => Random, "turn" => RoundRobin, "sticky" => Sticky];
+}
+
 const LATENCY_EXPLANATION: &str = "a duration such as \"5ms\", or a table such as { uniform = [\"1ms\", \"10ms\"] }";
 
 types! {
@@ -161,12 +184,6 @@ types! {
     EVERYTHING = word!("all");
     PRESET = word!("harsh");
     MATRIX_FIGURES = word!("rtt ms");
-    STOP_CONDITION = words!["duration", "converged"];
-    TIE_BREAK = words!["permuted", "source"];
-    ROUTING = words!["fewest-hops", "neighbours"];
-    GROUP_LINKS = words!["mesh", "star"];
-    TAIL = words!["lost", "torn"];
-    REPLICA_CHOICE = words!["home", "any", "turn", "sticky"];
     OUTAGE_EXTENT = words!["region", "everything"];
     DEPARTURE = words!["leave", "crash", "pause"];
     SOURCE_LABEL = words!["claimed", "published"];
@@ -207,7 +224,7 @@ types! {
 
 impl Key {
     pub(crate) fn value_type(&self) -> Type {
-        ALL.iter().copied().find(|listed| listed.text == self.takes).unwrap_or(table(self.takes))
+        ALL.iter().chain(CHOICES).copied().find(|listed| listed.text == self.takes).unwrap_or(table(self.takes))
     }
 }
 
@@ -255,14 +272,15 @@ mod tests {
 
     #[test]
     fn a_text_identifies_its_type() {
-        for (index, listed) in ALL.iter().enumerate() {
-            assert!(ALL[..index].iter().all(|earlier| earlier.text != listed.text), "two types have the text {}", listed.text);
+        let all = [ALL, CHOICES].concat();
+        for (index, listed) in all.iter().enumerate() {
+            assert!(all[..index].iter().all(|earlier| earlier.text != listed.text), "two types have the text {}", listed.text);
         }
     }
 
     #[test]
     fn the_texts_of_alternatives_are_joined() {
-        assert_eq!(TAIL.text, "\"lost\" or \"torn\"");
+        assert_eq!(TAIL.takes.text, "\"lost\" or \"torn\"");
         assert_eq!(SPARE_COUNT.text, "whole number, \"minority\" or \"none\"");
     }
 }

@@ -1,8 +1,15 @@
 //! Declares the keys of `[workload]`. Each constant lists the keys of the subsection that it is named after.
 
-use super::{Key, ValueShape, key, latency_key, types};
+use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, PROBABILITY, bytes_json, codec};
+use super::declared::{Declared, optional, required};
+use super::{Key, ValueShape, key, latency_key, section::Section, types};
+use crate::text::clients::{check_mix, parse_backoff, parse_backoff_factor, parse_transaction_length};
+use crate::text::settings::parse_value_size;
+use quorate_engine::setup::Settings;
+use quorate_engine::time::Nanos;
+use quorate_engine::workload::{Backoff, OperationMix, Population, ReplicaChoice, RetryPolicy};
 
-pub(super) const WORKLOAD: &[Key] = &[
+pub(crate) const WORKLOAD: Section<(), Settings> = section![
     key("updates", types::table("[workload.updates]"), "Updates of the replicated state.").table_or_tables(UPDATES),
     key("removes", types::table("[workload.removes]"),
         "Removals of set elements or characters, or decrements of a counter.").table_or_tables(REMOVES),
@@ -17,11 +24,13 @@ pub(super) const WORKLOAD: &[Key] = &[
     key("trace", types::TRACE,
         "Recorded requests (CSV) for one client to replay, or a recorded editing session (JSON), in which replica k makes the edits of agent k.")
     .value_or_table(TRACE),
-    key("value-size", types::BYTES,
-        "Size of each value that clients write, in every request, response, message, log record and snapshot. Default: \"8B\"."),
+    defaulted!("value-size", codec(types::BYTES, parse_value_size, |size| bytes_json(&size.bytes())), "8B",
+        "Size of each value that clients write, in every request, response, message, log record and snapshot.")
+    .hiding_default() => settings.value_size,
     key("contacts", types::SET,
         "Nodes that `clients` know: their default homes, and those among which `ask` and `retries` choose. Default: all."),
-    key("clients", types::table("[[workload.clients]]"), "Clients that generate random operations.").tables(CLIENTS),
+    key("clients", types::table("[[workload.clients]]"), "Clients that generate random operations.").tables(CLIENTS.keys),
+    ; writes_after: ("value-size", "")
 ];
 
 const UPDATES: &[Key] =
@@ -78,7 +87,7 @@ const KEY: Key = key("key", types::INTEGER, "Key of the register or other object
 const TIMEOUT: Key = key("timeout", types::DURATION, "Time after which the client gives up; the outcome is unknown. Default: never.");
 
 /// An entry needs exactly one of `rate`, `every`, `think` and `sends`, or a `trace` with times.
-const CLIENTS: &[Key] = &[
+pub(crate) const CLIENTS: Section<Population> = section![
     key("name", types::NAME,
         "Seeds these clients' random choices, so that editing other entries does not affect them. Default: the entry's position."),
     key("odds", types::PROBABILITY, "Fraction of the seeds in which these clients exist. Default: 1."),
@@ -99,17 +108,16 @@ const CLIENTS: &[Key] = &[
     .tables(SENDS),
     key("trace", types::TRACE,
         "Recorded requests to replay in their order: at their times, or at the pace of `rate`, `every` or `think`.").value_or_table(TRACE),
-    key("mix", types::table("{ reads = 9, updates = 1 }"),
-        "Kinds of operations, by relative weight. Default: { reads = 1, updates = 1 }.").table(MIX),
+    MIX.key("mix", "Kinds of operations, by relative weight. Default: { reads = 1, updates = 1 }."),
     key("keys", types::KEY_SPACE,
         "Number of registers that the operations use. Default: 1.").value_or_table(KEYS),
-    key("ask", types::REPLICA_CHOICE,
-        "Which replica to contact: \"home\", \"any\" (random), \"turn\" (round robin) or \"sticky\" (the last to answer, or the redirect target). Default: \"home\"."),
-    key("timeout", types::DURATION,
-        "Time after which a client gives up on an operation, including retries; the outcome is unknown. Default: never."),
-    key("retries", types::table("{ attempts = 3, patience = \"100ms\" }"),
-        "How clients retry failed attempts. Default: no retries.").table(RETRIES),
+    ASK.key,
+    optional("timeout", POSITIVE_DURATION,
+        "Time after which a client gives up on an operation, including retries; the outcome is unknown. Default: never.") => .timeout,
+    optional("retries", RETRIES, "How clients retry failed attempts. Default: no retries.") => .retries,
 ];
+pub(crate) const ASK: Declared<ReplicaChoice> = defaulted!("ask", types::REPLICA_CHOICE, "home",
+        "Which replica to contact: \"home\", \"any\" (random), \"turn\" (round robin) or \"sticky\" (the last to answer, or the redirect target).");
 
 /// An entry needs exactly one operation key. The operation keys are `read` and all keys listed after it.
 const SENDS: &[Key] = &[
@@ -129,18 +137,22 @@ const SENDS: &[Key] = &[
 const ACCESSES: &[Key] =
     &[key("read", types::INTEGER, "Key to read."), key("update", types::INTEGER, "Key to update.")];
 
-const MIX: &[Key] = &[
-    key("reads", types::INTEGER, "Weight of reads. Default: 0."),
-    key("updates", types::INTEGER, "Weight of updates. Default: 0."),
-    key("removes", types::INTEGER, "Weight of removals, if the protocol supports them. Default: 0."),
-    key("cas", types::INTEGER, "Weight of compare-and-set: write if the register holds the value that the client last saw. Default: 0."),
-    key("transactions", types::INTEGER, "Weight of transactions. They mix reads and updates according to those weights. Default: 0."),
-    key("locks", types::INTEGER, "Weight of lock operations: a client acquires a lock and later releases it. Default: 0."),
-    key("joins", types::INTEGER, "Weight of commands that make a random node a member. Default: 0."),
-    key("leaves", types::INTEGER, "Weight of commands that remove a random node from the membership. Default: 0."),
-    key("transfers", types::INTEGER, "Weight of commands that make a random node the leader. Default: 0."),
-    key("length", types::LENGTH_RANGE, "Minimum and maximum number of operations in a transaction. Default: [2, 2]."),
-];
+const WEIGHT: Codec<u32> = integer!(0..=1_000_000);
+pub(crate) const MIX: Codec<OperationMix> = record!("{ reads = 9, updates = 1 }", OperationMix {
+    reads: defaulted!("reads", WEIGHT, 0, "Weight of reads."),
+    updates: defaulted!("updates", WEIGHT, 0, "Weight of updates."),
+    removes: defaulted!("removes", WEIGHT, 0, "Weight of removals, if the protocol supports them."),
+    cas: defaulted!("cas", WEIGHT, 0, "Weight of compare-and-set: write if the register holds the value that the client last saw."),
+    transactions: defaulted!("transactions", WEIGHT, 0, "Weight of transactions. They mix reads and updates according to those weights."),
+    locks: defaulted!("locks", WEIGHT, 0, "Weight of lock operations: a client acquires a lock and later releases it."),
+    joins: defaulted!("joins", WEIGHT, 0, "Weight of commands that make a random node a member."),
+    leaves: defaulted!("leaves", WEIGHT, 0, "Weight of commands that remove a random node from the membership."),
+    transfers: defaulted!("transfers", WEIGHT, 0, "Weight of commands that make a random node the leader."),
+    transaction_length: TRANSACTION_LENGTH,
+}, check: check_mix);
+pub(crate) const TRANSACTION_LENGTH: Declared<(u32, u32)> =
+    defaulted!("length", codec(types::LENGTH_RANGE, parse_transaction_length, |&(min, max)| [min, max].into()), [2, 2],
+        "Minimum and maximum number of operations in a transaction.");
 
 const KEYS: &[Key] = &[
     key("count", types::INTEGER, "Number of registers.").required(),
@@ -173,19 +185,21 @@ const TRACE: &[Key] = &[
     key("digest", types::TEXT, "Digest that the rows must have. quorate writes it where it refers to the file of a long trace."),
 ];
 
-const RETRIES: &[Key] = &[
-    key("attempts", types::INTEGER, "Maximum number of attempts, including the first: at least 2.").required(),
-    key("patience", types::DURATION, "Time after which an unanswered attempt counts as failed.").required(),
-    key("backoff", types::BACKOFF,
-        "Time to wait before a retry. Default: \"0s\".").value_or_table(BACKOFF),
-    key("elsewhere", types::FLAG, "Whether to retry at the next replica instead of the same one. Default: false."),
-    key("refusals", types::FLAG, "Whether to retry refused operations as well. Default: false."),
-    key("budget", types::PROBABILITY, "Maximum ratio of retries to first attempts, plus a reserve of ten retries. Default: unlimited."),
-];
+const RETRIES: Codec<RetryPolicy> = record!("{ attempts = 3, patience = \"100ms\" }", RetryPolicy {
+    attempts: required("attempts", integer!(2..=10_000), "Maximum number of attempts, including the first: at least 2."),
+    attempt_timeout: required("patience", POSITIVE_DURATION, "Time after which an unanswered attempt counts as failed."),
+    backoff: defaulted!("backoff", codec(types::BACKOFF, parse_backoff, |backoff| BACKOFF.write(backoff).into()).or_table(BACKOFF.keys), "0s",
+        "Time to wait before a retry."),
+    use_next_replica: defaulted!("elsewhere", FLAG, false, "Whether to retry at the next replica instead of the same one."),
+    retry_refused: defaulted!("refusals", FLAG, false, "Whether to retry refused operations as well."),
+    ; budget: optional("budget", PROBABILITY, "Maximum ratio of retries to first attempts, plus a reserve of ten retries. Default: unlimited."),
+});
 
-const BACKOFF: &[Key] = &[
-    key("first", types::DURATION, "Time to wait before the second attempt.").required(),
-    key("factor", types::FACTOR, "Factor by which the wait grows with each attempt. Default: 2."),
-    key("most", types::DURATION, "Maximum wait. Default: unlimited."),
-    key("jitter", types::FLAG, "Whether to wait a random time between 0 and the computed wait. Default: true."),
+pub(crate) const BACKOFF: Section<Backoff> = section![
+    required("first", DURATION, "Time to wait before the second attempt.") => .initial,
+    defaulted!("factor", codec(types::FACTOR, parse_backoff_factor, |thousandths| (f64::from(*thousandths) / 1e3).into()), 2,
+        "Factor by which the wait grows with each attempt.") => .factor,
+    optional("most", Codec { write: |max| (*max < Nanos::MAX).then(|| (DURATION.write)(max)).into(), ..DURATION },
+        "Maximum wait. Default: unlimited.") => .max,
+    defaulted!("jitter", FLAG, true, "Whether to wait a random time between 0 and the computed wait.") => .jitter,
 ];
