@@ -3,6 +3,7 @@
 //! The function pointers of an entry are its only link to its declaration. So [`Protocol::extension`] calls `replay` with options
 //! that carry an empty slot, and `replay` fills the slot instead of running. The address of `catalogue` tells which entries do so.
 
+use crate::capabilities::Capabilities;
 use crate::declaration::Declaration;
 use crate::judge::CasesOfChecks;
 use crate::options::{OptionRules, Values};
@@ -42,6 +43,8 @@ pub struct Extension {
     pub added_events: &'static [&'static str],
     /// The names of the [checks of actions](quorate_engine::actions).
     pub action_checks: Vec<&'static str>,
+    /// See [`Protocol::capabilities`].
+    capabilities: Capabilities,
 }
 
 /// The facts and kinds of message before the first of the `added` ones.
@@ -58,7 +61,11 @@ pub fn without_added<'k>(
 
 /// The slot in [`Values`]. It plays no part in their comparison.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Inquiry(Option<Arc<OnceLock<Extension>>>);
+pub(crate) struct Inquiry {
+    slot: Option<Arc<OnceLock<Extension>>>,
+    /// The rules take long to declare.
+    needs_rules: bool,
+}
 
 impl PartialEq for Inquiry {
     fn eq(&self, _: &Inquiry) -> bool {
@@ -70,8 +77,13 @@ impl Eq for Inquiry {}
 
 /// Fills the slot of a job that has one, and returns whether it had.
 #[doc(hidden)]
-pub fn answer(job: &Job<'_>, cases: &'static [CasesOfChecks], declare_rules: fn(&mut OptionRules)) -> bool {
-    fill_slot(job, Extension { cases, ..Extension::default() }, declare_rules)
+pub fn answer(
+    job: &Job<'_>,
+    cases: &'static [CasesOfChecks],
+    capabilities: Capabilities,
+    declare_rules: fn(&mut OptionRules),
+) -> bool {
+    fill_slot(job, Extension { cases, capabilities, ..Extension::default() }, declare_rules)
 }
 
 /// Like [`answer`], with all that a declaration says.
@@ -92,8 +104,10 @@ pub(crate) fn answer_for<D: Declaration>(job: &Job<'_>) -> bool {
 }
 
 fn fill_slot(job: &Job<'_>, mut extension: Extension, declare_rules: fn(&mut OptionRules)) -> bool {
-    let Some(slot) = &job.options.inquiry.0 else { return false };
-    declare_rules(&mut extension.options);
+    let Inquiry { slot: Some(slot), needs_rules } = &job.options.inquiry else { return false };
+    if *needs_rules {
+        declare_rules(&mut extension.options);
+    }
     _ = slot.set(extension);
     true
 }
@@ -101,10 +115,24 @@ fn fill_slot(job: &Job<'_>, mut extension: Extension, declare_rules: fn(&mut Opt
 impl Protocol {
     /// The facts about the protocol that this type has no field for. Empty for an entry that no declaration has built.
     pub fn extension(&self) -> Extension {
+        self.inquire(true).unwrap_or_default()
+    }
+
+    /// An entry that was written against a release has only its family to say that it hosts programs.
+    #[doc(hidden)]
+    pub fn capabilities(&self) -> Capabilities {
+        match self.inquire(false) {
+            Some(extension) => extension.capabilities,
+            None if crate::hosted::is_hosted(self) => Capabilities::OF_PROGRAMS,
+            None => Capabilities::default(),
+        }
+    }
+
+    fn inquire(&self, needs_rules: bool) -> Option<Extension> {
         let slot = Arc::new(OnceLock::new());
         if std::ptr::eq(self.catalogue.as_ptr(), MARK.as_ptr()) {
             let (setup, mut options) = (Setup::plain(1, 1, 1, Distribution::Constant { ns: 1 }), Values::defaults(self.options));
-            options.inquiry = Inquiry(Some(slot.clone()));
+            options.inquiry = Inquiry { slot: Some(slot.clone()), needs_rules };
             let job = Job {
                 setup: &setup,
                 options: &options,
@@ -115,6 +143,6 @@ impl Protocol {
             };
             _ = (self.replay)(&job);
         }
-        slot.get().cloned().unwrap_or_default()
+        slot.get().cloned()
     }
 }

@@ -40,6 +40,7 @@ pub fn bodies(options: &Values) -> Vec<serde_json::Value> {
 /// The [`crate::options::OptionError::field`] of an error that is the machine's fault, not the scenario's.
 pub const MACHINE: &str = "the machine";
 
+/// Our own crates ask [`Protocol::capabilities`] instead.
 pub fn is_hosted(protocol: &Protocol) -> bool {
     protocol.family == FAMILY
 }
@@ -52,7 +53,7 @@ pub const OWN_CHECK: &str = "a check of the scenario's own";
 #[doc(hidden)]
 pub fn with_own_checks(protocol: &'static Protocol, options: &Values) -> &'static Protocol {
     static EXTENDED: Mutex<Vec<&Protocol>> = Mutex::new(Vec::new());
-    if !is_hosted(protocol) {
+    if !protocol.capabilities().options_define_test {
         return protocol;
     }
     let mut checks: Vec<CheckInfo> = protocol.checks.iter().filter(|check| check.summary != OWN_CHECK).copied().collect();

@@ -18,6 +18,7 @@ use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::{self, Run};
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{Fact, NodeId};
+use quorate_harness::capabilities::Capabilities;
 use quorate_harness::extension;
 use quorate_harness::history::history;
 use quorate_harness::hosted::{self, COMMAND, REAL_TIME, WORKLOAD};
@@ -51,7 +52,7 @@ pub static PROTOCOLS: [Protocol; 1] = [Protocol {
     run: |job| repeat_if_wanted(job, run),
     explore: |_, _| Err(NOT_COPYABLE),
     replay: |job| {
-        extension::answer(job, judge::CASES, declare_rules);
+        extension::answer(job, judge::CASES, Capabilities::OF_PROGRAMS, declare_rules);
         Err(NOT_COPYABLE)
     },
     trace: |job, selection| repeat_if_wanted(job, |job| trace(job, selection.clone())),

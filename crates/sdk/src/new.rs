@@ -6,7 +6,6 @@ use crate::flags::NewFlags;
 use crate::new_crate::new_crate;
 use crate::new_program::new_program;
 use crate::output::{CliError, Status, print, print_to_stderr};
-use quorate_harness::hosted::is_hosted;
 use quorate_harness::registry::Registry;
 use quorate_lab::describe::{Template, template_from};
 use std::path::{Path, absolute};
@@ -20,7 +19,7 @@ pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<St
         return new_program(&flags.name, language).map(|()| Status::Held);
     }
     let protocol = flags.protocol.as_ref().and_then(|name| registry.find(name)).expect("clap accepts only registered protocols");
-    if is_hosted(protocol) {
+    if protocol.capabilities().starts_programs {
         let command = format!("{} new {} --language python", program(), shell_quoted(&flags.name));
         return Err(CliError::Input(format!(
             "that scenario needs a program; write one with {command}, or see {} test --help",

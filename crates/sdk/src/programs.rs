@@ -86,8 +86,13 @@ pub(crate) fn folder_of(file: &Path) -> &Path {
 
 /// The option `folder` for a copy of the plan that is stored as `file`. `None` for other protocols.
 pub(crate) fn folder_seen_from(plan: &Plan, file: &Path) -> Option<String> {
-    let folder =
-        PathBuf::from(plan.is_hosted().then(|| plan.options.text(FOLDER)).filter(|folder| Path::new(folder).is_relative())?);
+    let folder = PathBuf::from(
+        plan.protocol
+            .capabilities()
+            .starts_programs
+            .then(|| plan.options.text(FOLDER))
+            .filter(|folder| Path::new(folder).is_relative())?,
+    );
     let (folder, base) = (folder.canonicalize().ok()?, resolve(folder_of(file))?);
     let shared = folder.components().zip(base.components()).take_while(|(one, other)| one == other).count();
     let upwards = base.components().skip(shared).map(|_| Component::ParentDir);
@@ -103,7 +108,7 @@ pub(crate) fn stored_report(plan: &Plan, document: &str, out: Option<&Path>) -> 
 }
 
 fn is_real_time(plan: &Plan) -> bool {
-    plan.is_hosted() && plan.options.flag(REAL_TIME)
+    plan.protocol.capabilities().is_unrepeatable.is_some_and(|applies| applies(&plan.options))
 }
 
 /// Fails if the plan runs in real time. `user` is the command or flag that runs a seed more than once.
@@ -124,7 +129,7 @@ pub(crate) fn repeats(plan: &Plan) -> bool {
 /// Runs a program's failing seed again. If the digest differs, says so, with the first difference that further runs show.
 pub(crate) fn confirm_failure(plan: &Plan, seed: u64, digest: Digest) -> Option<String> {
     const ATTEMPTS: usize = 3;
-    if !plan.is_hosted() || is_real_time(plan) {
+    if !plan.protocol.capabilities().starts_programs || is_real_time(plan) {
         return None;
     }
     log_to_stderr(&[]);

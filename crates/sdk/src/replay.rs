@@ -18,8 +18,10 @@ pub(crate) fn replay_schedule(registry: &Registry, flags: &ReplayFlags) -> Resul
     };
     let digest = simulate(&plan, plan.seed).map_err(|failure| run_error(&flags.file, &[], plan.seed, &failure))?.digest;
     if digest != recorded {
-        let (changed, command) =
-            (if plan.is_hosted() { "the file or the program" } else { "the file" }, command_start("run", &flags.file));
+        let (changed, command) = (
+            if plan.protocol.capabilities().starts_programs { "the file or the program" } else { "the file" },
+            command_start("run", &flags.file),
+        );
         return Err(CliError::Input(format!(
             "{file}: the run has digest {digest}, but {recorded} was recorded: {changed} has changed, or another version of quorate wrote it; inspect the run with {}",
             command.join(" ")

@@ -31,7 +31,8 @@ impl Reproduction {
         // A program that violates a check usually misses bounds as a consequence, and the check shrinks to a clearer story.
         let is_violation =
             |other: &Case| other.expectation.is_none() && other.standing == VerdictStatus::Failed && other.seed == case.seed;
-        let expectation = expectation.filter(|_| !report.plan.is_hosted() || !report.cases().iter().any(is_violation));
+        let expectation =
+            expectation.filter(|_| !report.plan.protocol.capabilities().is_opaque || !report.cases().iter().any(is_violation));
         let single_run = case.seed.filter(|_| case.standing == VerdictStatus::Failed).and_then(|seed| match expectation {
             Some(expectation) => Reproduction::of_expectation(expectation, seed),
             None => Some(Reproduction::of_seeds(seed, 1)),

@@ -220,7 +220,7 @@ fn next_steps(flags: &RunFlags, plan: &Plan, verdict: VerdictStatus, runs: &Repr
         }
         _ => vec![("Details", with(run_command(flags, runs), "--full"))],
     };
-    if plan.is_hosted() && verdict == VerdictStatus::Held && flags.seeds.is_none() {
+    if plan.protocol.capabilities().starts_programs && verdict == VerdictStatus::Held && flags.seeds.is_none() {
         steps.push(("More seeds", run_command(flags, &Reproduction::of_seeds(runs.seed, 20))));
     }
     // These commands read the scenario again, and standard input can be read only once.
@@ -251,7 +251,9 @@ fn planted_hint(plan: &Plan, verdict: VerdictStatus) -> String {
 /// Formats the history of client operations, if there were any.
 fn take_history(report: &mut RunReport<'_>) -> Option<String> {
     // The operations of a program's own workload fit no model of histories.
-    if let Some(entries) = report.evidence.get(quorate_program::HISTORY).filter(|_| report.plan.is_hosted()) {
+    if let Some(entries) =
+        report.evidence.get(quorate_program::HISTORY).filter(|_| report.plan.protocol.capabilities().options_define_test)
+    {
         let lines: String = entries.as_array().into_iter().flatten().map(|entry| format!("{entry}\n")).collect();
         report.evidence = serde_json::Value::Null;
         return Some(lines).filter(|lines| !lines.is_empty());
@@ -286,7 +288,7 @@ fn run_seed<'p>(flags: &RunFlags, plan: &'p Plan, seed: u64, detail: ReportDetai
 
 /// Describes the first event that differs, to help locate the nondeterminism.
 fn describe_divergence(plan: &Plan, seed: u64) -> String {
-    match (programs::describe_difference(plan, seed), plan.is_hosted()) {
+    match (programs::describe_difference(plan, seed), plan.protocol.capabilities().starts_programs) {
         (Some(difference), true) => format!(". {difference}. {}", programs::REMEDY),
         (Some(difference), false) => format!(
             ". {difference}. An actor must take time and random choices only from its context, and must not depend on the iteration order of hash maps"

@@ -158,7 +158,7 @@ pub(crate) fn parse<'p>(
         Ok(plan) => plan,
         Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
     };
-    if plan.is_hosted() {
+    if plan.protocol.capabilities().starts_programs {
         let key_of = |option: &str| format!("protocol.{}.{option}", plan.protocol.name);
         let (command_key, folder_key) = (key_of(hosted::COMMAND), key_of(hosted::FOLDER));
         let base = match overrides.iter().rfind(|set| [&command_key, &folder_key].iter().any(|key| set.key.trim() == *key)) {

@@ -27,7 +27,9 @@ pub(crate) fn print_scenario(registry: &Registry, flags: &ShowFlags) -> Result<S
     let (mut plan, texts) = scenario_file::load_with_texts(registry, &flags.file, &sets)?;
     // The copy must find a program from any folder, unless the scenario is in the current one.
     let folder = flags.file.parent().filter(|folder| !folder.as_os_str().is_empty() && !library::is_built_in(&flags.file));
-    if let Some(folder) = folder.filter(|_| plan.is_hosted() && !sets.iter().any(|set| set.starts_with("protocol.program."))) {
+    if let Some(folder) = folder
+        .filter(|_| plan.protocol.capabilities().starts_programs && !sets.iter().any(|set| set.starts_with("protocol.program.")))
+    {
         let folder = portable_path(&folder.join(plan.options.text(FOLDER)));
         sets.push(format!("protocol.program.{FOLDER}={}", serde_json::Value::from(folder.as_str())));
         plan.options.set_value(FOLDER, OptionValue::Text(folder));

@@ -39,7 +39,7 @@ pub(crate) fn shrink_run(registry: &Registry, flags: &ShrinkFlags) -> Result<Sta
     let (mut plan, texts) = scenario_file::load_with_texts(registry, &flags.file, &flags.set)?;
     plan.relocate_traces(|file| crate::show::portable_path(Path::new(file)));
     programs::require_repetition(&plan, "shrink")?;
-    let runs_max = flags.runs.unwrap_or(if plan.is_hosted() { HOSTED_RUNS_MAX } else { RUNS_MAX });
+    let runs_max = flags.runs.unwrap_or(if plan.protocol.capabilities().is_slow { HOSTED_RUNS_MAX } else { RUNS_MAX });
     let program_folder = flags.out.as_deref().and_then(|out| programs::folder_seen_from(&plan, out));
     let overrides = scenario_file::overrides(&flags.set)?;
     let holds_with = flags.holds_with.iter().map(|set| parse_holds_with(set)).collect::<Result<Vec<_>, _>>()?;

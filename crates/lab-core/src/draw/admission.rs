@@ -71,7 +71,8 @@ impl Trial<'_> {
             satisfied.iter().zip(required).all(|(is_met, is_required)| *is_met || !is_required)
         };
         // Starting a program takes as long as many runs. A panic is a finding, which the run will report.
-        (plan.is_hosted() || validate_options(plan, validation, options).err().is_none_or(|failure| failure.is_panic))
+        (plan.protocol.capabilities().is_slow
+            || validate_options(plan, validation, options).err().is_none_or(|failure| failure.is_panic))
             && keeps_promises()
     }
 }

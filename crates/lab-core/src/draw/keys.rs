@@ -55,8 +55,10 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
         key("network.topology".to_string(), Kind::Topology, rules.allows_any_topology()),
     ];
     // The options of a real program say what is tested.
-    for (path, field, value) in
-        rules.effective_options(plan.protocol.options, &plan.options).into_iter().filter(|_| !plan.is_hosted())
+    for (path, field, value) in rules
+        .effective_options(plan.protocol.options, &plan.options)
+        .into_iter()
+        .filter(|_| !plan.protocol.capabilities().options_define_test)
     {
         let option_type = field.option_type();
         if !matches!(option_type, OptionType::Text | OptionType::Words | OptionType::Data) {

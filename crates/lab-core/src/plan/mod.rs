@@ -205,13 +205,16 @@ impl Plan {
     /// Whether an operation of the program names a state that must converge.
     pub(crate) fn has_probes(&self) -> bool {
         let names_state = |name| self.options.get(&format!("operation.{name}.converges")).is_some();
-        self.is_hosted() && self.options.table_names(quorate_harness::hosted::OPERATION).any(names_state)
+        self.protocol.capabilities().options_define_test
+            && self.options.table_names(quorate_harness::hosted::OPERATION).any(names_state)
     }
 
     /// The checks whose `client` is an integration test of real servers.
     pub(crate) fn integration_tests(&self) -> Vec<&'static str> {
         let key = quorate_harness::hosted::CHECK;
-        let is_test = |name: &&str| self.is_hosted() && self.options.get(&format!("{key}.{name}.client")).is_some();
+        let is_test = |name: &&str| {
+            self.protocol.capabilities().options_define_test && self.options.get(&format!("{key}.{name}.client")).is_some()
+        };
         self.options.table_names(key).filter(is_test).collect()
     }
 

@@ -80,7 +80,9 @@ fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
     };
     // The checks of programs judge only reads that came late enough.
     let open = report.checks.iter().filter(|check| matches!(status_of(&check.verdict), Status::Violated | Status::Undecided));
-    open.filter(|check| !plan.is_hosted() && !is_final(check.name)).filter_map(|check| report.finding(check.name)).collect()
+    open.filter(|check| !plan.protocol.capabilities().is_opaque && !is_final(check.name))
+        .filter_map(|check| report.finding(check.name))
+        .collect()
 }
 
 /// Returns the suspects that longer runs do not confirm, each with the way to decide it.

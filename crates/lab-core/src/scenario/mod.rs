@@ -73,11 +73,12 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
 /// Warns of a bound on the convergence of a program whose nodes are not read repeatedly after the updates.
 fn sparse_reads(plan: &Plan, expectation: &Expectation) -> Option<String> {
     let is_convergence = expectation.claim.metric().is_some_and(|metric| metric.name.starts_with("convergence."));
-    let is_own = plan.is_hosted() && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
+    let is_own = plan.protocol.capabilities().options_define_test
+        && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
     if is_own && is_convergence && !plan.has_probes() {
         return Some("nothing says on what the nodes must agree; add converges = \"FIELD\" to the table of a read".to_string());
     }
-    (plan.is_hosted() && is_convergence && !plan.has_repeated_reads()).then(|| {
+    (plan.protocol.capabilities().is_opaque && is_convergence && !plan.has_repeated_reads()).then(|| {
         "a program's convergence is seen only by reads; let [workload.reads] start with the last update, and repeat: count = 101, \
          every = \"100ms\""
             .to_string()

@@ -97,7 +97,7 @@ impl ActiveOption {
 
 /// The options of a real program say what is tested, so they do not count.
 fn active_options(plan: &Plan) -> Vec<ActiveOption> {
-    if plan.is_hosted() {
+    if plan.protocol.capabilities().options_define_test {
         return Vec::new();
     }
     let (fields, rules) = (plan.protocol.0.options, plan.protocol.extension().options);

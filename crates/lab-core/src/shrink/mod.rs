@@ -214,7 +214,7 @@ fn search(
     // The recorded digest is that of the original run.
     unrecorded.schedule.digest = None;
     let mut shrinker = Shrinker::new(unrecorded, cause, runs_max, find_first, on_progress);
-    if start.is_hosted() {
+    if start.protocol.capabilities().is_slow {
         return shrinker.shrink_program();
     }
     shrinker.cut_to_violation();
@@ -295,7 +295,7 @@ impl Shrinker<'_> {
         let mut has_changed = false;
         for index in 0..self.plan.asks.len() {
             // The checks of programs judge the last reads.
-            has_changed |= self.plan.is_hosted()
+            has_changed |= self.plan.protocol.capabilities().is_opaque
                 && self.try_change(seed_count, |plan| {
                     let entry = &mut plan.asks[index];
                     entry.at += entry.every.take().unwrap_or(0) * u64::from(std::mem::replace(&mut entry.count, 1) - 1);

@@ -51,7 +51,7 @@ impl Shrinker<'_> {
         let expectation = self.plan.expectations.iter().find(|expectation| expectation.name == self.cause.failure.property)?;
         let Claim::Compare(comparison) = &expectation.claim else { return None };
         let is_convergence = &*expectation.claim.metric()?.name == "convergence.time";
-        (is_convergence && self.plan.is_hosted() && !self.plan.has_probes())
+        (is_convergence && self.plan.protocol.capabilities().is_opaque && !self.plan.has_probes())
             .then_some((comparison.bound * SECOND as f64) as Nanos)
     }
 

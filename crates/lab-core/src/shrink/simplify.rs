@@ -98,7 +98,7 @@ impl Shrinker<'_> {
     pub(super) fn simplify(&mut self, seed_count: u64) -> bool {
         let (cause, mut has_changed) = (self.cause, false);
         // Any option could be the cause of a missed bound, unless the cause is known. Those of a program say what is tested.
-        let keeps_options = cause.is_guessed && cause.failure.is_bound || self.plan.is_hosted();
+        let keeps_options = cause.is_guessed && cause.failure.is_bound || self.plan.protocol.capabilities().options_define_test;
         for field in self.plan.protocol.0.options.iter().filter(|field| !keeps_options && field.table_key().is_none()) {
             has_changed |= self.try_change(seed_count, |plan| plan.options.set_value(field.name, field.default_value()));
         }

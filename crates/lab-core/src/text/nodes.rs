@@ -91,7 +91,7 @@ impl Cluster<'_> {
     }
 
     pub(crate) fn parse_message_kind(&self, value: &SpannedValue<'_>) -> ParseResult<&'static str> {
-        if self.protocol.is_some_and(hosted::is_hosted) {
+        if self.protocol.is_some_and(|protocol| protocol.capabilities().has_open_names) {
             return value.text().map(hosted::intern);
         }
         let kinds = self.protocol.map_or(&[][..], |protocol| protocol.kinds);

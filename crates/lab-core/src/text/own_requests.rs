@@ -11,7 +11,7 @@ use crate::expect::{Claim, Expectation};
 use crate::plan::{Plan, PopulationEntry};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::LoadModel;
-use quorate_harness::hosted::{BODIES, FIRST_BODY_KEY, OPERATION, OWN_CHECK, WORKLOAD, is_hosted};
+use quorate_harness::hosted::{BODIES, FIRST_BODY_KEY, OPERATION, OWN_CHECK, WORKLOAD};
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::CheckInfo;
 use quorate_harness::run::CONVERGES;
@@ -31,7 +31,7 @@ pub(super) fn collect_bodies(
     let listed = sends.filter_map(|send| send.get("read").or_else(|| send.get("update")).filter(SpannedValue::is_table));
     let mut bodies = ChunkSet::new();
     for body in planned.filter_map(|entry| entry.get("body")).chain(listed) {
-        if !is_hosted(choice.protocol) {
+        if !choice.protocol.capabilities().options_define_test {
             problems.add(body.problem("only the protocol program takes the body of a request; name a key instead"));
         }
         bodies.extend(parse_data(&body).ok().map(|body| body.to_string()));
@@ -52,14 +52,17 @@ pub(super) fn parse_body(value: &SpannedValue<'_>) -> ParseResult<u32> {
 
 /// Makes `own` the workload of a program whose options have operations and name no workload.
 pub(super) fn choose_workload(options: &SpannedValue<'_>, choice: &mut ProtocolChoice) {
-    if is_hosted(choice.protocol) && options.get(WORKLOAD).is_none() && choice.options.table_names(OPERATION).next().is_some() {
+    if choice.protocol.capabilities().options_define_test
+        && options.get(WORKLOAD).is_none()
+        && choice.options.table_names(OPERATION).next().is_some()
+    {
         choice.options.set(WORKLOAD, Value::Choice(OWN_WORKLOAD));
     }
 }
 
 /// Gives the clients without a `mix` the one that follows from the weights of the program's operations.
 pub(super) fn weigh_operations(root: &SpannedValue<'_>, choice: &ProtocolChoice, populations: &mut [PopulationEntry]) {
-    if !is_hosted(choice.protocol) {
+    if !choice.protocol.capabilities().options_define_test {
         return;
     }
     let built_in = u32::from(choice.options.choice(WORKLOAD) != OWN_WORKLOAD);

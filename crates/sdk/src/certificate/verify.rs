@@ -111,7 +111,7 @@ fn replay(registry: &Registry, flags: &VerifyFlags, certificate: &Certificate) -
             format!("{run} differs. {note} Only that version can tell whether the certificate is false."),
         ),
         (false, None) => {
-            let code = if plan.is_hosted() { "the program" } else { "the protocol's code" };
+            let code = if plan.protocol.capabilities().starts_programs { "the program" } else { "the protocol's code" };
             (VerdictStatus::Failed, format!("{run} differs: the certificate is false, or {code} has changed."))
         }
     };

@@ -314,7 +314,8 @@ pub(crate) fn run_seeds<'p>(
     let (mut next_index, mut is_done) = (0, false);
     while !is_done {
         // A run of a real program is too expensive to discard many.
-        let block_size = if plan.is_hosted() { 2 * rayon::current_num_threads() as u64 } else { SEEDS_PER_BLOCK };
+        let block_size =
+            if plan.protocol.capabilities().is_slow { 2 * rayon::current_num_threads() as u64 } else { SEEDS_PER_BLOCK };
         let block = next_index..seed_budget.min(next_index + block_size);
         next_index = block.end;
         let run = |index: u64| {

@@ -128,7 +128,7 @@ impl RunResult {
         let source = Source { name: path.display().to_string(), bytes: text.as_bytes() };
         let mut plan = parse_with(registry, &source, &[], &crate::scenario_file::files_of_report(&source))
             .map_err(|_| input_error(&format!("this version of quorate cannot parse the stored scenario; {RERUN_HINT}")))?;
-        if plan.is_hosted() {
+        if plan.protocol.capabilities().starts_programs {
             crate::programs::prepare(&mut plan, path.parent().unwrap_or(Path::new("")))
                 .map_err(|problem| input_error(&problem))?;
         }
@@ -156,7 +156,7 @@ impl RunResult {
         if digest.to_string() == self.digest {
             return Ok(());
         }
-        if self.plan.is_hosted() {
+        if self.plan.protocol.capabilities().starts_programs {
             return Err(self.error("the runs now have different digests: the program has changed, or does not repeat"));
         }
         let commit_text = self.commit.as_ref().map_or(String::new(), |commit| format!(" ({commit})"));

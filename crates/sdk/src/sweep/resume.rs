@@ -9,7 +9,6 @@ use crate::command_line::{program, shell_quoted};
 use crate::output::{CliError, print_to_stderr};
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::registry::Registry;
-use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Manifest, Rows, Sweep};
 use rayon::prelude::*;
 
@@ -22,7 +21,7 @@ pub(super) struct Earlier<'f> {
     pub(super) manifest: Manifest,
     /// The version and commit of that build.
     build: String,
-    is_hosted: bool,
+    starts_programs: bool,
 }
 
 impl<'f> Earlier<'f> {
@@ -31,8 +30,8 @@ impl<'f> Earlier<'f> {
     /// # Errors
     /// If another build began a different sweep in the folder.
     pub(super) fn find(registry: &Registry, folder: &'f Folder, sweep: &Sweep) -> Result<Option<Earlier<'f>>, CliError> {
-        let is_hosted = sweep.plans().iter().any(Plan::is_hosted);
-        let build = folder.other_build().or_else(|| is_hosted.then(|| crate::version::version_text().to_string()));
+        let starts_programs = sweep.plans().iter().any(|plan| plan.protocol.capabilities().starts_programs);
+        let build = folder.other_build().or_else(|| starts_programs.then(|| crate::version::version_text().to_string()));
         let Some((manifest, build)) = folder.manifest()?.zip(build) else { return Ok(None) };
         if manifest.plan != sweep.manifest.plan {
             let comparable = Manifest { columns: manifest.columns.clone(), plan: manifest.plan, ..sweep.manifest.clone() };
@@ -44,7 +43,7 @@ impl<'f> Earlier<'f> {
                 return Err(folder.another_sweep(&differences));
             }
         }
-        Ok(Some(Earlier { folder, manifest, build, is_hosted }))
+        Ok(Some(Earlier { folder, manifest, build, starts_programs }))
     }
 
     /// Returns the sweep with the columns and parts of the folder. `adds_runs` says whether any part is left to run.
@@ -56,7 +55,7 @@ impl<'f> Earlier<'f> {
             return Err(self.refusal(&format!("this is version {}, whose results may differ", sweep.manifest.quorate)));
         }
         let has_same_hash = self.manifest.plan == sweep.manifest.plan;
-        if has_same_hash && !adds_runs && !self.is_hosted {
+        if has_same_hash && !adds_runs && !self.starts_programs {
             return sweep.continuing(&self.manifest, |_| true).map_err(|reason| self.refusal(&reason));
         }
         let samples = self.samples()?;
@@ -144,7 +143,7 @@ impl<'f> Earlier<'f> {
         let (point, seed) = self.manifest.point_and_seed(row);
         let settings: String =
             super::varied_set_args(&self.manifest, point).iter().map(|setting| format!(", {setting}")).collect();
-        if self.is_hosted {
+        if self.starts_programs {
             let path = self.folder.path.display();
             return Err(CliError::Input(format!(
                 "cannot continue {path}: a stored run (seed {seed}{settings}) now {change}, so the program has changed or does not \

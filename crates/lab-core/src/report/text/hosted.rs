@@ -35,7 +35,7 @@ fn servers(plan: &Plan) -> Vec<String> {
 
 /// Returns `(label, sentence)` pairs, or nothing for other protocols. `value_of` looks up a metric.
 pub(super) fn facts(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Vec<(&'static str, String)> {
-    if !plan.is_hosted() {
+    if !plan.protocol.capabilities().starts_programs {
         return Vec::new();
     }
     let messages = value_of("per_op.server_messages").zip(value_of("per_op.all_messages")).map(|(servers, all)| {

@@ -55,12 +55,13 @@ pub(super) fn key_metrics(
         (!shown_elsewhere.contains(&name)).then(|| KeyMetric { name: name.to_string(), unit, value })
     };
     // The report of a program has its messages per operation, by another definition, and its own metrics in sentences.
-    let informative_metric =
-        |name: &str, unit| informative_metric(name, unit).filter(|_| !plan.is_hosted() || name != "messages.per_op");
+    let informative_metric = |name: &str, unit| {
+        informative_metric(name, unit).filter(|_| !plan.protocol.capabilities().starts_programs || name != "messages.per_op")
+    };
     let referenced: Vec<&MetricRef> = plan.expectations.iter().filter_map(|expectation| expectation.claim.metric()).collect();
     let is_referenced = |name: &str| referenced.iter().any(|metric| *metric.name == *name);
 
-    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.is_hosted());
+    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.protocol.capabilities().starts_programs);
     let declared_metrics = declared_metrics
         .filter(|metric| is_referenced(metric.name) || !parts.has(metric.name) && !is_minor_statistic(plan, parts, metric.name));
     let mut protocol_metrics: Vec<KeyMetric> =
@@ -82,7 +83,7 @@ pub(super) fn key_metrics(
     let referenced_common =
         referenced.iter().filter(|metric| !is_protocol_specific(metric)).map(|metric| (&*metric.name, metric.unit));
     // Sparse reads make a program's convergence look far slower than it is.
-    let is_shown = |name: &&&str| !plan.is_hosted() || !name.starts_with("convergence.");
+    let is_shown = |name: &&&str| !plan.protocol.capabilities().is_opaque || !name.starts_with("convergence.");
     // If updates went on after the last heal, the time since then measures the workload.
     let is_heal_last = value_of("convergence.after_heal") <= value_of("convergence.time");
     let is_telling = |name: &&&str| **name != "convergence.after_heal" || is_heal_last;

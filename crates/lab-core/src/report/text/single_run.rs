@@ -139,7 +139,7 @@ impl RunReport<'_> {
     /// Answers "when did the replicas converge?" for a run in which they did not.
     pub(super) fn describe_non_convergence(&self) -> &'static str {
         match self.check("converges") {
-            None if self.plan.is_hosted() => "never",
+            None if self.plan.protocol.capabilities().is_opaque => "never",
             None | Some(Verdict::NotJudged(_)) => "never, which the protocol does not promise",
             Some(verdict) if is_too_short(verdict) => "not yet, because the run is too short",
             Some(_) => "never",

@@ -174,7 +174,7 @@ impl RunReport<'_> {
     fn describe_convergence(&self) -> Option<String> {
         let convergence = &self.outcome.convergence;
         let last_update = convergence.last_update.filter(|_| convergence.replicated)?;
-        if self.plan.is_hosted() && !self.plan.has_repeated_reads() {
+        if self.plan.protocol.capabilities().is_opaque && !self.plan.has_repeated_reads() {
             return None;
         }
         let live_replicas = count_with_noun(convergence.live.into(), "live replica");
@@ -186,7 +186,7 @@ impl RunReport<'_> {
                 states => format!("{never}: {live_replicas} ended in {states} different states"),
             });
         };
-        if self.plan.is_hosted() {
+        if self.plan.protocol.capabilities().is_opaque {
             return Some(format!("reads show that {live_replicas} agreed at most {} after the last update", format_nanos(time)));
         }
         let mut text = format!("{live_replicas} agreed {} after the last update", format_nanos(time));
@@ -517,7 +517,11 @@ fn truncate_at_word(text: &str, chars_max: usize) -> String {
 pub(crate) fn describe_protocol(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
     let nodes = count_with_noun(plan.nodes.into(), "node");
-    let name = if plan.is_hosted() { hosted::describe_program(plan) } else { plan.protocol.name.to_string() };
+    let name = if plan.protocol.capabilities().starts_programs {
+        hosted::describe_program(plan)
+    } else {
+        plan.protocol.name.to_string()
+    };
     format!("{name}{variant}, {nodes}, {} simulated", super::describe_duration(plan))
 }
 
