@@ -16,6 +16,7 @@ pub use peers::Peers;
 use crate::actor::Actor;
 use crate::choices::ChoiceSource;
 use crate::clock::Clock;
+use crate::description::RunDescription;
 use crate::disk::Damage;
 use crate::id::{NodeId, NodeSet, OpId, UpdateId};
 use crate::network::Links;
@@ -73,7 +74,7 @@ pub enum Effect<A: Actor> {
 /// A handler's interface to the simulator: provides its inputs and collects its effects.
 pub struct Context<'a, A: Actor> {
     pub(crate) node: NodeId,
-    pub(crate) nodes: u32,
+    pub(crate) run: &'a RunDescription,
     pub(crate) links: &'a Links,
     pub(crate) now: Time,
     /// `None` if all clocks of the run show true time.
@@ -111,7 +112,7 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// The number of replicas. Their ids are `0..nodes`.
     pub fn nodes(&self) -> u32 {
-        self.nodes
+        self.run.nodes
     }
 
     /// The protocol's parameters.
@@ -120,14 +121,15 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// The value of an option that [`Actor::Options`] has no field for, if the run sets it; see [`crate::setup::Settings`].
+    /// The name of the run's planted mistake has the value 1.
     pub fn added_option(&self, name: &str) -> Option<u64> {
-        self.links.settings.added_options.get(name).copied()
+        self.run.added_option(name)
     }
 
     /// The node that the scenario wants as the first leader, if it names one. The protocol brings that about with its own
     /// messages, for example by letting that node start the first election.
     pub fn first_leader(&self) -> Option<NodeId> {
-        self.links.settings.first_leader
+        self.run.settings.first_leader
     }
 
     /// The size of clients' values in this run. An actor that decides by sizes measures with [`crate::wire::ValueSize::wire_len`].
@@ -142,7 +144,7 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// The roles of all nodes.
     pub fn roles(&self) -> &'a Roles {
-        &self.links.settings.roles
+        &self.run.settings.roles
     }
 
     /// This node's role, if it has one.
@@ -172,7 +174,7 @@ impl<'a, A: Actor> Context<'a, A> {
     /// If the value is negative, not finite, or a ratio above 1.
     #[track_caller]
     pub fn observe(&mut self, metric: impl Metric, value: impl Observable) {
-        let role = self.links.settings.monitoring.as_ref().and_then(|_| self.roles().role_of(self.node));
+        let role = self.run.settings.monitoring.as_ref().and_then(|_| self.roles().role_of(self.node));
         self.observe_as(role.unwrap_or_default(), metric, value);
     }
 
@@ -191,7 +193,7 @@ impl<'a, A: Actor> Context<'a, A> {
         );
         if !self.choices.is_exploring() {
             self.observations.record(name, value);
-            if self.links.settings.monitoring.is_some() {
+            if self.run.settings.monitoring.is_some() {
                 self.observations.record_in_interval(name, role, value);
             }
         }
@@ -207,12 +209,12 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// The replicas that currently have a direct link to this one. In a full mesh, these are all other replicas.
     pub fn neighbours(&self) -> Peers<'a> {
-        Peers { node: self.node, nodes: self.nodes, neighbours: self.links.neighbours(self.node) }
+        Peers { node: self.node, nodes: self.run.nodes, neighbours: self.links.neighbours(self.node) }
     }
 
     /// All other replicas, whether neighbours or not.
     pub fn others(&self) -> Peers<'a> {
-        Peers { node: self.node, nodes: self.nodes, neighbours: None }
+        Peers { node: self.node, nodes: self.run.nodes, neighbours: None }
     }
 
     /// Reads the node's wall clock, in ns since the run began. With offset, drift and jumps, it may be negative or go back.

@@ -11,8 +11,6 @@
 pub mod actions;
 mod activations;
 pub mod actor;
-#[doc(hidden)]
-pub mod attachment;
 mod branch;
 mod choices;
 pub mod clock;
@@ -20,6 +18,7 @@ pub mod collections;
 pub mod context;
 pub mod convergence;
 mod coverage;
+mod description;
 pub mod disk;
 mod draws;
 mod drivers;
@@ -64,6 +63,7 @@ pub use actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim};
 pub use actor::{Actor, ClientStep, Fact, FactKind, Leadership, Message, MessageKind, MessagePurpose};
 pub use actor::{NoMessage, NoTimer, SingleTimer, Timer};
 pub use context::{Context, Effect, Embeds, Peers};
+pub use description::RunDescription;
 pub use drivers::{bench, explore, replay, simulate};
 pub use id::{NodeId, NodeSet, OpId, UpdateId};
 pub use monitor::{Monitor, PropertyViolation, Violation};

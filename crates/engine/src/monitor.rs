@@ -5,9 +5,9 @@
 #![warn(missing_docs)]
 
 use crate::actor::Actor;
+use crate::description::RunDescription;
 use crate::id::NodeId;
 use crate::time::Time;
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
 
@@ -22,8 +22,8 @@ pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     /// Whether the engine calls [`Monitor::message_sent`].
     const SEES_MESSAGES: bool = false;
 
-    /// Called before the run, with the values that actors read with [`crate::Context::added_option`].
-    fn start(&mut self, _added_options: &BTreeMap<&'static str, u64>) {}
+    /// Called before the run, so that the monitor can read its settings and added options.
+    fn start(&mut self, _run: &RunDescription) {}
 
     /// Checks a fact that `node` has just announced.
     ///

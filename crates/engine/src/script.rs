@@ -67,17 +67,17 @@ pub(crate) struct ActiveScript {
 }
 
 impl ActiveScript {
-    /// `None` if the setup neither has a script nor enables recording.
-    pub(crate) fn new(setup: &crate::setup::Setup) -> Option<Box<ActiveScript>> {
-        let late_timers = &setup.settings().late_timers;
-        (setup.records || !setup.script.is_empty() || !late_timers.is_empty()).then(|| {
+    /// `None` if the run neither has a script nor enables recording.
+    pub(crate) fn new(run: &crate::RunDescription) -> Option<Box<ActiveScript>> {
+        let late_timers = &run.settings.late_timers;
+        (run.records || !run.script.is_empty() || !late_timers.is_empty()).then(|| {
             Box::new(ActiveScript {
-                script: setup.script.clone(),
+                script: run.script.clone(),
                 message_counts: HashMap::default(),
                 draw_counts: HashMap::default(),
                 late_timers: late_timers.clone(),
                 timer_counts: HashMap::default(),
-                record: setup.records.then(Record::default),
+                record: run.records.then(Record::default),
             })
         })
     }

@@ -11,7 +11,7 @@ use crate::monitoring::Monitoring;
 use crate::nemesis::ReactiveNemesis;
 use crate::roles::Roles;
 use crate::script::Outcomes;
-use crate::setup::{Network, Setup};
+use crate::setup::Setup;
 use crate::time::Nanos;
 use crate::wire::ValueSize;
 use crate::workload::{LoadModel, Population, RequestTrace};
@@ -34,7 +34,7 @@ pub struct Settings {
     /// Whether links deliver messages in the order of sending, as TCP does. A late message holds back all later ones, and a
     /// duplicate directly follows its original. A lost message is not retransmitted, and holds back nothing.
     pub ordered_links: bool,
-    /// Overrides `ordered_links` for the link classes with these names; see [`Network::classes`].
+    /// Overrides `ordered_links` for the link classes with these names; see [`crate::setup::Network::classes`].
     pub ordered_classes: BTreeMap<String, bool>,
     /// The node that should lead first. Actors read it with [`crate::Context::first_leader`].
     pub first_leader: Option<NodeId>,
@@ -80,12 +80,6 @@ pub struct Settings {
     pub faults_before_branches: Vec<Vec<ScheduledFault>>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
-    /// Whether [falsifying](crate::fault::Behaviour::falsifying) nodes also send huge numbers, nodes that do not exist, and values
-    /// of unrelated fields. These could make a protocol that trusts its peers allocate or loop without bound.
-    pub has_bold_lies: bool,
-    /// What each seed of a scenario draws, or what this seed has drawn.
-    #[doc(hidden)]
-    pub draws: crate::attachment::Attachment,
 }
 
 /// How a group of hosts serves one kind of message.
@@ -224,19 +218,6 @@ impl Settings {
     }
 }
 
-/// The settings are stored in [`Network::prepared`], the only part of a setup with private fields.
-impl Network {
-    pub fn settings(&self) -> &Settings {
-        &self.prepared.settings
-    }
-
-    #[must_use]
-    pub fn with_settings(mut self, settings: Settings) -> Network {
-        self.prepared.settings = Arc::new(settings);
-        self
-    }
-}
-
 impl Setup {
     pub fn settings(&self) -> &Settings {
         self.network.settings()
@@ -246,11 +227,6 @@ impl Setup {
     pub fn may_have_faults(&self) -> bool {
         let is_active = |nemesis: &ReactiveNemesis| nemesis.preset.is_some() || !nemesis.kinds.is_empty();
         !self.faults.is_empty() || self.settings().nemesis.as_ref().is_some_and(is_active)
-    }
-
-    /// The faults that the run would have with only its first `branch_count` branches.
-    pub(crate) fn faults_with_branches(&self, branch_count: usize) -> &[ScheduledFault] {
-        self.settings().faults_before_branches.get(branch_count).unwrap_or(&self.faults)
     }
 
     /// Replaces the settings. They belong to [`Setup::network`], so assign that field first.

@@ -79,15 +79,6 @@ impl Setup {
     pub fn usual_drift(&self, node: NodeId) -> i64 {
         configured_drift(&self.clocks, RandomStreams::from_seed(self.seed).stream(Purpose::Clock), node)
     }
-
-    /// All sets of replicas that the setup names, except in faults and network changes.
-    pub(crate) fn node_sets(&self) -> impl Iterator<Item = &NodeSet> {
-        let clocks_and_hosts = self.clocks.iter().map(|clocks| &clocks.nodes).chain(self.hosts.iter().map(|hosts| &hosts.nodes));
-        let disks = self.disks.iter().map(|disks| &disks.nodes);
-        let homes = self.populations.iter().map(|population| &population.homes);
-        let roles_and_contacts = self.settings().roles.iter().map(|(_, nodes)| nodes).chain(&self.settings().contacts);
-        clocks_and_hosts.chain(disks).chain(&self.network.sites.members).chain(homes).chain(roles_and_contacts)
-    }
 }
 
 /// When a run ends.
@@ -127,9 +118,8 @@ pub struct Network {
     pub clients_at_sites: bool,
     /// Changes of the topology, in ascending order of time.
     pub changes: Vec<ScheduledChange>,
-    /// A cache of the sampling tables built from `links`, shared by clones, and the [`Settings`]. Initialise it with
-    /// `Default::default()`.
-    pub prepared: LinkTableCache,
+    /// Carries the [`Settings`], and the sampling tables built from `links`. Initialise it with `Default::default()`.
+    pub prepared: SetupExtension,
 }
 
 /// The maximum number of link classes between replicas.
@@ -152,12 +142,12 @@ impl Network {
             client_latency: None,
             clients_at_sites: false,
             changes: Vec::new(),
-            prepared: LinkTableCache::default(),
+            prepared: SetupExtension::default(),
         }
     }
 }
 
-pub use crate::network::LinkTableCache;
+pub use crate::description::{SetupExtension, SetupExtension as LinkTableCache};
 
 #[doc(hidden)]
 pub use crate::released::setup::*;

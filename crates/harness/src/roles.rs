@@ -2,23 +2,18 @@
 
 use crate::options::OptionError;
 use crate::registry::JobError;
-use quorate_engine::setup::Setup;
-use quorate_engine::{NodeSet, Roles};
-use std::borrow::Cow;
+use quorate_engine::{NodeSet, Roles, RunDescription};
 
-/// Returns a setup in which every node has one of the `declared` roles, and every role has a node. Accepts any roles if the
-/// protocol declares none.
-pub(crate) fn assign<'a>(setup: &'a Setup, declared: &[&str]) -> Result<Cow<'a, Setup>, JobError> {
+/// Ensures that every node has one of the `declared` roles, and every role has a node. Accepts any roles if the protocol declares
+/// none.
+pub(crate) fn assign(mut run: RunDescription, declared: &[&str]) -> Result<RunDescription, JobError> {
     let invalid = |message| JobError::Options(OptionError { field: "roles", message });
-    if declared.is_empty() {
-        return Ok(Cow::Borrowed(setup));
+    match declared {
+        [] => {}
+        _ if run.settings.roles.is_empty() => run.settings_mut().roles = default_roles(run.nodes, declared).map_err(invalid)?,
+        _ => validate(&run.settings.roles, run.nodes, declared).map_err(invalid)?,
     }
-    if setup.settings().roles.is_empty() {
-        let roles = default_roles(setup.nodes, declared).map_err(invalid)?;
-        return Ok(Cow::Owned(setup.clone().with_settings(setup.settings().clone().with_roles(roles))));
-    }
-    validate(&setup.settings().roles, setup.nodes, declared).map_err(invalid)?;
-    Ok(Cow::Borrowed(setup))
+    Ok(run)
 }
 
 /// Gives one node to each role, and the remaining nodes to the last role.

@@ -8,23 +8,22 @@ use crate::declaration::{Declaration, OptionsOf, RequestOf};
 use crate::judge::{DeclaredChecks, FinalStates, check_convergence, check_digests};
 use crate::options::Field;
 pub use crate::options::unknown_variant;
-use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
+use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation, Variant};
 use crate::{history, judge, observed, roles};
 use quorate_check::history::History;
 use quorate_check::{Verdict, eventual};
 use quorate_engine::collections::CompactSort;
+use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::finding::Status;
 use quorate_engine::monitor::UNIQUE_UPDATES;
-use quorate_engine::nemesis::FaultClass;
-use quorate_engine::nemesis::{ProtocolProfile, expand_preset};
+use quorate_engine::nemesis::{FaultClass, ProtocolProfile, expand_preset_of};
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::{PlannedOperation, Population, Setup, Workload};
-use quorate_engine::simulate::{self, Run};
+use quorate_engine::simulate::{Run, Simulation};
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::workload::AdminCommand;
-use quorate_engine::{Actor, Monitor, NodeId, NodeSet, erased};
-use std::borrow::Cow;
+use quorate_engine::{Actor, Monitor, NodeId, NodeSet, RunDescription};
 use std::fmt::Debug;
 use std::rc::Rc;
 
@@ -85,55 +84,36 @@ pub const DIGESTS_MATCH_STATES: CheckInfo =
 /// Simulates a job on an engine that is monomorphised for the protocol.
 #[inline(never)]
 pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
-    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
-    let (options, workload) = prepare::<D>(job)?;
-    let run = simulate::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS, D::VARIANTS), &options, workload)
-        .map_err(JobError::Run)?;
-    Ok(report::<D>(job, &options, run))
+    let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
+    let run = Simulation::start(run, &options, workload, None).complete().map_err(JobError::Run)?;
+    Ok(report::<D>(&Job { setup: &setup, ..*job }, &options, run))
 }
 
 /// Simulates a job and records the selected events.
 #[inline(never)]
 pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
-    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
-    let (options, workload) = prepare::<D>(job)?;
-    let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
-    let (run, trace) = simulate::trace::<D::Actor>(
-        &setup_with(job, D::ADDED_OPTIONS, D::VARIANTS),
-        &options,
-        workload,
-        selection,
-        describe_operations,
-    )
-    .map_err(JobError::Run)?;
-    Ok((report::<D>(job, &options, run), trace))
+    let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
+    let describe = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
+    let (run, trace) =
+        Simulation::start(run, &options, workload, Some(selection)).complete_trace(describe).map_err(JobError::Run)?;
+    Ok((report::<D>(&Job { setup: &setup, ..*job }, &options, run), trace))
 }
 
 /// Like [`run`], but on the type-erased engine that all protocols share.
 #[inline(never)]
 pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
-    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
-    let (options, workload) = prepare::<D>(job)?;
-    let run = erased::simulate::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS, D::VARIANTS), &options, workload)
-        .map_err(JobError::Run)?;
-    Ok(report::<D>(job, &options, run))
+    let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
+    let run = ErasedJob::new::<D::Actor>(run, &options, workload).simulate().map_err(JobError::Run)?;
+    Ok(report::<D>(&Job { setup: &setup, ..*job }, &options, run))
 }
 
 /// Like [`trace`], but on the type-erased engine that all protocols share.
 #[inline(never)]
 pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
-    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
-    let (options, workload) = prepare::<D>(job)?;
-    let describe_operations = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
-    let (run, trace) = erased::trace::<D::Actor>(
-        &setup_with(job, D::ADDED_OPTIONS, D::VARIANTS),
-        &options,
-        workload,
-        selection,
-        &describe_operations,
-    )
-    .map_err(JobError::Run)?;
-    Ok((report::<D>(job, &options, run), trace))
+    let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
+    let describe = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
+    let (run, trace) = ErasedJob::new::<D::Actor>(run, &options, workload).trace(selection, &describe).map_err(JobError::Run)?;
+    Ok((report::<D>(&Job { setup: &setup, ..*job }, &options, run), trace))
 }
 
 /// Applies all checks to a finished run.
@@ -228,9 +208,8 @@ fn attach_history(job: &Job<'_>, report: &mut Report, history: &dyn Fn(&Report) 
 
 /// Explores all schedules of a job within the bounds.
 pub fn explore<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
-    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
-    let (options, workload) = prepare::<D>(job)?;
-    Ok(erased::explore::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS, D::VARIANTS), &options, workload, bounds))
+    let Prepared { run, options, workload, .. } = prepare::<D>(job)?;
+    Ok(ErasedJob::new::<D::Actor>(run, &options, workload).explore(bounds))
 }
 
 /// Like [`explore`], but refuses a protocol that declares itself unexplorable.
@@ -248,47 +227,15 @@ pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
     if crate::extension::answer_for::<D>(job) {
         return Ok(Replayed { steps: 0, difference: None });
     }
-    let job = &Job { setup: &*complete_setup::<D>(job)?, ..*job };
-    let (options, workload) = prepare::<D>(job)?;
-    let (record, difference) =
-        erased::replay::<D::Actor>(&setup_with(job, D::ADDED_OPTIONS, D::VARIANTS), &options, workload).map_err(JobError::Run)?;
+    let Prepared { run, options, workload, .. } = prepare::<D>(job)?;
+    let (record, difference) = ErasedJob::new::<D::Actor>(run, &options, workload).replay().map_err(JobError::Run)?;
     Ok(Replayed { steps: record.len() as u64, difference })
-}
-
-/// The job's setup, with the protocol's roles, the faults of the nemesis's preset, and the lies that the protocol must survive.
-fn complete_setup<'a, D: Declaration>(job: &Job<'a>) -> Result<Cow<'a, Setup>, JobError> {
-    let setup = roles::assign(job.setup, D::ROLES)?;
-    if !has_preset(&setup) && !has_falsifying_nodes(&setup) {
-        return Ok(setup);
-    }
-    let options = D::options(&Job { setup: &setup, ..*job }).map_err(JobError::Options)?;
-    let (facts, messages) = D::nemesis_events(&options);
-    let fault_model = D::fault_model(&options, setup.nodes);
-    let profile = ProtocolProfile::new(facts, messages, has_disk::<D>(), fault_model);
-    Ok(apply_profile(setup, profile, fault_model.tolerates(FaultClass::Byzantine)))
-}
-
-fn has_preset(setup: &Setup) -> bool {
-    setup.settings().nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some())
-}
-
-fn has_falsifying_nodes(setup: &Setup) -> bool {
-    setup.faults.iter().any(|scheduled| scheduled.fault.is_falsifying())
-}
-
-fn apply_profile<'a>(mut setup: Cow<'a, Setup>, profile: ProtocolProfile<'_>, tolerates_liars: bool) -> Cow<'a, Setup> {
-    if tolerates_liars && has_falsifying_nodes(&setup) {
-        let mut settings = setup.settings().clone();
-        settings.has_bold_lies = true;
-        setup = Cow::Owned(setup.into_owned().with_settings(settings));
-    }
-    expand_preset(&setup, profile).map_or(setup, Cow::Owned)
 }
 
 /// Whether values have a size with the job's options. Invalid options count as `true`, because the run will report them.
 pub(crate) fn counts_values<D: Declaration>(job: &Job<'_>) -> bool {
-    let Ok(setup) = roles::assign(job.setup, D::ROLES) else { return true };
-    D::options(&Job { setup: &setup, ..*job }).map_or(true, |options| D::counts_values(&options))
+    let Ok(run) = roles::assign(job.setup.into(), D::ROLES) else { return true };
+    D::options(&Job { setup: &run.into(), ..*job }).map_or(true, |options| D::counts_values(&options))
 }
 
 /// An actor that never writes to disk has a zero-sized record type.
@@ -296,27 +243,55 @@ pub(crate) const fn has_disk<D: Declaration>() -> bool {
     size_of::<<D::Actor as Actor>::Record>() > 0
 }
 
-/// Builds the options and the workload.
-fn prepare<D: Declaration>(job: &Job<'_>) -> Result<(OptionsOf<D>, Workload<RequestOf<D>>), JobError> {
+/// The arguments of a driver.
+struct Prepared<D: Declaration> {
+    run: RunDescription,
+    /// The run as the declaration sees it in a [`Job`].
+    setup: Setup,
+    options: OptionsOf<D>,
+    workload: Workload<RequestOf<D>>,
+}
+
+/// Adds to the job what follows from the protocol: its roles, the faults of the nemesis's preset, the lies that it must survive,
+/// its added options and its planted mistake.
+fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
+    let mut run = roles::assign(job.setup.into(), D::ROLES)?;
+    if has_preset(&run) || has_falsifying_nodes(&run) {
+        let options = D::options(&Job { setup: &run.clone().into(), ..*job }).map_err(JobError::Options)?;
+        let (facts, messages) = D::nemesis_events(&options);
+        let fault_model = D::fault_model(&options, run.nodes);
+        apply_profile(&mut run, ProtocolProfile::new(facts, messages, has_disk::<D>(), fault_model));
+    }
+    let setup = Setup::from(run.clone());
+    let job = &Job { setup: &setup, ..*job };
     let options = D::options(job).map_err(JobError::Options)?;
     crate::settings::check(job, D::NAME, D::FIRST_LEADER_REFUSAL, D::counts_values(&options)).map_err(JobError::Options)?;
     let captured_options = options.clone();
     let workload = build_workload(job, Box::new(move |number, operation| D::request(&captured_options, number, operation)))?;
-    Ok((options, workload))
+    add_options(&mut run, job, D::ADDED_OPTIONS, D::VARIANTS);
+    Ok(Prepared { run, setup, options, workload })
 }
 
-/// The job's setup, with the job's values of the `added` options. The job's planted mistake is among them, under its name with the
-/// value 1, because a released enum of mistakes cannot get variants.
-fn setup_with<'a>(job: &Job<'a>, added: &[Field], variants: &[crate::registry::Variant]) -> Cow<'a, Setup> {
-    let mistake = variants.iter().find(|variant| variant.name == job.variant);
-    if added.is_empty() && mistake.is_none() {
-        return Cow::Borrowed(job.setup);
+fn has_preset(run: &RunDescription) -> bool {
+    run.settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some())
+}
+
+fn has_falsifying_nodes(run: &RunDescription) -> bool {
+    run.faults.iter().any(|scheduled| scheduled.fault.is_falsifying())
+}
+
+fn apply_profile(run: &mut RunDescription, profile: ProtocolProfile<'_>) {
+    run.has_bold_lies = profile.model.tolerates(FaultClass::Byzantine) && has_falsifying_nodes(run);
+    if let Some(expanded) = expand_preset_of(run, profile) {
+        *run = expanded;
     }
-    let values = job.options.iter().filter(|(name, _)| added.iter().any(|field| field.name == *name));
-    let settings =
-        values.fold(job.setup.settings().clone(), |settings, (name, value)| settings.with_added_option(name, value.to_number()));
-    let settings = mistake.iter().fold(settings, |settings, mistake| settings.with_added_option(mistake.name, 1));
-    Cow::Owned(job.setup.clone().with_settings(settings))
+}
+
+fn add_options(run: &mut RunDescription, job: &Job<'_>, added: &[Field], variants: &[Variant]) {
+    run.planted_mistake = variants.iter().map(|variant| variant.name).find(|name| *name == job.variant);
+    for (name, value) in job.options.iter().filter(|(name, _)| added.iter().any(|field| field.name == *name)) {
+        run.settings_mut().added_options.insert(name, value.to_number());
+    }
 }
 
 /// [`Declaration::request`] with the options of a run.

@@ -2,10 +2,10 @@
 
 use super::Reply;
 use crate::actor::Actor;
+use crate::description::RunDescription;
 use crate::id::{NodeId, OpId};
 use crate::signature::{Certificate, Signed};
 use crate::time::Time;
-use std::collections::BTreeMap;
 
 /// A rule that every message and reply of an honest node must obey. One value watches all nodes of a run, and no actor sees it.
 /// [`ActionCheck::invariant`](super::ActionCheck::invariant) declares it.
@@ -43,12 +43,10 @@ pub struct Step<'a, A: Actor> {
     pub nodes: u32,
     /// The options of the run.
     pub options: &'a A::Options,
-    /// The values that actors read with [`crate::Context::added_option`].
-    pub added_options: &'a BTreeMap<&'static str, u64>,
+    /// The run, with its settings and added options.
+    pub run: &'a RunDescription,
     /// The nodes that have been byzantine so far, in ascending order. Their steps are shown too, but violate nothing.
     pub byzantine: &'a [NodeId],
-    /// What actors read with [`crate::Context::first_leader`].
-    pub first_leader: Option<NodeId>,
 }
 
 impl<A: Actor> Step<'_, A> {

@@ -19,12 +19,12 @@ mod leaders;
 mod promises;
 
 use crate::actor::{Actor, Leadership};
+use crate::description::RunDescription;
 use crate::id::{NodeId, OpId};
 use crate::time::Time;
 pub use invariants::{Input, Invariant, Step};
 pub use leaders::{LeaderActions, LeaderClaim};
 pub use promises::{DurableState, PromiseResult, require_durable};
-use std::collections::BTreeMap;
 use std::hash::Hasher;
 
 /// The name of the check that [`ActionCheck::durable_promises`] adds.
@@ -96,8 +96,8 @@ pub struct Reply<'a, A: Actor> {
     pub request: &'a A::Request,
     /// The response.
     pub response: &'a A::Response,
-    /// The values that actors read with [`crate::Context::added_option`].
-    pub added_options: &'a BTreeMap<&'static str, u64>,
+    /// The run, with its settings and added options.
+    pub run: &'a RunDescription,
     /// When the client began the operation.
     pub(crate) invoked_at: Time,
 }

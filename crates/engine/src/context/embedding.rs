@@ -25,7 +25,7 @@ impl<A: Actor> Context<'_, A> {
     {
         let result = handler(&mut Context {
             node: self.node,
-            nodes: self.nodes,
+            run: self.run,
             links: self.links,
             now: self.now,
             clock: self.clock,

@@ -4,6 +4,7 @@
 use super::UntimedWorld;
 use crate::actor::Actor;
 use crate::collections::HashMap;
+use crate::description::RunDescription;
 use crate::id::NodeId;
 use crate::ledger::Ledger;
 use crate::outcome::RunError;
@@ -41,12 +42,19 @@ pub fn replay<A: Actor>(
     options: &A::Options,
     workload: impl Into<Workload<A::Request>>,
 ) -> Result<(Recording, Option<String>), RunError> {
-    let workload = workload.into();
-    let mut simulation = Simulation::<A, Ledger>::new(setup, options, workload.clone());
+    replay_run::<A>(setup.into(), options, workload.into())
+}
+
+pub(crate) fn replay_run<A: Actor>(
+    run: RunDescription,
+    options: &A::Options,
+    workload: Workload<A::Request>,
+) -> Result<(Recording, Option<String>), RunError> {
+    let mut simulation = Simulation::<A, Ledger>::start(run.clone(), options, workload.clone(), None);
     simulation.start_recording();
     simulation.run()?;
     let recording = Recording { steps: simulation.take_steps() };
-    let replicas = match follow::<A>(setup, options, workload, &recording) {
+    let replicas = match follow_in(UntimedWorld::<A>::new(run, options, workload), &recording) {
         Ok(replicas) => replicas,
         Err(impossible_step) => return Ok((recording, Some(impossible_step))),
     };
@@ -64,7 +72,10 @@ pub fn follow<A: Actor>(
     workload: impl Into<Workload<A::Request>>,
     recording: &Recording,
 ) -> Result<Vec<A>, String> {
-    let mut world = UntimedWorld::<A>::new(setup, options, workload.into());
+    follow_in(UntimedWorld::new(setup.into(), options, workload.into()), recording)
+}
+
+fn follow_in<A: Actor>(mut world: UntimedWorld<A>, recording: &Recording) -> Result<Vec<A>, String> {
     world.start();
     // Every message sent so far, by sender and sequence number. Delivered messages stay, because they may be duplicated.
     let mut sent_messages: HashMap<(NodeId, u32), SentMessage<A::Message>> = HashMap::default();

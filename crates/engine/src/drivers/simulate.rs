@@ -3,6 +3,7 @@
 use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
 use crate::actor::Actor;
+use crate::description::RunDescription;
 use crate::fault::absent_at_start;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{Ledger, Observer};
@@ -31,9 +32,7 @@ pub fn simulate<A: Actor>(
     options: &A::Options,
     workload: impl Into<Workload<A::Request>>,
 ) -> Result<Run<A>, RunError> {
-    let mut simulation = Simulation::<A, Ledger>::new(setup, options, workload);
-    simulation.run()?;
-    Ok(simulation.finish())
+    Simulation::<A, Ledger>::new(setup, options, workload).complete()
 }
 
 /// Like [`simulate`], but also records a trace of the selected events. Tracing changes neither the result nor the digest.
@@ -48,12 +47,7 @@ pub fn trace<A: Actor>(
     selection: TraceSelection,
     describe_operations: impl FnOnce(&[(A::Request, Option<A::Response>)]) -> Vec<OperationTexts>,
 ) -> Result<(Run<A>, Trace), RunError> {
-    let mut simulation = Simulation::<A, Ledger>::with_trace(setup, options, workload, Some(selection));
-    simulation.run()?;
-    let recorder = std::mem::replace(&mut simulation.world.recorder, Recorder::new(None));
-    let run = simulation.finish();
-    let trace = recorder.finish(setup.nodes, &run.outcome, describe_operations(&run.answers));
-    Ok((run, trace.expect("the recorder was enabled above")))
+    Simulation::start(setup.into(), options, workload.into(), Some(selection)).complete_trace(describe_operations)
 }
 
 /// A run in progress.
@@ -86,17 +80,18 @@ const PREFETCH_BYTES_MIN: usize = 512 << 10;
 
 impl<A: Actor, O: Observer> Simulation<A, O> {
     pub fn new(setup: &Setup, options: &A::Options, workload: impl Into<Workload<A::Request>>) -> Simulation<A, O> {
-        Simulation::with_trace(setup, options, workload, None)
+        Simulation::start(setup.into(), options, workload.into(), None)
     }
 
-    /// Starts a run that records the selected events for a trace.
-    pub(crate) fn with_trace(
-        setup: &Setup,
+    /// Starts a run. With a `selection`, it records those events for [`Simulation::complete_trace`].
+    #[doc(hidden)]
+    pub fn start(
+        run: RunDescription,
         options: &A::Options,
-        workload: impl Into<Workload<A::Request>>,
+        workload: Workload<A::Request>,
         selection: Option<TraceSelection>,
-    ) -> Simulation<A, O> {
-        let mut world = World::<A, O, TimedSchedule<A::Message>>::new(setup, options, workload.into());
+    ) -> Self {
+        let mut world = World::<A, O, TimedSchedule<A::Message>>::new(run, options, workload);
         world.recorder = Recorder::new(selection);
         if size_of_val(world.nodes.as_slice()) > PREFETCH_BYTES_MIN {
             world.schedule.prefetch_from(&world.nodes);
@@ -240,7 +235,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
 
     fn stop(&mut self, reason: StopReason) {
         if reason == StopReason::Duration {
-            self.world.now = Time(self.world.setup.duration);
+            self.world.now = Time(self.world.run.duration);
         }
         self.stop_reason = Some(reason);
     }
@@ -254,7 +249,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             let sent = self.world.observer.ledger().map_or(0, Ledger::sent_between_replicas);
             self.converged_at = converged.then_some((self.world.now, sent));
         }
-        let should_stop = self.world.setup.until == StopCondition::Converged
+        let should_stop = self.world.run.until == StopCondition::Converged
             && converged
             && self.world.timeline.is_empty()
             && self.world.open_operation_count == 0
@@ -267,7 +262,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
 
     /// The digest of all events so far.
     pub fn digest(&self) -> Digest {
-        let key = RandomStreams::from_seed(self.world.setup.seed).stream(Purpose::Digest);
+        let key = RandomStreams::from_seed(self.world.run.seed).stream(Purpose::Digest);
         let mut sum = 0u128;
         // Each node and each operation adds one term. Node positions count up from 0, operation positions down from 2^32 - 1.
         let mut add_term = |position: u32, content: u64| {
@@ -310,10 +305,30 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
 }
 
 impl<A: Actor> Simulation<A, Ledger> {
+    /// Runs to the end, as [`simulate`] does.
+    #[doc(hidden)]
+    pub fn complete(mut self) -> Result<Run<A>, RunError> {
+        self.run()?;
+        Ok(self.finish())
+    }
+
+    /// Runs to the end, as [`trace`] does.
+    #[doc(hidden)]
+    pub fn complete_trace(
+        mut self,
+        describe_operations: impl FnOnce(&[(A::Request, Option<A::Response>)]) -> Vec<OperationTexts>,
+    ) -> Result<(Run<A>, Trace), RunError> {
+        self.run()?;
+        let (recorder, nodes) = (std::mem::replace(&mut self.world.recorder, Recorder::new(None)), self.world.run.nodes);
+        let run = self.finish();
+        let trace = recorder.finish(nodes, &run.outcome, describe_operations(&run.answers));
+        Ok((run, trace.expect("the run was started with a selection")))
+    }
+
     /// Ends the run and collects its results.
     pub fn finish(mut self) -> Run<A> {
-        if self.world.setup.verify {
-            (0..self.world.setup.nodes).for_each(|node| self.world.verify(NodeId(node)));
+        if self.world.run.verify {
+            (0..self.world.run.nodes).for_each(|node| self.world.verify(NodeId(node)));
         }
         self.world.check_all_clock_bounds();
         self.world.links.degradation_stats().into_iter().for_each(|stats| self.world.record_degradation(stats));
@@ -325,7 +340,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         self.world.observer.late_responses = std::mem::take(&mut self.world.operations.late_responses);
         // A quiet system stays as it is for the rest of the duration, during which an alert may still fire.
         let end = if self.stop_reason == Some(StopReason::Quiet) { Time::NEVER } else { self.world.now + 1 };
-        self.world.observer.samples = self.world.finish_sampling(end.min(Time(self.world.setup.duration)));
+        self.world.observer.samples = self.world.finish_sampling(end.min(Time(self.world.run.duration)));
         self.world.observer.observations = std::mem::take(&mut self.world.observations);
         self.world.observer.judging = self.take_judging_record();
         let digest = self.digest();
@@ -380,10 +395,10 @@ impl<A: Actor> Simulation<A, Ledger> {
     fn take_judging_record(&mut self) -> JudgingRecord {
         let world = &mut self.world;
         let fact_names = A::fact_kinds(&world.options).iter().map(|kind| kind.name).chain([""]);
-        let (absent, mut links) = (absent_at_start(&world.setup.faults), world.links.take_history());
-        links.has_dead_links = world.setup.network.links.iter().any(|link| link.loss.to_f64() >= 1.0);
+        let (absent, mut links) = (absent_at_start(&world.run.faults), world.links.take_history());
+        links.has_dead_links = world.run.network.links.iter().any(|link| link.loss.to_f64() >= 1.0);
         JudgingRecord {
-            faults: std::mem::take(&mut world.fault_log).finish(world.setup.nodes, absent, links),
+            faults: std::mem::take(&mut world.fault_log).finish(world.run.nodes, absent, links),
             fact_counts: fact_names.zip(world.fact_counts.iter().copied()).collect(),
             other_responders: std::mem::take(&mut world.operations.other_responders),
             last_timer: world.nodes.iter().flat_map(|node| node.timers.slots()).filter_map(TimerSlot::due_at).max(),

@@ -20,13 +20,13 @@ pub(super) fn erased_checkers<A: Actor>() -> Checkers<ErasedActor> {
 }
 
 fn typed_reply<'a, A: Actor>(reply: &Reply<'a, ErasedActor>) -> Reply<'a, A> {
-    let Reply { from, operation, request, response, added_options, invoked_at } = *reply;
-    Reply { from, operation, request: request.get(), response: response.get(), added_options, invoked_at }
+    let Reply { from, operation, request, response, run, invoked_at } = *reply;
+    Reply { from, operation, request: request.get(), response: response.get(), run, invoked_at }
 }
 
 fn typed_step<'a, A: Actor>(step: &Step<'a, ErasedActor>) -> Step<'a, A> {
-    let Step { at, node, nodes, options, added_options, byzantine, first_leader } = *step;
-    Step { at, node, nodes, options: &options.typed::<A>().options, added_options, byzantine, first_leader }
+    let Step { at, node, nodes, options, run, byzantine } = *step;
+    Step { at, node, nodes, options: &options.typed::<A>().options, run, byzantine }
 }
 
 struct TypedInvariant<A: Actor>(Box<dyn Invariant<A>>);

@@ -13,11 +13,12 @@ mod stored;
 mod values;
 
 use crate::actor::Actor;
+use crate::description::RunDescription;
 use crate::explore::{SearchBounds, SearchResult};
 use crate::outcome::RunError;
 use crate::replay::{self, Recording};
 use crate::setup::{PlannedOperation, Setup, Workload};
-use crate::simulate::{self, Run};
+use crate::simulate::{Run, Simulation};
 use crate::trace::{OperationTexts, Trace, TraceSelection};
 pub(crate) use actor::ErasedActor;
 pub(crate) use monitor::ErasedMonitor;
@@ -28,15 +29,17 @@ pub(crate) use values::{ErasedMessage, ErasedValue};
 /// An operation's request, and its response if the client got one.
 type Exchange<A> = (<A as Actor>::Request, Option<<A as Actor>::Response>);
 
-/// Like [`simulate::simulate`].
+type Describe<'a, A> = &'a dyn Fn(&[Exchange<A>]) -> Vec<OperationTexts>;
+
+/// Like [`crate::simulate::simulate`].
 ///
 /// # Errors
 /// Returns a [`RunError`] if the run is aborted, for example by a livelock.
 pub fn simulate<A: Actor>(setup: &Setup, options: &A::Options, workload: Workload<A::Request>) -> Result<Run<A>, RunError> {
-    ErasedJob::new::<A>(setup, options, workload).simulate().map(restore_run)
+    ErasedJob::new::<A>(setup.into(), options, workload).simulate()
 }
 
-/// Like [`simulate::trace`].
+/// Like [`crate::simulate::trace`].
 ///
 /// # Errors
 /// See [`simulate()`].
@@ -47,9 +50,7 @@ pub fn trace<A: Actor>(
     selection: TraceSelection,
     describe_operations: &dyn Fn(&[Exchange<A>]) -> Vec<OperationTexts>,
 ) -> Result<(Run<A>, Trace), RunError> {
-    let describe = |exchanges: &[Exchange<ErasedActor>]| describe_operations(&restore_exchanges::<A>(exchanges.to_vec()));
-    let (run, trace) = ErasedJob::new::<A>(setup, options, workload).trace(selection, &describe)?;
-    Ok((restore_run(run), trace.with_timer_names::<A::Timer>()))
+    ErasedJob::new::<A>(setup.into(), options, workload).trace(selection, describe_operations)
 }
 
 /// The same as [`crate::explore::explore`].
@@ -59,7 +60,7 @@ pub fn explore<A: Actor>(
     workload: Workload<A::Request>,
     bounds: &SearchBounds,
 ) -> SearchResult {
-    ErasedJob::new::<A>(setup, options, workload).explore(bounds)
+    ErasedJob::new::<A>(setup.into(), options, workload).explore(bounds)
 }
 
 /// Like [`replay::replay`].
@@ -71,38 +72,49 @@ pub fn replay<A: Actor>(
     options: &A::Options,
     workload: Workload<A::Request>,
 ) -> Result<(Recording, Option<String>), RunError> {
-    ErasedJob::new::<A>(setup, options, workload).replay()
+    ErasedJob::new::<A>(setup.into(), options, workload).replay()
 }
 
 /// A driver's type-erased arguments. The methods that call drivers are neither generic nor inlined, so they compile only once.
-pub(crate) struct ErasedJob<'a> {
-    pub(crate) setup: &'a Setup,
+#[doc(hidden)]
+pub struct ErasedJob {
+    pub(crate) run: RunDescription,
     pub(crate) protocol: ErasedProtocol,
     pub(crate) workload: Workload<ErasedValue>,
 }
 
-impl ErasedJob<'_> {
-    pub(crate) fn new<'a, A: Actor>(setup: &'a Setup, options: &A::Options, workload: Workload<A::Request>) -> ErasedJob<'a> {
-        ErasedJob { setup, protocol: ErasedProtocol::new::<A>(options.clone()), workload: erase_workload(workload) }
+/// `A` must be the same in all calls for one job.
+impl ErasedJob {
+    pub fn new<A: Actor>(run: RunDescription, options: &A::Options, workload: Workload<A::Request>) -> ErasedJob {
+        ErasedJob { run, protocol: ErasedProtocol::new::<A>(options.clone()), workload: erase_workload(workload) }
+    }
+
+    pub fn simulate<A: Actor>(self) -> Result<Run<A>, RunError> {
+        self.simulate_erased().map(restore_run)
+    }
+
+    pub fn trace<A: Actor>(self, selection: TraceSelection, describe: Describe<'_, A>) -> Result<(Run<A>, Trace), RunError> {
+        let (run, trace) = self.trace_erased(selection, &|exchanges| describe(&restore_exchanges::<A>(exchanges.to_vec())))?;
+        Ok((restore_run(run), trace.with_timer_names::<A::Timer>()))
     }
 
     #[inline(never)]
-    fn simulate(self) -> Result<Run<ErasedActor>, RunError> {
-        simulate::simulate(self.setup, &self.protocol, self.workload)
+    fn simulate_erased(self) -> Result<Run<ErasedActor>, RunError> {
+        Simulation::start(self.run, &self.protocol, self.workload, None).complete()
     }
 
     #[inline(never)]
-    fn trace(
+    fn trace_erased(
         self,
         selection: TraceSelection,
-        describe_operations: &dyn Fn(&[Exchange<ErasedActor>]) -> Vec<OperationTexts>,
+        describe: Describe<'_, ErasedActor>,
     ) -> Result<(Run<ErasedActor>, Trace), RunError> {
-        simulate::trace(self.setup, &self.protocol, self.workload, selection, describe_operations)
+        Simulation::start(self.run, &self.protocol, self.workload, Some(selection)).complete_trace(describe)
     }
 
     #[inline(never)]
-    fn replay(self) -> Result<(Recording, Option<String>), RunError> {
-        replay::replay::<ErasedActor>(self.setup, &self.protocol, self.workload)
+    pub fn replay(self) -> Result<(Recording, Option<String>), RunError> {
+        replay::replay_run::<ErasedActor>(self.run, &self.protocol, self.workload)
     }
 }
 

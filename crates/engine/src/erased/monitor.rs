@@ -4,10 +4,10 @@ use super::actor::ErasedActor;
 use super::protocol::ErasedProtocol;
 use super::values::{Comparable, ErasedFact, ErasedMessage, ErasedValue, compare_by_value, downcast};
 use crate::actor::Actor;
+use crate::description::RunDescription;
 use crate::id::NodeId;
 use crate::monitor::{Monitor, PropertyViolation};
 use crate::time::Time;
-use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
@@ -57,8 +57,8 @@ impl Monitor<ErasedActor> for ErasedMonitor {
     /// Unused: reports read the properties from the protocol's own monitor, which is unwrapped after the run.
     const PROPERTIES: &'static [&'static str] = &[];
 
-    fn start(&mut self, added_options: &BTreeMap<&'static str, u64>) {
-        self.make_mut().on_start(added_options);
+    fn start(&mut self, run: &RunDescription) {
+        self.make_mut().on_start(run);
     }
 
     fn fact_at(
@@ -90,7 +90,7 @@ trait MonitorObject: Comparable {
         ErasedMonitor::default()
     }
 
-    fn on_start(&mut self, _added_options: &BTreeMap<&'static str, u64>) {}
+    fn on_start(&mut self, _run: &RunDescription) {}
 
     fn on_fact(
         &mut self,
@@ -125,8 +125,8 @@ impl<A: Actor> MonitorObject for TypedMonitor<A> {
         ErasedMonitor::wrap::<A>(self.0.clone())
     }
 
-    fn on_start(&mut self, added_options: &BTreeMap<&'static str, u64>) {
-        self.0.start(added_options);
+    fn on_start(&mut self, run: &RunDescription) {
+        self.0.start(run);
     }
 
     fn on_fact(

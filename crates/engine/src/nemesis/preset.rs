@@ -10,6 +10,7 @@ use super::{Reaction, ReactiveNemesis, TriggeredKind, protocol_events};
 use crate::actor::{FactKind, MessageKind};
 use crate::clock::Spread;
 use crate::collections::ChunkMap;
+use crate::description::RunDescription;
 use crate::fault::{Behaviour, Degradation, Fault, ScheduledFault, TriggerEvent, UnsyncedTail};
 use crate::id::NodeSet;
 use crate::latency::{Distribution, RandomDuration};
@@ -54,15 +55,21 @@ const PATTERNS_MAX: u32 = 3;
 /// Replaces the setup's preset with the faults that it draws for the setup's seed. The timed faults follow the setup's own in
 /// [`Setup::faults`]. `None` if the setup has no preset.
 pub fn expand_preset(setup: &Setup, protocol: ProtocolProfile<'_>) -> Option<Setup> {
-    let nemesis = setup.settings().nemesis.as_ref()?;
+    expand_preset_of(&setup.into(), protocol).map(Setup::from)
+}
+
+/// Like [`expand_preset`].
+#[doc(hidden)]
+pub fn expand_preset_of(run: &RunDescription, protocol: ProtocolProfile<'_>) -> Option<RunDescription> {
+    let nemesis = run.settings.nemesis.as_ref()?;
     let preset = nemesis.preset.as_ref()?;
-    let key = RandomStreams::from_seed(setup.seed).stream(Purpose::Nemesis);
+    let key = RandomStreams::from_seed(run.seed).stream(Purpose::Nemesis);
     let draws = EpisodeDraws::once_per_run(key, draws::PRESET_KIND);
     let period = nemesis.until.since(nemesis.from);
     let timescale =
         preset.timescale.unwrap_or_else(|| period / draws.pick(draws::TIMESCALE_LANE, &[8, 12, 16, 24, 32, 48, 64, 96]));
     let model = preset.without.iter().fold(protocol.model, |model, class| model.without(*class));
-    let drawer = Drawer { setup, nemesis, protocol: ProtocolProfile { model, ..protocol }, key, timescale: timescale.max(1_000) };
+    let drawer = Drawer { run, nemesis, protocol: ProtocolProfile { model, ..protocol }, key, timescale: timescale.max(1_000) };
 
     let triggered_count = 1 + draws.below(draws::TRIGGERED_COUNT_LANE, u64::from(PATTERNS_MAX)) as u32;
     let triggered: Vec<TriggeredKind> =
@@ -75,27 +82,28 @@ pub fn expand_preset(setup: &Setup, protocol: ProtocolProfile<'_>) -> Option<Set
 
     let ReactiveNemesis { from, until, max_unavailable, .. } = *nemesis;
     let timed_nemesis = Nemesis { from, until, swarm: false, max_unavailable, kinds };
-    let branches = &setup.settings().branches;
+    let branches = &run.settings.branches;
     let moments = [Time::ZERO].into_iter().chain(branches.iter().map(|branch| branch.at));
-    let known: Vec<_> = moments.zip(0..).map(|(moment, count)| (moment, ScenarioFaults::of_run(setup, count))).collect();
+    let known: Vec<_> = moments.zip(0..).map(|(moment, count)| (moment, ScenarioFaults::of_run(run, count))).collect();
     let faults_with_branches = |count: usize| {
-        let own_faults = setup.faults_with_branches(count);
+        let own_faults = run.faults_with_branches(count);
         let context = NemesisContext {
-            node_count: setup.nodes,
-            has_clients: setup.clients > 0 || !setup.populations.is_empty(),
+            node_count: run.nodes,
+            has_clients: run.clients > 0 || !run.populations.is_empty(),
             regions: &[],
-            clocks: &setup.clocks,
+            clocks: &run.clocks,
             scenario_faults: own_faults,
             first_number: first_free_number(own_faults),
         };
-        let mut timed_faults = timed_nemesis.schedule_around(setup.seed, &branches[..count], &context, &known[..=count]);
+        let mut timed_faults = timed_nemesis.schedule_around(run.seed, &branches[..count], &context, &known[..=count]);
         drawer.limit_lateness(&mut timed_faults);
         own_faults.iter().cloned().chain(timed_faults).collect()
     };
-    let mut settings = setup.settings().clone();
+    let mut expanded = RunDescription { faults: faults_with_branches(branches.len()), ..run.clone() };
+    let settings = expanded.settings_mut();
     settings.faults_before_branches = (0..branches.len()).map(faults_with_branches).collect();
     settings.nemesis = Some(ReactiveNemesis { kinds: [&nemesis.kinds[..], &triggered].concat(), preset: None, ..*nemesis });
-    Some(Setup { faults: faults_with_branches(branches.len()), ..setup.clone().with_settings(settings) })
+    Some(expanded)
 }
 
 /// The numbers of a scenario's own kinds are at most 20 modulo 32.
@@ -105,7 +113,7 @@ fn kind_number(slot: u32) -> u32 {
 
 /// Draws the patterns of one seed.
 struct Drawer<'a> {
-    setup: &'a Setup,
+    run: &'a RunDescription,
     nemesis: &'a ReactiveNemesis,
     protocol: ProtocolProfile<'a>,
     key: StreamKey,
@@ -153,7 +161,7 @@ impl Drawer<'_> {
     }
 
     fn has_slow_disks(&self) -> bool {
-        self.protocol.has_disk && all_disks_have_latency(&self.setup.disks, self.setup.nodes)
+        self.protocol.has_disk && all_disks_have_latency(&self.run.disks, self.run.nodes)
     }
 
     fn leader_facts(&self) -> impl Iterator<Item = &'static str> + '_ {
@@ -180,7 +188,7 @@ impl Drawer<'_> {
         ];
         let is_possible = |reaction: &Reaction| {
             reaction.classes().iter().all(|class| self.tolerates(*class))
-                && reaction.obstacle(self.setup.nodes, self.has_slow_disks(), self.nemesis.max_unavailable).is_none()
+                && reaction.obstacle(self.run.nodes, self.has_slow_disks(), self.nemesis.max_unavailable).is_none()
         };
         let possible =
             themes.map(|(events, reactions, most)| (events, reactions.iter().copied().filter(is_possible).collect(), most));
@@ -203,7 +211,7 @@ impl Drawer<'_> {
     fn timed_kind(&self, number: u32) -> Option<FaultKind> {
         use PartitionShape::*;
         let draws = EpisodeDraws::once_per_run(self.key, number);
-        let node_count = self.setup.nodes;
+        let node_count = self.run.nodes;
         let (anyone, minority) = (TargetNodes::Nodes(NodeSet::range(0, node_count)), ((node_count - 1) / 2).max(1));
         let leader = self.leader_facts().next().map_or(anyone.clone(), TargetNodes::LastToState);
         let links = Degradation::without_effect(NodeSet::default(), NodeSet::default());
@@ -213,7 +221,7 @@ impl Drawer<'_> {
         let (loss, delays) = (is_linked && self.tolerates(FaultClass::Loss), self.tolerates(FaultClass::Delays));
         let (crashes, tail) = (self.tolerates(FaultClass::Crashes), UnsyncedTail::Torn);
         // A jump would break the bound that the scenario promises for a clock.
-        let jumps = self.tolerates(FaultClass::ClockJumps) && self.setup.clocks.iter().all(|group| group.bound_ns.is_none());
+        let jumps = self.tolerates(FaultClass::ClockJumps) && self.run.clocks.iter().all(|group| group.bound_ns.is_none());
         let duplicates = Degradation { duplication: percent(20), reordering: delays.then(|| late.clone()), ..links.clone() };
         let patterns = [
             (loss, Pattern::Partition(vec![Halves, Isolate, OneWay, Bridge, Partial]), &anyone, 1),
@@ -239,7 +247,7 @@ impl Drawer<'_> {
 
     /// As many byzantine nodes as the protocol tolerates, unless the scenario has its own.
     fn liars(&self, number: u32) -> Option<FaultKind> {
-        let has_own = self.setup.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Byzantine(..)));
+        let has_own = self.run.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Byzantine(..)));
         if has_own || !self.tolerates(FaultClass::Byzantine) {
             return None;
         }
@@ -256,7 +264,7 @@ impl Drawer<'_> {
             number,
             interval: RandomDuration::constant(0),
             duration: RandomDuration::constant(0),
-            targets: TargetNodes::Nodes(NodeSet::range(0, self.setup.nodes)),
+            targets: TargetNodes::Nodes(NodeSet::range(0, self.run.nodes)),
             node_count: self.protocol.model.byzantine_count,
             pattern: Pattern::Byzantine(
                 EpisodeDraws::once_per_run(self.key, number).pick(draws::THEME_LANE, &behaviours).clone(),

@@ -12,11 +12,11 @@ use super::reaction::{Occasion, Step};
 use super::scenario_faults::{ScenarioFaults, first_free_number};
 use super::{IntervalFactor, Preset, Reaction, add_duration, swarm_factor};
 use crate::actor::{FactKind, MessageKind};
+use crate::description::RunDescription;
 use crate::fault::{DynamicTarget, Fault, ScheduledFault, TargetSelector, Trigger, TriggerEvent};
 use crate::id::NodeId;
 use crate::latency::RandomDuration;
 use crate::random::{Purpose, RandomStreams, StreamKey};
-use crate::setup::Setup;
 use crate::time::Time;
 
 /// The part of a nemesis that depends on the protocol. The other part is a [`super::Nemesis`].
@@ -145,9 +145,9 @@ struct Wait {
 
 impl Reactor {
     /// `None` if the setup has no triggered kinds.
-    pub(crate) fn new(setup: &Setup) -> Option<Box<Reactor>> {
-        let nemesis = setup.settings().nemesis.as_ref().filter(|nemesis| !nemesis.kinds.is_empty())?;
-        let key = RandomStreams::from_seed(setup.seed).stream(Purpose::Nemesis);
+    pub(crate) fn new(run: &RunDescription) -> Option<Box<Reactor>> {
+        let nemesis = run.settings.nemesis.as_ref().filter(|nemesis| !nemesis.kinds.is_empty())?;
+        let key = RandomStreams::from_seed(run.seed).stream(Purpose::Nemesis);
         let first_wait = |kind: &TriggeredKind| {
             let draws = EpisodeDraws::once_per_run(key, kind.number);
             let (event, reaction) =
@@ -161,23 +161,23 @@ impl Reactor {
             nemesis: nemesis.clone(),
             run_key: key,
             key,
-            node_count: setup.nodes,
-            has_clients: setup.clients > 0 || !setup.populations.is_empty(),
+            node_count: run.nodes,
+            has_clients: run.clients > 0 || !run.populations.is_empty(),
             waits: nemesis.kinds.iter().map(first_wait).collect(),
-            known_faults: ScenarioFaults::of_run(setup, 0),
-            next_number: first_free_number(&setup.faults),
-            next_index: setup.faults.len(),
+            known_faults: ScenarioFaults::of_run(run, 0),
+            next_number: first_free_number(&run.faults),
+            next_index: run.faults.len(),
             open_faults: Vec::new(),
         }))
     }
 
     /// Takes all further draws from the setup's branch with this index. Returns the indices of the strikes' faults that conflict
     /// with the timed faults of the branch, and must therefore end now.
-    pub(crate) fn start_branch(&mut self, setup: &Setup, index: usize) -> Vec<usize> {
-        let branch = BranchKey::new(&setup.settings().branches[index], setup.seed);
+    pub(crate) fn start_branch(&mut self, run: &RunDescription, index: usize) -> Vec<usize> {
+        let branch = BranchKey::new(&run.settings.branches[index], run.seed);
         self.key = branch.key;
         self.waits.iter_mut().zip(&self.nemesis.kinds).for_each(|(wait, kind)| wait.redraw_episode(kind, branch));
-        self.known_faults = ScenarioFaults::of_run(setup, index + 1);
+        self.known_faults = ScenarioFaults::of_run(run, index + 1);
         let mut displaced = Vec::new();
         for (fault_index, (start, end, fault)) in std::mem::take(&mut self.open_faults) {
             let rest = (start.max(branch.at), end, fault);

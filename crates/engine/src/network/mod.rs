@@ -14,6 +14,7 @@ mod sites;
 
 use crate::activations::EndedActivations;
 use crate::actor::MessageKind;
+use crate::description::RunDescription;
 use crate::fault::Degradation;
 use crate::fault::timeline::LinkHistory;
 use crate::histogram::WaitTimes;
@@ -22,7 +23,7 @@ use crate::latency::{RandomDuration, Sampler};
 use crate::ledger::{DropCause, LinkClass};
 use crate::meter::Meter;
 use crate::random::lane;
-use crate::setup::{self, NetworkChange, Packets, Routing, Settings, Setup};
+use crate::setup::{self, NetworkChange, Packets, Routing};
 use crate::time::{Nanos, Time};
 use crate::topology::{BroadcastTree, Graph, InvalidTopology, Routes, Topology};
 use crate::wire::{ValueSize, Wire};
@@ -50,7 +51,7 @@ pub(crate) struct Links {
     /// One entry for each link definition in the setup.
     kinds: Arc<[LinkKind]>,
     client_delay: Option<Sampler>,
-    /// Indexed by kind of message; see [`Settings::delays_by_kind`].
+    /// Indexed by kind of message; see [`setup::Settings::delays_by_kind`].
     kind_delays: Vec<Option<Sampler>>,
     sites: Sites,
     /// The neighbours of each replica; `None` for a full mesh.
@@ -64,38 +65,35 @@ pub(crate) struct Links {
     burst_states: BurstStates,
     degradations: Degradations,
     pub(crate) order: LinkOrder,
-    /// A copy of [`Settings::usual_value_size`], which every message needs.
+    /// A copy of [`setup::Settings::usual_value_size`], which every message needs.
     pub(crate) value_size: ValueSize,
+    /// A copy of [`setup::Settings::value_size`], for messages with recorded sizes.
+    configured_value_size: ValueSize,
     pub(crate) recorded: RecordedCosts,
-    /// Kept here because every handler's context refers to the links anyway.
-    pub(crate) settings: Arc<Settings>,
 }
 
 /// Caches the links' sampling tables across runs. A cloud latency matrix has many links, and building one table costs as much as
-/// simulating thousands of events. Also carries the [`Settings`] of its network.
+/// simulating thousands of events.
 #[derive(Clone, Default, Debug)]
-pub struct LinkTableCache {
-    tables: Arc<OnceLock<CachedTables>>,
-    pub(crate) settings: Arc<Settings>,
-}
+pub(crate) struct LinkTables(Arc<OnceLock<CachedTables>>);
 
 /// The links for which the tables were built, and the tables.
 type CachedTables = (Vec<setup::Link>, Arc<[LinkKind]>);
 
-impl LinkTableCache {
+impl LinkTables {
     /// Returns the cached tables if they were built for `links`, and builds new tables otherwise.
     fn get_or_build(&self, links: &[setup::Link]) -> Arc<[LinkKind]> {
         let build = || links.iter().map(LinkKind::new).collect();
-        let (cached_links, kinds) = self.tables.get_or_init(|| (links.to_vec(), build()));
+        let (cached_links, kinds) = self.0.get_or_init(|| (links.to_vec(), build()));
         // The links of a cloned setup may have been changed after the cache was filled.
         if cached_links == links { kinds.clone() } else { build() }
     }
 }
 
 /// The cached tables do not affect the comparison of setups.
-impl PartialEq for LinkTableCache {
-    fn eq(&self, other: &LinkTableCache) -> bool {
-        self.settings == other.settings
+impl PartialEq for LinkTables {
+    fn eq(&self, _: &LinkTables) -> bool {
+        true
     }
 }
 
@@ -163,25 +161,25 @@ pub(crate) enum NextHop {
 }
 
 impl Links {
-    /// Builds the links of a run. Random topologies are drawn from the seed of the setup.
+    /// Builds the links of a run. Random topologies are drawn from the seed of the run.
     ///
     /// # Errors
     /// Fails if the topology does not fit the number of nodes, or if no connected graph was found.
-    pub(crate) fn new(setup: &Setup, message_kinds: &[MessageKind]) -> Result<Links, InvalidTopology> {
-        let network = &setup.network;
-        let mut graph = network.topology.graph(setup.nodes, setup.seed)?;
+    pub(crate) fn new(run: &RunDescription, message_kinds: &[MessageKind]) -> Result<Links, InvalidTopology> {
+        let network = &run.network;
+        let mut graph = network.topology.graph(run.nodes, run.seed)?;
         // A full mesh needs no graph, unless its links change.
         if graph.is_none() && network.changes.iter().any(|change| !matches!(change.change, NetworkChange::Move(..))) {
-            let all_pairs: Vec<_> = (0..setup.nodes).flat_map(|a| (a + 1..setup.nodes).map(move |b| (a, b))).collect();
-            graph = Some(Graph::new(setup.nodes, &all_pairs));
+            let all_pairs: Vec<_> = (0..run.nodes).flat_map(|a| (a + 1..run.nodes).map(move |b| (a, b))).collect();
+            graph = Some(Graph::new(run.nodes, &all_pairs));
         }
-        let queues = Queues::new(setup);
-        let kinds = network.prepared.get_or_build(&network.links);
-        let order = LinkOrder::new(network);
-        let value_size = network.settings().usual_value_size();
-        let has_recorded_sizes = network.settings().request_traces.values().any(|trace| !trace.sizes.is_empty());
+        let queues = Queues::new(run);
+        let kinds = network.prepared.link_tables.get_or_build(&network.links);
+        let order = LinkOrder::new(run);
+        let value_size = run.settings.usual_value_size();
+        let has_recorded_sizes = run.settings.request_traces.values().any(|trace| !trace.sizes.is_empty());
         let mut kind_delays = Vec::new();
-        for (name, delay) in &network.settings().delays_by_kind {
+        for (name, delay) in &run.settings.delays_by_kind {
             let kind = message_kinds.iter().position(|kind| kind.name == *name);
             kind_delays.resize(message_kinds.len(), None);
             kind_delays[kind.unwrap_or_else(|| panic!("the protocol has no kind of message {name:?}"))] = Some(delay.sampler());
@@ -197,7 +195,7 @@ impl Links {
             kinds,
             client_delay: network.client_latency.as_ref().map(RandomDuration::sampler),
             kind_delays,
-            sites: Sites::new(&network.sites, setup.nodes),
+            sites: Sites::new(&network.sites, run.nodes),
             overlay: TopologyOverlay::default(),
             routes: Routes::new(),
             history: LinkHistory::default(),
@@ -209,7 +207,7 @@ impl Links {
             order,
             value_size,
             recorded: RecordedCosts::default(),
-            settings: network.prepared.settings.clone(),
+            configured_value_size: run.settings.value_size,
         })
     }
 
@@ -217,15 +215,16 @@ impl Links {
     #[inline]
     pub(crate) fn wire_len(&self, content: &impl Wire) -> u64 {
         if self.recorded.has_sizes() {
-            return self.recorded.wire_len(content, self.settings.value_size, self.value_size);
+            return self.recorded.wire_len(content, self.configured_value_size, self.value_size);
         }
         self.value_size.wire_len(content)
     }
 
     /// A full mesh that replaces an invalid topology, so that the world can be built and then report the error.
-    pub(crate) fn placeholder(setup: &Setup, message_kinds: &[MessageKind]) -> Links {
-        let network = setup::Network { topology: Topology::Mesh, changes: Vec::new(), ..setup.network.clone() };
-        Links::new(&Setup { network, ..setup.clone() }, message_kinds).expect("a full mesh is valid for any number of nodes")
+    pub(crate) fn placeholder(run: &RunDescription, message_kinds: &[MessageKind]) -> Links {
+        let network = setup::Network { topology: Topology::Mesh, changes: Vec::new(), ..run.network.clone() };
+        Links::new(&RunDescription { network, ..run.clone() }, message_kinds)
+            .expect("a full mesh is valid for any number of nodes")
     }
 
     #[inline]

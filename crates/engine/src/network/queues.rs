@@ -1,10 +1,11 @@
 //! FIFO queues of bandwidth-limited links and network interfaces. A queue stores only the time at which it will be empty.
 
 use crate::collections::HashMap;
+use crate::description::RunDescription;
 use crate::histogram::WaitTimes;
 use crate::id::NodeId;
 use crate::meter::{Meter, QueueId};
-use crate::setup::{Bandwidth, Setup};
+use crate::setup::Bandwidth;
 use crate::time::{Nanos, SECOND, Time};
 
 #[derive(Clone, Debug)]
@@ -49,14 +50,14 @@ impl Queue {
 }
 
 impl Queues {
-    pub(super) fn new(setup: &Setup) -> Queues {
+    pub(super) fn new(run: &RunDescription) -> Queues {
         let mut interfaces = Vec::new();
-        for hosts in &setup.hosts {
+        for hosts in &run.hosts {
             let Some(egress) = hosts.egress else { continue };
-            interfaces.resize(setup.nodes as usize, None);
+            interfaces.resize(run.nodes as usize, None);
             hosts.nodes.iter().for_each(|node| interfaces[node.index()] = Some((egress, Queue::new(node, None))));
         }
-        let meter = Meter::new(&setup.settings().metered_periods);
+        let meter = Meter::new(&run.settings.metered_periods);
         Queues { links: HashMap::default(), interfaces, waits: WaitTimes::default(), meter }
     }
 
@@ -141,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_replica_that_moves_to_a_faster_link_does_not_wait_for_the_slow_one() {
-        let mut queues = Queues::new(&Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 }));
+        let mut queues = Queues::new(&(&crate::setup::Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 })).into());
         let [slow, fast] = [1_000, 1_000_000].map(|bytes_per_second| Bandwidth { bytes_per_second, queue_bytes: None });
         let mut send = |link| queues.enqueue(Time::ZERO, (NodeId(0), NodeId(1)), link, 100);
         assert_eq!(send((0, Some(&slow))), Some(SECOND / 10));

@@ -87,7 +87,7 @@ impl<A: Actor> Context<'_, A> {
         let content: &T = signatures.first()?;
         let is_genuine = signatures.iter().all(|signed| signed.is_genuine() && ***signed == *content);
         let signers: Vec<NodeId> = signatures.iter().map(|signed| signed.signer()).collect();
-        Some(Certificate::new(signers, content.clone(), self.nodes, self.signatures.costs.bytes, is_genuine))
+        Some(Certificate::new(signers, content.clone(), self.nodes(), self.signatures.costs.bytes, is_genuine))
     }
 
     /// Whether at least `quorum` nodes signed the content of the certificate. This costs one verification.

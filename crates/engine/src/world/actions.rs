@@ -20,11 +20,10 @@ macro_rules! step {
         $crate::actions::Step {
             at: $world.now,
             node: $node,
-            nodes: $world.setup.nodes,
+            nodes: $world.run.nodes,
             options: &$world.options,
-            added_options: &$world.setup.settings().added_options,
             byzantine: $world.byzantine.ever_byzantine(),
-            first_leader: $world.setup.settings().first_leader,
+            run: &$world.run,
         }
     };
 }
@@ -119,7 +118,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         match self.effects[index] {
             Effect::Send(to, _) => self.check_message(id, to, index),
             Effect::Broadcast(_) => {
-                (0..self.setup.nodes).map(NodeId).filter(|to| *to != id).for_each(|to| self.check_message(id, to, index));
+                (0..self.run.nodes).map(NodeId).filter(|to| *to != id).for_each(|to| self.check_message(id, to, index));
             }
             Effect::Multicast(_) => {
                 let recipients = std::mem::take(&mut self.multicast_recipients);
@@ -134,7 +133,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline]
     fn check_message(&mut self, from: NodeId, to: NodeId, index: usize) {
         // Sending reports a recipient that does not exist.
-        if to.0 >= self.setup.nodes {
+        if to.0 >= self.run.nodes {
             return;
         }
         for position in 0..self.actions.checkers.shared.len() {
@@ -169,7 +168,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let request = &self.operations.exchanges[operation.index()].0;
         let invoked_at = self.operations.outcomes[operation.index()].invoked().unwrap_or(self.now);
         let step = step!(self, from);
-        let reply = Reply { from, operation, request, response, added_options: step.added_options, invoked_at };
+        let reply = Reply { from, operation, request, response, run: step.run, invoked_at };
         let Checkers { shared, invariants } = &mut self.actions.checkers;
         let shared = shared.iter().map(|(property, checker)| (*property, checker.check_reply(step.options, &reply)));
         let invariants = invariants.iter_mut().map(|(property, invariant)| (*property, invariant.check_reply(&step, &reply)));

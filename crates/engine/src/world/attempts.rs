@@ -66,7 +66,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         outcome.to = open_operation.target;
         let request = open_operation.request.as_ref().unwrap_or(&self.operations.exchanges[operation.index()].0);
         let mut targets = std::mem::take(&mut self.request_targets);
-        A::request_targets(&self.options, self.setup.nodes, request, open_operation.target, &mut targets);
+        A::request_targets(&self.options, self.run.nodes, request, open_operation.target, &mut targets);
         assert!(!targets.is_empty(), "`request_targets` chose no recipient for operation {}", operation.0);
         open_operation.pending_requests.extend(targets.iter().map(|to| (open_operation.attempts, *to)));
         let follow_up = open_operation.request.clone().map(|request| (open_operation.round, request));

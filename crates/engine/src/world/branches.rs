@@ -11,8 +11,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     #[inline(never)]
     pub(super) fn start_branch(&mut self, index: usize) {
-        let branch = self.setup.settings().branches[index];
-        let streams = branch.streams(self.setup.seed);
+        let branch = self.run.settings.branches[index];
+        let streams = branch.streams(self.run.seed);
         self.stream_keys = StreamKeys::new(&streams, self.stream_keys.clock, streams.stream(Purpose::Clock));
         self.hosts.key = streams.stream(Purpose::Service);
         self.disks.key = streams.stream(Purpose::Disk);
@@ -20,7 +20,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.populations.iter_mut().for_each(|state| state.generator.reseed(&streams));
         self.priorities = branch.has_priorities.then(|| Priorities::new(&streams));
         self.update_message_inspection();
-        let displaced = self.triggers.reactor.as_mut().map(|reactor| reactor.start_branch(&self.setup, index));
+        let displaced = self.triggers.reactor.as_mut().map(|reactor| reactor.start_branch(&self.run, index));
         displaced.into_iter().flatten().for_each(|start| self.end_strike(start));
     }
 

@@ -189,7 +189,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let forger = Forger {
             sender: from,
             recipient: to,
-            nodes: self.setup.nodes,
+            nodes: self.run.nodes,
             signatures: &self.signatures,
             seen_messages: &self.byzantine.seen_messages,
             shared_seed: self.byzantine.key.draw(SHARED_STREAM, 1),
@@ -205,7 +205,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             // Half of the broadcasts have one lie for all recipients, so that honest nodes can agree on it.
             let common_choice = forger.shared_choice(&(message.wire_digest(), *count));
             let choice = if common_choice & 1 == 0 { common_choice } else { lane(draw, 0) };
-            let is_bold = self.setup.settings().has_bold_lies;
+            let is_bold = self.run.has_bold_lies;
             let Some((falsified, lie)) = falsify(&message, &self.byzantine.seen_messages, &forger, is_bold, choice) else {
                 return Some(message);
             };

@@ -83,7 +83,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// The node id of a client.
     pub(super) fn client_node(&self, client: u32) -> NodeId {
-        NodeId(self.setup.nodes + client)
+        NodeId(self.run.nodes + client)
     }
 
     pub(crate) fn client_node_of(&self, operation: OpId) -> NodeId {
@@ -116,9 +116,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// The path of requests from a client to a replica; `None` if requests arrive immediately.
     fn path(&self, client: u32, replica: NodeId) -> Option<ClientPath> {
         let home = self.clients[client as usize].home;
-        let site_link = (self.setup.network.clients_at_sites && home != replica).then_some((home, replica));
+        let site_link = (self.run.network.clients_at_sites && home != replica).then_some((home, replica));
         let endpoints = (self.client_node(client), replica);
-        let has_latency = site_link.is_some() || self.setup.network.client_latency.is_some();
+        let has_latency = site_link.is_some() || self.run.network.client_latency.is_some();
         has_latency.then_some(ClientPath { client, endpoints, site_link })
     }
 
@@ -306,7 +306,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Sends a replica's reply, once the replica has finished its pending signature work.
     pub(super) fn reply_after_signing(&mut self, id: NodeId, operation: OpId, depth: u16, body: ReplyBody<A::Response>) {
         if let ReplyBody::Redirect(to) = &body {
-            assert!(to.0 < self.setup.nodes, "{id} redirected a client to {to}, which is not a replica");
+            assert!(to.0 < self.run.nodes, "{id} redirected a client to {to}, which is not a replica");
         } else {
             self.record_first_reply(operation, &body);
         }

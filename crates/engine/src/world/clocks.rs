@@ -5,6 +5,7 @@ use super::World;
 use crate::actor::Actor;
 use crate::clock::{Clock, Spread};
 use crate::collections::CompactSort;
+use crate::description::RunDescription;
 use crate::fault::{Fault, ScheduledFault};
 use crate::id::NodeId;
 use crate::latency::RandomDuration;
@@ -13,7 +14,7 @@ use crate::outcome::{ClockBound, RunError};
 use crate::queue::Key;
 use crate::random::StreamKey;
 use crate::schedule::{Event, Schedule};
-use crate::setup::{ClockGroup, Setup};
+use crate::setup::ClockGroup;
 use crate::time::{Nanos, Time};
 use crate::timers::Slots;
 
@@ -25,14 +26,14 @@ const PHASE_LANE: u32 = 2;
 const JUMPS_LANE: u32 = 3;
 
 /// The initial clock of each replica. Empty if all clocks show true time throughout the run.
-pub(super) fn build_clocks(setup: &Setup, key: StreamKey) -> Vec<Clock> {
+pub(super) fn build_clocks(run: &RunDescription, key: StreamKey) -> Vec<Clock> {
     let is_clock_fault = |fault: &ScheduledFault| matches!(fault.fault, Fault::ClockJump(..) | Fault::Drift(..));
     // Only timers on a clock can be late, so that the others need no look-up.
-    if setup.clocks.is_empty() && !setup.faults.iter().any(is_clock_fault) && setup.settings().late_timers.is_empty() {
+    if run.clocks.is_empty() && !run.faults.iter().any(is_clock_fault) && run.settings.late_timers.is_empty() {
         return Vec::new();
     }
-    let mut clocks = vec![Clock::TRUE; setup.nodes as usize];
-    for group in &setup.clocks {
+    let mut clocks = vec![Clock::TRUE; run.nodes as usize];
+    for group in &run.clocks {
         for node in group.nodes.iter() {
             let clock = Clock::new(group.offset_ns.draw(key, node.0, OFFSET_LANE), group.drift_ppb.draw(key, node.0, DRIFT_LANE));
             clocks[node.index()] = match &group.wander {
@@ -67,11 +68,11 @@ struct BoundCheck {
 }
 
 impl ClockBounds {
-    pub(super) fn new(setup: &Setup) -> ClockBounds {
+    pub(super) fn new(run: &RunDescription) -> ClockBounds {
         let mut by_node = Vec::new();
-        for group in &setup.clocks {
+        for group in &run.clocks {
             let Some(bound_ns) = group.bound_ns else { continue };
-            by_node.resize(setup.nodes as usize, None);
+            by_node.resize(run.nodes as usize, None);
             let bound = BoundCheck { bound_ns, max_error_ns: 0, exceeded_at: None, last_checked: Time::ZERO };
             group.nodes.iter().for_each(|node| by_node[node.index()] = Some(bound));
         }
@@ -127,9 +128,9 @@ pub(crate) struct JumpGenerator {
 
 impl JumpGenerator {
     /// One entry per clock with jumps, ordered by node.
-    pub(super) fn build_all(setup: &Setup) -> Vec<(NodeId, JumpGenerator)> {
+    pub(super) fn build_all(run: &RunDescription) -> Vec<(NodeId, JumpGenerator)> {
         let mut generators = Vec::new();
-        for group in &setup.clocks {
+        for group in &run.clocks {
             let Some(jumps) = &group.jumps else { continue };
             let generator = JumpGenerator { interval: jumps.every.clone(), by_ns: jumps.by_ns, jump_count: 0 };
             generators.extend(group.nodes.iter().map(|node| (node, generator.clone())));
@@ -184,7 +185,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(crate) fn check_all_clock_bounds(&mut self) {
-        (0..self.setup.nodes).for_each(|node| self.check_clock_bound(NodeId(node)));
+        (0..self.run.nodes).for_each(|node| self.check_clock_bound(NodeId(node)));
     }
 
     /// Changes a clock's drift. Armed timers keep their remaining time on the node's own clock.

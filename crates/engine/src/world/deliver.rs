@@ -211,7 +211,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Event::ReplyArrival(number) => return self.receive_reply(number, depth),
             Event::Timeout(operation) => return self.time_out_operation(operation),
             Event::WaitOver(operation, wait_generation) => return self.handle_wait_expiry(operation, wait_generation),
-            Event::NextOperation => return self.start_next_operation(to.0 - self.setup.nodes),
+            Event::NextOperation => return self.start_next_operation(to.0 - self.run.nodes),
             Event::HopArrival(number) => return self.receive_hop(to, depth, number),
             Event::ServiceDone(number) => return self.finish_service(to, number),
             Event::ClockJump => return self.apply_random_jump(to),

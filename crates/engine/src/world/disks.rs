@@ -8,6 +8,7 @@ use super::actions::{report_durable, step};
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actor::Actor;
+use crate::description::RunDescription;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
 use crate::fault::UnsyncedTail;
 use crate::histogram::WaitTimes;
@@ -19,7 +20,6 @@ use crate::queue::Key;
 use crate::random::{Draw, StreamKey};
 use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
-use crate::setup::Setup;
 use crate::time::{Nanos, Time};
 use crate::wire::Wire;
 use std::sync::Arc;
@@ -53,11 +53,11 @@ struct DiskKind {
 }
 
 impl<R: Wire> DiskStates<R> {
-    pub(super) fn new(setup: &Setup, key: StreamKey) -> DiskStates<R> {
+    pub(super) fn new(run: &RunDescription, key: StreamKey) -> DiskStates<R> {
         let mut kinds = vec![DiskKind { sync_latency: None, capacity_bytes: None }];
         let mut by_node = Vec::new();
-        for disks in &setup.disks {
-            by_node.resize_with(setup.nodes as usize, || Disk::new(setup.settings().usual_value_size()));
+        for disks in &run.disks {
+            by_node.resize_with(run.nodes as usize, || Disk::new(run.settings.usual_value_size()));
             disks.nodes.iter().for_each(|node| by_node[node.index()].kind = kinds.len() as u32);
             kinds.push(DiskKind {
                 sync_latency: disks.sync.as_ref().map(RandomDuration::sampler),

@@ -59,7 +59,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             TimelineEvent::Branch(index) => self.start_branch(index),
             TimelineEvent::InvokeOperation(operation) => self.invoke(operation),
             TimelineEvent::HostRestart(node, incarnation) => self.restart_overflowed_host(node, incarnation),
-            TimelineEvent::NetworkChange(index) => self.links.apply_change(self.now, &self.setup.network.changes[index].change),
+            TimelineEvent::NetworkChange(index) => self.links.apply_change(self.now, &self.run.network.changes[index].change),
             TimelineEvent::Fault(index) => self.apply_fault_at(index, None),
             TimelineEvent::TriggeredFault(index, triggered_by) => self.apply_fault_at(index, Some(triggered_by)),
         }
@@ -88,7 +88,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             FaultEffect::EndedCount(count) => count,
         };
         record.touched += changed_count;
-        if let Some(DynamicTarget { selector: TargetSelector::LastToState(_), number, .. }) = self.setup.faults[index].target
+        if let Some(DynamicTarget { selector: TargetSelector::LastToState(_), number, .. }) = self.run.faults[index].target
             && changed_count == 0
         {
             // The fault changed nothing. Clear its target, so that the fault that would undo it is skipped.
@@ -105,7 +105,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Returns the fault with its dynamic target filled in, and the chosen node (`None` if the target is fixed). Returns `None`
     /// if no node matches the dynamic target.
     fn resolve_fault(&mut self, index: usize, triggered_by: Option<NodeId>) -> Option<(Fault, Option<NodeId>)> {
-        let ScheduledFault { target, fault, .. } = &self.setup.faults[index];
+        let ScheduledFault { target, fault, .. } = &self.run.faults[index];
         let Some(target) = target else { return Some((fault.clone(), None)) };
         let chosen = match target.selector {
             TargetSelector::TriggeringNode => triggered_by,
@@ -119,18 +119,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     ActivationRole::Single | ActivationRole::Begins => targets.push_back(last_announcer),
                     ActivationRole::Ends => {
                         let oldest = targets.pop_front()??;
-                        return Some((fault.with_target(target, oldest, self.setup.nodes), Some(oldest)));
+                        return Some((fault.with_target(target, oldest, self.run.nodes), Some(oldest)));
                     }
                 }
                 *targets.back()?
             }
         }?;
-        Some((fault.with_target(target, chosen, self.setup.nodes), Some(chosen)))
+        Some((fault.with_target(target, chosen, self.run.nodes), Some(chosen)))
     }
 
     /// The role of fault `index`, whose target is the last node to announce a fact.
     fn activation_role(&self, index: usize, target_number: u32) -> ActivationRole {
-        let faults = &self.setup.faults;
+        let faults = &self.run.faults;
         let recurs = faults[index].trigger.as_ref().is_some_and(|trigger| trigger.occurrence.is_none());
         let has_same_target = |fault: &ScheduledFault| fault.target.as_ref().is_some_and(|target| target.number == target_number);
         if !recurs {
@@ -144,7 +144,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// The activations that fault `index` ends: the oldest if the fault has a trigger, otherwise all.
     fn activations_ended_by(&self, index: usize) -> EndedActivations {
-        if self.setup.faults[index].trigger.is_some() { EndedActivations::Oldest } else { EndedActivations::All }
+        if self.run.faults[index].trigger.is_some() { EndedActivations::Oldest } else { EndedActivations::All }
     }
 
     fn apply_fault(&mut self, index: usize, fault: &Fault) -> FaultEffect {
@@ -236,7 +236,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 true
             }),
             Fault::UsualDrift(nodes) => self.apply_to_each(nodes, |world, node| {
-                world.set_drift(node, configured_drift(&world.setup.clocks, world.stream_keys.clock, node));
+                world.set_drift(node, configured_drift(&world.run.clocks, world.stream_keys.clock, node));
                 true
             }),
         }
@@ -298,7 +298,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         node.incarnation = node.incarnation.wrapping_add(1);
         node.timers = A::unarmed_timers(&self.options);
         // Replace the actor, so that no volatile state survives the crash.
-        node.actor = A::new(id, self.setup.nodes, &self.options);
+        node.actor = A::new(id, self.run.nodes, &self.options);
         self.signatures.crash(id, self.now);
         self.crash_disk(id, tail, fault_index);
         self.drop_deferred(id);

@@ -5,6 +5,7 @@
 use super::triggers::NodeAction;
 use super::{TimelineEvent, World};
 use crate::actor::{Actor, Message, MessageKind};
+use crate::description::RunDescription;
 use crate::histogram::WaitTimes;
 use crate::id::{NodeId, OpId};
 use crate::latency::{RandomDuration, Sampler};
@@ -16,7 +17,7 @@ use crate::random::StreamKey;
 use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
 use crate::service::Server;
-use crate::setup::{HostGroup, KindService, OverflowPolicy, Setup};
+use crate::setup::{HostGroup, KindService, OverflowPolicy};
 use crate::time::{Nanos, Time};
 use std::collections::VecDeque;
 
@@ -129,22 +130,22 @@ impl<M> Host<M> {
 }
 
 impl<M> HostStates<M> {
-    pub(super) fn new(setup: &Setup, message_kinds: &[MessageKind], key: StreamKey) -> HostStates<M> {
-        let exceptions = &setup.settings().services_by_kind;
+    pub(super) fn new(run: &RunDescription, message_kinds: &[MessageKind], key: StreamKey) -> HostStates<M> {
+        let exceptions = &run.settings.services_by_kind;
         let names = || std::iter::once(KindService::CLIENT_REQUEST).chain(message_kinds.iter().map(|kind| kind.name));
         for KindService { nodes, kind, .. } in exceptions {
-            let has_hosts = setup.hosts.iter().any(|hosts| hosts.nodes == *nodes && hosts.service.is_some());
+            let has_hosts = run.hosts.iter().any(|hosts| hosts.nodes == *nodes && hosts.service.is_some());
             assert!(has_hosts, "the nodes {nodes} are not a group of hosts with a service time");
             assert!(names().any(|name| name == *kind), "the protocol has no kind of message {kind:?}");
         }
         let (mut kinds, mut by_node) = (Vec::new(), Vec::new());
-        for hosts in &setup.hosts {
+        for hosts in &run.hosts {
             let Some(service) = &hosts.service else { continue };
-            by_node.extend((by_node.len() as u32..setup.nodes).map(|id| Host::new(NodeId(id))));
+            by_node.extend((by_node.len() as u32..run.nodes).map(|id| Host::new(NodeId(id))));
             hosts.nodes.iter().for_each(|node| by_node[node.index()].kind = Some(kinds.len() as u32));
             kinds.push(HostKind::new(hosts, service, exceptions, &names().collect::<Vec<_>>()));
         }
-        HostStates { key, kinds, by_node, waits: WaitTimes::default(), meter: Meter::new(&setup.settings().metered_periods) }
+        HostStates { key, kinds, by_node, waits: WaitTimes::default(), meter: Meter::new(&run.settings.metered_periods) }
     }
 
     pub(crate) fn finish_metering(&mut self, now: Time) -> MeteredLoad {

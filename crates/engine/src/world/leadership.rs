@@ -47,7 +47,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Updates the leader's availability after a partition has begun or ended, or the membership has changed.
     pub(super) fn update_leader_reachability(&mut self) {
         if A::fact_kinds(&self.options).iter().any(|kind| kind.leads) {
-            let members = NodeSet::range(0, self.setup.nodes).without(&self.absent);
+            let members = NodeSet::range(0, self.run.nodes).without(&self.absent);
             self.partitions.update_isolated(&members);
             self.record_leader_availability();
         }

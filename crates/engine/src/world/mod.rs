@@ -38,6 +38,7 @@ use crate::collections::HashMap;
 use crate::context::{Context, Effect};
 use crate::convergence::Convergence;
 use crate::coverage::Coverage;
+use crate::description::RunDescription;
 use crate::fault::absent_at_start;
 use crate::fault::timeline::FaultLog;
 use crate::id::{NodeId, NodeSet};
@@ -54,7 +55,7 @@ use crate::random::{Permutation, Purpose, RandomStreams, StreamKey};
 use crate::rivals::RivalLeaders;
 use crate::schedule::{Event, Schedule};
 use crate::script::{ActiveScript, NodeDraw};
-use crate::setup::{Setup, TieBreak};
+use crate::setup::TieBreak;
 use crate::signature::Signatures;
 use crate::time::Time;
 use crate::trace::Recorder;
@@ -83,7 +84,7 @@ use unsent::UnsentMessages;
 /// A simulated system that runs the protocol `A`, reports to the observer `O` and keeps its pending events in `S`.
 #[derive(Clone)]
 pub(crate) struct World<A: Actor, O: Observer, S> {
-    pub(crate) setup: Setup,
+    pub(crate) run: RunDescription,
     pub(crate) options: A::Options,
     pub(crate) now: Time,
     pub(crate) nodes: Vec<Node<A, O>>,
@@ -238,17 +239,18 @@ enum Deferred<M> {
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Creates the replicas, but does not start them.
-    pub(crate) fn new(setup: &Setup, options: &A::Options, workload: Workload<A::Request>) -> World<A, O, S> {
-        assert!(setup.nodes > 0, "a setup needs at least one replica");
-        let highest_node = setup.node_sets().filter_map(NodeSet::last).max();
+    pub(crate) fn new(description: RunDescription, options: &A::Options, workload: Workload<A::Request>) -> World<A, O, S> {
+        let run = &description;
+        assert!(run.nodes > 0, "a setup needs at least one replica");
+        let highest_node = run.node_sets().filter_map(NodeSet::last).max();
         assert!(
-            highest_node.is_none_or(|highest_node| highest_node.0 < setup.nodes),
+            highest_node.is_none_or(|highest_node| highest_node.0 < run.nodes),
             "the setup refers to {highest_node:?}, but has only {} replicas",
-            setup.nodes
+            run.nodes
         );
-        let streams = RandomStreams::from_seed(setup.seed);
+        let streams = RandomStreams::from_seed(run.seed);
         let clock_key = streams.stream(Purpose::Clock);
-        let ranks = match setup.ties {
+        let ranks = match run.ties {
             // Exploration and replay read a sender's id from its rank, so they need the identity permutation.
             TieBreak::Permuted if S::TIMED => Permutation::new(streams.stream(Purpose::Order)),
             _ => Permutation::identity(),
@@ -256,7 +258,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let mut kinds = A::message_kinds(options).to_vec();
         kinds.extend(CLIENT_KINDS);
         let new_node = |id: u32| Node {
-            actor: A::new(NodeId(id), setup.nodes, options),
+            actor: A::new(NodeId(id), run.nodes, options),
             timers: A::unarmed_timers(options),
             next_sequence: 0,
             sent: 0,
@@ -267,23 +269,23 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             incarnation: 0,
             observer_state: O::Node::default(),
         };
-        let planned_events = timeline::planned_events(setup, &workload.planned);
-        let triggers = Triggers::new(setup, A::message_kinds(options), A::fact_kinds(options));
-        let (links, error) = match Links::new(setup, A::message_kinds(options)) {
+        let planned_events = timeline::planned_events(run, &workload.planned);
+        let triggers = Triggers::new(run, A::message_kinds(options), A::fact_kinds(options));
+        let (links, error) = match Links::new(run, A::message_kinds(options)) {
             Ok(links) => (links, None),
-            Err(invalid) => (Links::placeholder(setup, A::message_kinds(options)), Some(RunError::Topology(invalid))),
+            Err(invalid) => (Links::placeholder(run, A::message_kinds(options)), Some(RunError::Topology(invalid))),
         };
         let mut observations = Observations::default();
-        observations.coverage = setup.settings().records_features.then(|| Box::new(Coverage::new(setup.nodes)));
-        let active_script = ActiveScript::new(setup);
-        let signatures = Signatures::new(A::signature_costs(options), Meter::new(&setup.settings().metered_periods));
-        let (populations, clients) = populations::build_populations(setup, &workload.planned, &streams, &ranks);
+        observations.coverage = run.settings.records_features.then(|| Box::new(Coverage::new(run.nodes)));
+        let active_script = ActiveScript::new(run);
+        let signatures = Signatures::new(A::signature_costs(options), Meter::new(&run.settings.metered_periods));
+        let (populations, clients) = populations::build_populations(run, &workload.planned, &streams, &ranks);
         let mut monitor = A::new_monitor(options);
-        monitor.start(&setup.settings().added_options);
+        monitor.start(run);
         World {
             now: Time::ZERO,
-            nodes: (0..setup.nodes).map(new_node).collect(),
-            partitions: Partitions::new(setup.nodes as usize + clients.len()),
+            nodes: (0..run.nodes).map(new_node).collect(),
+            partitions: Partitions::new(run.nodes as usize + clients.len()),
             clients,
             populations,
             make_request: workload.make,
@@ -293,10 +295,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             last_values: ChunkMap::new(),
             requested_locks: ChunkMap::new(),
             schedule: S::new(),
-            timeline: Timeline::new(planned_events, setup.duration),
-            observer: O::new(kinds, &setup.network.classes),
+            timeline: Timeline::new(planned_events, run.duration),
+            observer: O::new(kinds, &run.network.classes),
             recorder: Recorder::new(None),
-            convergence: Convergence::new(setup.nodes, setup.round, A::update_guarantee(options)),
+            convergence: Convergence::new(run.nodes, run.round, A::update_guarantee(options)),
             monitor,
             actions: Actions::new(options),
             violations: Vec::new(),
@@ -304,10 +306,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             fact_depths: Vec::new(),
             last_announcers: vec![None; A::fact_kinds(options).len()],
             fact_counts: vec![0; if S::TIMED { A::fact_kinds(options).len() + 1 } else { 0 }],
-            delivers_on_arrival: setup.hosts.iter().all(|hosts| hosts.service.is_none()) && !triggers.has_receipt_triggers(),
+            delivers_on_arrival: run.hosts.iter().all(|hosts| hosts.service.is_none()) && !triggers.has_receipt_triggers(),
             leaders: LeaderTracker::new(),
             rivals: RivalLeaders::default(),
-            absent: absent_at_start(&setup.faults),
+            absent: absent_at_start(&run.faults),
             triggers,
             byzantine: ByzantineNodes::new(streams.stream(Purpose::Byzantine)),
             signatures,
@@ -315,7 +317,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             sampler: None,
             overflows: 0,
             dynamic_targets: ChunkMap::new(),
-            fault_records: setup.faults.iter().map(FaultRecord::new).collect(),
+            fault_records: run.faults.iter().map(FaultRecord::new).collect(),
             fault_log: FaultLog::default(),
             mismatches: Vec::new(),
             events: 0,
@@ -325,18 +327,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             step_log: Vec::new(),
             active_script,
             clock_reads: 0,
-            clock_bounds: ClockBounds::new(setup),
+            clock_bounds: ClockBounds::new(run),
             links,
             unsent: UnsentMessages::default(),
             hops_in_flight: HashMap::default(),
             next_hop_number: 0,
-            hosts: HostStates::new(setup, A::message_kinds(options), streams.stream(Purpose::Service)),
+            hosts: HostStates::new(run, A::message_kinds(options), streams.stream(Purpose::Service)),
             stream_keys: StreamKeys::new(&streams, clock_key, clock_key),
             priorities: None,
             ranks,
-            jump_generators: JumpGenerator::build_all(setup),
-            clocks: clocks::build_clocks(setup, clock_key),
-            disks: DiskStates::new(setup, streams.stream(Purpose::Disk)),
+            jump_generators: JumpGenerator::build_all(run),
+            clocks: clocks::build_clocks(run, clock_key),
+            disks: DiskStates::new(run, streams.stream(Purpose::Disk)),
             deferred: ChunkMap::new(),
             continuation_depths: ChunkMap::new(),
             effects: Vec::with_capacity(8),
@@ -344,7 +346,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             multicast_recipients: Vec::new(),
             request_targets: Vec::new(),
             options: options.clone(),
-            setup: setup.clone(),
+            run: description,
         }
     }
 
@@ -354,8 +356,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.update_message_inspection();
         self.schedule_first_jumps();
         self.start_populations();
-        for node in (0..self.setup.nodes).map(NodeId) {
-            if !A::keeps_state(&self.options, node, self.setup.nodes) {
+        for node in (0..self.run.nodes).map(NodeId) {
+            if !A::keeps_state(&self.options, node, self.run.nodes) {
                 self.convergence.exclude(self.now, node);
             }
         }
@@ -364,7 +366,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.nodes[node.index()].status = NodeStatus::Down;
             self.convergence.crash(self.now, node);
         }
-        for node in (0..self.setup.nodes).filter(|node| !absent.contains(NodeId(*node))) {
+        for node in (0..self.run.nodes).filter(|node| !absent.contains(NodeId(*node))) {
             let records = self.initial_records(NodeId(node));
             report_durable(&mut self.monitor, &mut self.actions, &actions::step!(self, NodeId(node)), &records);
             self.run_handler(NodeId(node), 0, |actor, ctx| actor.recover(ctx, &records));
@@ -402,7 +404,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         let ctx = Context {
             node: id,
-            nodes: self.setup.nodes,
+            run: &self.run,
             links: &self.links,
             now: self.now,
             clock: self.clocks.get(id.index()),
@@ -424,7 +426,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Whether [`World::inspect_state`] must be called after each handler.
     #[inline]
     fn inspects_states(&self) -> bool {
-        self.recorder.is_enabled() || self.setup.verify
+        self.recorder.is_enabled() || self.run.verify
     }
 
     /// Adds the replica's current state to the trace, and occasionally verifies its published digest.
@@ -441,7 +443,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 }
             }
         });
-        if self.setup.verify && self.events.is_multiple_of(EVENTS_PER_VERIFICATION) {
+        if self.run.verify && self.events.is_multiple_of(EVENTS_PER_VERIFICATION) {
             self.verify(id);
         }
     }

@@ -6,11 +6,12 @@ use super::World;
 use super::clients::Client;
 use crate::actor::Actor;
 use crate::collections::ChunkSet;
+use crate::description::RunDescription;
 use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::random::{Permutation, RandomStreams};
 use crate::schedule::{Event, Schedule};
-use crate::setup::{PlannedOperation, Setup};
+use crate::setup::PlannedOperation;
 use crate::time::Nanos;
 use crate::workload::{ClientOperation, ListedOperation, LoadModel, ReplicaChoice, RequestGenerator};
 
@@ -79,13 +80,13 @@ impl PopulationState {
 
 /// Creates the populations and all clients. Clients of planned operations come first.
 pub(super) fn build_populations<R>(
-    setup: &Setup,
+    run: &RunDescription,
     planned_operations: &[PlannedOperation<R>],
     streams: &RandomStreams,
     ranks: &Permutation,
 ) -> (Vec<PopulationState>, Vec<Client>) {
     let planned_clients =
-        (0..setup.clients).map(|client| Client::new(ranks.rank(setup.nodes + client), Client::NO_POPULATION, NodeId(0)));
+        (0..run.clients).map(|client| Client::new(ranks.rank(run.nodes + client), Client::NO_POPULATION, NodeId(0)));
     let mut clients: Vec<Client> = planned_clients.collect();
     // A planned client's home is the replica of its first operation. Iterate in reverse, so that the first operation wins.
     for PlannedOperation { client, to, .. } in planned_operations.iter().rev() {
@@ -93,18 +94,18 @@ pub(super) fn build_populations<R>(
     }
     let mut states: Vec<PopulationState> = Vec::new();
     let mut population_numbers = ChunkSet::new();
-    for (index, population) in (0..).zip(&setup.populations) {
+    for (index, population) in (0..).zip(&run.populations) {
         assert!(population_numbers.insert(population.number), "two populations have the number {}", population.number);
         let first_client = clients.len() as u32;
         clients.extend(
             (0..population.clients)
-                .map(|client| Client::new(ranks.rank(setup.nodes + first_client + client), index, population.home(client))),
+                .map(|client| Client::new(ranks.rank(run.nodes + first_client + client), index, population.home(client))),
         );
-        let generator = RequestGenerator::new(population, streams, setup.nodes).with_settings(setup.settings());
+        let generator = RequestGenerator::new(population, streams, run.nodes).with_settings(&run.settings);
         let limit = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
         let operations_left = limit.into_iter().chain(generator.trace.as_ref().map(|trace| u64::from(trace.row_count))).min();
-        let is_pooled = matches!(population.load_model, LoadModel::Open { .. })
-            && setup.settings().one_at_a_time.contains(&population.number);
+        let is_pooled =
+            matches!(population.load_model, LoadModel::Open { .. }) && run.settings.one_at_a_time.contains(&population.number);
         states.push(PopulationState {
             pool: is_pooled.then(|| ClientPool { idle: (first_client..clients.len() as u32).collect(), is_stalled: false }),
             generator,
@@ -179,7 +180,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let config = &state.generator.population;
         let at = self.now.0.saturating_add(wait);
         let is_done = config.operations.is_some_and(|max| self.clients[client as usize].operations_started >= max);
-        if !is_done && !state.is_trace_over() && at < config.until.0.min(self.setup.duration) {
+        if !is_done && !state.is_trace_over() && at < config.until.0.min(self.run.duration) {
             self.scheduled_operation_count += 1;
             self.schedule_client_event(client, wait, Event::NextOperation);
         }

@@ -61,12 +61,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn broadcast(&mut self, from: NodeId, depth: u16, message: &A::Message) {
-        let everyone = (0..self.setup.nodes).map(NodeId);
+        let everyone = (0..self.run.nodes).map(NodeId);
         let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(everyone, from, depth, message) };
         for to in everyone.filter(|to| *to != from && tree.parent(*to).is_none()) {
             self.record_missing_route(from, to, message);
         }
-        let recipient_count = self.setup.nodes - 1;
+        let recipient_count = self.run.nodes - 1;
         self.forward(from, from, Recipients::All(tree), depth, message.clone());
         self.notify_sends(from, message.kind(), recipient_count as usize);
     }

@@ -68,7 +68,7 @@ impl Sampler {
 impl<A: Actor, O: Observer, S> World<A, O, S> {
     /// Starts the first interval, if the run is monitored.
     pub(crate) fn start_sampling(&mut self) {
-        let (Some(monitoring), Some(_)) = (&self.setup.settings().monitoring, self.observer.ledger()) else { return };
+        let (Some(monitoring), Some(_)) = (&self.run.settings.monitoring, self.observer.ledger()) else { return };
         let interval = monitoring.interval;
         assert!(interval > 0, "the interval of monitoring must not be 0");
         let current = Sample { until: Time(interval), ..Sample::default() };
@@ -106,7 +106,7 @@ impl<A: Actor, O: Observer, S> World<A, O, S> {
         sample.observed = self.observations.take_interval();
         sample.open_operations = self.open_operation_count;
         sample.running_nodes = self.nodes.iter().filter(|node| node.status == NodeStatus::Up).count() as u32;
-        sample.inbox_len_max = (0..self.setup.nodes).map(|node| self.hosts.inbox_len(NodeId(node))).max().unwrap_or(0);
+        sample.inbox_len_max = (0..self.run.nodes).map(|node| self.hosts.inbox_len(NodeId(node))).max().unwrap_or(0);
         let until = sample.until.min(end);
         sampler.end_interval(until, ledger, &self.convergence);
         self.timeline.set_next_sample(sampler.current.until);

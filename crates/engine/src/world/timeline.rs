@@ -2,8 +2,9 @@
 //! triggers and inbox overflows add more during the run.
 
 use crate::collections::ChunkMap;
+use crate::description::RunDescription;
 use crate::id::{NodeId, OpId};
-use crate::setup::{PlannedOperation, Setup};
+use crate::setup::PlannedOperation;
 use crate::time::Time;
 
 /// An external event. The `usize` fields are indices into the setup's lists of branches, network changes and faults.
@@ -21,13 +22,13 @@ pub(crate) enum TimelineEvent {
 }
 
 /// The events known at the start of a run: faults without triggers, planned operations, network changes and branches.
-pub(super) fn planned_events<R>(setup: &Setup, operations: &[PlannedOperation<R>]) -> Vec<(Time, TimelineEvent)> {
-    let faults = setup.faults.iter().enumerate().filter(|(_, fault)| fault.trigger.is_none());
+pub(super) fn planned_events<R>(run: &RunDescription, operations: &[PlannedOperation<R>]) -> Vec<(Time, TimelineEvent)> {
+    let faults = run.faults.iter().enumerate().filter(|(_, fault)| fault.trigger.is_none());
     let faults = faults.map(|(index, fault)| (fault.at, TimelineEvent::Fault(index)));
     let operations = (0..).zip(operations).map(|(index, planned)| (planned.at, TimelineEvent::InvokeOperation(OpId(index))));
-    let changes = setup.network.changes.iter().enumerate();
+    let changes = run.network.changes.iter().enumerate();
     let changes = changes.map(|(index, change)| (change.at, TimelineEvent::NetworkChange(index)));
-    let branches = setup.settings().branches.iter().enumerate().map(|(index, branch)| (branch.at, TimelineEvent::Branch(index)));
+    let branches = run.settings.branches.iter().enumerate().map(|(index, branch)| (branch.at, TimelineEvent::Branch(index)));
     faults.chain(operations).chain(changes).chain(branches).collect()
 }
 

@@ -4,6 +4,7 @@
 
 use super::{NodeStatus, TimelineEvent, World};
 use crate::actor::{Actor, FactKind, MessageKind};
+use crate::description::RunDescription;
 use crate::fault::{Fault, TriggerEvent};
 use crate::id::NodeId;
 use crate::ledger::Observer;
@@ -11,7 +12,6 @@ use crate::nemesis::Reactor;
 use crate::outcome::FaultRecord;
 use crate::random::mix;
 use crate::schedule::Schedule;
-use crate::setup::Setup;
 use crate::trace::StateSummary;
 
 /// What waits for each action. Outer vectors are indexed by fact or message kind.
@@ -52,17 +52,17 @@ pub(super) enum NodeAction {
 impl Triggers {
     /// # Panics
     /// If a trigger names a fact or a message that the protocol does not have.
-    pub(super) fn new(setup: &Setup, message_kinds: &[MessageKind], fact_kinds: &[FactKind]) -> Triggers {
-        let (mut triggers, reactor) = (Triggers::default(), Reactor::new(setup));
+    pub(super) fn new(run: &RunDescription, message_kinds: &[MessageKind], fact_kinds: &[FactKind]) -> Triggers {
+        let (mut triggers, reactor) = (Triggers::default(), Reactor::new(run));
         let message_names: Vec<&'static str> = message_kinds.iter().map(|kind| kind.name).collect();
         let fact_names: Vec<&'static str> = fact_kinds.iter().map(|kind| kind.name).collect();
-        let faults = setup.faults.iter().enumerate();
+        let faults = run.faults.iter().enumerate();
         let faults = faults.filter_map(|(index, fault)| Some((Waiter::Fault(index), fault.trigger.as_ref()?.event)));
         let patterns = (0..).map(Waiter::Pattern).zip(reactor.iter().flat_map(|reactor| reactor.events()));
         let covered = fact_names.iter().map(|name| TriggerEvent::Fact(name));
         let covered = covered.chain(message_names.iter().map(|name| TriggerEvent::Received(name)));
         let covered = (0..).map(|number| Waiter::Coverage(mix(number, 0))).zip(covered);
-        for (waiter, event) in covered.take_while(|_| setup.settings().records_features).chain(faults).chain(patterns) {
+        for (waiter, event) in covered.take_while(|_| run.settings.records_features).chain(faults).chain(patterns) {
             match event {
                 TriggerEvent::Fact(name) => register(&mut triggers.by_fact, &fact_names, name, waiter),
                 TriggerEvent::Sent(name) => register(&mut triggers.by_sent_message, &message_names, name, waiter),
@@ -71,7 +71,7 @@ impl Triggers {
                 TriggerEvent::SyncCompleted => triggers.by_completed_sync.push(waiter),
             }
         }
-        Triggers { occurrence_counts: vec![0; setup.faults.len()], reactor, ..triggers }
+        Triggers { occurrence_counts: vec![0; run.faults.len()], reactor, ..triggers }
     }
 
     pub(super) fn has_send_triggers(&self) -> bool {
@@ -137,7 +137,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     fn count_for_fault(&mut self, index: usize, node: NodeId) {
-        let scheduled_fault = &self.setup.faults[index];
+        let scheduled_fault = &self.run.faults[index];
         let trigger = scheduled_fault.trigger.as_ref().expect("only faults with a trigger are registered");
         if self.now < scheduled_fault.at || trigger.nodes.as_ref().is_some_and(|nodes| !nodes.contains(node)) {
             return;
@@ -153,13 +153,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let reactor = self.triggers.reactor.as_mut().expect("only a reactor registers patterns");
         for fault in reactor.react(index, self.now, node, &|node| self.nodes[node.index()].status == NodeStatus::Up) {
             self.fault_records.push(FaultRecord::new(&fault));
-            self.setup.faults.push(fault);
-            self.fire(self.setup.faults.len() - 1, node);
+            self.run.faults.push(fault);
+            self.fire(self.run.faults.len() - 1, node);
         }
     }
 
     fn fire(&mut self, index: usize, node: NodeId) {
-        let scheduled_fault = &self.setup.faults[index];
+        let scheduled_fault = &self.run.faults[index];
         let delay = scheduled_fault.trigger.as_ref().map_or(0, |trigger| trigger.delay);
         // A recovery, such as a restart, runs a handler, which must not happen while another handler's effects are being applied.
         // It therefore goes through the timeline even without a delay.

@@ -196,7 +196,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 (records, damage, disk_is_new)
             }
         };
-        self.install_twin(id, A::new(id, self.setup.nodes, &self.options), records.clone());
+        self.install_twin(id, A::new(id, self.run.nodes, &self.options), records.clone());
         self.run_twin_handler(id, 0, |actor, ctx| {
             (ctx.damage, ctx.disk_is_new) = (damage, disk_is_new);
             actor.recover(ctx, &records);
@@ -262,7 +262,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn send_as_twin(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
-        assert!(to.0 < self.setup.nodes, "{from} sent a message to {to}, but there are only {} replicas", self.setup.nodes);
+        assert!(to.0 < self.run.nodes, "{from} sent a message to {to}, but there are only {} replicas", self.run.nodes);
         let Some(twin) = self.running_twin(from).map(|twin| twin.number) else { return };
         if to == from {
             self.delay_send(from, depth, 0, DelayedSend::Twin(TwinEvent::Loopback { twin, message, depth }));

@@ -38,7 +38,7 @@ impl StoredFlaws {
 
 /// The replica that leads after this many changes of the leader.
 pub(super) fn leader<A: BftActor>(step: &Step<'_, A>, turn: u32) -> NodeId {
-    NodeId((turn % step.nodes + step.first_leader.map_or(0, |node| node.0)) % step.nodes)
+    NodeId((turn % step.nodes + step.run.settings.first_leader.map_or(0, |node| node.0)) % step.nodes)
 }
 
 pub(super) fn check_requests<A: BftActor>(step: &Step<'_, A>, batch: &Batch) -> Validity {

@@ -5,10 +5,10 @@ use quorate::prelude::*;
 use quorate_engine::fault::{Behaviour, Fault};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
-use quorate_engine::setup::{Settings, Setup};
+use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::trace::TraceSelection;
-use quorate_engine::{SharedContent, erased};
+use quorate_engine::{RunDescription, SharedContent, erased};
 use quorate_testkit::script::{FaultFree, Key, ToNode, fault_at, single_node, verdict, write_at};
 use std::collections::BTreeSet;
 
@@ -109,11 +109,11 @@ fn liar(probability: f64) -> Fault {
 
 /// What node 0 sends while it falsifies every message, and the descriptions of its lies.
 fn tell_lies(is_bold: bool) -> (Vec<Received>, BTreeSet<String>) {
-    let mut settings = Settings::default();
-    settings.has_bold_lies = is_bold;
     let plain = Setup::plain(1, 3, 20 * SECOND, Distribution::Constant { ns: MILLISECOND });
-    let setup = Setup { faults: vec![fault_at(0, liar(1.0))], ..plain }.with_settings(settings);
-    let (run, trace) = erased::trace::<Node>(&setup, &(), Vec::new().into(), TraceSelection::default(), &|_| Vec::new()).unwrap();
+    let mut description = RunDescription::from(&Setup { faults: vec![fault_at(0, liar(1.0))], ..plain });
+    description.has_bold_lies = is_bold;
+    let job = erased::ErasedJob::new::<Node>(description, &(), Vec::new().into());
+    let (run, trace) = job.trace::<Node>(TraceSelection::default(), &|_| Vec::new()).unwrap();
     let lies = trace.events.iter().filter_map(|event| trace.lie(event)).map(String::from).collect();
     (run.facts.into_iter().map(|(.., fact)| fact).collect(), lies)
 }

@@ -88,7 +88,7 @@ impl Space {
                 add(Move { budget: is_timeout.then_some(TIMERS), is_urgent, ..Move::free(Input::Client(digest)) });
             }
         }
-        for id in (0..self.world.setup.nodes).map(NodeId) {
+        for id in (0..self.world.run.nodes).map(NodeId) {
             let part = self.parts.node(state[slot_of(id)]);
             if part.node.status == NodeStatus::Down {
                 if self.settings.allows_restarts {

@@ -213,7 +213,7 @@ impl Parts {
         let ChecksPart { monitor, actions, inputs, updates } = self.checks(part);
         (world.monitor, world.actions) = (monitor.clone(), actions.clone());
         witness.digest.replace(inputs.clone());
-        world.convergence = Convergence::new(world.setup.nodes, world.setup.round, ErasedActor::update_guarantee(&world.options));
+        world.convergence = Convergence::new(world.run.nodes, world.run.round, ErasedActor::update_guarantee(&world.options));
         for (operation, update) in updates {
             // An update with two operations has been reported before.
             _ = world.convergence.accept(Time::ZERO, NodeId(0), *operation, *update);

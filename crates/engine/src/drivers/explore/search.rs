@@ -33,7 +33,7 @@ const NO_PARENT: u32 = u32::MAX;
 type Flow = Result<(), SearchStop>;
 
 struct Search<'a> {
-    job: &'a ErasedJob<'a>,
+    job: &'a ErasedJob,
     bounds: SearchBounds,
     supervisor: Option<SupervisorRef>,
     space: Space,
@@ -55,9 +55,9 @@ struct Search<'a> {
     next: Vec<u32>,
 }
 
-impl ErasedJob<'_> {
+impl ErasedJob {
     #[inline(never)]
-    pub(crate) fn explore(&self, bounds: &SearchBounds) -> SearchResult {
+    pub fn explore(&self, bounds: &SearchBounds) -> SearchResult {
         let space = Space::new(self);
         let mut search = Search {
             job: self,
@@ -94,7 +94,7 @@ impl Search<'_> {
     fn add_starts(&mut self) -> Flow {
         let (bounds, settings, unstarted) = (self.bounds, &self.space.settings, self.space.world.clone());
         let budgets = [bounds.losses, bounds.duplications, bounds.crashes, settings.timers, settings.lies];
-        let count_max = if self.job.setup.settings().exploration.is_some() { COMBINATIONS_MAX } else { 1 };
+        let count_max = if self.job.run.settings.exploration.is_some() { COMBINATIONS_MAX } else { 1 };
         let mut next_script = Some(ChoiceScript::default());
         while let Some(script) = next_script.take_if(|_| self.starts.len() < count_max) {
             let mut start;

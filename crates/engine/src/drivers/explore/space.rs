@@ -74,8 +74,8 @@ pub(super) struct Space {
 }
 
 impl Space {
-    pub(super) fn new(job: &ErasedJob<'_>) -> Space {
-        let exploration = job.setup.settings().exploration.clone();
+    pub(super) fn new(job: &ErasedJob) -> Space {
+        let exploration = job.run.settings.exploration.clone();
         let is_detailed = exploration.is_some();
         let without_reductions = || Exploration { skips_idle_deliveries: false, hints: Hints::Ignore, ..Exploration::default() };
         let (mut world, witness) = (job.new_world(), Witness::default());

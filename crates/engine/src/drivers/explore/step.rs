@@ -61,10 +61,10 @@ impl fmt::Display for PathStep {
     }
 }
 
-impl ErasedJob<'_> {
+impl ErasedJob {
     /// A world whose nodes have not started.
     pub(super) fn new_world(&self) -> SearchWorld {
-        let mut world = SearchWorld::new(self.setup, &self.protocol, self.workload.clone());
+        let mut world = SearchWorld::new(self.run.clone(), &self.protocol, self.workload.clone());
         world.actions.remove_invariants();
         world.timeline.clear();
         // This creates the disks of all nodes.
@@ -150,10 +150,10 @@ impl SearchWorld {
 
     /// If the search may try lies, tells the checks which nodes are byzantine. Their messages still leave unchanged.
     fn admit_liars(&mut self) {
-        if self.setup.settings().exploration.as_ref().is_none_or(|exploration| exploration.lies == 0) {
+        if self.run.settings.exploration.as_ref().is_none_or(|exploration| exploration.lies == 0) {
             return;
         }
-        for (index, scheduled) in self.setup.faults.clone().into_iter().enumerate() {
+        for (index, scheduled) in self.run.faults.clone().into_iter().enumerate() {
             if let Fault::Byzantine(nodes, _) = scheduled.fault {
                 nodes.iter().for_each(|node| _ = self.set_byzantine(node, &Behaviour::Forging(Probability::never()), index));
             }

@@ -98,7 +98,7 @@ impl Walk {
             script,
             late_timers,
             faults: faults.collect(),
-            down: (0..world.setup.nodes).map(NodeId).filter(|id| world.nodes[id.index()].status == NodeStatus::Down).collect(),
+            down: (0..world.run.nodes).map(NodeId).filter(|id| world.nodes[id.index()].status == NodeStatus::Down).collect(),
             planned_starts: actions()
                 .filter(|(action, _)| matches!(action, Action::InvokeOperation(_)))
                 .map(|(_, at)| at)

@@ -248,7 +248,7 @@ impl Space {
 
     /// After time has passed, removes the differences between timers that are overdue.
     pub(super) fn expire_deadlines(&mut self, state: &mut [u32]) {
-        for node in (0..self.world.setup.nodes).map(NodeId) {
+        for node in (0..self.world.run.nodes).map(NodeId) {
             let outcome = self.transition(state, Input::Expire(node)).outcomes().start;
             self.outcomes[outcome].changes.iter().for_each(|&(slot, part)| state[slot as usize] = part);
         }

@@ -23,7 +23,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let Some(twin) = self.running_twin(id).filter(|_| !has_crashed) else { return };
             match effect {
                 Effect::Send(to, message) => self.send_as_twin(id, to, depth.saturating_add(1), message),
-                Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.setup.nodes).map(NodeId), depth, &message),
+                Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.run.nodes).map(NodeId), depth, &message),
                 Effect::AddRecipient(to) => _ = recipients.insert(to),
                 Effect::Multicast(message) => self.multicast_as_twin(id, std::mem::take(&mut recipients), depth, &message),
                 Effect::SetTimer(timer, low, high) => self.set_twin_timer(id, timer, low, high),

@@ -4,8 +4,7 @@
 use quorate::options::conditions::{custom, is_zero};
 use quorate::options::{Field, OptionError, OptionRules};
 use quorate::registry::Job;
-use quorate_engine::{Actor, Context};
-use std::collections::BTreeMap;
+use quorate_engine::{Actor, Context, RunDescription};
 
 const SIZE_MAX: u64 = 1_000_000;
 
@@ -43,8 +42,8 @@ impl Quorums {
         Quorums::new(|name| ctx.added_option(name))
     }
 
-    pub(super) fn of_added_options(added_options: &BTreeMap<&'static str, u64>) -> Quorums {
-        Quorums::new(|name| added_options.get(name).copied())
+    pub(super) fn of_run(run: &RunDescription) -> Quorums {
+        Quorums::new(|name| run.added_option(name))
     }
 
     pub(super) fn phase_1(self, acceptor_count: u32) -> usize {

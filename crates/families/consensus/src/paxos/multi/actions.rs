@@ -76,7 +76,7 @@ impl LeaderActions<MultiPaxos> for Claims {
             ReadMode::Log => None,
             ReadMode::Lease => Some(LeaderClaim::LatestLeader),
             ReadMode::ReadIndex => {
-                let quorum = Quorums::of_added_options(reply.added_options).phase_2(options.nodes);
+                let quorum = Quorums::of_run(reply.run).phase_2(options.nodes);
                 Some(LeaderClaim::ConfirmedBy(quorum as u32 - 1))
             }
         }

@@ -10,8 +10,7 @@ use crate::paxos::quorums::Quorums;
 use crate::{CheckResult, ensure};
 use quorate_derive::Fact;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::{Monitor, NodeId};
-use std::collections::BTreeMap;
+use quorate_engine::{Monitor, NodeId, RunDescription};
 
 /// The `scope` of every [`ProtocolStep`]: a Multi-Paxos promise covers all slots.
 pub(super) const WHOLE_LOG: u64 = 0;
@@ -65,8 +64,8 @@ impl Monitor<MultiPaxos> for Invariants {
     const PROPERTIES: &'static [&'static str] =
         &[AGREEMENT, VALIDITY, PROMISE_MONOTONE, ONE_VALUE_PER_BALLOT, STATE_MACHINE_SAFETY, BALLOT_MONOTONE];
 
-    fn start(&mut self, added_options: &BTreeMap<&'static str, u64>) {
-        self.consensus.quorums = Quorums::of_added_options(added_options);
+    fn start(&mut self, run: &RunDescription) {
+        self.consensus.quorums = Quorums::of_run(run);
     }
 
     fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> CheckResult {

@@ -12,10 +12,9 @@ use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
 use quorate_derive::Fact;
-use quorate_engine::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::{Actor, Context, Monitor, NodeId, OpId, PropertyViolation, StateSummary, Wire};
-use std::collections::{BTreeMap, VecDeque};
+use quorate_engine::{ActionCheck, Actor, Context, Monitor, NodeId, OpId, PropertyViolation, RunDescription, StateSummary, Wire};
+use std::collections::VecDeque;
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
 
@@ -83,8 +82,8 @@ pub enum Fact {
 impl Monitor<Paxos> for ConsensusMonitor {
     const PROPERTIES: &'static [&'static str] = &[AGREEMENT, VALIDITY, PROMISE_MONOTONE, ONE_VALUE_PER_BALLOT];
 
-    fn start(&mut self, added_options: &BTreeMap<&'static str, u64>) {
-        self.quorums = Quorums::of_added_options(added_options);
+    fn start(&mut self, run: &RunDescription) {
+        self.quorums = Quorums::of_run(run);
     }
 
     fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {

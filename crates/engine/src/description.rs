@@ -1,0 +1,111 @@
+//! The description of a run that the code inside works with, and its conversion from and to the released [`Setup`].
+
+use crate::fault::ScheduledFault;
+use crate::id::NodeSet;
+use crate::network::LinkTables;
+use crate::script::Script;
+use crate::setup::{ClockGroup, DiskGroup, HostGroup, Network, Population, Settings, Setup, StopCondition, TieBreak};
+use crate::time::Nanos;
+use std::sync::Arc;
+
+/// All that the engine knows about a run, apart from the protocol's actor, options and workload. Unlike [`Setup`], which documents
+/// the fields that both have, this type can grow.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct RunDescription {
+    pub seed: u64,
+    pub nodes: u32,
+    pub clients: u32,
+    pub populations: Vec<Population>,
+    pub duration: Nanos,
+    pub until: StopCondition,
+    pub ties: TieBreak,
+    /// Carries no settings.
+    pub network: Network,
+    pub hosts: Vec<HostGroup>,
+    pub disks: Vec<DiskGroup>,
+    pub clocks: Vec<ClockGroup>,
+    pub faults: Vec<ScheduledFault>,
+    pub script: Arc<Script>,
+    pub records: bool,
+    pub round: Nanos,
+    pub verify: bool,
+    /// The further settings that a [`Setup`] can carry. It has no place for the fields below, which follow from the protocol.
+    pub settings: Arc<Settings>,
+    /// The name of the protocol's variant with a deliberate bug, if the run has one.
+    pub planted_mistake: Option<&'static str>,
+    /// Whether [falsifying](crate::fault::Behaviour::falsifying) nodes also send huge numbers, nodes that do not exist, and values
+    /// of unrelated fields. These could make a protocol that trusts its peers allocate or loop without bound.
+    pub has_bold_lies: bool,
+}
+
+impl RunDescription {
+    /// See [`crate::Context::added_option`].
+    pub fn added_option(&self, name: &str) -> Option<u64> {
+        if self.planted_mistake == Some(name) { Some(1) } else { self.settings.added_options.get(name).copied() }
+    }
+
+    pub fn settings_mut(&mut self) -> &mut Settings {
+        Arc::make_mut(&mut self.settings)
+    }
+
+    /// The faults that the run would have with only its first `branch_count` branches.
+    pub(crate) fn faults_with_branches(&self, branch_count: usize) -> &[ScheduledFault] {
+        self.settings.faults_before_branches.get(branch_count).unwrap_or(&self.faults)
+    }
+
+    /// All sets of replicas that the description names, except in faults and network changes.
+    pub(crate) fn node_sets(&self) -> impl Iterator<Item = &NodeSet> {
+        let clocks_and_hosts = self.clocks.iter().map(|clocks| &clocks.nodes).chain(self.hosts.iter().map(|hosts| &hosts.nodes));
+        let disks = self.disks.iter().map(|disks| &disks.nodes);
+        let homes = self.populations.iter().map(|population| &population.homes);
+        let roles_and_contacts = self.settings.roles.iter().map(|(_, nodes)| nodes).chain(&self.settings.contacts);
+        clocks_and_hosts.chain(disks).chain(&self.network.sites.members).chain(homes).chain(roles_and_contacts)
+    }
+}
+
+/// Declares both conversions, given the fields that the types share.
+macro_rules! convert_fields {
+    ($($field:ident)*) => {
+        impl From<&Setup> for RunDescription {
+            fn from(setup: &Setup) -> RunDescription {
+                let Setup { mut network, $($field),* } = setup.clone();
+                let settings = std::mem::take(&mut network.prepared.settings);
+                RunDescription { network, settings, planted_mistake: None, has_bold_lies: false, $($field),* }
+            }
+        }
+
+        impl From<RunDescription> for Setup {
+            fn from(mut run: RunDescription) -> Setup {
+                run.network.prepared.settings = run.settings;
+                Setup { network: run.network, $($field: run.$field),* }
+            }
+        }
+    };
+}
+convert_fields!(seed nodes clients populations duration until ties hosts disks clocks faults script records round verify);
+
+/// The type of [`Network::prepared`]: the only part of a [`Setup`] with private fields, and so the only one that can grow.
+#[derive(Clone, PartialEq, Default, Debug)]
+pub struct SetupExtension {
+    /// Takes the settings across the released signatures. Only this file reads the field.
+    settings: Arc<Settings>,
+    pub(crate) link_tables: LinkTables,
+}
+
+impl Network {
+    pub fn settings(&self) -> &Settings {
+        &self.prepared.settings
+    }
+
+    #[doc(hidden)]
+    pub fn settings_mut(&mut self) -> &mut Settings {
+        Arc::make_mut(&mut self.prepared.settings)
+    }
+
+    #[must_use]
+    pub fn with_settings(mut self, settings: Settings) -> Network {
+        self.prepared.settings = Arc::new(settings);
+        self
+    }
+}
