@@ -37,7 +37,8 @@ pub fn bodies(options: &Values) -> Vec<serde_json::Value> {
     }
 }
 
-/// The [`crate::options::OptionError::field`] of an error that is the machine's fault, not the scenario's.
+/// The [`crate::options::OptionError::field`] of an error that is the machine's fault, not the scenario's. The released
+/// [`crate::registry::JobError`] cannot get a variant for it.
 pub const MACHINE: &str = "the machine";
 
 pub fn is_hosted(protocol: &Protocol) -> bool {

@@ -1,5 +1,6 @@
 //! What the nodes of one run share. Processes can be neither cloned nor compared, so they live here and not in the actors.
 
+use crate::abort::{Abort, machine_error};
 use crate::envelope::excerpt;
 use crate::folders::Folders;
 use crate::integration::Test;
@@ -7,7 +8,7 @@ use crate::judge::format_time;
 use crate::logging::print_note;
 use crate::node::Life;
 use crate::node::start_up::StartUp;
-use crate::options::{Options, invalid};
+use crate::options::Options;
 use crate::own::Probing;
 use crate::records::Records;
 use crate::services::Services;
@@ -17,10 +18,9 @@ use quorate_engine::fault::{Fault, TriggerEvent};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::setup::Setup;
 use quorate_engine::{MessageKind, NodeId, Time};
-use quorate_harness::hosted::{self, MACHINE};
-use quorate_harness::options::OptionError;
+use quorate_harness::hosted;
 use std::cell::{Cell, OnceCell, RefCell};
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -45,7 +45,7 @@ pub(crate) struct Shared {
     /// The real time after which to say how far the run is.
     next_progress: Cell<Duration>,
     /// Empty until a node starts. Follows `state`, so that the processes end before their folders are removed.
-    site: OnceCell<Result<Site, OptionError>>,
+    site: OnceCell<Result<Site, Abort>>,
 }
 
 /// What the processes of a run need of the machine.
@@ -70,8 +70,7 @@ pub(crate) struct State {
     pub(crate) tests: Vec<Test>,
     /// The number of lines that all nodes have been given.
     pub(crate) input_count: u64,
-    /// The reason why the run has no result, other than a fault of the program.
-    pub(crate) error: Option<OptionError>,
+    pub(crate) error: Option<Abort>,
 }
 
 impl Shared {
@@ -114,17 +113,16 @@ impl Shared {
         }
     }
 
-    fn site(&self) -> Result<&Site, OptionError> {
+    fn site(&self) -> Result<&Site, Abort> {
         let create = || {
             let folders = Folders::create().map_err(|error| {
-                invalid(
-                    MACHINE,
-                    format!("cannot create a folder for the nodes: {error}; set TMPDIR to a folder that can be written"),
-                )
+                Abort::Machine(format!(
+                    "cannot create a folder for the nodes: {error}; set TMPDIR to a folder that can be written"
+                ))
             })?;
             Ok(Site { origin: Instant::now(), folders })
         };
-        self.site.get_or_init(create).as_ref().map_err(OptionError::clone)
+        self.site.get_or_init(create).as_ref().map_err(Abort::clone)
     }
 
     /// A storm of messages makes a run look stuck. This says on standard error what the nodes do, at doubling intervals.
@@ -146,24 +144,20 @@ impl Shared {
         &self.options.node_names[node.index()]
     }
 
-    pub(crate) fn origin(&self) -> Result<Instant, OptionError> {
+    pub(crate) fn origin(&self) -> Result<Instant, Abort> {
         Ok(self.site()?.origin)
     }
 
-    pub(crate) fn folder(&self, node: NodeId) -> Result<PathBuf, OptionError> {
+    pub(crate) fn folder(&self, node: NodeId) -> Result<PathBuf, Abort> {
         Ok(self.site()?.folders.path().join(node.to_string()))
     }
 
-    pub(crate) fn erase_folder(&self, node: NodeId) -> Result<(), OptionError> {
+    pub(crate) fn erase_folder(&self, node: NodeId) -> Result<(), Abort> {
         match std::fs::remove_dir_all(self.folder(node)?) {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(machine_error(node, &error)),
             _ => Ok(()),
         }
     }
-}
-
-pub(crate) fn machine_error(node: NodeId, error: &io::Error) -> OptionError {
-    invalid(MACHINE, format!("cannot run the process of {node}: {error}"))
 }
 
 /// The kinds of message of a run: the values of `type`, in the order in which they first occur.

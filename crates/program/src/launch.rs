@@ -1,20 +1,20 @@
 //! Starts the programs of a node in its folder.
 
-use crate::cluster::{Shared, machine_error};
+use crate::abort::{Abort, machine_error};
+use crate::cluster::Shared;
 use crate::command::Command;
 use crate::integration::Test;
 use crate::options::invalid;
 use crate::roles::{Words, address_of, expand};
 use quorate_engine::NodeId;
 use quorate_engine::random::{Purpose, RandomStreams};
-use quorate_harness::options::OptionError;
 use quorate_host::{Launch, MachineLaunch, Process};
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
 impl Shared {
-    pub(crate) fn start_process(&self, node: NodeId, restarts: u32, all_tests: &[Test]) -> Result<Box<dyn Process>, OptionError> {
+    pub(crate) fn start_process(&self, node: NodeId, restarts: u32, all_tests: &[Test]) -> Result<Box<dyn Process>, Abort> {
         let (options, duties, folder) = (&self.options, &self.options.duties[node.index()], self.folder(node)?);
         // No other draw of this stream uses a lane.
         let seed =
@@ -25,7 +25,7 @@ impl Shared {
                 || Command::resolve(&expanded(program), &options.folder, &expanded(&duties.environment), &duties.files.words);
             let command =
                 (!program.words.is_empty()).then(resolve).transpose().map_err(|reason| invalid(program.option, reason))?;
-            Ok(command.map(|Command { program, arguments, environment }| Launch {
+            Ok::<_, Abort>(command.map(|Command { program, arguments, environment }| Launch {
                 program,
                 arguments,
                 environment,
@@ -70,7 +70,7 @@ impl Shared {
         }
     }
 
-    fn create_folder(&self, node: NodeId, folder: &Path) -> Result<(), OptionError> {
+    fn create_folder(&self, node: NodeId, folder: &Path) -> Result<(), Abort> {
         let files = &self.options.duties[node.index()].files;
         fs::create_dir_all(folder).map_err(|error| machine_error(node, &error))?;
         for name in &files.words {
@@ -86,9 +86,9 @@ impl Shared {
     }
 }
 
-fn start_error(node: NodeId, program: &Words, error: &io::Error) -> OptionError {
+fn start_error(node: NodeId, program: &Words, error: &io::Error) -> Abort {
     const ENOEXEC: i32 = 8;
-    let cannot_start = |reason: &str| invalid(program.option, format!("cannot start {}: {reason}", program.words[0]));
+    let cannot_start = |reason: &str| invalid(program.option, format!("cannot start {}: {reason}", program.words[0])).into();
     match error.kind() {
         ErrorKind::NotFound => {
             cannot_start("the interpreter that it names is missing; check its #! line, and that its lines end in LF")

@@ -8,6 +8,7 @@
 //!
 //! Not a stable interface.
 
+mod abort;
 mod cluster;
 mod command;
 mod envelope;

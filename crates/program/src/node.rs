@@ -7,7 +7,8 @@ mod messages;
 mod records;
 pub(crate) mod start_up;
 
-use crate::cluster::{Shared, State, machine_error};
+use crate::abort::{Abort, machine_error};
+use crate::cluster::{Shared, State};
 use crate::envelope::excerpt;
 use crate::events::{ConductMonitor, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, NodeTimer, Packet, YIELDS};
 use crate::logging::{Logging, log};
@@ -20,7 +21,6 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND, format_duration};
 use quorate_engine::{Actor, ClientStep, Context, MessageKind, NodeId, OpId, PropertyViolation};
 use quorate_harness::hosted::COMMAND;
-use quorate_harness::options::OptionError;
 use quorate_harness::registry::CheckInfo;
 use quorate_host::{Clocks, Lacking, Next, Process, Slice};
 use start_up::Phase;
@@ -110,7 +110,7 @@ impl Life {
 /// Why a run ends early.
 enum Stop {
     Violation(CheckInfo, String),
-    Error(OptionError),
+    Error(Abort),
 }
 
 /// The parts of the run that a handler works with.
@@ -137,7 +137,10 @@ fn handle(ctx: &mut Context<'_, Node>, handle: impl FnOnce(&mut Handler<'_, '_>)
         }
         Err(Stop::Violation(check, words)) => (check.name, format!("{} {words}", shared.name(node))),
         // A violation is the actor's only way to end the run. The error replaces the report.
-        Err(Stop::Error(error)) => (KEEPS_RUNNING.name, state.error.get_or_insert(error).message.clone()),
+        Err(Stop::Error(error)) => {
+            state.error.get_or_insert(error);
+            (KEEPS_RUNNING.name, String::new())
+        }
     };
     ctx.fact(NodeFact::Broke(PropertyViolation { property, evidence }));
 }
@@ -207,7 +210,7 @@ impl Actor for Node {
             if !handler.shared.options.has_command(node) {
                 let remedy = "name the nodes that have one in contacts under [workload], and in from";
                 let message = format!("{} gets a request, but has no command to answer it; {remedy}", handler.shared.name(node));
-                return Err(Stop::Error(invalid(handler.shared.options.duties[node.index()].command.option, message)));
+                return Err(Stop::Error(invalid(handler.shared.options.duties[node.index()].command.option, message).into()));
             }
             handler.receive_request(operation, request);
             Ok(())
@@ -401,7 +404,7 @@ impl Handler<'_, '_> {
             }
             Next::Unsupported(words) => {
                 let remedy = if shared.options.has_machines { "" } else { "; --real-time or real-time = true runs it freely" };
-                return Err(Stop::Error(invalid(COMMAND, format!("{name} {words}{remedy}"))));
+                return Err(Stop::Error(invalid(COMMAND, format!("{name} {words}{remedy}")).into()));
             }
             Next::Sleeps(time) if time > self.now => self.wake_at(time),
             Next::Sleeps(_) | Next::Busy => self.life.has_work = true,

@@ -194,7 +194,7 @@ impl Options {
             duties,
             roles: job.setup.settings().roles.clone(),
             has_machines,
-            wants_records: crate::records::is_wanted(job),
+            wants_records: false,
             restart_after: Some(values.duration("restart-after")).filter(|delay| *delay > 0),
             folder: values.text(FOLDER),
             workload: values.choice(WORKLOAD),

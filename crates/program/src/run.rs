@@ -1,5 +1,6 @@
 //! The entry of the registry: validates a job, simulates it, and builds its report.
 
+use crate::abort::{Abort, repeat_if_wanted};
 use crate::cluster::Shared;
 use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, WELL_FORMED, YIELDS};
 use crate::integration::{Test, await_triggered_faults, judge_tests};
@@ -7,7 +8,6 @@ use crate::judge::{self, format_time, separate_sessions, unjudged_checks};
 use crate::node::Node;
 use crate::options::{FIELDS, Options, declare_rules, invalid};
 use crate::own::{self, OWN};
-use crate::records::repeat_if_wanted;
 use crate::trace::{add_clocks, describe_operations, rewrite, with_room_for_logs};
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
@@ -48,13 +48,13 @@ pub static PROTOCOLS: [Protocol; 1] = [Protocol {
     facts: NodeFact::KINDS,
     metrics: &judge::METRICS,
     scenarios: &[],
-    run: |job| repeat_if_wanted(job, run),
+    run: |job| repeat_if_wanted(|wants_records| run(job, wants_records)),
     explore: |_, _| Err(NOT_COPYABLE),
     replay: |job| {
         extension::answer(job, judge::CASES, declare_rules);
         Err(NOT_COPYABLE)
     },
-    trace: |job, selection| repeat_if_wanted(job, |job| trace(job, selection.clone())),
+    trace: |job, selection| repeat_if_wanted(|wants_records| trace(job, wants_records, selection.clone())),
     laws: None,
 }];
 
@@ -65,21 +65,21 @@ pub fn allow_programs() {
     IS_ALLOWED.store(true, Ordering::Relaxed);
 }
 
-fn run(job: &Job<'_>) -> Result<Report, JobError> {
+fn run(job: &Job<'_>, wants_records: bool) -> Result<Report, Abort> {
     let job = &Job { setup: &with_preset(job)?, ..*job };
-    let (shared, workload) = prepare(job, false)?;
-    await_triggered_faults(job.setup, &shared, || prepare(job, false))?;
-    let run = simulate::simulate::<Node>(job.setup, &shared, workload).map_err(JobError::Run)?;
+    let (shared, workload) = prepare(job, wants_records, false)?;
+    await_triggered_faults(job.setup, &shared, || prepare(job, wants_records, false))?;
+    let run = simulate::simulate::<Node>(job.setup, &shared, workload)?;
     report(job, &shared, run)
 }
 
-fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
+fn trace(job: &Job<'_>, wants_records: bool, selection: TraceSelection) -> Result<(Report, Trace), Abort> {
     let job = &Job { setup: &with_preset(job)?, ..*job };
-    let (shared, workload) = prepare(job, true)?;
-    await_triggered_faults(job.setup, &shared, || prepare(job, false))?;
+    let (shared, workload) = prepare(job, wants_records, true)?;
+    await_triggered_faults(job.setup, &shared, || prepare(job, wants_records, false))?;
     let describe = |calls: &[_]| describe_operations(shared.options.workload, calls);
     let recorded = with_room_for_logs(&selection);
-    let (run, mut trace) = simulate::trace::<Node>(job.setup, &shared, workload, recorded, describe).map_err(JobError::Run)?;
+    let (run, mut trace) = simulate::trace::<Node>(job.setup, &shared, workload, recorded, describe)?;
     let report = report(job, &shared, run)?;
     rewrite(&mut trace, &shared, &report.outcome, selection);
     add_clocks(&mut trace, job.setup);
@@ -87,35 +87,32 @@ fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), Jo
 }
 
 /// The job's setup with the faults of the nemesis's preset. A program declares no messages, so only its facts trigger faults.
-fn with_preset(job: &Job<'_>) -> Result<Setup, JobError> {
-    let is_real_time = Options::of_job(job).map_err(JobError::Options)?.is_real_time;
+fn with_preset(job: &Job<'_>) -> Result<Setup, Abort> {
+    let is_real_time = Options::of_job(job)?.is_real_time;
     let model =
         if is_real_time { FaultModel::CRASH_RECOVERY.without(FaultClass::ClockJumps) } else { FaultModel::CRASH_RECOVERY };
     Ok(expand_preset(job.setup, ProtocolProfile::new(NodeFact::KINDS, &[], false, model)).unwrap_or_else(|| job.setup.clone()))
 }
 
-fn prepare(job: &Job<'_>, is_traced: bool) -> Result<(Rc<Shared>, Workload<Request>), JobError> {
-    let options = Options::of_job(job).map_err(JobError::Options)?;
-    refuse_settings(job, &options).map_err(JobError::Options)?;
+fn prepare(job: &Job<'_>, wants_records: bool, is_traced: bool) -> Result<(Rc<Shared>, Workload<Request>), Abort> {
+    let options = Options { wants_records, ..Options::of_job(job)? };
+    refuse_settings(job, &options)?;
     let (name, operations) = (options.workload, options.operations.clone());
     let to_request = move |number, operation: &_| match operations.refusal(operation) {
         Some(reason) => Err(reason),
         None => workloads::request(name, number, operation),
     };
-    let workload = build_workload(job, Box::new(to_request))?;
+    let workload = build_workload(job, Box::new(to_request)).map_err(Abort::Job)?;
     // A run that only validates the scenario ends before any node starts.
     let starts_programs = job.setup.duration > 1;
     if starts_programs && !IS_ALLOWED.load(Ordering::Relaxed) {
-        return Err(JobError::Options(invalid(
-            COMMAND,
-            "this scenario starts a program; if you trust it, pass --allow-programs",
-        )));
+        return Err(invalid(COMMAND, "this scenario starts a program; if you trust it, pass --allow-programs").into());
     }
     let clients = Clients::new(&options, job);
     let shared = Rc::new(Shared::new(options, clients, job.setup, is_traced));
-    shared.state.borrow_mut().tests = Test::all_of_job(job).map_err(JobError::Options)?;
+    shared.state.borrow_mut().tests = Test::all_of_job(job)?;
     if starts_programs && shared.options.start_spread > 0 {
-        crate::node::start_up::simulate(job.setup, &shared).map_err(JobError::Run)?;
+        crate::node::start_up::simulate(job.setup, &shared)?;
     }
     Ok((shared, workload))
 }
@@ -186,11 +183,11 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
     Ok(())
 }
 
-fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, JobError> {
+fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, Abort> {
     let Run { mut outcome, replicas, answers: calls, facts, depths, monitor } = run;
     let state = &mut *shared.state.borrow_mut();
     if let Some(error) = state.error.take() {
-        return Err(JobError::Options(error));
+        return Err(error);
     }
     outcome.ledger.replace_kinds(state.kinds.all());
     let view = RunView {
@@ -223,8 +220,7 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         true => (run.checks(), run.metrics(state.clients.message_count), run.convergence()),
         false => (unjudged_checks(options.workload), Vec::new(), None),
     };
-    let own::Judgement { findings, convergence: probed, evidence } =
-        own::judge(job, shared, &run, &facts).map_err(JobError::Options)?;
+    let own::Judgement { findings, convergence: probed, evidence } = own::judge(job, shared, &run, &facts)?;
     let convergence = if options.operations.probes.is_empty() { convergence } else { probed };
     outcome.convergence.replicated = false;
     outcome.messages_to_convergence = None;

@@ -2,7 +2,8 @@
 //! the scenario does not change a run.
 
 use super::{CLIENT, Test, tables};
-use crate::cluster::{Shared, machine_error};
+use crate::abort::{Abort, machine_error};
+use crate::cluster::Shared;
 use crate::command::Command;
 use crate::folders::PREFIX;
 use crate::options::invalid;
@@ -10,7 +11,7 @@ use crate::roles::{FILES, Words};
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::random::{Purpose, RandomStreams};
-use quorate_harness::options::{OptionError, Values};
+use quorate_harness::options::Values;
 use quorate_host::{Launch, TestLaunch};
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
@@ -60,17 +61,17 @@ pub fn files_of_tests(options: &Values, folder: &Path) -> Vec<PathBuf> {
 }
 
 impl Shared {
-    pub(crate) fn test_folder(&self, id: usize) -> Result<PathBuf, OptionError> {
+    pub(crate) fn test_folder(&self, id: usize) -> Result<PathBuf, Abort> {
         Ok(self.folder(NodeId(0))?.with_file_name(format!("test-{id}")))
     }
 
     /// The tests that the node has yet to start.
-    pub(crate) fn launch_tests(&self, tests: &[Test], node: NodeId) -> Result<Vec<TestLaunch>, OptionError> {
+    pub(crate) fn launch_tests(&self, tests: &[Test], node: NodeId) -> Result<Vec<TestLaunch>, Abort> {
         let is_due = |(_, test): &(usize, &Test)| test.node == node && test.progress.started.is_none();
         tests.iter().enumerate().filter(is_due).map(|(id, test)| self.launch_test(id, test)).collect()
     }
 
-    fn launch_test(&self, id: usize, test: &Test) -> Result<TestLaunch, OptionError> {
+    fn launch_test(&self, id: usize, test: &Test) -> Result<TestLaunch, Abort> {
         let expanded = |list: &Words| list.words.iter().map(|word| self.expand(word, test.node)).collect::<Vec<_>>();
         let (client, source) = (expanded(&test.client), Path::new(&self.options.folder));
         let copied: Vec<String> = named_paths(&client, source).chain(&test.files.words).cloned().collect();
@@ -88,7 +89,7 @@ impl Shared {
     }
 
     /// Returns the originals.
-    fn copy_files(&self, test: &Test, paths: &[String], folder: &Path) -> Result<Vec<PathBuf>, OptionError> {
+    fn copy_files(&self, test: &Test, paths: &[String], folder: &Path) -> Result<Vec<PathBuf>, Abort> {
         let (source, mut found) = (Path::new(&self.options.folder), ChunkSet::new());
         for path in paths {
             list(source, Path::new(path), &mut found).map_err(|error| {

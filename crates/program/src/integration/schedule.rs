@@ -1,13 +1,13 @@
 //! Decides when a test starts, and on which node.
 
 use super::Test;
+use crate::abort::Abort;
 use crate::cluster::Shared;
 use crate::node::Node;
 use crate::workloads::Request;
 use quorate_engine::fault::{Fault, absent_at_start};
 use quorate_engine::setup::{Setup, Workload};
 use quorate_engine::{NodeId, Time, simulate};
-use quorate_harness::registry::JobError;
 use std::cmp::Reverse;
 use std::rc::Rc;
 
@@ -51,8 +51,8 @@ fn runs_until(node: NodeId, mut is_down: bool, faults: &[(Time, Fault)], start: 
 pub(crate) fn await_triggered_faults(
     setup: &Setup,
     shared: &Shared,
-    prepare: impl FnOnce() -> Result<(Rc<Shared>, Workload<Request>), JobError>,
-) -> Result<(), JobError> {
+    prepare: impl FnOnce() -> Result<(Rc<Shared>, Workload<Request>), Abort>,
+) -> Result<(), Abort> {
     let has_triggers = setup.faults.iter().any(|planned| planned.trigger.is_some() || planned.target.is_some())
         || setup.settings().nemesis.as_ref().is_some_and(|nemesis| !nemesis.kinds.is_empty());
     let tests = &mut shared.state.borrow_mut().tests;
@@ -63,7 +63,7 @@ pub(crate) fn await_triggered_faults(
     for test in trial.state.borrow_mut().tests.iter_mut().filter(|test| test.after_faults.is_some()) {
         test.start = u64::MAX;
     }
-    let outcome = simulate::simulate::<Node>(setup, &trial, workload).map_err(JobError::Run)?.outcome;
+    let outcome = simulate::simulate::<Node>(setup, &trial, workload)?.outcome;
     for test in tests.iter_mut().filter(|test| test.after_faults.is_some()) {
         test.schedule(setup, outcome.faults().changes(), outcome.faults().calm_since());
     }

@@ -37,7 +37,7 @@ impl Handler<'_, '_> {
                 return Err(Stop::Violation(YIELDS, format!("runs the test {name}, which {words}{}", progress.quote())));
             }
             Some(TestEnd::Unsupported(words)) => {
-                return Err(Stop::Error(invalid(test.client.option, format!("the test {words}"))));
+                return Err(Stop::Error(invalid(test.client.option, format!("the test {words}")).into()));
             }
         };
         self.ctx.fact(NodeFact::Noted(format!("{result} the test {name}")));

@@ -1,7 +1,7 @@
 //! Passes the records of a slice on. Unlike output, they count as soon as the slice has run, so that no crash can lose them.
 
 use super::{Handler, Stop};
-use crate::cluster::machine_error;
+use crate::abort::machine_error;
 use crate::envelope::excerpt;
 use crate::events::{NodeFact, WELL_FORMED};
 use crate::records::{Remark, real_file};
@@ -13,7 +13,8 @@ impl Handler<'_, '_> {
         let (shared, node, restarts) = (self.shared, self.ctx.node(), self.ctx.restarts());
         shared.records.add_sources(records.sources).map_err(Stop::Error)?;
         if shared.options.is_real_time {
-            let bytes = self.life.records.read_real_file(|| real_file(shared, node, restarts));
+            let folder = shared.folder(node).map_err(Stop::Error)?;
+            let bytes = self.life.records.read_real_file(|| real_file(&folder, restarts));
             records.writes.push((0, bytes.map_err(|error| Stop::Error(machine_error(node, &error)))?));
         }
         let malformed = |problem: &str, record: &str| {

@@ -1,10 +1,10 @@
 //! Runs a command that judges the history. It is an ordinary process, outside the simulation.
 
+use crate::abort::Abort;
 use crate::cluster::Shared;
 use crate::command::Command;
 use crate::envelope::shorten;
-use crate::options::invalid;
-use quorate_harness::hosted::{CHECK, COMMAND, MACHINE};
+use quorate_harness::hosted::{CHECK, COMMAND};
 use quorate_harness::judge::Finding;
 use quorate_harness::options::OptionError;
 use serde_json::Value;
@@ -20,9 +20,9 @@ const QUOTED_LINES_MAX: usize = 12;
 const LINE_LENGTH_MAX: usize = 1_000;
 const READ_BYTES_MAX: u64 = 1 << 16;
 
-pub(super) fn run(shared: &Shared, name: &str, words: &[String], entries: &[Value]) -> Result<Finding, OptionError> {
+pub(super) fn run(shared: &Shared, name: &str, words: &[String], entries: &[Value]) -> Result<Finding, Abort> {
     let cannot_start = |reason: String| OptionError::at(&format!("{CHECK}.{name}.{COMMAND}"), reason);
-    let machine = |error: io::Error| invalid(MACHINE, format!("cannot run the check {name}: {error}"));
+    let machine = |error: io::Error| Abort::Machine(format!("cannot run the check {name}: {error}"));
     let options = &shared.options;
     let command = Command::resolve(words, &options.folder, &options.environment, &[]).map_err(cannot_start)?;
     let folder = tempfile::tempdir().map_err(machine)?;

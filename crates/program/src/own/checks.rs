@@ -3,6 +3,7 @@
 use super::expression::{Expression, Failure};
 use super::operations::{Operations, is_generated};
 use super::{checker, history};
+use crate::abort::Abort;
 use crate::cluster::Shared;
 use crate::judge::Run;
 use crate::options::FIELDS;
@@ -70,7 +71,7 @@ impl OwnCheck {
     }
 
     /// `entries` is the result of [`history::entries`].
-    pub(crate) fn judge(&self, shared: &Shared, run: &Run<'_>, entries: &[Value]) -> Result<Finding, OptionError> {
+    pub(crate) fn judge(&self, shared: &Shared, run: &Run<'_>, entries: &[Value]) -> Result<Finding, Abort> {
         let expression = match &self.form {
             Form::Expression(expression) => expression,
             Form::Command(words) => {

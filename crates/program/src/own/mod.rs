@@ -8,6 +8,7 @@ mod history;
 mod operations;
 mod template;
 
+use crate::abort::Abort;
 use crate::cluster::Shared;
 use crate::events::NodeFact;
 use crate::judge::Run;
@@ -19,7 +20,6 @@ use quorate_engine::convergence::ConvergenceOutcome;
 use quorate_engine::{NodeId, Time};
 use quorate_harness::hosted::BODIES;
 use quorate_harness::judge::Finding;
-use quorate_harness::options::OptionError;
 use quorate_harness::registry::{Job, ReportDetail};
 use serde_json::{Value, json};
 
@@ -38,7 +38,7 @@ pub(crate) fn judge(
     shared: &Shared,
     run: &Run<'_>,
     facts: &[(Time, NodeId, NodeFact)],
-) -> Result<Judgement, OptionError> {
+) -> Result<Judgement, Abort> {
     let options = &shared.options;
     let keeps_history = job.keep >= ReportDetail::History && options.workload == OWN;
     let entries = if keeps_history || !options.checks.is_empty() { history::entries(run) } else { Vec::new() };

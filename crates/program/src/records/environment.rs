@@ -4,14 +4,13 @@
 //! such a script or by starting an SDK. The run then begins again. No run learns from another, so a seed has one result.
 
 use super::Records;
-use crate::cluster::{Shared, machine_error};
+use crate::abort::{Abort, machine_error};
+use crate::cluster::Shared;
 use crate::logging::print_note;
-use crate::options::{Options, invalid};
+use crate::options::Options;
 use memchr::memmem;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkMap;
-use quorate_harness::options::{OptionError, Value};
-use quorate_harness::registry::{Job, JobError};
 use quorate_host::Launch;
 use quorate_host::records::{FALLBACK_FILE, FILE, SDK_LIBRARY};
 use std::ffi::OsString;
@@ -27,38 +26,18 @@ const FILE_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 const FOLDER_VARIABLE: &str = "ANTITHESIS_OUTPUT_DIR";
 const PYTHON_IMPORTS: [&str; 2] = ["import antithesis", "from antithesis"];
 
-/// The field of the error that ends a first attempt, and the entry in the options of the second. It is no option.
-const WANTED: &str = "the records";
-
 /// Larger files are not searched.
 const SEARCHED_BYTES_MAX: u64 = 256 << 20;
 
-/// Runs a job, and runs it again with records if a program turns out to want them.
-pub(crate) fn repeat_if_wanted<T>(job: &Job<'_>, run: impl Fn(&Job<'_>) -> Result<T, JobError>) -> Result<T, JobError> {
-    match run(job) {
-        Err(JobError::Options(error)) if error.field == WANTED => {
-            let mut options = job.options.clone();
-            options.set(WANTED, Value::Flag(true));
-            run(&Job { options: &options, ..*job })
-        }
-        result => result,
-    }
-}
-
-/// Whether this is the second attempt of [`repeat_if_wanted`].
-pub(crate) fn is_wanted(job: &Job<'_>) -> bool {
-    job.options.get(WANTED).is_some()
-}
-
 impl Records {
     /// Adds the variables to the environment of a program that is about to start.
-    pub(crate) fn offer(&self, shared: &Shared, node: NodeId, restarts: u32, launch: &mut Launch) -> Result<(), OptionError> {
+    pub(crate) fn offer(&self, shared: &Shared, node: NodeId, restarts: u32, launch: &mut Launch) -> Result<(), Abort> {
         let (options, collected) = (&shared.options, &mut *self.0.borrow_mut());
         let has_sign = || [FILE_VARIABLE, FOLDER_VARIABLE].iter().chain(&PYTHON_IMPORTS).any(|text| is_named(options, text));
         if !*collected.is_offered.get_or_insert_with(|| options.wants_records || options.is_real_time || has_sign()) {
             return Ok(());
         }
-        let real_file = || real_file(shared, node, restarts).map_err(|error| machine_error(node, &error));
+        let real_file = || real_file(&shared.folder(node)?, restarts).map_err(|error| machine_error(node, &error));
         let mut variables = vec![(FILE_VARIABLE, if options.is_real_time { real_file()? } else { FILE.into() })];
         if is_named(options, FOLDER_VARIABLE) {
             variables.extend(real_file()?.parent().map(|folder| (FOLDER_VARIABLE, folder.into())));
@@ -81,14 +60,14 @@ impl Records {
         Ok(())
     }
 
-    /// Takes note of the files that programs have looked up. Fails with [`WANTED`] if the run must begin again.
-    pub(crate) fn add_sources(&self, sources: Vec<String>) -> Result<(), OptionError> {
+    /// Takes note of the files that programs have looked up.
+    pub(crate) fn add_sources(&self, sources: Vec<String>) -> Result<(), Abort> {
         let collected = &mut *self.0.borrow_mut();
         for path in sources.into_iter().map(PathBuf::from) {
             let is_new = collected.scripts.insert(path.clone());
             if is_new && collected.is_offered != Some(true) && (path == Path::new(SDK_LIBRARY) || contains(&path, FILE_VARIABLE))
             {
-                return Err(invalid(WANTED, "a program wants to write records"));
+                return Err(Abort::WantsRecords);
             }
         }
         Ok(())
@@ -97,9 +76,8 @@ impl Records {
 
 /// Creates the file that takes the records of one life of a node in real time. It lies beside the nodes' folders, where no fault
 /// of a disk reaches it.
-pub(crate) fn real_file(shared: &Shared, node: NodeId, restarts: u32) -> io::Result<PathBuf> {
-    let folder = shared.folder(node).map_err(|error| io::Error::other(error.message))?;
-    let path = folder.with_extension(restarts.to_string()).join(FALLBACK_FILE);
+pub(crate) fn real_file(node_folder: &Path, restarts: u32) -> io::Result<PathBuf> {
+    let path = node_folder.with_extension(restarts.to_string()).join(FALLBACK_FILE);
     path.parent().into_iter().try_for_each(fs::create_dir_all)?;
     fs::File::options().create(true).append(true).open(&path)?;
     Ok(path)

@@ -10,7 +10,7 @@ mod environment;
 mod metrics;
 mod reader;
 
-pub(crate) use environment::{is_wanted, real_file, repeat_if_wanted};
+pub(crate) use environment::real_file;
 pub(crate) use reader::Reader;
 
 use crate::cluster::Shared;
