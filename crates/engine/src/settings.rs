@@ -223,6 +223,11 @@ impl Setup {
         self.network.settings()
     }
 
+    #[doc(hidden)]
+    pub fn settings_mut(&mut self) -> &mut Settings {
+        self.network.settings_mut()
+    }
+
     /// Whether the run has faults, or may get some from a [`ReactiveNemesis`].
     pub fn may_have_faults(&self) -> bool {
         let is_active = |nemesis: &ReactiveNemesis| nemesis.preset.is_some() || !nemesis.kinds.is_empty();

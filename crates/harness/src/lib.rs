@@ -12,6 +12,8 @@ pub mod declaration;
 #[doc(hidden)]
 pub mod derived;
 pub mod disk_watch;
+#[doc(hidden)]
+pub mod draws;
 pub mod extension;
 mod family;
 mod footprint;

@@ -124,6 +124,8 @@ pub struct Values {
     others: ChunkMap<&'static str, Candidates>,
     tables: Vec<&'static str>,
     omitted: Vec<&'static str>,
+    #[doc(hidden)]
+    pub draws: crate::draws::ScenarioDraws,
     pub(crate) inquiry: crate::extension::Inquiry,
 }
 

@@ -96,7 +96,7 @@ fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
             RunFailure { is_panic: true, ..RunFailure::new("", error.message) }
         }
         JobError::Options(error) if error.field == "roles" && plan.options.get("roles").is_none() => {
-            RunFailure::new(if plan.links.settings().roles.is_empty() { "nodes" } else { "roles" }, error.message)
+            RunFailure::new(if plan.settings().roles.is_empty() { "nodes" } else { "roles" }, error.message)
         }
         JobError::Options(error) => RunFailure::new(format!("protocol.{}.{}", plan.protocol.name, error.field), error.message),
         JobError::Workload(index, message) => {

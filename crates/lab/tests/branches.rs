@@ -164,9 +164,7 @@ fn schedules_and_features_leave_a_branched_run_as_it_is() {
                 let schedule = write_out(&plan, seed, scope).unwrap();
                 assert_eq!(simulate(&schedule, seed).unwrap().digest, digest, "{}, seed {seed}, {scope:?}", plan.name);
             }
-            let mut settings = plan.links.settings().clone();
-            settings.records_features = true;
-            plan.links = plan.links.with_settings(settings);
+            plan.settings_mut().records_features = true;
             let outcome = simulate(&plan, seed).unwrap();
             assert!(
                 outcome.digest == digest && outcome.ledger.observations().features().len() > 10,

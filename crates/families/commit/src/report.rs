@@ -203,9 +203,8 @@ const UNDECIDED_LISTED_MAX: usize = 20;
 
 /// Whether AC4 would apply to the scenario if it had no faults.
 fn is_calm_without_faults<A: CommitProtocol>(run: &RunView<'_, A>) -> bool {
-    let mut settings = run.job.setup.settings().clone();
-    settings.nemesis = None;
-    let setup = Setup { faults: Vec::new(), ..run.job.setup.clone() }.with_settings(settings);
+    let mut setup = Setup { faults: Vec::new(), ..run.job.setup.clone() };
+    setup.settings_mut().nemesis = None;
     CommitDeclaration::<A>::options(&Job { setup: &setup, ..*run.job }).is_ok_and(|options| A::common(&options).is_failure_free)
 }
 

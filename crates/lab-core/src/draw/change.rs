@@ -56,7 +56,7 @@ impl<'c, T> Selection<'c, T> {
 impl Change {
     pub(super) fn new(key: &str, value: Value, instead_of: Value) -> Change {
         let edits = vec![(document::parse_path(key), value.clone())];
-        Change { drawn: DrawnValue { key: key.to_string(), value, instead_of }, edits, option: None }
+        Change { drawn: DrawnValue::new(key, value, instead_of), edits, option: None }
     }
 
     /// The change of a key whose values the scenario lists.

@@ -79,7 +79,7 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     }
     let paths: Vec<String> = generating_populations(plan).map(|(index, _)| format!("workload.clients[{index}].keys")).collect();
     // Ranges of keys that lie side by side would come to overlap.
-    if !paths.is_empty() && plan.links.settings().first_keys.values().all(|first| *first == 0) {
+    if !paths.is_empty() && plan.settings().first_keys.values().all(|first| *first == 0) {
         keys.push(DrawableKey { paths, ..key(KEYS.to_string(), Kind::Keys, true) });
     }
     keys

@@ -11,7 +11,7 @@ mod parse;
 mod values;
 
 use crate::document::{self, Step};
-use crate::plan::{Draws, Plan};
+use crate::plan::Plan;
 use crate::resolved::layout::format_inline;
 use crate::text::{Errors, Files, Source, parse_scenario};
 use admission::Admission;
@@ -21,9 +21,11 @@ pub(crate) use admission::kept_promises;
 use change::{Change, Selection, with_options};
 use keys::{DrawableKey, drawable_keys};
 pub(crate) use parse::add_draws;
-use quorate_engine::attachment::Attachment;
 use quorate_engine::collections::CompactSort;
+pub use quorate_harness::draws::DrawnValue;
+use quorate_harness::draws::{Draws, ScenarioDraws};
 use quorate_harness::options::Values;
+use quorate_harness::registry::Registry;
 use serde_json::Value;
 use std::borrow::Cow;
 use values::Dice;
@@ -31,30 +33,16 @@ use values::Dice;
 /// The quarters of the keys that a seed draws, by its remainder modulo 4. The default seed, 1, runs the scenario as written.
 const QUARTERS_DRAWN: [u64; 4] = [3, 0, 1, 2];
 
-/// A value that a seed has drawn.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct DrawnValue {
-    /// The key in the scenario, such as `protocol.raft.heartbeat`.
-    pub key: String,
-    /// The value in this run, as a scenario in JSON has it.
-    pub value: Value,
-    /// The value in a run without draws. Null if there is none.
-    pub instead_of: Value,
+/// The key without `protocol.NAME.` or `workload.`, and the value.
+pub(crate) fn assignment(drawn: &DrawnValue) -> String {
+    format!("{} = {}", short_key(&drawn.key), format_value(&drawn.value))
 }
 
-impl DrawnValue {
-    /// The key without `protocol.NAME.` or `workload.`, and the value.
-    pub(crate) fn assignment(&self) -> String {
-        format!("{} = {}", short_key(&self.key), format_value(&self.value))
-    }
-
-    /// The assignment, with the value that it replaces.
-    pub(crate) fn comparison(&self) -> String {
-        match &self.instead_of {
-            Value::Null => self.assignment(),
-            other => format!("{} instead of {}", self.assignment(), format_value(other)),
-        }
+/// The assignment, with the value that it replaces.
+pub(crate) fn comparison(drawn: &DrawnValue) -> String {
+    match &drawn.instead_of {
+        Value::Null => assignment(drawn),
+        other => format!("{} instead of {}", assignment(drawn), format_value(other)),
     }
 }
 
@@ -73,122 +61,117 @@ impl Plan {
     /// The functions of [`crate::run`] call this themselves. Call it before [`Plan::setup`], or before you change the plan of one seed.
     pub fn for_seed(&self, seed: u64) -> Cow<'_, Plan> {
         let Some(draws) = self.draws() else { return Cow::Borrowed(self) };
-        let written = self.clone().with_attachment(Attachment::default());
-        Cow::Owned(draws.draw(&written, seed).unwrap_or(written))
+        let mut written = self.clone();
+        written.options.draws = ScenarioDraws::None;
+        Cow::Owned(draw(draws, &written, seed).unwrap_or(written))
     }
 
     /// The values that [`Plan::for_seed`] has drawn for this plan.
     pub fn drawn_values(&self) -> &[DrawnValue] {
-        self.links.settings().draws.get::<Vec<DrawnValue>>().map_or(&[], Vec::as_slice)
+        if let ScenarioDraws::Drawn(values) = &self.options.draws { values } else { &[] }
     }
 }
 
-impl Draws {
-    /// The names of all keys.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
-        self.keys.iter().chain(self.listed.iter().map(|(key, _)| key)).map(String::as_str)
+/// Returns `None` if the seed changes nothing.
+fn draw(draws: &Draws, written: &Plan, seed: u64) -> Option<Plan> {
+    let quarters = QUARTERS_DRAWN[(seed % 4) as usize];
+    if quarters == 0 {
+        return None;
     }
-
-    /// Returns `None` if the seed changes nothing.
-    fn draw(&self, written: &Plan, seed: u64) -> Option<Plan> {
-        let quarters = QUARTERS_DRAWN[(seed % 4) as usize];
-        if quarters == 0 {
-            return None;
-        }
-        let mut base = Plan { options: written.options_of(seed), drawn: Vec::new(), ..written.clone() };
-        // A branch must start from the scenario that the seed has without it.
-        base.set_branches(Vec::new());
-        let document = base.to_json();
-        let changes = self.propose(&base, &document, seed, quarters);
-        if changes.is_empty() {
-            return None;
-        }
-        let admission = Admission::new(&base, seed);
-        let (mut kept, plan) = self.select(&changes, &base, &document, &admission)?;
-        let mut plan = Plan { slices: written.slices.clone(), ..plan };
-        let undone =
-            admission.undo_idle_options(&mut plan, kept.iter().filter_map(|change| Some(change.option.as_ref()?.0)).collect());
-        kept.retain(|change| change.option.as_ref().is_none_or(|(path, _)| !undone.contains(path)));
-        plan.set_branches(written.branches().to_vec());
-        let is_kept = |drawn: &&DrawnValue| kept.iter().any(|change| change.drawn.key == drawn.key);
-        let shown: Vec<DrawnValue> = changes.iter().map(|change| &change.drawn).filter(is_kept).cloned().collect();
-        Some(plan.with_attachment(Attachment::new(shown)))
+    let mut base = Plan { options: written.options_of(seed), drawn: Vec::new(), ..written.clone() };
+    // A branch must start from the scenario that the seed has without it.
+    base.set_branches(Vec::new());
+    let document = base.to_json();
+    let changes = propose(draws, &base, &document, seed, quarters);
+    if changes.is_empty() {
+        return None;
     }
+    let admission = Admission::new(&base, seed);
+    let (mut kept, plan) = select(draws, &changes, &base, &document, &admission)?;
+    let mut plan = Plan { slices: written.slices.clone(), ..plan };
+    let undone =
+        admission.undo_idle_options(&mut plan, kept.iter().filter_map(|change| Some(change.option.as_ref()?.0)).collect());
+    kept.retain(|change| change.option.as_ref().is_none_or(|(path, _)| !undone.contains(path)));
+    plan.set_branches(written.branches().to_vec());
+    let is_kept = |drawn: &&DrawnValue| kept.iter().any(|change| change.drawn.key == drawn.key);
+    let shown = changes.iter().map(|change| &change.drawn).filter(is_kept).cloned().collect();
+    plan.options.draws = ScenarioDraws::Drawn(shown);
+    Some(plan)
+}
 
-    /// Keeps as many changes as go together. Returns them with their scenario, or `None` if each is refused.
-    fn select<'c>(
-        &self,
-        changes: &'c [Change],
-        base: &Plan,
-        document: &Value,
-        admission: &Admission<'_>,
-    ) -> Option<(Vec<&'c Change>, Plan)> {
-        let layout = |options: &Values| self.registry.layout(base.protocol.0, options);
-        let base_layout = layout(&base.options);
-        let is_plain_option = |change: &&Change| {
-            change.option.is_some() && (base_layout.is_none() || layout(&with_options(&base.options, &[change])) == base_layout)
+/// Keeps as many changes as go together. Returns them with their scenario, or `None` if each is refused.
+fn select<'c>(
+    draws: &Draws,
+    changes: &'c [Change],
+    base: &Plan,
+    document: &Value,
+    admission: &Admission<'_>,
+) -> Option<(Vec<&'c Change>, Plan)> {
+    let layout = |options: &Values| draws.registry.layout(base.protocol.0, options);
+    let base_layout = layout(&base.options);
+    let is_plain_option = |change: &&Change| {
+        change.option.is_some() && (base_layout.is_none() || layout(&with_options(&base.options, &[change])) == base_layout)
+    };
+    let mut ranked: Vec<&Change> = changes.iter().collect();
+    // In a random order, so that no key always loses against another.
+    ranked.compact_sort_by_key(|change| Dice::new(admission.seed, &change.drawn.key).rank());
+    let (options, others): (Vec<&Change>, Vec<&Change>) = ranked.into_iter().partition(is_plain_option);
+    let parse = |changes: &[&Change]| apply(&draws.registry, base, document, changes).ok().filter(|plan| admission.admits(plan));
+    let mut selection = Selection::default();
+    selection.extend(&others, &parse);
+    // Options are many, and the protocol can judge them without a new parse.
+    let (stage, mut admitted) = (selection.result.as_ref().unwrap_or(base), Selection::default());
+    let trial = admission.trial(stage);
+    admitted.extend(&options, &|changes| trial.admits(&with_options(&stage.options, changes)).then_some(()));
+    selection.extend(&admitted.kept, &parse);
+    // A size that the written options refuse may suit the drawn ones.
+    let is_refused_size = |change: &&Change| change.drawn.key == keys::NODES && !selection.has(&change.drawn.key);
+    let sizes: Vec<&Change> = others.into_iter().filter(is_refused_size).filter(|_| !admitted.kept.is_empty()).collect();
+    selection.extend(&sizes, &parse);
+    Some((selection.kept, selection.result?))
+}
+
+fn propose(draws: &Draws, base: &Plan, document: &Value, seed: u64, quarters: u64) -> Vec<Change> {
+    let dice_of = |key: &str, rarity: u64| {
+        let mut dice = Dice::new(seed, key);
+        (dice.below(4 * rarity) < quarters).then_some(dice)
+    };
+    let listed =
+        draws.listed.iter().filter_map(|(key, values)| Some(Change::listed(document, key, dice_of(key, 1)?.pick(values))));
+    let declared = drawable_keys(base).into_iter().filter(|key| draws.keys.contains(&key.name));
+    let declared = declared.filter_map(|key| Some(key.draw(base, &mut dice_of(&key.name, key.rarity)?)));
+    listed.chain(declared).filter(|change| change.drawn.value != change.drawn.instead_of).collect()
+}
+
+/// Parses the scenario with one of the listed values.
+fn try_listed(draws: &Draws, plan: &Plan, key: &str, value: &Value) -> Result<Plan, Errors> {
+    let document = plan.to_json();
+    apply(&draws.registry, plan, &document, &[&Change::listed(&document, key, value)])
+}
+
+fn apply(registry: &Registry, base: &Plan, document: &Value, changes: &[&Change]) -> Result<Plan, Errors> {
+    let mut document = document.clone();
+    let nodes = changes.iter().find(|change| change.drawn.key == keys::NODES).and_then(|change| change.drawn.value.as_u64());
+    match (registry.layout(base.protocol.0, &base.options), nodes) {
+        (Some(roles), _) => node_sets::follow_roles(&mut document, &roles, base.nodes),
+        (None, Some(nodes)) => node_sets::follow_size(&mut document, base.nodes, nodes),
+        (None, None) => {}
+    }
+    let mut edits: Vec<&(Vec<Step>, Value)> = changes.iter().flat_map(|change| &change.edits).collect();
+    edits.compact_sort_by_key(|(path, _)| path.len());
+    for (path, value) in edits {
+        if value.is_null() {
+            document::remove(&mut document, path);
+            continue;
+        }
+        let Some(place) = document::entry(&mut document, path) else {
+            return Err(Errors::of_message(&base.name, format!("the scenario has no {}", document::format_path(path))));
         };
-        let mut ranked: Vec<&Change> = changes.iter().collect();
-        // In a random order, so that no key always loses against another.
-        ranked.compact_sort_by_key(|change| Dice::new(admission.seed, &change.drawn.key).rank());
-        let (options, others): (Vec<&Change>, Vec<&Change>) = ranked.into_iter().partition(is_plain_option);
-        let parse = |changes: &[&Change]| self.apply(base, document, changes).ok().filter(|plan| admission.admits(plan));
-        let mut selection = Selection::default();
-        selection.extend(&others, &parse);
-        // Options are many, and the protocol can judge them without a new parse.
-        let (stage, mut admitted) = (selection.result.as_ref().unwrap_or(base), Selection::default());
-        let trial = admission.trial(stage);
-        admitted.extend(&options, &|changes| trial.admits(&with_options(&stage.options, changes)).then_some(()));
-        selection.extend(&admitted.kept, &parse);
-        // A size that the written options refuse may suit the drawn ones.
-        let is_refused_size = |change: &&Change| change.drawn.key == keys::NODES && !selection.has(&change.drawn.key);
-        let sizes: Vec<&Change> = others.into_iter().filter(is_refused_size).filter(|_| !admitted.kept.is_empty()).collect();
-        selection.extend(&sizes, &parse);
-        Some((selection.kept, selection.result?))
+        *place = value.clone();
     }
-
-    fn propose(&self, base: &Plan, document: &Value, seed: u64, quarters: u64) -> Vec<Change> {
-        let dice_of = |key: &str, rarity: u64| {
-            let mut dice = Dice::new(seed, key);
-            (dice.below(4 * rarity) < quarters).then_some(dice)
-        };
-        let listed =
-            self.listed.iter().filter_map(|(key, values)| Some(Change::listed(document, key, dice_of(key, 1)?.pick(values))));
-        let declared = drawable_keys(base).into_iter().filter(|key| self.keys.contains(&key.name));
-        let declared = declared.filter_map(|key| Some(key.draw(base, &mut dice_of(&key.name, key.rarity)?)));
-        listed.chain(declared).filter(|change| change.drawn.value != change.drawn.instead_of).collect()
-    }
-
-    /// Parses the scenario with one of the listed values.
-    pub(crate) fn try_listed(&self, plan: &Plan, key: &str, value: &Value) -> Result<Plan, Errors> {
-        let document = plan.to_json();
-        self.apply(plan, &document, &[&Change::listed(&document, key, value)])
-    }
-
-    fn apply(&self, base: &Plan, document: &Value, changes: &[&Change]) -> Result<Plan, Errors> {
-        let mut document = document.clone();
-        let nodes = changes.iter().find(|change| change.drawn.key == keys::NODES).and_then(|change| change.drawn.value.as_u64());
-        match (self.registry.layout(base.protocol.0, &base.options), nodes) {
-            (Some(roles), _) => node_sets::follow_roles(&mut document, &roles, base.nodes),
-            (None, Some(nodes)) => node_sets::follow_size(&mut document, base.nodes, nodes),
-            (None, None) => {}
-        }
-        let mut edits: Vec<&(Vec<Step>, Value)> = changes.iter().flat_map(|change| &change.edits).collect();
-        edits.compact_sort_by_key(|(path, _)| path.len());
-        for (path, value) in edits {
-            if value.is_null() {
-                document::remove(&mut document, path);
-                continue;
-            }
-            let Some(place) = document::entry(&mut document, path) else {
-                return Err(Errors::of_message(&base.name, format!("the scenario has no {}", document::format_path(path))));
-            };
-            *place = value.clone();
-        }
-        let text = document.to_string();
-        let source = Source { name: base.name.clone(), bytes: text.as_bytes() };
-        let (mut plan, _) = parse_scenario(&self.registry, &source, &[], &Files::of_plan(base), &|_, plan| Ok(plan))?;
-        plan.share_sampling_tables(base);
-        Ok(plan)
-    }
+    let text = document.to_string();
+    let source = Source { name: base.name.clone(), bytes: text.as_bytes() };
+    let (mut plan, _) = parse_scenario(registry, &source, &[], &Files::of_plan(base), &|_, plan| Ok(plan))?;
+    plan.share_sampling_tables(base);
+    Ok(plan)
 }

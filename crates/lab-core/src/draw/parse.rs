@@ -2,7 +2,7 @@
 
 use super::{DrawableKey, drawable_keys, short_key};
 use crate::document::{self, Step};
-use crate::plan::{Draws, Plan};
+use crate::plan::Plan;
 use crate::suggest::did_you_mean;
 use crate::text::data::parse_any;
 use crate::text::error::ParseResult;
@@ -10,8 +10,8 @@ use crate::text::schema::SCENARIO;
 use crate::text::spanned_value::SpannedValue;
 use crate::text::tree::{Content, Position};
 use crate::units::quoted;
-use quorate_engine::attachment::Attachment;
 use quorate_engine::collections::CompactSort;
+use quorate_harness::draws::{Draws, ScenarioDraws};
 use serde_json::Value;
 
 /// Selects all options that take a duration.
@@ -20,11 +20,9 @@ const DURATIONS: &str = "durations";
 /// The top-level keys that say what is run and how it is judged, which must be the same for all seeds.
 const FIXED_KEYS: &[&str] = &["schema", "name", "seed", "branches", "variant", "draw", "expect", "alerts", "monitoring", "ci"];
 
-pub(crate) fn add_draws(root: &SpannedValue<'_>, plan: Plan) -> ParseResult<Plan> {
-    Ok(match parse_draws(root, &plan)? {
-        Some(draws) => plan.with_attachment(Attachment::new(draws)),
-        None => plan,
-    })
+pub(crate) fn add_draws(root: &SpannedValue<'_>, mut plan: Plan) -> ParseResult<Plan> {
+    plan.options.draws = parse_draws(root, &plan)?.map_or(ScenarioDraws::None, |draws| ScenarioDraws::Declared(draws.into()));
+    Ok(plan)
 }
 
 /// Returns `None` if the scenario draws nothing.
@@ -169,7 +167,7 @@ fn parse_listed(key: &str, item: &SpannedValue<'_>, plan: &Plan, draws: &Draws) 
         );
     }
     let value = parse_any(item)?;
-    match draws.try_listed(plan, key, &value) {
+    match super::try_listed(draws, plan, key, &value) {
         Ok(drawn) if drawn.expectations == plan.expectations => Ok(value),
         Ok(_) => Err(item.problem("this value would change a bound in [expect], which must be the same for all seeds")),
         Err(errors) => Err(item.problem(format!("the scenario is invalid with this value: {}", errors.first_message()))),

@@ -84,7 +84,7 @@ pub struct Counterexample {
 
 /// The number of states after which a search of the scenario gives up.
 pub fn state_limit(plan: &Plan) -> u64 {
-    bounds_of(plan.links.settings()).0.states
+    bounds_of(plan.settings()).0.states
 }
 
 /// Searches a scenario within the bounds of its `[explore]` section.
@@ -110,7 +110,7 @@ impl Search {
     /// Fails if the scenario cannot be searched.
     pub fn new(plan: &Plan, request: &ExploreRequest, proceed: Proceed) -> Result<Search, RunFailure> {
         let plan = &*plan.for_seed(request.seed);
-        let (bounds, mut exploration) = bounds_of(plan.links.settings());
+        let (bounds, mut exploration) = bounds_of(plan.settings());
         if !exploration.allows_restarts && !exploration.judges_final_states {
             let message = "a search without restarts finds blocked nodes in final states; remove final-states = false";
             return Err(RunFailure::new("explore.final-states", message));
@@ -135,8 +135,7 @@ impl Search {
             // The search injects its own faults. This one tells checks that apply only without faults.
             setup.faults.push(ScheduledFault::new(Time(plan.duration), Fault::Crash(NodeSet::default(), UnsyncedTail::Lost)));
         }
-        let settings = setup.settings().clone().with_exploration(Some(supervised));
-        let setup = setup.with_settings(settings);
+        setup.settings_mut().exploration = Some(supervised);
         let result = run_protocol(plan, || (plan.protocol.explore)(&plan.job(&setup, &plan.options), bounds))?;
         if let Some(panic) = self.judge.findings().panic.take() {
             return Err(panic);

@@ -67,7 +67,8 @@ pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) 
     for (index, entry) in plan.populations.iter_mut().enumerate() {
         entry.odds = if included.contains(&index) { Probability::always() } else { Probability::never() };
     }
-    let mut settings = plan.links.settings().clone().with_window(None).with_monitoring(None).with_exploration(None);
+    let settings = plan.settings_mut();
+    (settings.window, settings.monitoring, settings.exploration) = (None, None, None);
     settings.search_bounds = None;
     settings.late_timers.clear();
     // A path lists its operations, which have neither sizes nor service times.
@@ -75,7 +76,6 @@ pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) 
         (trace.sizes, trace.service_times, trace.mean_size) = (Vec::new(), Vec::new(), None);
     }
     settings.request_traces.retain(|_, trace| !(trace.times.is_empty() && trace.operations.is_empty() && trace.keys.is_empty()));
-    plan.links = plan.links.with_settings(settings);
     rebuild(&plan).map_err(|errors| {
         let problem =
             errors.problems.first().map_or_else(String::new, |problem| format!("{}: {}", problem.path, problem.message));
@@ -157,6 +157,6 @@ pub(super) fn for_path(searched: &Plan, timetable: &Timetable, continuation: Con
     plan.populations =
         searched.populations.iter().zip(generated).map(|(entry, sent)| with_listed_operations(&plan, entry, sent)).collect();
     plan.schedule = Schedule { digest: None, script: Arc::new(timetable.script.clone()) };
-    let settings = plan.links.settings().clone().with_late_timers(timetable.late_timers.clone());
-    Plan { links: plan.links.with_settings(settings), ..plan }
+    plan.settings_mut().late_timers = timetable.late_timers.clone();
+    plan
 }

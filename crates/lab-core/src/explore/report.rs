@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 impl Counterexample {
     /// The number of timers that the schedule fires later than they were set to, or holds back until its end.
     pub fn late_timer_count(&self) -> usize {
-        self.plan.links.settings().late_timers.values().map(|timers| timers.len()).sum()
+        self.plan.settings().late_timers.values().map(|timers| timers.len()).sum()
     }
 }
 

@@ -54,7 +54,7 @@ impl MetricsFigure {
     /// Fails if one of them is neither.
     pub fn new(plan: &mut Plan, chosen: &[String]) -> Result<MetricsFigure, String> {
         if plan.monitoring().is_none() {
-            plan.set_monitoring(Some(Monitoring::every(default_interval(plan.duration))));
+            plan.settings_mut().monitoring = Some(Monitoring::every(default_interval(plan.duration)));
         }
         let Dashboard { interval, metrics, alerts } = Dashboard::of(plan).ok_or("the scenario's monitoring is invalid")?;
         let scope = PlanScope::of(plan);

@@ -75,10 +75,9 @@ impl Trial {
     /// # Errors
     /// Like [`crate::run::run_seed`].
     pub fn run(&self, scenario: &Plan, verify: Verify) -> Result<TrialResult, RunFailure> {
-        let scenario = &*scenario.for_seed(self.seed);
-        let mut settings = scenario.links.settings().clone().with_branches(self.branches.clone());
-        settings.records_features = true;
-        let plan = Plan { links: scenario.links.clone().with_settings(settings), ..scenario.clone() };
+        let mut plan = scenario.for_seed(self.seed).into_owned();
+        plan.set_branches(self.branches.clone());
+        plan.settings_mut().records_features = true;
         let report = run_seed_with_detail(&plan, self.seed, verify, ReportDetail::Metrics)?;
         let observations = report.outcome.ledger.observations();
         let (features, marks) = (observations.features().to_vec(), observations.marks().to_vec());

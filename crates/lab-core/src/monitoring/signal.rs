@@ -160,7 +160,7 @@ impl Source {
             Source::ReplicationLag => run.outcome.convergence.replicated && !run.outcome.convergence.updates.is_empty(),
             Source::Observed { role: Some(role), .. } => {
                 let mut observed = run.samples().iter().flat_map(|sample| &sample.observed);
-                run.plan.links.settings().roles.get(role).is_some() || observed.any(|values| values.role == *role)
+                run.plan.settings().roles.get(role).is_some() || observed.any(|values| values.role == *role)
             }
             _ => true,
         }

@@ -6,21 +6,12 @@ use quorate_engine::setup::Branch;
 impl Plan {
     /// The value of the key `branches`, in order of time.
     pub fn branches(&self) -> &[Branch] {
-        &self.links.settings().branches
+        &self.settings().branches
     }
 
     /// Replaces the branches. Their times must be strictly ascending.
     pub fn set_branches(&mut self, branches: Vec<Branch>) {
-        let settings = self.links.settings().clone().with_branches(branches);
-        self.links = self.links.clone().with_settings(settings);
-    }
-
-    pub(crate) fn edit_branches(&mut self, edit: impl FnOnce(&mut Vec<Branch>)) {
-        let mut branches = self.branches().to_vec();
-        edit(&mut branches);
-        if branches != self.branches() {
-            self.set_branches(branches);
-        }
+        self.settings_mut().branches = branches;
     }
 }
 

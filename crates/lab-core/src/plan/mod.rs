@@ -4,7 +4,6 @@
 //! their own operations. The *nemesis* injects random faults.
 
 mod branches;
-mod draws;
 pub(crate) mod editing_session;
 mod engine_network;
 pub(crate) mod faults;
@@ -15,7 +14,6 @@ mod unlinked;
 mod window;
 
 pub(crate) use branches::branch_off;
-pub(crate) use draws::Draws;
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
 pub(crate) use faults::is_of_machine;
 pub use faults::{FaultAction, FaultEntry, Flapping};
@@ -36,10 +34,13 @@ use quorate_engine::nemesis::{Nemesis, NemesisContext};
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::{Draw, Probability, Purpose, RandomStreams};
 use quorate_engine::script::Script;
-use quorate_engine::setup::{Branch, ClockGroup, DiskGroup, HostGroup, Network, Population, Setup, StopCondition, TieBreak};
+use quorate_engine::setup::{
+    Branch, ClockGroup, DiskGroup, HostGroup, Network, Population, Settings, Setup, StopCondition, TieBreak,
+};
 use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
+use quorate_harness::draws::{Draws, ScenarioDraws};
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, Protocol, ReportDetail, ScheduledOperation};
 use std::fmt;
@@ -182,17 +183,26 @@ pub struct Ci {
 }
 
 impl Plan {
+    /// The settings that the plan has no field for. Each run starts from them.
+    pub fn settings(&self) -> &Settings {
+        self.links.settings()
+    }
+
+    pub fn settings_mut(&mut self) -> &mut Settings {
+        self.links.settings_mut()
+    }
+
     /// Whether the nodes are real programs, which makes each run thousands of times as expensive.
     pub fn is_hosted(&self) -> bool {
         quorate_harness::hosted::is_hosted(&self.protocol)
     }
 
     pub(crate) fn monitoring(&self) -> Option<&Monitoring> {
-        self.links.settings().monitoring.as_ref()
+        self.settings().monitoring.as_ref()
     }
 
-    pub(crate) fn set_monitoring(&mut self, monitoring: Option<Monitoring>) {
-        self.links = self.links.clone().with_settings(self.links.settings().clone().with_monitoring(monitoring));
+    pub(crate) fn draws(&self) -> Option<&Draws> {
+        if let ScenarioDraws::Declared(draws) = &self.options.draws { Some(draws) } else { None }
     }
 
     /// Whether the scenario spells out requests to a program, and its clients generate none.
@@ -239,7 +249,7 @@ impl Plan {
 
     /// Reuses the sampling tables of the distributions that `other` has too, because building them takes longer than a short run.
     pub(crate) fn share_sampling_tables(&mut self, other: &Plan) {
-        let links = other.links.clone().with_settings(self.links.settings().clone());
+        let links = other.links.clone().with_settings(self.settings().clone());
         if self.links == links {
             self.links = links;
         }
@@ -269,7 +279,7 @@ impl Plan {
             duration: self.duration,
             until: self.until,
             ties: self.ties,
-            network: self.with_nemesis_of(seed, self.metered_network(&populations)),
+            network: self.links.clone().with_settings(self.settings_of(seed, &populations)),
             populations,
             hosts: self.hosts.clone(),
             disks: self.disks.clone(),
@@ -305,21 +315,26 @@ impl Plan {
         faults
     }
 
-    /// Leaves in the network's settings only those triggered patterns, and that preset, which the run with this seed uses. They
-    /// belong to `nemesis`, so a plan without one has neither.
-    fn with_nemesis_of(&self, seed: u64, network: Network) -> Network {
-        let Some(reactive) = &network.settings().nemesis else { return network };
-        let mut settings = network.settings().clone();
-        settings.nemesis = self.nemesis.as_ref().map(|nemesis| reactive.for_seed(seed, nemesis).0);
-        let branches = self.branches();
-        settings.faults_before_branches = (0..branches.len()).map(|count| self.faults_of(seed, &branches[..count])).collect();
-        network.with_settings(settings)
+    /// The settings of the run with this seed and these populations.
+    fn settings_of(&self, seed: u64, populations: &[Population]) -> Settings {
+        let mut settings = self.settings().clone();
+        // The engine meters the queues within the window. Signatures queue in any scenario.
+        if !populations.is_empty() || self.workload.len() > 1 {
+            settings.metered_periods = self.window(populations, |_| None).periods;
+        }
+        // A seed uses only some triggered patterns, or the preset. They belong to `nemesis`, so a plan without one has neither.
+        if let Some(reactive) = &self.settings().nemesis {
+            settings.nemesis = self.nemesis.as_ref().map(|nemesis| reactive.for_seed(seed, nemesis).0);
+            let branches = self.branches();
+            settings.faults_before_branches = (0..branches.len()).map(|count| self.faults_of(seed, &branches[..count])).collect();
+        }
+        settings
     }
 
     /// The faults of the nemesis's timed patterns in the run with this seed and these branches, in order of time.
     pub(crate) fn nemesis_faults(&self, seed: u64, branches: &[Branch]) -> Vec<ScheduledFault> {
         let Some(nemesis) = &self.nemesis else { return Vec::new() };
-        if self.links.settings().nemesis.as_ref().is_some_and(|reactive| !reactive.for_seed(seed, nemesis).1) {
+        if self.settings().nemesis.as_ref().is_some_and(|reactive| !reactive.for_seed(seed, nemesis).1) {
             return Vec::new();
         }
         let context = NemesisContext {

@@ -1,4 +1,4 @@
-//! Reads and edits the recorded requests that populations replay. They travel in the network's settings.
+//! Reads and edits the recorded requests that populations replay.
 
 use super::Plan;
 use quorate_engine::setup::Population;
@@ -14,7 +14,7 @@ pub(crate) const VALUE_BYTES_MAX: u32 = 4 << 20;
 
 impl Plan {
     pub(crate) fn request_trace(&self, population: &Population) -> Option<&RequestTrace> {
-        self.links.settings().request_trace(population).map(Arc::as_ref)
+        self.settings().request_trace(population).map(Arc::as_ref)
     }
 
     /// The number of rows of the population's trace that are due before it stops; 0 without a trace.
@@ -32,9 +32,8 @@ impl Plan {
     }
 
     pub(crate) fn set_request_trace(&mut self, population_index: usize, trace: RequestTrace) {
-        let mut settings = self.links.settings().clone();
-        settings.request_traces.insert(self.populations[population_index].population.number, Arc::new(trace));
-        self.links = self.links.clone().with_settings(settings);
+        let number = self.populations[population_index].population.number;
+        self.settings_mut().request_traces.insert(number, Arc::new(trace));
     }
 
     /// Keeps those rows of a population's trace that are due, and for which `is_kept` holds.

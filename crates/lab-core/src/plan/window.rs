@@ -2,7 +2,7 @@
 
 use super::Plan;
 use quorate_engine::meter::{MeteredPeriod, WindowMargins};
-use quorate_engine::setup::{Network, Population};
+use quorate_engine::setup::Population;
 use quorate_engine::time::{Nanos, Time};
 use quorate_engine::workload::LoadModel;
 
@@ -19,7 +19,7 @@ pub(crate) struct Window {
 impl Plan {
     /// The section `[window]`, if the scenario has one.
     pub(crate) fn window_margins(&self) -> Option<WindowMargins> {
-        self.links.settings().window
+        self.settings().window
     }
 
     /// The window of a run with these populations. `finished_at` takes the index of a population, and returns when it reached its
@@ -50,15 +50,6 @@ impl Plan {
     pub(crate) fn has_queues(&self) -> bool {
         self.hosts.iter().any(|hosts| hosts.service.is_some() || hosts.egress.is_some())
             || self.links.links.iter().any(|link| link.bandwidth.is_some())
-    }
-
-    /// The network for the engine, which meters the queues within the window. Signatures queue in any scenario.
-    pub(super) fn metered_network(&self, populations: &[Population]) -> Network {
-        if populations.is_empty() && self.workload.len() < 2 {
-            return self.links.clone();
-        }
-        let periods = self.window(populations, |_| None).periods;
-        self.links.clone().with_settings(self.links.settings().clone().with_metered_periods(periods))
     }
 
     /// One period for each population and each entry of planned operations, unless it sends at only one instant.

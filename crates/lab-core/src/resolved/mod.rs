@@ -12,7 +12,7 @@ mod schedule;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
-use crate::plan::{Draws, OperationEntry, Plan, SCHEMA, body_of};
+use crate::plan::{OperationEntry, Plan, SCHEMA, body_of};
 use crate::text::explore::{bounds_of, explore_json};
 use crate::text::schema::words::{STOP_CONDITIONS, TIE_BREAKS, keyword_for};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
@@ -25,6 +25,7 @@ use quorate_engine::meter::WindowMargins;
 use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, HostGroup, OverflowPolicy, Settings, Wander};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::{AdminCommand, TextEdit};
+use quorate_harness::draws::Draws;
 use quorate_harness::hosted::{self, BODIES};
 use quorate_harness::options::{self, OptionValue};
 use quorate_harness::registry::ClientOperation;
@@ -122,13 +123,13 @@ impl Plan {
             .with("variant", self.variant)
             .with("ties", keyword_for(TIE_BREAKS, self.ties))
             .with("nodes", self.nodes)
-            .with_some("first-leader", self.links.settings().first_leader.map(|node| node.0))
+            .with_some("first-leader", self.settings().first_leader.map(|node| node.0))
             .with_entries("parameters", self.parameters.iter().map(|(name, value)| (name, parameter_json(*value))))
             .with("protocol", JsonTable::default().with(self.protocol.name, options))
             .with_entries("regions", self.regions.iter().map(|region| (&region.name, nodes_json(&region.nodes))))
-            .with_entries("roles", self.links.settings().roles.iter().map(|(name, nodes)| (name, nodes_json(nodes))))
-            .with("network", network::network_json(&self.network, self.links.settings()))
-            .with_groups("hosts", &self.hosts, self.nodes, |group| &group.nodes, |group| hosts_json(group, self.links.settings()))
+            .with_entries("roles", self.settings().roles.iter().map(|(name, nodes)| (name, nodes_json(nodes))))
+            .with("network", network::network_json(&self.network, self.settings()))
+            .with_groups("hosts", &self.hosts, self.nodes, |group| &group.nodes, |group| hosts_json(group, self.settings()))
             .with_groups("disks", &self.disks, self.nodes, |group| &group.nodes, disks_json)
             .with_groups("clocks", &self.clocks, self.nodes, |group| &group.nodes, clocks_json)
             .with("faults", self.faults.iter().map(|entry| faults::fault_json(entry, self.nodes)).collect::<Vec<_>>())
@@ -136,15 +137,15 @@ impl Plan {
                 "nemesis",
                 self.nemesis
                     .as_ref()
-                    .map(|nemesis| nemesis::nemesis_json(nemesis, self.links.settings().nemesis.as_ref(), self.duration)),
+                    .map(|nemesis| nemesis::nemesis_json(nemesis, self.settings().nemesis.as_ref(), self.duration)),
             )
             .with_some("draw", self.draws().map(draws_json))
             .with("workload", workload_json(self))
             .with_some("window", self.window_margins().map(window_json))
             .with_some("monitoring", self.monitoring().map(monitoring::monitoring_json))
             .with_items("alerts", self.monitoring().into_iter().flat_map(|section| &section.alerts).map(monitoring::alert_json))
-            .with_some("schedule", schedule::schedule_json(&self.schedule, self.links.settings(), self.nodes))
-            .with_some("explore", self.links.settings().search_bounds.map(|_| explore_json(&bounds_of(self.links.settings()))))
+            .with_some("schedule", schedule::schedule_json(&self.schedule, self.settings(), self.nodes))
+            .with_some("explore", self.settings().search_bounds.map(|_| explore_json(&bounds_of(self.settings()))))
             .with("expect", expect)
             .with("ci", json!({ "seeds": self.ci.seeds, "skip": self.ci.skip }))
             .into()
@@ -271,7 +272,7 @@ fn workload_json(plan: &Plan) -> JsonTable {
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
         plan.asks.iter().filter(|entry| is_kind(&entry.ask)).map(|entry| operation_json(entry, &bodies)).collect::<Vec<Value>>()
     };
-    let value_size = Some(plan.links.settings().value_size).filter(|size| !size.is_default());
+    let value_size = Some(plan.settings().value_size).filter(|size| !size.is_default());
     JsonTable::default()
         .with_some("value-size", value_size.map(|size| format!("{}B", size.bytes())))
         .with("updates", entries_of_kind(|operation| matches!(operation, ClientOperation::Update { .. })))
@@ -283,11 +284,8 @@ fn workload_json(plan: &Plan) -> JsonTable {
         .with_items("transactions", entries_of_kind(|operation| matches!(operation, ClientOperation::Transaction(_))))
         .with_items("changes", entries_of_kind(|operation| matches!(operation, ClientOperation::Administer(_))))
         .with_some("trace", plan.trace.as_ref().map(|entry| entry.written.as_str()))
-        .with_some("contacts", plan.links.settings().contacts.as_ref().map(nodes_json))
-        .with_items(
-            "clients",
-            plan.populations.iter().map(|entry| clients::population_json(entry, plan.links.settings(), &bodies)),
-        )
+        .with_some("contacts", plan.settings().contacts.as_ref().map(nodes_json))
+        .with_items("clients", plan.populations.iter().map(|entry| clients::population_json(entry, plan.settings(), &bodies)))
 }
 
 /// Serializes an entry of `[workload]`. Most of the keys depend on the kind of operation.

@@ -92,9 +92,9 @@ fn stays_trace(plan: &Plan, population: &Population, sent_count: usize) -> bool 
         || plan.shares_key_numbers(population)
 }
 
-pub(crate) fn with_margins(plan: Plan, margins: Option<WindowMargins>) -> Plan {
-    let settings = plan.links.settings().clone().with_window(margins);
-    Plan { links: plan.links.with_settings(settings), ..plan }
+pub(crate) fn with_margins(mut plan: Plan, margins: Option<WindowMargins>) -> Plan {
+    plan.settings_mut().window = margins;
+    plan
 }
 
 /// Returns a copy of the population that sends exactly `operations` instead of random ones.

@@ -169,16 +169,13 @@ fn starting_points(plan: &Plan, seed: u64, may_stay_random: bool) -> Result<Vec<
     let mut explicit = write_out(plan, seed, ScheduleScope::Plan)?;
     remove_idle_clients(&mut explicit);
     let with_clients = |base: &Plan| {
-        let mut settings = base.links.settings().clone();
-        settings.first_keys.clone_from(&plan.links.settings().first_keys);
-        settings.request_traces.clone_from(&plan.links.settings().request_traces);
-        let links = base.links.clone().with_settings(settings);
-        with_margins(Plan { populations: plan.populations.clone(), links, ..base.clone() }, plan.window_margins())
+        let mut base = Plan { populations: plan.populations.clone(), ..base.clone() };
+        base.settings_mut().first_keys.clone_from(&plan.settings().first_keys);
+        base.settings_mut().request_traces.clone_from(&plan.settings().request_traces);
+        with_margins(base, plan.window_margins())
     };
-    let mut settings = explicit.links.settings().clone();
-    settings.nemesis.clone_from(&plan.links.settings().nemesis);
-    let links = explicit.links.clone().with_settings(settings);
-    let with_nemesis = Plan { faults: plan.faults.clone(), nemesis: plan.nemesis.clone(), links, ..explicit.clone() };
+    let mut with_nemesis = Plan { faults: plan.faults.clone(), nemesis: plan.nemesis.clone(), ..explicit.clone() };
+    with_nemesis.settings_mut().nemesis.clone_from(&plan.settings().nemesis);
     let others = [with_clients(&explicit), with_nemesis.clone(), with_clients(&with_nemesis)];
     let mut starts = vec![rebuild(&explicit).unwrap_or(explicit)];
     for start in others.iter().filter(|_| may_stay_random).filter_map(|start| rebuild(start).ok()) {

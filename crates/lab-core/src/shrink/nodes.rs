@@ -63,20 +63,17 @@ pub(super) fn remove_range(plan: &mut Plan, removed: &Range<u32>) {
             plan.options.set(name, Value::Integer(u64::from(plan.nodes)));
         }
     }
-    let first_leader = plan.links.settings().first_leader.filter(|node| !removed.contains(&node.0));
-    let settings = plan.links.settings().clone().with_first_leader(first_leader.map(|node| renumber(node, removed)));
-    plan.links = plan.links.clone().with_settings(settings);
     plan.hosts.retain_mut(|group| renumber_set(&mut group.nodes));
-    let mut settings = plan.links.settings().clone();
+    let settings = plan.settings_mut();
+    settings.first_leader = settings.first_leader.filter(|node| !removed.contains(&node.0)).map(|node| renumber(node, removed));
     settings.services_by_kind.retain_mut(|entry| renumber_set(&mut entry.nodes));
     settings.contacts.take_if(|contacts| !renumber_set(contacts));
     for (role, nodes) in std::mem::take(&mut settings.roles).iter() {
         let mut nodes = nodes.clone();
         if renumber_set(&mut nodes) {
-            settings.roles = settings.roles.with(role, nodes);
+            settings.roles = std::mem::take(&mut settings.roles).with(role, nodes);
         }
     }
-    plan.links = plan.links.clone().with_settings(settings);
     plan.disks.retain_mut(|group| renumber_set(&mut group.nodes));
     plan.clocks.retain_mut(|group| renumber_set(&mut group.nodes));
     plan.faults.retain_mut(|entry| {

@@ -4,7 +4,7 @@ use super::cause::Cause;
 use super::failure::{Symptom, run};
 use super::simplify::{has_drawn_value, is_default};
 use super::{Shrunk, concise, count_closed_clients};
-use crate::draw::DrawnValue;
+use crate::draw::comparison;
 use crate::expect::VerdictStatus;
 use crate::plan::Plan;
 use crate::schedule::{ScheduleScope, parse_json_scenario, write_out};
@@ -77,7 +77,7 @@ impl Reduction {
             operations: explicit.operations(),
             holds_with,
             controls,
-            drawn: drawn.map(DrawnValue::comparison).collect(),
+            drawn: drawn.map(comparison).collect(),
             is_guessed: cause.is_guessed,
             notes: notes(cause, plan),
             is_cut_off: cause.failure.depends_on_end && cause.failure.is_cut_off,

@@ -40,7 +40,7 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
     }
     plan.slices.retain(|slice| plan.expectations.iter().filter_map(Expectation::reading).any(|metric| metric.needs(&slice.name)));
     if plan.monitoring().is_some() && plan.slices.iter().all(|slice| !slice.name.starts_with("alerts.")) {
-        plan.set_monitoring(None);
+        plan.settings_mut().monitoring = None;
     }
     // Only the scenario's own seed is known to fail, so CI must not try others.
     plan.ci = Ci { seeds: 1, skip: false };

@@ -65,7 +65,7 @@ impl Files {
 
     /// What is needed to parse the result of [`crate::plan::Plan::to_json`].
     pub(crate) fn of_plan(plan: &crate::plan::Plan) -> Files {
-        Files { traces: plan.links.settings().request_traces.values().cloned().collect(), ..Files::default() }
+        Files { traces: plan.settings().request_traces.values().cloned().collect(), ..Files::default() }
     }
 
     pub(super) fn known_trace(&self, reference: &str) -> Option<&Arc<RequestTrace>> {

@@ -44,12 +44,10 @@ impl Tolerance {
 
 /// The first fault that the preset plans for a run of 1 ns, if it may use only this class.
 fn first_fault(plan: &Plan, nemesis: &ReactiveNemesis, class: FaultClass, seed: u64) -> Option<Fault> {
-    let (setup, mut nemesis) = (plan.setup(seed), nemesis.clone());
+    let (mut setup, mut nemesis) = (Setup { duration: 1, ..plan.setup(seed) }, nemesis.clone());
     nemesis.preset.as_mut()?.without =
         FaultClass::NAMES.iter().map(|(_, other)| *other).filter(|other| *other != class).collect();
-    let mut settings = setup.settings().clone();
-    settings.nemesis = Some(nemesis);
-    let setup = Setup { duration: 1, ..setup.with_settings(settings) };
+    setup.settings_mut().nemesis = Some(nemesis);
     // The run of the scenario will report a panic.
     let report = catch_unwind(AssertUnwindSafe(|| (plan.protocol.run)(&plan.job(&setup, &plan.options)))).ok()?.ok()?;
     report.outcome.strikes.into_iter().next().map(|record| record.planned.fault)

@@ -1,6 +1,6 @@
 //! Describes the values that seeds have drawn.
 
-use crate::draw::{DrawnValue, format_value, short_key};
+use crate::draw::{DrawnValue, assignment, comparison, format_value, short_key};
 use crate::numbers::{count_with_noun, format_count};
 use crate::plan::Plan;
 use crate::report::section::{Part, Section};
@@ -22,7 +22,7 @@ pub(super) fn fact(plan: &Plan) -> Option<(&'static str, String)> {
 }
 
 fn abbreviate(values: &[DrawnValue]) -> String {
-    let mut named: Vec<String> = values.iter().map(DrawnValue::assignment).collect();
+    let mut named: Vec<String> = values.iter().map(assignment).collect();
     while named.len() > 1 && named.join(", ").len() > SHORT_CHARS_MAX {
         named.pop();
     }
@@ -34,7 +34,7 @@ fn abbreviate(values: &[DrawnValue]) -> String {
 
 pub(super) fn section(plan: &Plan) -> Option<Section> {
     let parts: Vec<Part> =
-        plan.drawn_values().iter().map(|drawn| Part::Paragraph("  - ".to_string(), drawn.comparison())).collect();
+        plan.drawn_values().iter().map(|drawn| Part::Paragraph("  - ".to_string(), comparison(drawn))).collect();
     (!parts.is_empty()).then_some(Section { heading: "Drawn by this seed", parts })
 }
 

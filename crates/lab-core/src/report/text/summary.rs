@@ -161,7 +161,7 @@ impl RunReport<'_> {
     /// Says where the first leader was, and whether the scenario wanted it elsewhere.
     fn describe_first_leader(&self) -> String {
         let first = self.outcome.ledger.first_leader().map(|(node, _)| node);
-        let missed = self.plan.links.settings().first_leader.filter(|placed| Some(*placed) != first);
+        let missed = self.plan.settings().first_leader.filter(|placed| Some(*placed) != first);
         match (first.map(|node| locate(self.plan, node)), missed.map(|node| locate(self.plan, node))) {
             (Some(first), None) => format!("; first leader {first}"),
             (Some(first), Some(placed)) => format!("; first leader {first}, although first-leader names {placed}"),
@@ -284,7 +284,7 @@ impl MultiRunReport<'_> {
         let reason = describe_findings(&findings, self.verdict).unwrap_or_else(|| {
             describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results(), self.caveat()))
         });
-        let placed = self.plan.links.settings().first_leader;
+        let placed = self.plan.settings().first_leader;
         let placed = placed.map_or_else(String::new, |node| format!("; first leader placed on {}", locate(self.plan, node)));
         let mut facts = vec![("Protocol", describe_protocol(self.plan) + &placed)];
         facts.extend(self.draws_fact());
