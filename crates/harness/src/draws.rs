@@ -2,17 +2,6 @@
 
 use crate::registry::Registry;
 use serde_json::Value;
-use std::sync::Arc;
-
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub enum ScenarioDraws {
-    #[default]
-    None,
-    /// Each seed has yet to draw its scenario.
-    Declared(Arc<Draws>),
-    /// The plan is the scenario of one seed.
-    Drawn(Arc<[DrawnValue]>),
-}
 
 /// The keys that the seeds of a scenario draw.
 #[derive(Debug)]

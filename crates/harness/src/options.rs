@@ -6,6 +6,7 @@ mod rules;
 mod tables;
 mod types;
 
+use crate::draws::{DrawnValue, Draws};
 use crate::registry::{Exemption, Job, Variant};
 #[doc(hidden)]
 pub use join::{count_fields, join_fields};
@@ -16,6 +17,7 @@ use quorate_engine::time::{MICROSECOND, Nanos, SECOND, format_duration};
 use quorate_engine::{Actor, Context};
 pub use rules::{Caution, IdleOption, OptionRules, Preset, Promise};
 use std::fmt;
+use std::sync::Arc;
 pub use tables::{Tables, fields_of_table, metric_of_table, table_keys};
 pub use types::{OptionType, OptionValue};
 
@@ -124,8 +126,12 @@ pub struct Values {
     others: ChunkMap<&'static str, Candidates>,
     tables: Vec<&'static str>,
     omitted: Vec<&'static str>,
+    /// What the seeds of a plan have yet to draw.
     #[doc(hidden)]
-    pub draws: crate::draws::ScenarioDraws,
+    pub draws: Option<Arc<Draws>>,
+    /// What the seed of a plan has drawn.
+    #[doc(hidden)]
+    pub drawn: Arc<[DrawnValue]>,
     pub(crate) inquiry: crate::extension::Inquiry,
 }
 

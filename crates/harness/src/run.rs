@@ -256,11 +256,13 @@ struct Prepared<D: Declaration> {
 /// its added options and its planted mistake.
 fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
     let mut run = roles::assign(job.setup.into(), D::ROLES)?;
-    if has_preset(&run) || has_falsifying_nodes(&run) {
+    let has_liars = run.faults.iter().any(|scheduled| scheduled.fault.is_falsifying());
+    if has_liars || run.settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some()) {
         let options = D::options(&Job { setup: &run.clone().into(), ..*job }).map_err(JobError::Options)?;
         let (facts, messages) = D::nemesis_events(&options);
         let fault_model = D::fault_model(&options, run.nodes);
-        apply_profile(&mut run, ProtocolProfile::new(facts, messages, has_disk::<D>(), fault_model));
+        run.has_bold_lies = has_liars && fault_model.tolerates(FaultClass::Byzantine);
+        expand_preset_of(&mut run, ProtocolProfile::new(facts, messages, has_disk::<D>(), fault_model));
     }
     let setup = Setup::from(run.clone());
     let job = &Job { setup: &setup, ..*job };
@@ -270,21 +272,6 @@ fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
     let workload = build_workload(job, Box::new(move |number, operation| D::request(&captured_options, number, operation)))?;
     add_options(&mut run, job, D::ADDED_OPTIONS, D::VARIANTS);
     Ok(Prepared { run, setup, options, workload })
-}
-
-fn has_preset(run: &RunDescription) -> bool {
-    run.settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some())
-}
-
-fn has_falsifying_nodes(run: &RunDescription) -> bool {
-    run.faults.iter().any(|scheduled| scheduled.fault.is_falsifying())
-}
-
-fn apply_profile(run: &mut RunDescription, profile: ProtocolProfile<'_>) {
-    run.has_bold_lies = profile.model.tolerates(FaultClass::Byzantine) && has_falsifying_nodes(run);
-    if let Some(expanded) = expand_preset_of(run, profile) {
-        *run = expanded;
-    }
 }
 
 fn add_options(run: &mut RunDescription, job: &Job<'_>, added: &[Field], variants: &[Variant]) {

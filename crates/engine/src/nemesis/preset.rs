@@ -55,12 +55,13 @@ const PATTERNS_MAX: u32 = 3;
 /// Replaces the setup's preset with the faults that it draws for the setup's seed. The timed faults follow the setup's own in
 /// [`Setup::faults`]. `None` if the setup has no preset.
 pub fn expand_preset(setup: &Setup, protocol: ProtocolProfile<'_>) -> Option<Setup> {
-    expand_preset_of(&setup.into(), protocol).map(Setup::from)
+    let mut run = setup.into();
+    expand_preset_of(&mut run, protocol).map(|()| run.into())
 }
 
-/// Like [`expand_preset`].
+/// Like [`expand_preset`], but in place.
 #[doc(hidden)]
-pub fn expand_preset_of(run: &RunDescription, protocol: ProtocolProfile<'_>) -> Option<RunDescription> {
+pub fn expand_preset_of(run: &mut RunDescription, protocol: ProtocolProfile<'_>) -> Option<()> {
     let nemesis = run.settings.nemesis.as_ref()?;
     let preset = nemesis.preset.as_ref()?;
     let key = RandomStreams::from_seed(run.seed).stream(Purpose::Nemesis);
@@ -99,11 +100,13 @@ pub fn expand_preset_of(run: &RunDescription, protocol: ProtocolProfile<'_>) -> 
         drawer.limit_lateness(&mut timed_faults);
         own_faults.iter().cloned().chain(timed_faults).collect()
     };
-    let mut expanded = RunDescription { faults: faults_with_branches(branches.len()), ..run.clone() };
-    let settings = expanded.settings_mut();
-    settings.faults_before_branches = (0..branches.len()).map(faults_with_branches).collect();
-    settings.nemesis = Some(ReactiveNemesis { kinds: [&nemesis.kinds[..], &triggered].concat(), preset: None, ..*nemesis });
-    Some(expanded)
+    let (faults, earlier_faults) =
+        (faults_with_branches(branches.len()), (0..branches.len()).map(faults_with_branches).collect());
+    let nemesis = ReactiveNemesis { kinds: [&nemesis.kinds[..], &triggered].concat(), preset: None, ..*nemesis };
+    run.faults = faults;
+    run.settings_mut().faults_before_branches = earlier_faults;
+    run.settings_mut().nemesis = Some(nemesis);
+    Some(())
 }
 
 /// The numbers of a scenario's own kinds are at most 20 modulo 32.

@@ -3,10 +3,10 @@
 //! what happens in the run, except for the expected value of a compare-and-set and whether a lock operation acquires or releases.
 
 use super::{AdminCommand, ClientOperation, KeyDistribution, LoadModel, Population, ReplicaChoice, RequestTrace};
+use crate::description::RunDescription;
 use crate::id::{NodeId, NodeSet};
 use crate::latency::{RandomDuration, Sampler};
 use crate::random::{Draw, Purpose, RandomStreams, StreamKey, lane};
-use crate::setup::Settings;
 use crate::time::Nanos;
 use std::sync::Arc;
 
@@ -42,7 +42,7 @@ pub(crate) struct RequestGenerator {
 }
 
 impl RequestGenerator {
-    pub(crate) fn new(population: &Population, streams: &RandomStreams, node_count: u32) -> RequestGenerator {
+    pub(crate) fn new(population: &Population, streams: &RandomStreams, run: &RunDescription) -> RequestGenerator {
         let mix = &population.mix;
         assert!(population.clients > 0 && !population.homes.is_empty(), "a population needs clients and homes: {population:?}");
         let is_listed = matches!(population.load_model, LoadModel::Listed { .. });
@@ -55,14 +55,16 @@ impl RequestGenerator {
             LoadModel::Open { interval } | LoadModel::Closed { think_time: interval } => interval.sampler(),
             LoadModel::Listed { .. } => RandomDuration::constant(0).sampler(),
         };
+        let contacts = run.settings.contacts.clone().unwrap_or_else(|| NodeSet::range(0, run.nodes));
+        assert!(!contacts.is_empty(), "clients need at least one contact");
         RequestGenerator {
             workload_key: derive_key(population, streams, Purpose::Workload),
             network_key: derive_key(population, streams, Purpose::Network),
             interval_sampler,
-            node_count,
-            contacts: NodeSet::range(0, node_count),
-            first_key: 0,
-            trace: None,
+            node_count: run.nodes,
+            contacts,
+            first_key: run.settings.first_key(population),
+            trace: run.settings.request_trace(population).cloned(),
             population: population.clone(),
         }
     }
@@ -196,14 +198,6 @@ impl RequestGenerator {
     /// The contact at this position, which wraps around.
     fn contact_at(&self, position: u64) -> NodeId {
         self.contacts.nth(position % self.contacts.len()).expect("the position is below the number of contacts")
-    }
-
-    /// Applies the contacts, the first key and the trace that the settings have for this population.
-    pub(crate) fn with_settings(self, settings: &Settings) -> RequestGenerator {
-        let contacts = settings.contacts.clone().unwrap_or(self.contacts);
-        assert!(!contacts.is_empty(), "clients need at least one contact");
-        let (first_key, trace) = (settings.first_key(&self.population), settings.request_trace(&self.population).cloned());
-        RequestGenerator { contacts, first_key, trace, ..self }
     }
 
     /// The random draw for the wait before a retry. `attempt` is at least 2.

@@ -101,7 +101,7 @@ pub(super) fn build_populations<R>(
             (0..population.clients)
                 .map(|client| Client::new(ranks.rank(run.nodes + first_client + client), index, population.home(client))),
         );
-        let generator = RequestGenerator::new(population, streams, run.nodes).with_settings(&run.settings);
+        let generator = RequestGenerator::new(population, streams, run);
         let limit = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
         let operations_left = limit.into_iter().chain(generator.trace.as_ref().map(|trace| u64::from(trace.row_count))).min();
         let is_pooled =

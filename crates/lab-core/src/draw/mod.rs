@@ -23,7 +23,7 @@ use keys::{DrawableKey, drawable_keys};
 pub(crate) use parse::add_draws;
 use quorate_engine::collections::CompactSort;
 pub use quorate_harness::draws::DrawnValue;
-use quorate_harness::draws::{Draws, ScenarioDraws};
+use quorate_harness::draws::Draws;
 use quorate_harness::options::Values;
 use quorate_harness::registry::Registry;
 use serde_json::Value;
@@ -62,13 +62,13 @@ impl Plan {
     pub fn for_seed(&self, seed: u64) -> Cow<'_, Plan> {
         let Some(draws) = self.draws() else { return Cow::Borrowed(self) };
         let mut written = self.clone();
-        written.options.draws = ScenarioDraws::None;
+        written.options.draws = None;
         Cow::Owned(draw(draws, &written, seed).unwrap_or(written))
     }
 
     /// The values that [`Plan::for_seed`] has drawn for this plan.
     pub fn drawn_values(&self) -> &[DrawnValue] {
-        if let ScenarioDraws::Drawn(values) = &self.options.draws { values } else { &[] }
+        &self.options.drawn
     }
 }
 
@@ -94,8 +94,7 @@ fn draw(draws: &Draws, written: &Plan, seed: u64) -> Option<Plan> {
     kept.retain(|change| change.option.as_ref().is_none_or(|(path, _)| !undone.contains(path)));
     plan.set_branches(written.branches().to_vec());
     let is_kept = |drawn: &&DrawnValue| kept.iter().any(|change| change.drawn.key == drawn.key);
-    let shown = changes.iter().map(|change| &change.drawn).filter(is_kept).cloned().collect();
-    plan.options.draws = ScenarioDraws::Drawn(shown);
+    plan.options.drawn = changes.iter().map(|change| &change.drawn).filter(is_kept).cloned().collect();
     Some(plan)
 }
 

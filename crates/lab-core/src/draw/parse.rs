@@ -11,7 +11,7 @@ use crate::text::spanned_value::SpannedValue;
 use crate::text::tree::{Content, Position};
 use crate::units::quoted;
 use quorate_engine::collections::CompactSort;
-use quorate_harness::draws::{Draws, ScenarioDraws};
+use quorate_harness::draws::Draws;
 use serde_json::Value;
 
 /// Selects all options that take a duration.
@@ -21,7 +21,7 @@ const DURATIONS: &str = "durations";
 const FIXED_KEYS: &[&str] = &["schema", "name", "seed", "branches", "variant", "draw", "expect", "alerts", "monitoring", "ci"];
 
 pub(crate) fn add_draws(root: &SpannedValue<'_>, mut plan: Plan) -> ParseResult<Plan> {
-    plan.options.draws = parse_draws(root, &plan)?.map_or(ScenarioDraws::None, |draws| ScenarioDraws::Declared(draws.into()));
+    plan.options.draws = parse_draws(root, &plan)?.map(Into::into);
     Ok(plan)
 }
 

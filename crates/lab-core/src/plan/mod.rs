@@ -40,7 +40,7 @@ use quorate_engine::setup::{
 use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
-use quorate_harness::draws::{Draws, ScenarioDraws};
+use quorate_harness::draws::Draws;
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, Protocol, ReportDetail, ScheduledOperation};
 use std::fmt;
@@ -202,7 +202,7 @@ impl Plan {
     }
 
     pub(crate) fn draws(&self) -> Option<&Draws> {
-        if let ScenarioDraws::Declared(draws) = &self.options.draws { Some(draws) } else { None }
+        self.options.draws.as_deref()
     }
 
     /// Whether the scenario spells out requests to a program, and its clients generate none.
