@@ -8,6 +8,8 @@ use std::cell::Cell;
 
 use libc::{CPU_SET, CPU_SETSIZE, cpu_set_t, pid_t, sched_getaffinity, sched_getcpu, sched_setaffinity};
 
+use super::abi::zeroed;
+
 const BOUND_SLICES: u32 = 256;
 
 thread_local! {
@@ -29,7 +31,7 @@ impl Binding {
         let left = if core == last { left.saturating_sub(1) } else { BOUND_SLICES };
         LAST.set((core, left));
         let previous = core.filter(|_| left > 0).and_then(|core| {
-            let mut previous = no_cores();
+            let mut previous = zeroed();
             // SAFETY: the pointer refers to a local set of the given size.
             super::checked(unsafe { sched_getaffinity(0, size_of_val(&previous), &raw mut previous) }).ok()?;
             bind(0, core);
@@ -48,15 +50,10 @@ impl Drop for Binding {
 }
 
 pub(super) fn bind(thread: pid_t, core: usize) {
-    let mut cores = no_cores();
+    let mut cores = zeroed();
     // SAFETY: only sets a bit, with a bounds check.
     unsafe { CPU_SET(core, &mut cores) };
     set_cores(thread, &cores);
-}
-
-fn no_cores() -> cpu_set_t {
-    // SAFETY: the set is an array of integers.
-    unsafe { std::mem::zeroed() }
 }
 
 /// A failure only costs speed.

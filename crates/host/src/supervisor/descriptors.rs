@@ -18,16 +18,17 @@ pub(super) struct Channels(u64);
 impl Channels {
     pub(super) const NONE: Channels = Channels(0);
     pub(super) const ALL: Channels = Channels(!0);
-    pub(super) const INPUT: Channels = Channels(1);
-    pub(super) const SOCKETS: Channels = Channels(2);
-    pub(super) const CHILDREN: Channels = Channels(4);
-    pub(super) const LOCKS: Channels = Channels(8);
-    pub(super) const SIGNALS: Channels = Channels(16);
-    pub(super) const FIFOS: Channels = Channels(32);
-    const EVENTFDS: Channels = Channels(64);
+    pub(super) const INPUT: Channels = Channels(1 << 0);
+    pub(super) const SOCKETS: Channels = Channels(1 << 1);
+    pub(super) const CHILDREN: Channels = Channels(1 << 2);
+    pub(super) const LOCKS: Channels = Channels(1 << 3);
+    pub(super) const SIGNALS: Channels = Channels(1 << 4);
+    pub(super) const FIFOS: Channels = Channels(1 << 5);
+    const EVENTFDS: Channels = Channels(1 << 6);
+    const FIRST_PIPE_BIT: u32 = 7;
 
     fn of_pipe(virtual_inode: u64) -> Channels {
-        Channels(128 << (virtual_inode % 57))
+        Channels(1 << Self::FIRST_PIPE_BIT << (virtual_inode % u64::from(u64::BITS - Self::FIRST_PIPE_BIT)))
     }
 
     pub(super) fn meets(self, other: Channels) -> bool {
@@ -87,6 +88,7 @@ impl Node {
         let metadata = std::fs::metadata(format!("/proc/{}/fd/{number}", tracee.0)).map_err(|_| Errno(EBADF))?;
         let (file_type, inode) = (metadata.file_type(), metadata.ino());
         let never_waits = |kind| Ok(Descriptor { kind, flags: 0, channels: Channels::NONE });
+        // random(4): these are the numbers of /dev/random and /dev/urandom.
         if file_type.is_char_device() && [makedev(1, 8), makedev(1, 9)].contains(&metadata.rdev()) {
             return never_waits(Kind::Random);
         }

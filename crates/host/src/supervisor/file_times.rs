@@ -9,6 +9,7 @@ use std::time::SystemTime;
 
 use libc::{S_IFMT, S_IFREG, stat};
 
+use super::abi::Unit::Nanos;
 use super::clock::{EPOCH, SECOND};
 use super::files::FileId;
 use super::machine::disk::file_id;
@@ -16,6 +17,8 @@ use crate::FileTimes;
 
 /// The kernel stamps files with a coarse clock.
 const FILE_CLOCK_LAG_NS: i64 = 20_000_000;
+/// The unit of `st_blocks` in inode(7).
+pub(super) const BLOCK_SIZE: i64 = 512;
 
 /// The last access, the last modification and the last change of the inode, in ns since 1970.
 type Stamps = [i64; 3];
@@ -27,10 +30,6 @@ pub(super) struct TimeTable {
     fresh_since: i64,
     /// The files that the node has changed.
     stamps: ChunkMap<FileId, Stamps>,
-}
-
-fn nanos(seconds: i64, fraction: i64) -> i64 {
-    seconds.saturating_mul(SECOND).saturating_add(fraction)
 }
 
 impl TimeTable {
@@ -60,18 +59,18 @@ impl TimeTable {
 
     /// Notes a change of the inode. `before` is its real state before that, and `given` has new times of access and modification.
     pub(super) fn note_change(&mut self, before: &Metadata, given: [Option<i64>; 2], now: i64) {
-        let is_old = before.is_file() && nanos(before.ctime(), before.ctime_nsec()) < self.fresh_since;
-        let initial = if is_old { nanos(before.mtime(), before.mtime_nsec()) } else { EPOCH };
+        let is_old = before.is_file() && Nanos.to_ns(before.ctime(), before.ctime_nsec()) < self.fresh_since;
+        let initial = if is_old { Nanos.to_ns(before.mtime(), before.mtime_nsec()) } else { EPOCH };
         let stamps = self.stamps.entry(file_id(before)).or_insert([initial; 3]);
         *stamps = [given[0].unwrap_or(stamps[0]), given[1].unwrap_or(stamps[1]), now];
     }
 
     pub(super) fn disguise(&self, status: &mut stat) {
-        let is_old = status.st_mode & S_IFMT == S_IFREG && nanos(status.st_ctime, status.st_ctime_nsec) < self.fresh_since;
+        let is_old = status.st_mode & S_IFMT == S_IFREG && Nanos.to_ns(status.st_ctime, status.st_ctime_nsec) < self.fresh_since;
         let stamps = match is_old {
-            true => [nanos(status.st_mtime, status.st_mtime_nsec); 3],
+            true => [Nanos.to_ns(status.st_mtime, status.st_mtime_nsec); 3],
             false => {
-                status.st_blocks = status.st_size.saturating_add(511) / 512;
+                status.st_blocks = status.st_size.saturating_add(BLOCK_SIZE - 1) / BLOCK_SIZE;
                 self.stamps.get(&(status.st_dev, status.st_ino)).copied().unwrap_or([EPOCH; 3])
             }
         };

@@ -6,7 +6,9 @@ use std::rc::Rc;
 
 use libc::{S_IFDIR, S_IFMT, stat};
 
-use super::file_times::TimeTable;
+use super::file_times::{BLOCK_SIZE, TimeTable};
+
+const FOLDER_SIZE: i64 = 4096;
 
 /// A real device and inode.
 pub(super) type FileId = (u64, u64);
@@ -46,7 +48,7 @@ impl Files {
     pub(super) fn disguise(&mut self, status: &mut stat) {
         self.times.borrow().disguise(status);
         if status.st_mode & S_IFMT == S_IFDIR {
-            (status.st_nlink, status.st_size, status.st_blocks) = (1, 4096, 8);
+            (status.st_nlink, status.st_size, status.st_blocks) = (1, FOLDER_SIZE, FOLDER_SIZE / BLOCK_SIZE);
         }
         status.st_ino = self.virtual_inode((status.st_dev, status.st_ino));
     }

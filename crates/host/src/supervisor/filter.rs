@@ -35,17 +35,13 @@ const COMMANDS: [(c_long, &[u32]); 2] = [
 pub(super) fn program(has_devices: bool) -> Vec<sock_filter> {
     let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
     let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
-    let skip = |k: u32, if_equal: usize, otherwise: usize| sock_filter {
-        code: (BPF_JMP | BPF_JEQ | BPF_K) as u16,
-        jt: if_equal as u8,
-        jf: otherwise as u8,
-        k,
-    };
+    let compare = |k: u32| statement(BPF_JMP | BPF_JEQ | BPF_K, k);
+    let skip = |k: u32, if_equal: usize, otherwise: usize| sock_filter { jt: if_equal as u8, jf: otherwise as u8, ..compare(k) };
     let allow = statement(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
     let stop = statement(BPF_RET | BPF_K, SECCOMP_RET_TRACE);
     let argument = |index: usize| std::mem::offset_of!(seccomp_data, args) + 8 * index;
 
-    // A 32-bit call has other numbers. It kills the process with SIGSYS.
+    // seccomp(2): a 32-bit call has other numbers. Here it kills the process with SIGSYS.
     let mut code = vec![
         load(std::mem::offset_of!(seccomp_data, arch)),
         skip(AUDIT_ARCH_X86_64, 1, 0),

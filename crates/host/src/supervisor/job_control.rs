@@ -2,15 +2,16 @@
 
 use libc::*;
 
+use super::abi::SignalInfo;
 use super::descriptors::Channels;
 use super::node::Node;
-use super::signals::{self, STOPPING, bit};
+use super::signals::{STOPPING, bit};
 use super::task::{Id, State, Thread, Wait};
-use super::tracee::{SignalInfo, numbers};
+use super::tracee::numbers;
 
 /// What a parent learns of a child that `signal` has stopped or continued.
 pub(super) fn child_info(child: Id, signal: c_int) -> SignalInfo {
-    signals::info(SIGCHLD, if signal == SIGCONT { CLD_CONTINUED } else { CLD_STOPPED }, child, signal as u64)
+    SignalInfo::new(SIGCHLD, if signal == SIGCONT { CLD_CONTINUED } else { CLD_STOPPED }, child, signal as u64)
 }
 
 impl Node {

@@ -6,6 +6,7 @@
 
 #![allow(non_upper_case_globals, reason = "patterns use the names that libc gives to system calls")]
 
+mod abi;
 mod affinity;
 mod calls;
 mod clock;

@@ -4,8 +4,10 @@
 //! stack is built anew. An inaccessible mapping then covers all addresses at which the kernel may begin its search for free space.
 
 use libc::*;
+use linux_raw_sys::prctl::prctl_mm_map;
 
 use super::Errno;
+use super::abi::zeroed;
 use super::exec::StartStack;
 use super::mappings::{Mapping, mappings};
 use super::node::Node;
@@ -57,13 +59,14 @@ impl Node {
         let registers = &mut self.threads[thread].registers;
         (registers.rip, registers.rsp) = (registers.rip.wrapping_add(loader), pointer);
 
-        // A `prctl_mm_map`: code, data, heap, stack, arguments, environment, no new auxiliary vector and no new executable.
+        // prctl(2): PR_SET_MM_MAP sets all addresses at once. The auxiliary vector stays, and with -1 so does the executable.
         let (entry, end) = (stack.value(AT_ENTRY), stack.value(AT_EXECFN));
         let environment = stack.environment.first().copied().unwrap_or(end);
-        let layout =
-            [entry, entry + 1, entry, entry, HEAP, HEAP, pointer, strings_at, environment, environment, end, 0, !0 << 32];
-        tracee.write(vdso::SCRATCH, layout)?;
-        self.inject(thread, SYS_prctl, &[PR_SET_MM as u64, PR_SET_MM_MAP as u64, vdso::SCRATCH, size_of_val(&layout) as u64, 0])?;
+        let mut map = prctl_mm_map { start_brk: HEAP, brk: HEAP, start_stack: pointer, exe_fd: u32::MAX, ..zeroed() };
+        (map.start_code, map.end_code, map.start_data, map.end_data) = (entry, entry + 1, entry, entry);
+        (map.arg_start, map.arg_end, map.env_start, map.env_end) = (strings_at, environment, environment, end);
+        tracee.write(vdso::SCRATCH, map)?;
+        self.inject(thread, SYS_prctl, &[PR_SET_MM as u64, PR_SET_MM_MAP as u64, vdso::SCRATCH, size_of_val(&map) as u64, 0])?;
         self.cover(thread)
     }
 

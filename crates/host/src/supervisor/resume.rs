@@ -10,11 +10,13 @@ use super::scheduler::Scheduler;
 use super::task::State;
 use super::tracee::{self, Registers, Stop};
 use super::vdso::{self, Readings};
-use super::{Errno, affinity, calls, filter, signals};
+use super::{Errno, affinity, calls, filter};
 use crate::Next;
 
 /// The clock readings between two stops.
 const READINGS_MAX: u64 = 32;
+/// A system call returns an error as its negated number, which is at most this.
+const ERRNO_MAX: i64 = 4095;
 
 impl Node {
     /// Continues a thread with the result of its call, or lets the kernel execute the call.
@@ -122,7 +124,7 @@ impl Node {
     /// Answers `rdtsc` and `rdtscp`, which fault. The counter runs at 1 GHz.
     fn emulate_instruction(&mut self, thread: usize) -> bool {
         let stopped = &mut self.threads[thread];
-        if stopped.tracee.signal_info()[signals::CODE] != SI_KERNEL {
+        if stopped.tracee.signal_info().code != SI_KERNEL {
             return false;
         }
         let mut registers = stopped.tracee.registers();
@@ -169,7 +171,7 @@ impl Node {
                     _ => {}
                 },
                 // No handler may run on top of the stub. The kernel queues a signal again if it is blocked by now.
-                Ok(Stop::Signal(number)) if tracee.signal_info()[signals::CODE] <= 0 || number != SIGSEGV => {
+                Ok(Stop::Signal(number)) if tracee.signal_info().code <= SI_USER || number != SIGSEGV => {
                     mask.get_or_insert_with(|| tracee.signal_mask());
                     tracee.set_signal_mask(!0);
                     signal = if number == SIGSTOP { 0 } else { number };
@@ -186,6 +188,6 @@ impl Node {
             tracee.set_signal_mask(mask);
             self.threads[thread].signalled = true;
         }
-        if (-4095..0).contains(&result) { Err(Errno(-result as i32)) } else { Ok(result) }
+        if (-ERRNO_MAX..0).contains(&result) { Err(Errno(-result as i32)) } else { Ok(result) }
     }
 }

@@ -2,19 +2,14 @@
 //! virtual wait, and to hide real ids.
 
 use libc::*;
+use linux_raw_sys::general::kernel_sigaction;
 
+use super::abi::{SIGNAL_SET_SIZE, SignalInfo, Unit};
 use super::descriptors::Channels;
 use super::node::Node;
 use super::task::{Id, State, Wait};
-use super::tracee::{self, SignalInfo, Unit, numbers};
+use super::tracee::{self, numbers};
 use super::vdso::SCRATCH;
-
-// Indices in a `SignalInfo`.
-pub(super) const NUMBER: usize = 0;
-pub(super) const CODE: usize = 2;
-pub(super) const SENDER: usize = 4;
-pub(super) const VALUE: usize = 6;
-const CHILD_TIMES: std::ops::Range<usize> = 8..12;
 
 pub(super) const fn bit(signal: c_int) -> u64 {
     1 << (signal - 1)
@@ -24,17 +19,10 @@ const IGNORED_BY_DEFAULT: u64 = bit(SIGCHLD) | bit(SIGURG) | bit(SIGWINCH) | bit
 pub(super) const STOPPING: u64 = bit(SIGSTOP) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
 const FIRST_REAL_TIME_SIGNAL: c_int = 32;
 
-pub(super) fn info(signal: c_int, code: c_int, sender: Id, value: u64) -> SignalInfo {
-    let mut info = [0; 32];
-    (info[NUMBER], info[CODE], info[SENDER]) = (signal, code, sender);
-    (info[VALUE], info[VALUE + 1]) = (value as i32, (value >> 32) as i32);
-    info
-}
-
 impl Node {
     /// Sends a signal to one thread of a process, or to the first that does not block it.
     pub(super) fn send(&mut self, process: Id, thread: Option<Id>, info: SignalInfo) {
-        let signal = info[NUMBER];
+        let signal = info.signal;
         if signal != 0 && self.is_stopped_by(process, signal) {
             return self.stop_or_continue(process, signal);
         }
@@ -46,8 +34,9 @@ impl Node {
             tracee::send_signal(task.pid, signal);
             return self.killed.push(process);
         }
+        // signal(7): only real-time signals queue.
         if signal < FIRST_REAL_TIME_SIGNAL {
-            task.signal_infos.retain(|earlier| earlier[NUMBER] != signal);
+            task.signal_infos.retain(|earlier| earlier.signal != signal);
         }
         task.signal_infos.push(info);
         let mut live = self.threads.iter().filter(|other| other.process == process && !other.has_exited());
@@ -82,29 +71,25 @@ impl Node {
     }
 
     pub(super) fn disguise(&mut self, thread: usize, mut info: SignalInfo) -> SignalInfo {
-        if info[CODE] > 0 && info[NUMBER] != SIGCHLD {
+        if info.code > SI_USER && info.signal != SIGCHLD {
             return info;
         }
         let sent = &mut self.task(thread).signal_infos;
-        if let Some(index) = sent.iter().position(|sent| sent[NUMBER] == info[NUMBER] && info[CODE] <= 0) {
+        if let Some(index) = sent.iter().position(|sent| sent.signal == info.signal && info.code <= SI_USER) {
             return sent.remove(index);
         }
-        let sender = self.tasks.iter().find(|(_, task)| task.pid == info[SENDER]);
-        info[SENDER] = sender.map_or(self.threads[thread].process, |(&id, _)| id);
-        info[CHILD_TIMES].fill(0);
+        let sender = self.tasks.iter().find(|(_, task)| task.pid == info.sender);
+        info.sender = sender.map_or(self.threads[thread].process, |(&id, _)| id);
+        info.child_times.fill(0);
         info
     }
 
-    /// Like `disguise`, for a `signalfd_siginfo` as 32 words.
-    pub(super) fn disguise_record(&mut self, thread: usize, mut record: [i32; 32]) -> [i32; 32] {
-        const RECORD_SENDER: usize = 3;
-        const RECORD_VALUE: usize = 11;
-        const RECORD_CHILD_TIMES: std::ops::Range<usize> = 14..18;
-        let shown = self.disguise(thread, info(record[NUMBER], record[CODE], record[RECORD_SENDER], 0));
-        (record[CODE], record[RECORD_SENDER]) = (shown[CODE], shown[SENDER]);
-        // The value appears as an integer, and then as a pointer.
-        record[RECORD_VALUE..][..3].copy_from_slice(&[shown[VALUE], shown[VALUE], shown[VALUE + 1]]);
-        record[RECORD_CHILD_TIMES].fill(0);
+    /// Like `disguise`, for a record of signalfd(2).
+    pub(super) fn disguise_record(&mut self, thread: usize, mut record: signalfd_siginfo) -> signalfd_siginfo {
+        let shown = self.disguise(thread, SignalInfo::new(record.ssi_signo as c_int, record.ssi_code, record.ssi_pid as Id, 0));
+        (record.ssi_code, record.ssi_pid) = (shown.code, shown.sender as u32);
+        (record.ssi_int, record.ssi_ptr) = (shown.value as c_int, shown.value);
+        (record.ssi_utime, record.ssi_stime) = (0, 0);
         record
     }
 
@@ -151,6 +136,7 @@ impl Node {
         if let Some(number) = self.threads[thread].opening.take() {
             let _ = self.inject(thread, SYS_close, &[number]);
         }
+        // signal(7): SA_RESTART has no effect on sleeps, on polls and on sockets with a timeout.
         let restartable = wait != Wait::Sleep && deadline.is_none() && !super::calls::polls(number);
         self.threads[thread].state = if mask.is_some() {
             // The handler must run under the temporary mask, so the kernel has to execute the call.
@@ -173,8 +159,8 @@ impl Node {
     }
 
     pub(super) fn has_action_flag(&mut self, thread: usize, signal: c_int, flag: c_int) -> bool {
-        let action = self.inject(thread, SYS_rt_sigaction, &[signal as u64, 0, SCRATCH, 8]);
-        let action = action.and_then(|_| self.threads[thread].tracee.read::<[u64; 2]>(SCRATCH));
-        action.is_ok_and(|[_, flags]| flags & flag as u64 != 0)
+        let action = self.inject(thread, SYS_rt_sigaction, &[signal as u64, 0, SCRATCH, SIGNAL_SET_SIZE]);
+        let action = action.and_then(|_| self.threads[thread].tracee.read::<kernel_sigaction>(SCRATCH));
+        action.is_ok_and(|action| action.sa_flags & flag as u64 != 0)
     }
 }

@@ -8,14 +8,20 @@ use std::ptr::{null, null_mut};
 use std::sync::Once;
 
 use libc::*;
+use linux_raw_sys::{general::kernel_sigaction, signal_macros};
 
-use super::{checked, filter};
+use super::abi::{LAST_SIGNAL, SIGNAL_SET_SIZE, zeroed};
+use super::{checked, filter, signals};
 use crate::Launch;
 
 const STACK_SIZE: usize = 64 << 10;
+pub(super) const DESCRIPTORS_MAX: u64 = 4096;
 /// Soft and hard limits. Runtimes size tables and stacks by them. Without core dumps, a crash is quick.
-const LIMITS: [(c_int, u64, u64); 3] =
-    [(RLIMIT_NOFILE as c_int, 1024, 4096), (RLIMIT_STACK as c_int, 8 << 20, RLIM_INFINITY), (RLIMIT_CORE as c_int, 0, 0)];
+const LIMITS: [(c_int, u64, u64); 3] = [
+    (RLIMIT_NOFILE as c_int, 1024, DESCRIPTORS_MAX),
+    (RLIMIT_STACK as c_int, 8 << 20, RLIM_INFINITY),
+    (RLIMIT_CORE as c_int, 0, 0),
+];
 
 /// What the child needs. It shares our memory until `execve`, and must not allocate.
 struct Plan {
@@ -80,7 +86,7 @@ pub(super) fn spawn(launch: &Launch, streams: [RawFd; 3], has_devices: bool) -> 
     };
     let mut stack = Vec::<u128>::with_capacity(STACK_SIZE / 16);
     // No handler of ours may run in the child. SIGTRAP stays open for the stop after `execve`.
-    let mask = set_signal_mask(!(1 << (SIGTRAP - 1)));
+    let mask = set_signal_mask(!signals::bit(SIGTRAP));
     // SAFETY: this thread is suspended until the child executes or exits, so the plan and the stack outlive their use.
     let child = checked(unsafe {
         let top = stack.as_mut_ptr().add(STACK_SIZE / 16);
@@ -101,7 +107,7 @@ pub(super) fn spawn(launch: &Launch, streams: [RawFd; 3], has_devices: bool) -> 
 fn set_signal_mask(mask: u64) -> u64 {
     let mut previous = 0_u64;
     // SAFETY: both pointers refer to 8 local bytes.
-    unsafe { syscall(SYS_rt_sigprocmask, SIG_SETMASK, &raw const mask, &raw mut previous, 8_usize) };
+    unsafe { syscall(SYS_rt_sigprocmask, SIG_SETMASK, &raw const mask, &raw mut previous, SIGNAL_SET_SIZE) };
     previous
 }
 
@@ -126,16 +132,17 @@ fn become_program(plan: &mut Plan) -> Result<(), (Step, io::Error)> {
         }
         // Ctrl-C does not reach another session. Ignoring a signal discards it, if it came before.
         step(Step::Prepare, setsid().into())?;
-        for signal in 1..=64 {
-            for handler in [SIG_IGN, SIG_DFL] {
-                syscall(SYS_rt_sigaction, signal, [handler, 0, 0, 0].as_ptr(), 0_usize, 8_usize);
+        for signal in 1..=LAST_SIGNAL {
+            for handler in [signal_macros::sig_ign(), signal_macros::SIG_DFL] {
+                let action = kernel_sigaction { sa_handler_kernel: handler, ..zeroed() };
+                syscall(SYS_rt_sigaction, signal, &raw const action, 0_usize, SIGNAL_SET_SIZE);
             }
         }
         for (target, &stream) in (0..).zip(&plan.streams) {
             step(Step::Prepare, dup2(stream, target).into())?;
         }
         if syscall(SYS_close_range, 3, c_uint::MAX, 0) != 0 {
-            (3..4096).for_each(|descriptor| _ = close(descriptor));
+            (3..DESCRIPTORS_MAX as c_int).for_each(|descriptor| _ = close(descriptor));
         }
         step(Step::Prepare, chdir(plan.folder.as_ptr()).into())?;
         umask(0o022);

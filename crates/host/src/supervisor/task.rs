@@ -4,10 +4,11 @@ use quorate_collections::ChunkMap;
 
 use libc::{c_int, c_long, pid_t};
 
+use super::abi::SignalInfo;
 use super::calls::Timer;
 use super::clock::Deadline;
 use super::descriptors::{Channels, Descriptor};
-use super::tracee::{Registers, SignalInfo, Tracee};
+use super::tracee::{Registers, Tracee};
 
 /// A process id or thread id as the program sees it. It is above every real id, so the kernel rejects it.
 pub(super) type Id = i32;

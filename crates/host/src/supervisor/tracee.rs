@@ -7,33 +7,10 @@ use std::io;
 use libc::*;
 
 use super::Errno;
+use super::abi::{Plain, SIGNAL_SET_SIZE, SignalInfo, Unit, from_bytes, to_bytes, zeroed};
 use super::clock::SECOND;
 
 pub(super) type Registers = user_regs_struct;
-
-/// A C type without padding, for which all bytes are valid.
-///
-/// # Safety
-/// Implement it only for such types.
-pub(super) unsafe trait Plain: Copy {}
-
-macro_rules! plain {
-    ($($name:ty),*) => {$(
-        // SAFETY: the type consists of integers, with explicit fields for any padding.
-        unsafe impl Plain for $name {}
-    )*};
-}
-plain!(u8, i16, u32, i32, u64, i64, pollfd, user_regs_struct, stat);
-// SAFETY: an array adds no padding.
-unsafe impl<T: Plain, const N: usize> Plain for [T; N] {}
-
-pub(super) fn zeroed<T: Plain>() -> T {
-    // SAFETY: all bytes are valid for a plain type.
-    unsafe { std::mem::zeroed() }
-}
-
-/// A `siginfo_t` as 32 words.
-pub(super) type SignalInfo = [i32; 32];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Stop {
@@ -59,6 +36,7 @@ pub(super) fn wait(id: pid_t, flags: c_int) -> io::Result<(Tracee, Stop)> {
             result => break result?,
         }
     };
+    // ptrace(2): the event is in the bits above the signal.
     let stop = match status >> 16 {
         _ if !WIFSTOPPED(status) => Stop::Gone(status),
         PTRACE_EVENT_SECCOMP => Stop::Call,
@@ -128,21 +106,21 @@ impl Tracee {
 
     pub(super) fn signal_mask(self) -> u64 {
         // SAFETY: the request stores 8 bytes.
-        unsafe { self.fetch(PTRACE_GETSIGMASK.into(), 8) }
+        unsafe { self.fetch(PTRACE_GETSIGMASK.into(), SIGNAL_SET_SIZE) }
     }
 
     pub(super) fn set_signal_mask(self, mask: u64) {
         // SAFETY: the request reads 8 bytes.
-        unsafe { self.request(PTRACE_SETSIGMASK.into(), 8, &raw const mask as u64) };
+        unsafe { self.request(PTRACE_SETSIGMASK.into(), SIGNAL_SET_SIZE, &raw const mask as u64) };
     }
 
     pub(super) fn signal_info(self) -> SignalInfo {
-        // SAFETY: the request stores 128 bytes.
+        // SAFETY: the request stores a `siginfo_t`.
         unsafe { self.fetch(PTRACE_GETSIGINFO.into(), 0) }
     }
 
     pub(super) fn set_signal_info(self, info: &SignalInfo) {
-        // SAFETY: the request reads 128 bytes.
+        // SAFETY: the request reads a `siginfo_t`.
         unsafe { self.request(PTRACE_SETSIGINFO.into(), 0, &raw const *info as u64) };
     }
 
@@ -172,7 +150,7 @@ impl Tracee {
 
     pub(super) fn write_all<T: Plain>(self, address: u64, values: &[T]) -> Result<(), Errno> {
         let size = size_of_val(values);
-        let local = iovec { iov_base: values.as_ptr().cast_mut().cast(), iov_len: size };
+        let local = iovec { iov_base: to_bytes(values).as_ptr().cast_mut().cast(), iov_len: size };
         let remote = iovec { iov_base: address as *mut c_void, iov_len: size };
         // SAFETY: the local range is the slice, which is only read.
         let copied = unsafe { process_vm_writev(self.0, &raw const local, 1, &raw const remote, 1, 0) };
@@ -180,11 +158,16 @@ impl Tracee {
     }
 
     pub(super) fn read<T: Plain>(self, address: u64) -> Result<T, Errno> {
-        let mut value = [zeroed()];
-        self.read_into(address, &mut value).map(|()| value[0])
+        let mut value = zeroed();
+        self.read_into(address, std::slice::from_mut(&mut value)).map(|()| value)
     }
 
-    pub(super) fn read_all<T: Plain>(self, address: u64, count: usize) -> Result<Vec<T>, Errno> {
+    /// Reads only the first `size` bytes of a structure, and leaves the other fields zero.
+    pub(super) fn read_head<T: Plain>(self, address: u64, size: usize) -> Result<T, Errno> {
+        self.read_all(address, size).map(|bytes| from_bytes(&bytes))
+    }
+
+    pub(super) fn read_all<T: Plain + Clone>(self, address: u64, count: usize) -> Result<Vec<T>, Errno> {
         let mut values = vec![zeroed(); count];
         self.read_into(address, &mut values).map(|()| values)
     }
@@ -208,30 +191,26 @@ impl Tracee {
         Err(Errno(ENAMETOOLONG))
     }
 
-    /// Reads a `timespec` or a `timeval` as ns.
+    /// Reads a `timespec` or a `timeval` as ns. nanosleep(2): a negative time or a fraction of a second or more is EINVAL.
     pub(super) fn read_time(self, address: u64, unit: Unit) -> Result<i64, Errno> {
-        let [seconds, fraction] = self.read::<[i64; 2]>(address)?;
-        if seconds < 0 || !(0..SECOND / unit as i64).contains(&fraction) {
-            return Err(Errno(EINVAL));
-        }
-        Ok(seconds.saturating_mul(SECOND).saturating_add(fraction * unit as i64))
+        let timespec { tv_sec, tv_nsec } = self.read(address)?;
+        let is_valid = tv_sec >= 0 && (0..SECOND / unit as i64).contains(&tv_nsec);
+        if is_valid { Ok(unit.to_ns(tv_sec, tv_nsec)) } else { Err(Errno(EINVAL)) }
     }
 
     pub(super) fn write_time(self, address: u64, ns: i64, unit: Unit) -> Result<(), Errno> {
-        self.write(address, [ns / SECOND, ns % SECOND / unit as i64])
+        self.write(address, unit.encode(ns))
+    }
+
+    /// A null pointer means no timeout.
+    pub(super) fn read_timeout(self, address: u64, unit: Unit) -> Result<Option<i64>, Errno> {
+        (address != 0).then(|| self.read_time(address, unit)).transpose()
     }
 
     /// Reads a file in the thread's folder of `/proc`. The text is empty if the file is missing.
     pub(super) fn describe(self, file: &str) -> String {
         String::from_utf8_lossy(&std::fs::read(format!("/proc/{}/{file}", self.0)).unwrap_or_default()).into_owned()
     }
-}
-
-/// The unit of the fraction in a `timespec` and in a `timeval`.
-#[derive(Clone, Copy)]
-pub(super) enum Unit {
-    Nanos = 1,
-    Micros = 1000,
 }
 
 /// The numbers that follow a key, such as `flags:`, at the start of lines in a file of `/proc`.

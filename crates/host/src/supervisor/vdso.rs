@@ -10,7 +10,9 @@ use std::os::fd::{AsRawFd, FromRawFd};
 use std::os::unix::fs::FileExt;
 
 use libc::*;
+use linux_raw_sys::elf::{self, Elf_Dyn, Elf_Dyn_Union, Elf_Ehdr, Elf_Phdr, Elf_Sym, Elf_Verdaux, Elf_Verdef};
 
+use super::abi::{from_bytes, to_bytes, zeroed};
 use super::checked;
 
 pub(super) const PAGE_SIZE: u64 = 4096;
@@ -114,56 +116,64 @@ unsafe extern "C" {
 
 /// The machine code of the stub, which runs at any address.
 pub(super) fn stub_words() -> [u64; 2] {
-    let (words, _) = quorate_vdso_code.as_chunks();
-    [u64::from_le_bytes(words[0]), u64::from_le_bytes(words[1])]
+    from_bytes(&quorate_vdso_code)
 }
 
-/// An ELF shared object with the least that glibc, musl and Go need to find a symbol.
+/// A shared object of elf(5), with the least that glibc, musl and Go need to find a symbol.
 fn image() -> Vec<u8> {
-    const HEADERS: u64 = 64;
-    const DYNAMIC: u64 = 256;
-    const HASH: u64 = 448;
-    const SYMBOL_TABLE: u64 = 512;
-    const VERSIONS: u64 = 640;
-    const VERSION_DEFINITIONS: u64 = 672;
-    const STRINGS: u64 = 768;
+    const DYNAMIC: usize = 256;
+    const HASH: usize = 448;
+    const SYMBOL_TABLE: usize = 512;
+    const VERSIONS: usize = 640;
+    const VERSION_DEFINITIONS: usize = 672;
+    const STRINGS: usize = 768;
+    const DT_STRSZ: usize = 10;
+    const DT_SONAME: usize = 14;
+    const DT_VERDEFNUM: usize = 0x6fff_fffd;
     let mut image = vec![0; CODE_OFFSET];
-    // Writes fields, given as (size, value), one after another.
-    let mut put = |offset: u64, fields: &[(usize, u64)]| {
-        let bytes: Vec<u8> = fields.iter().flat_map(|&(size, value)| value.to_le_bytes().into_iter().take(size)).collect();
-        image[offset as usize..][..bytes.len()].copy_from_slice(&bytes);
+    let mut put = |offset: usize, bytes: &[u8]| image[offset..][..bytes.len()].copy_from_slice(bytes);
+    let header = Elf_Ehdr {
+        e_ident: from_bytes(&[ELFMAG0, ELFMAG1, ELFMAG2, ELFMAG3, ELFCLASS64, ELFDATA2LSB, elf::EV_CURRENT]),
+        e_type: ET_DYN,
+        e_machine: EM_X86_64,
+        e_version: EV_CURRENT,
+        e_phoff: size_of::<Elf_Ehdr>(),
+        e_ehsize: size_of::<Elf_Ehdr>() as u16,
+        e_phentsize: size_of::<Elf_Phdr>() as u16,
+        e_phnum: 2,
+        e_shentsize: size_of::<Elf64_Shdr>() as u16,
+        ..zeroed()
     };
-    put(0, &[(8, u64::from_le_bytes(*b"\x7fELF\x02\x01\x01\0")), (8, 0), (2, ET_DYN.into()), (2, EM_X86_64.into()), (4, 1)]);
-    put(32, &[(8, HEADERS), (8, 0), (4, 0), (2, 64), (2, 56), (2, 2), (2, 64)]);
-    let segments = [(PT_LOAD, PF_R | PF_X, 0, PAGE_SIZE, PAGE_SIZE), (PT_DYNAMIC, PF_R, DYNAMIC, HASH - DYNAMIC, 8)];
-    for (index, (kind, flags, start, size, alignment)) in (0..).zip(segments) {
-        let place = [(8, start), (8, start), (8, start), (8, size), (8, size), (8, alignment)];
-        put(HEADERS + 56 * index, &[&[(4, kind.into()), (4, flags.into())], &place[..]].concat());
-    }
+    put(0, to_bytes(&[header]));
+    let segment = |at, size| Elf_Phdr { p_offset: at, p_vaddr: at, p_paddr: at, p_filesz: size, p_memsz: size, ..zeroed() };
+    let code = Elf_Phdr { p_type: PT_LOAD, p_flags: PF_R | PF_X, p_align: PAGE_SIZE as usize, ..segment(0, PAGE_SIZE as usize) };
+    let dynamic = Elf_Phdr { p_type: PT_DYNAMIC, p_flags: PF_R, p_align: 8, ..segment(DYNAMIC, HASH - DYNAMIC) };
+    put(size_of::<Elf_Ehdr>(), to_bytes(&[code, dynamic]));
     let mut strings = b"\0linux-vdso.so.1\0LINUX_2.6\0".to_vec();
     // Version 1 names the object, and version 2 is that of all symbols. Each has the ELF hash and the offset of its name.
-    for (index, is_base, hash, name, next) in [(1, 1, 0x0dee_bfa1, 1, 28), (2, 0, 0x03ae_75f6, 17, 0)] {
-        let fields = [(2, 1), (2, is_base), (2, index), (2, 1), (4, hash), (4, 20), (4, next), (4, name)];
-        put(VERSION_DEFINITIONS + 28 * (index - 1), &fields);
+    let (vd_aux, size) = (size_of::<Elf_Verdef>() as u32, size_of::<Elf_Verdef>() + size_of::<Elf_Verdaux>());
+    let version =
+        |vd_ndx, vd_hash| Elf_Verdef { vd_version: elf::VER_DEF_CURRENT, vd_ndx, vd_cnt: 1, vd_hash, vd_aux, ..zeroed() };
+    let base = Elf_Verdef { vd_flags: elf::VER_FLG_BASE, vd_next: size as u32, ..version(1, 0x0dee_bfa1) };
+    for (offset, version, vda_name) in [(0, base, 1), (size, version(2, 0x03ae_75f6), 17)] {
+        put(VERSION_DEFINITIONS + offset, &[to_bytes(&[version]), to_bytes(&[Elf_Verdaux { vda_name, ..zeroed() }])].concat());
     }
-    // The hash table has one bucket, whose chain runs from the last symbol down to the first.
-    let count = SYMBOLS.len() as u64;
-    put(HASH, &[(4, 1), (4, count + 1), (4, count)]);
+    // The hash table has one bucket, whose chain runs from the last symbol down to the first. Symbol 0 is empty.
+    let count = SYMBOLS.len() as u32;
+    put(HASH, to_bytes(&[1, count + 1, count, 0].into_iter().chain(0..count).collect::<Vec<_>>()));
     for (index, (name, offset)) in (1..).zip(SYMBOLS) {
-        let (global_function, section) = (0x12, 1);
-        let value = (CODE_OFFSET + offset) as u64;
-        put(SYMBOL_TABLE + 24 * index, &[(4, strings.len() as u64), (2, global_function), (2, section), (8, value)]);
-        put(HASH + 12 + 4 * index, &[(4, index - 1)]);
-        put(VERSIONS + 2 * index, &[(2, 2)]);
+        let (st_name, st_info) = (strings.len() as u32, elf::STB_GLOBAL << 4 | elf::STT_FUNC);
+        let symbol = Elf_Sym { st_name, st_info, st_shndx: 1, st_value: CODE_OFFSET + offset, ..zeroed() };
+        put(SYMBOL_TABLE + size_of::<Elf_Sym>() * index, to_bytes(&[symbol]));
+        put(VERSIONS + size_of::<u16>() * index, to_bytes(&[2_u16]));
         strings.extend(name.bytes().chain([0]));
     }
-    // DT_HASH, DT_STRTAB, DT_SYMTAB, DT_STRSZ, DT_SYMENT and DT_SONAME.
-    let dynamic = [(4, HASH), (5, STRINGS), (6, SYMBOL_TABLE), (10, strings.len() as u64), (11, 24), (14, 1)];
-    put(DYNAMIC, dynamic.map(|(tag, value)| [(8, tag), (8, value)]).as_flattened());
-    // DT_VERSYM, DT_VERDEF and DT_VERDEFNUM.
-    let versions = [(0x6fff_fff0, VERSIONS), (0x6fff_fffc, VERSION_DEFINITIONS), (0x6fff_fffd, 2)];
-    put(DYNAMIC + size_of_val(&dynamic) as u64, versions.map(|(tag, value)| [(8, tag), (8, value)]).as_flattened());
-    image[STRINGS as usize..][..strings.len()].copy_from_slice(&strings);
+    let tables = [(elf::DT_HASH, HASH), (elf::DT_STRTAB, STRINGS), (elf::DT_SYMTAB, SYMBOL_TABLE)];
+    let details = [(DT_STRSZ, strings.len()), (elf::DT_SYMENT, size_of::<Elf_Sym>()), (DT_SONAME, 1)];
+    let versions = [(elf::DT_VERSYM, VERSIONS), (elf::DT_VERDEF, VERSION_DEFINITIONS), (DT_VERDEFNUM, 2)];
+    let entry = |(d_tag, d_ptr)| Elf_Dyn { d_tag, d_un: Elf_Dyn_Union { d_ptr } };
+    put(DYNAMIC, to_bytes(&[tables, details, versions].map(|entries| entries.map(entry))));
+    put(STRINGS, &strings);
     image.extend(quorate_vdso_code);
     image
 }

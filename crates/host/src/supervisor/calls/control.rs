@@ -68,6 +68,7 @@ pub(super) fn lock(node: &mut Node, thread: usize) -> Answer {
     Ok(Outcome::Execute)
 }
 
+/// fcntl(2), flock(2): without blocking, a lock that another holds is EAGAIN or EACCES.
 fn try_lock(node: &mut Node, thread: usize, arguments: &[u64]) -> Answer {
     match node.inject(thread, node.threads[thread].number(), arguments) {
         Err(Errno(EAGAIN | EACCES)) => wait_for_change(Channels::LOCKS),

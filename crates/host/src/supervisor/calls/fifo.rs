@@ -1,4 +1,4 @@
-//! Opening a named pipe, which waits until the other end is open.
+//! Opening a named pipe, which waits until the other end is open. fifo(7): without blocking, a writer gets ENXIO instead.
 
 use libc::*;
 

@@ -3,7 +3,8 @@
 use libc::*;
 
 use super::machine::{self, View};
-use super::{Answer, SUCCESS, fifo, metadata};
+use super::metadata::{self, HERE, Place};
+use super::{Answer, SUCCESS, fifo};
 use crate::supervisor::clock::Base;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::Outcome;
@@ -26,27 +27,27 @@ fn visible_path(tracee: Tracee, address: u64) -> Result<String, Errno> {
 pub(super) fn make(node: &mut Node, thread: usize) -> Answer {
     let (tracee, arguments @ [first, second, ..]) = node.call(thread);
     let call = node.threads[thread].number();
-    let place = if matches!(call, SYS_mkdirat | SYS_mknodat) { [first, second] } else { [AT_FDCWD as u64, first] };
+    let place = if matches!(call, SYS_mkdirat | SYS_mknodat) { [first, second] } else { [HERE, first] };
     visible_path(tracee, place[1])?;
     node.files.has_fifos |= matches!(call, SYS_mknod | SYS_mknodat);
     node.inject(thread, call, &arguments[..4])?;
     note_creation(node, thread, place).and(SUCCESS)
 }
 
-/// The real status of the file at a place, which is the descriptor of a folder and the address of a path.
-fn look_up(node: &mut Node, thread: usize, [folder, path]: [u64; 2]) -> Result<stat, Errno> {
+/// The real status of the file at a place.
+fn look_up(node: &mut Node, thread: usize, [folder, path]: Place) -> Result<stat, Errno> {
     node.inject(thread, SYS_newfstatat, &[folder, path, SCRATCH, 0])?;
     node.threads[thread].tracee.read(SCRATCH)
 }
 
-fn note_creation(node: &mut Node, thread: usize, place: [u64; 2]) -> Result<(), Errno> {
+fn note_creation(node: &mut Node, thread: usize, place: Place) -> Result<(), Errno> {
     let status = look_up(node, thread, place)?;
     node.files.note_creation((status.st_dev, status.st_ino), node.clock.read(Base::Wall));
     metadata::note_new_name(node, thread, place);
     Ok(())
 }
 
-fn open_real(node: &mut Node, thread: usize, place: [u64; 2], flags: c_int) -> Answer {
+fn open_real(node: &mut Node, thread: usize, place: Place, flags: c_int) -> Answer {
     if flags & (O_CREAT | O_TRUNC) == 0 && !node.files.has_fifos {
         return Ok(Outcome::Execute);
     }
@@ -67,13 +68,18 @@ fn open_real(node: &mut Node, thread: usize, place: [u64; 2], flags: c_int) -> A
     }
 }
 
+/// The place and the flags of the thread's `open`, `openat` or `creat`, as open(2) defines them.
+pub(super) fn open_arguments(node: &Node, thread: usize) -> (Place, c_int) {
+    let (_, [first, second, third, ..]) = node.call(thread);
+    match node.threads[thread].number() {
+        SYS_openat => ([first, second], third as c_int),
+        SYS_open => ([HERE, first], second as c_int),
+        _ => ([HERE, first], O_WRONLY | O_CREAT | O_TRUNC),
+    }
+}
+
 pub(super) fn open(node: &mut Node, thread: usize) -> Answer {
-    let (tracee, [first, second, third, ..]) = node.call(thread);
-    let (folder, address, flags) = match node.threads[thread].number() {
-        SYS_openat => (first, second, third as c_int),
-        SYS_open => (AT_FDCWD as u64, first, second as c_int),
-        _ => (AT_FDCWD as u64, first, O_WRONLY | O_CREAT | O_TRUNC),
-    };
+    let (tracee, ([folder, address], flags)) = (node.threads[thread].tracee, open_arguments(node, thread));
     let path = visible_path(tracee, address)?;
     node.threads[thread].loads_library |= rdrand::is_library(&path);
     match if path.starts_with('/') { machine::view(node, thread, &path) } else { View::Real } {
@@ -107,9 +113,10 @@ pub(super) fn file_system(node: &mut Node, thread: usize) -> Answer {
     const BLOCKS: u64 = 16 << 20;
     let (tracee, [file, address, ..]) = node.call(thread);
     node.inject(thread, node.threads[thread].number(), &[file, address])?;
-    tracee
-        .write(address + std::mem::offset_of!(statfs, f_blocks) as u64, [BLOCKS, BLOCKS / 2, BLOCKS / 2, BLOCKS, BLOCKS / 2])
-        .and(SUCCESS)
+    let mut status = tracee.read::<statfs>(address)?;
+    (status.f_blocks, status.f_bfree, status.f_bavail) = (BLOCKS, BLOCKS / 2, BLOCKS / 2);
+    (status.f_files, status.f_ffree) = (BLOCKS, BLOCKS / 2);
+    tracee.write(address, status).and(SUCCESS)
 }
 
 #[cfg(test)]

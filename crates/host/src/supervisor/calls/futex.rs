@@ -5,20 +5,21 @@ use quorate_collections::CompactSort;
 
 use super::{Answer, SUCCESS};
 use crate::supervisor::Errno;
+use crate::supervisor::abi::Unit;
 use crate::supervisor::clock::{Base, Deadline};
 use crate::supervisor::mappings::mappings;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{FutexKey, Id, Outcome, State, Wait};
-use crate::supervisor::tracee::Unit;
 
-const ANY: u32 = !0;
+const ANY: u32 = FUTEX_BITSET_MATCH_ANY as u32;
 
+/// futex(2): a wait is EAGAIN unless the word has the expected value. Only FUTEX_WAIT has a relative timeout.
 pub(super) fn futex(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [address, operation, value, timeout, other_address, third]) = node.call(thread);
     let (operation, value, third) = (operation as c_int, value as u32, third as u32);
     let private = operation & FUTEX_PRIVATE_FLAG != 0;
     let key = key_of(node, thread, address, private);
-    let time = || (timeout != 0).then(|| tracee.read_time(timeout, Unit::Nanos)).transpose();
+    let time = || tracee.read_timeout(timeout, Unit::Nanos);
     let expect = |expected: u32| if tracee.read::<u32>(address)? == expected { Ok(()) } else { Err(Errno(EAGAIN)) };
     match operation & !(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME) {
         FUTEX_WAIT => {

@@ -2,16 +2,19 @@
 
 use libc::*;
 
-use super::{Answer, SUCCESS, time, wait_for_change};
+use super::{Answer, SUCCESS, wait_for_change};
+use crate::supervisor::abi::{LAST_SIGNAL, SignalInfo, from_bytes, to_bytes, zeroed};
 use crate::supervisor::descriptors::Channels;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{Id, Outcome, Task, Thread, Wait};
-use crate::supervisor::tracee::SignalInfo;
 use crate::supervisor::vdso::SCRATCH;
-use crate::supervisor::{Errno, job_control, signals};
+use crate::supervisor::{Errno, job_control};
 
 /// The status for which `WIFCONTINUED` holds.
 const STATUS_CONTINUED: c_int = 0xffff;
+
+/// The bytes of a `siginfo_t` that `waitid` fills. They end with `si_status`.
+type WaitInfo = [u8; std::mem::offset_of!(SignalInfo, value) + size_of::<c_int>()];
 
 pub(super) fn own_id(node: &mut Node, thread: usize) -> Answer {
     let (_, [address, ..]) = node.call(thread);
@@ -64,7 +67,7 @@ pub(super) fn exit(node: &mut Node, thread: usize) -> Answer {
     Ok(Outcome::Block(Wait::Siblings, None))
 }
 
-/// Whether the first argument of `kill` or `wait4` selects a process.
+/// Whether the first argument of kill(2) or wait4(2) selects a process.
 fn selects(selector: Id, own_group: Id, id: Id, task: &Task) -> bool {
     match selector {
         -1 => true,
@@ -81,18 +84,19 @@ pub(super) fn kill(node: &mut Node, thread: usize) -> Answer {
         SYS_tgkill | SYS_rt_tgsigqueueinfo => (second as Id, third as c_int, fourth),
         _ => (first as Id, second as c_int, third),
     };
-    if !(0..=64).contains(&signal) {
+    if !(0..=LAST_SIGNAL).contains(&signal) {
         return Err(Errno(EINVAL));
     }
     let mut info = match call {
-        SYS_kill => signals::info(signal, SI_USER, sender, 0),
-        SYS_tkill | SYS_tgkill => signals::info(signal, SI_TKILL, sender, 0),
+        SYS_kill => SignalInfo::new(signal, SI_USER, sender, 0),
+        SYS_tkill | SYS_tgkill => SignalInfo::new(signal, SI_TKILL, sender, 0),
         _ => tracee.read::<SignalInfo>(given)?,
     };
-    info[signals::NUMBER] = signal;
+    info.signal = signal;
     let own_group = node.task(thread).group;
     let targets: Vec<(Id, Option<Id>)> = if matches!(call, SYS_kill | SYS_rt_sigqueueinfo) {
         let selected = node.tasks.iter().filter(|&(&id, task)| selects(target, own_group, id, task));
+        // kill(2): on Linux, -1 spares the caller.
         selected.map(|(&id, _)| (id, None)).filter(|&(id, _)| target != -1 || id != sender).collect()
     } else {
         node.threads.iter().filter(|other| other.id == target).map(|other| (other.process, Some(target))).collect()
@@ -118,7 +122,7 @@ pub(super) fn wait(node: &mut Node, thread: usize) -> Answer {
             || node.tasks.iter().filter(|&(&id, task)| task.parent == parent && selects(selector, own_group, id, task));
         let Some((&id, &Task { pid, .. })) = children().find(|(_, task)| task.zombie) else {
             if let Some((id, signal)) = children().find_map(|(&id, task)| Some((id, task.unreported.filter(is_wanted)?))) {
-                time::write_usage(node, thread, usage)?;
+                tracee.write(usage, zeroed::<rusage>())?;
                 node.tasks
                     .entry(id)
                     .and_modify(|task| task.unreported = Some(signal).filter(|_| options as c_int & WNOWAIT != 0));
@@ -133,26 +137,27 @@ pub(super) fn wait(node: &mut Node, thread: usize) -> Answer {
             return match children().next() {
                 None => Err(Errno(ECHILD)),
                 Some(_) if options as c_int & WNOHANG == 0 => wait_for_change(Channels::CHILDREN),
-                Some(_) if by_id => tracee.write(third, [0_i32; 7]).and(SUCCESS),
+                // waitid(2): zeros say that no child has changed its state.
+                Some(_) if by_id => tracee.write(third, zeroed::<WaitInfo>()).and(SUCCESS),
                 Some(_) => SUCCESS,
             };
         };
         let options = options | WNOHANG as u64;
         let result = if by_id {
             node.inject(thread, SYS_waitid, &[P_PID.into(), pid as u64, SCRATCH, options]).and_then(|_| {
-                let mut info = tracee.read::<[i32; 7]>(SCRATCH)?;
-                (info[3], info[signals::SENDER]) = (0, id);
-                tracee.write(third, info).map(|()| 0)
+                let mut info = tracee.read::<SignalInfo>(SCRATCH)?;
+                (info.padding, info.sender) = (0, id);
+                tracee.write::<WaitInfo>(third, from_bytes(to_bytes(&[info]))).map(|()| 0)
             })
         } else {
             node.inject(thread, SYS_wait4, &[pid as u64, second, options]).map(|_| id)
         };
-        // ECHILD means that the parent ignores SIGCHLD, so the kernel has reaped the child.
+        // wait(2): ECHILD means that the parent ignores SIGCHLD, so the kernel has reaped the child.
         if result == Err(Errno(ECHILD)) || result.is_ok() && options as c_int & WNOWAIT == 0 {
             node.tasks.remove(&id);
         }
         if result != Err(Errno(ECHILD)) {
-            time::write_usage(node, thread, usage)?;
+            tracee.write(usage, zeroed::<rusage>())?;
             return result.map(|result| Outcome::Return(result.into()));
         }
     }

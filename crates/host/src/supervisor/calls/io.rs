@@ -1,37 +1,82 @@
 //! Reading and writing.
 
+use std::mem::offset_of;
+
 use libc::*;
 
 use super::{Answer, SUCCESS, wait_for_change};
 use crate::supervisor::Errno;
+use crate::supervisor::abi::Unit;
 use crate::supervisor::clock::Base;
 use crate::supervisor::descriptors::{Channels, Descriptor, Kind};
 use crate::supervisor::node::Node;
 use crate::supervisor::streams::{PIPE_CAPACITY, Stream};
-use crate::supervisor::task::{Outcome, Wait};
-use crate::supervisor::tracee::Unit;
+use crate::supervisor::task::{Outcome, Thread, Wait};
+use crate::supervisor::tracee::Tracee;
 use crate::supervisor::vdso::SCRATCH;
 
 /// One call moves at most so many bytes, and reports a partial transfer beyond.
 pub(super) const TRANSFER_SIZE_MAX: usize = 32 << 20;
 pub(super) const OUTPUT_BYTES_PER_NS: u64 = 4;
 
-/// The address and size of each buffer of a call, cut to a total size.
-fn buffers(node: &Node, thread: usize, mut room: usize) -> Result<Vec<(u64, usize)>, Errno> {
-    let (tracee, [_, address, count, ..]) = node.call(thread);
-    let buffers = match node.threads[thread].number() {
-        SYS_read | SYS_write => vec![[address, count]],
-        SYS_readv | SYS_writev if count > UIO_MAXIOV as u64 => return Err(Errno(EINVAL)),
-        SYS_readv | SYS_writev => tracee.read_all(address, count as usize)?,
-        SYS_pwrite64 | SYS_pwritev => return Err(Errno(ESPIPE)),
-        _ => return Err(Errno(ENOTSOCK)),
-    };
-    let cut = |[address, size]: [u64; 2]| {
-        let size = room.min(size as usize);
-        room -= size;
-        (size > 0).then_some((address, size))
-    };
-    Ok(buffers.into_iter().filter_map(cut).collect())
+/// The arguments of any call that reads or writes.
+pub(super) struct Transfer {
+    buffers: Vec<iovec>,
+    pub(super) flags: c_int,
+    /// The address of the peer's address, and its size or the address of that.
+    pub(super) peer: [u64; 2],
+}
+
+impl Transfer {
+    /// readv(2): too many buffers are EINVAL.
+    pub(super) fn of(thread: &Thread) -> Result<Transfer, Errno> {
+        let [_, second, third, fourth, fifth, sixth] = thread.arguments();
+        let single = vec![iovec { iov_base: second as *mut c_void, iov_len: third as usize }];
+        let list = |address, count: u64| match count <= UIO_MAXIOV as u64 {
+            true => thread.tracee.read_all(address, count as usize),
+            false => Err(Errno(EINVAL)),
+        };
+        let (buffers, flags, peer) = match thread.number() {
+            SYS_readv | SYS_writev | SYS_pwritev => (list(second, third)?, 0, [0, 0]),
+            SYS_recvfrom | SYS_sendto => (single, fourth, [fifth, sixth]),
+            call @ (SYS_recvmsg | SYS_sendmsg) => {
+                let header = thread.tracee.read_head::<msghdr>(second, offset_of!(msghdr, msg_control))?;
+                let size =
+                    if call == SYS_sendmsg { header.msg_namelen.into() } else { second + offset_of!(msghdr, msg_namelen) as u64 };
+                (list(header.msg_iov as u64, header.msg_iovlen as u64)?, third, [header.msg_name as u64, size])
+            }
+            _ => (single, 0, [0, 0]),
+        };
+        Ok(Transfer { buffers, flags: flags as c_int, peer })
+    }
+
+    pub(super) fn size(&self) -> u64 {
+        self.buffers.iter().fold(0, |sum, buffer| sum.saturating_add(buffer.iov_len as u64))
+    }
+
+    /// The address and size of each piece of memory that holds the `count` bytes after the first `skipped` ones.
+    pub(super) fn pieces(&self, mut skipped: u64, mut count: usize) -> impl Iterator<Item = (u64, usize)> {
+        self.buffers.iter().filter_map(move |buffer| {
+            let start = skipped.min(buffer.iov_len as u64);
+            let taken = count.min(buffer.iov_len - start as usize);
+            (skipped, count) = (skipped - start, count - taken);
+            (taken > 0).then_some(((buffer.iov_base as u64).wrapping_add(start), taken))
+        })
+    }
+
+    pub(super) fn gather(&self, tracee: Tracee, skipped: u64, count: usize) -> Result<Vec<u8>, Errno> {
+        let pieces = self.pieces(skipped, count).map(|(address, size)| tracee.read_all::<u8>(address, size));
+        Ok(pieces.collect::<Result<Vec<_>, _>>()?.concat())
+    }
+}
+
+/// The address and size of each buffer of a call on a pipe, cut to a total size. pread(2): a pipe has no offsets.
+fn buffers(node: &Node, thread: usize, room: usize) -> Result<Vec<(u64, usize)>, Errno> {
+    match node.threads[thread].number() {
+        SYS_read | SYS_write | SYS_readv | SYS_writev => Ok(Transfer::of(&node.threads[thread])?.pieces(0, room).collect()),
+        SYS_pwrite64 | SYS_pwritev => Err(Errno(ESPIPE)),
+        _ => Err(Errno(ENOTSOCK)),
+    }
 }
 
 fn total(buffers: &[(u64, usize)]) -> usize {
@@ -131,7 +176,8 @@ fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, timeout_opti
         SYS_recvmsg | SYS_sendmsg => arguments[2] as c_int,
         _ => 0,
     };
-    if call == SYS_sendto && arguments[4] != 0 || call == SYS_sendmsg && tracee.read::<u64>(arguments[1])? != 0 {
+    let name = || tracee.read_head::<msghdr>(arguments[1], offset_of!(msghdr, msg_namelen)).map(|header| header.msg_name);
+    if call == SYS_sendto && arguments[4] != 0 || call == SYS_sendmsg && !name()?.is_null() {
         return Err(Errno(EACCES));
     }
     if !descriptor.blocks() || flags & MSG_DONTWAIT != 0 {
@@ -161,8 +207,9 @@ fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, timeout_opti
     }
     let mut timeout = 0;
     if descriptor.kind == Kind::Socket {
-        tracee.write(SCRATCH + 16, 16_u32)?;
-        node.inject(thread, SYS_getsockopt, &[number, SOL_SOCKET as u64, timeout_option as u64, SCRATCH, SCRATCH + 16])?;
+        let size_address = SCRATCH + size_of::<timeval>() as u64;
+        tracee.write(size_address, size_of::<timeval>() as socklen_t)?;
+        node.inject(thread, SYS_getsockopt, &[number, SOL_SOCKET as u64, timeout_option as u64, SCRATCH, size_address])?;
         timeout = tracee.read_time(SCRATCH, Unit::Micros)?;
     }
     Ok(Outcome::Block(Wait::Change(descriptor.channels), (timeout > 0).then(|| node.clock.after(timeout))))

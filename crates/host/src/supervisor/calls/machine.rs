@@ -1,6 +1,7 @@
 //! The machine that a program sees: two processors and 8 GiB, without load.
 
 use libc::*;
+use linux_raw_sys::system::sysinfo;
 
 use super::io::TRANSFER_SIZE_MAX;
 use super::time::JIFFY_NS;
@@ -10,6 +11,7 @@ use crate::supervisor::node::Node;
 use crate::supervisor::task::Outcome;
 use crate::supervisor::vdso::PAGE_SIZE;
 
+const PROCESSOR_SET: u64 = 0b11;
 const MEMORY_KIB: u64 = 8 << 20;
 const FREE_MEMORY_KIB: u64 = 6 << 20;
 const RESIDENT_KIB: u64 = 16 << 10;
@@ -22,26 +24,27 @@ pub(super) fn query(node: &mut Node, thread: usize) -> Answer {
             tracee.write_all(first, &bytes).map(|()| Outcome::Return(bytes.len() as i64))
         }
         SYS_sysinfo => {
-            let uptime = (node.clock.read(Base::Monotonic) / SECOND) as u64;
-            let (processes, memory_unit) = (1, 1024);
-            tracee
-                .write(first, [uptime, 0, 0, 0, MEMORY_KIB, FREE_MEMORY_KIB, 0, 0, 0, 0, processes, 0, 0, memory_unit])
-                .and(SUCCESS)
+            let mut words = [0_u64; size_of::<sysinfo>() / size_of::<u64>()];
+            // SAFETY: the words have its size and alignment, and zeros are valid. Filling it in place keeps its padding zero.
+            let info = unsafe { &mut *words.as_mut_ptr().cast::<sysinfo>() };
+            (info.uptime, info.procs) = (node.clock.read(Base::Monotonic) / SECOND, 1);
+            (info.totalram, info.freeram, info.mem_unit) = (MEMORY_KIB, FREE_MEMORY_KIB, 1024);
+            tracee.write(first, words).and(SUCCESS)
         }
         SYS_getcpu => tracee.write(first, 0_u32).and(tracee.write(second, 0_u32)).and(SUCCESS),
-        SYS_sched_getaffinity => tracee.write(third, 0b11_u64).map(|()| Outcome::Return(8)),
+        SYS_sched_getaffinity => tracee.write(third, PROCESSOR_SET).map(|()| Outcome::Return(size_of_val(&PROCESSOR_SET) as i64)),
         SYS_sched_getparam => tracee.write(second, 0_u32).and(SUCCESS),
-        // The kernel returns 20 minus the nice value.
+        // getpriority(2): the kernel returns 20 minus the nice value.
         SYS_getpriority => Ok(Outcome::Return(20)),
         _ => {
-            // `mincore` tells whether a range is mapped. Whether it is resident depends on the load.
+            // mincore(2) tells whether a range is mapped. Whether it is resident depends on the load.
             node.inject(thread, SYS_mincore, &[first, second, third])?;
             tracee.write_all(third, &vec![1_u8; second.div_ceil(PAGE_SIZE) as usize]).and(SUCCESS)
         }
     }
 }
 
-/// What a program finds at a path in `/proc` or `/sys`.
+/// What a program finds at a path in `/proc` or `/sys`. The texts have the formats of proc(5).
 pub(super) enum View {
     Real,
     Hidden,

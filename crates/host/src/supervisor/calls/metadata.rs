@@ -7,10 +7,11 @@ use std::path::PathBuf;
 use libc::*;
 
 use crate::supervisor::Errno;
-use crate::supervisor::clock::{Base, SECOND};
+use crate::supervisor::abi::Unit;
+use crate::supervisor::clock::Base;
 use crate::supervisor::machine::disk::file_id;
 use crate::supervisor::node::Node;
-use crate::supervisor::tracee::{Tracee, Unit};
+use crate::supervisor::tracee::Tracee;
 
 /// The descriptor of a folder, and the address of a path. Without a path, it is the file of the descriptor.
 pub(super) type Place = [u64; 2];
@@ -89,7 +90,7 @@ fn changed_file(tracee: Tracee, call: c_long, [first, second, _, fourth, fifth, 
     look_up(tracee, place, follows_links)
 }
 
-/// The times of access and of modification that a call sets.
+/// The times of access and of modification that a call sets. utimensat(2): a null pointer sets both to now.
 fn given_times(tracee: Tracee, call: c_long, [_, second, third, ..]: [u64; 6], now: i64) -> Result<[Option<i64>; 2], Errno> {
     let (address, unit) = match call {
         SYS_truncate | SYS_ftruncate | SYS_fallocate => return Ok([None, Some(now)]),
@@ -102,12 +103,12 @@ fn given_times(tracee: Tracee, call: c_long, [_, second, third, ..]: [u64; 6], n
         return Ok([Some(now); 2]);
     }
     if call == SYS_utime {
-        return Ok(tracee.read::<[i64; 2]>(address)?.map(|seconds| Some(seconds.saturating_mul(SECOND))));
+        return tracee.read(address).map(|utimbuf { actime, modtime }| [actime, modtime].map(|time| Some(unit.to_ns(time, 0))));
     }
-    Ok(tracee.read::<[[i64; 2]; 2]>(address)?.map(|[seconds, fraction]| match fraction {
+    Ok(tracee.read::<[timespec; 2]>(address)?.map(|time| match time.tv_nsec {
         UTIME_OMIT => None,
         UTIME_NOW => Some(now),
-        _ => Some(seconds.saturating_mul(SECOND).saturating_add(fraction.saturating_mul(unit as i64))),
+        fraction => Some(unit.to_ns(time.tv_sec, fraction)),
     }))
 }
 

@@ -101,7 +101,7 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
     }
 }
 
-/// The result of a call whose deadline has passed.
+/// The result of a call whose deadline has passed. socket(7): the bytes so far, else EAGAIN, or EINPROGRESS for `connect`.
 pub(super) fn time_out(node: &mut Node, thread: usize, wait: Wait) -> i64 {
     match (wait, node.threads[thread].number()) {
         (Wait::Futex { .. }, _) => (-ETIMEDOUT).into(),
@@ -120,7 +120,7 @@ pub(super) fn time_out(node: &mut Node, thread: usize, wait: Wait) -> i64 {
     }
 }
 
-/// Whether the call waits for any of several events. A signal handler never restarts such a call.
+/// Whether the call waits for any of several events. signal(7): a handler never restarts such a call.
 pub(super) fn polls(number: c_long) -> bool {
     matches!(number, SYS_poll | SYS_ppoll | SYS_select | SYS_pselect6 | SYS_rt_sigtimedwait)
         || matches!(number, SYS_epoll_wait | SYS_epoll_pwait | SYS_epoll_pwait2)

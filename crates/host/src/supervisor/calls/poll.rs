@@ -5,20 +5,16 @@ use libc::*;
 use super::Answer;
 use super::devices::readiness;
 use crate::supervisor::Errno;
+use crate::supervisor::abi::{SignalInfo, Unit};
 use crate::supervisor::descriptors::Channels;
 use crate::supervisor::node::Node;
+use crate::supervisor::spawn::DESCRIPTORS_MAX;
 use crate::supervisor::task::{Outcome, State, Wait};
-use crate::supervisor::tracee::{SignalInfo, Tracee, Unit};
 use crate::supervisor::vdso::SCRATCH;
 
-const DESCRIPTORS_MAX: u64 = 4096;
-
+/// poll(2): a negative timeout is infinite.
 fn milliseconds(argument: u64) -> Option<i64> {
     (argument as c_int >= 0).then(|| i64::from(argument as c_int) * 1_000_000)
-}
-
-fn duration(tracee: Tracee, address: u64, unit: Unit) -> Result<Option<i64>, Errno> {
-    (address != 0).then(|| tracee.read_time(address, unit)).transpose()
 }
 
 /// Blocks, unless the call's temporary mask lets a pending signal through. Then the kernel returns from the call at once.
@@ -38,7 +34,7 @@ fn channels(node: &mut Node, thread: usize, numbers: impl Iterator<Item = u64>) 
 pub(super) fn poll(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [list, count, time, ..]) = node.call(thread);
     let timeout =
-        if node.threads[thread].number() == SYS_poll { milliseconds(time) } else { duration(tracee, time, Unit::Nanos)? };
+        if node.threads[thread].number() == SYS_poll { milliseconds(time) } else { tracee.read_timeout(time, Unit::Nanos)? };
     if timeout == Some(0) && node.sockets.by_inode.is_empty() {
         return Ok(Outcome::Execute);
     }
@@ -63,13 +59,14 @@ fn select_sets(node: &Node, thread: usize) -> (Vec<u64>, usize, Unit) {
 pub(super) fn select(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [.., time, _]) = node.call(thread);
     let (addresses, words, unit) = select_sets(node, thread);
-    let timeout = duration(tracee, time, unit)?;
+    let timeout = tracee.read_timeout(time, unit)?;
     if timeout == Some(0) && matches!(node.threads[thread].state, State::Calling) && node.sockets.by_inode.is_empty() {
         return Ok(Outcome::Execute);
     }
     let sets = addresses.iter().map(|&set| tracee.read_all::<u64>(set, words)).collect::<Result<Vec<_>, _>>()?;
     let ready = readiness::select(node, thread, words)?;
     if ready > 0 {
+        // select(2): Linux stores the time that is left.
         if let State::Blocked(_, Some(deadline)) = node.threads[thread].state {
             tracee.write_time(time, node.clock.left(deadline).max(0), unit)?;
         }
@@ -94,7 +91,7 @@ pub(super) fn time_out_select(node: &Node, thread: usize) -> i64 {
 pub(super) fn epoll_wait(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [set, events, count, time, ..]) = node.call(thread);
     let precise = node.threads[thread].number() == SYS_epoll_pwait2;
-    let timeout = if precise { duration(tracee, time, Unit::Nanos)? } else { milliseconds(time) };
+    let timeout = if precise { tracee.read_timeout(time, Unit::Nanos)? } else { milliseconds(time) };
     if let Some(ready) = readiness::epoll(node, thread)? {
         return Ok(Outcome::Return(ready));
     }
@@ -116,13 +113,14 @@ pub(super) fn suspend(node: &mut Node, thread: usize) -> Answer {
 
 pub(super) fn wait_for_signal(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [set, info, time, set_size, ..]) = node.call(thread);
-    let timeout = duration(tracee, time, Unit::Nanos)?;
-    tracee.write(SCRATCH, [0_i64; 2])?;
-    match node.inject(thread, SYS_rt_sigtimedwait, &[set, SCRATCH + 16, SCRATCH, set_size]) {
+    let timeout = tracee.read_timeout(time, Unit::Nanos)?;
+    tracee.write_time(SCRATCH, 0, Unit::Nanos)?;
+    let received = SCRATCH + size_of::<timespec>() as u64;
+    match node.inject(thread, SYS_rt_sigtimedwait, &[set, received, SCRATCH, set_size]) {
         Err(Errno(EAGAIN)) => block(node, thread, Wait::Change(Channels::SIGNALS), timeout),
         Err(error) => Err(error),
         Ok(signal) => {
-            tracee.write(info, node.disguise(thread, tracee.read::<SignalInfo>(SCRATCH + 16)?))?;
+            tracee.write(info, node.disguise(thread, tracee.read::<SignalInfo>(received)?))?;
             Ok(Outcome::Return(signal))
         }
     }

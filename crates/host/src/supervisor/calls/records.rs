@@ -4,8 +4,8 @@
 use libc::*;
 use quorate_collections::ChunkSet;
 
-use super::io::{OUTPUT_BYTES_PER_NS, TRANSFER_SIZE_MAX};
-use super::{Answer, SUCCESS};
+use super::io::{OUTPUT_BYTES_PER_NS, TRANSFER_SIZE_MAX, Transfer};
+use super::{Answer, SUCCESS, files};
 use crate::records::{FALLBACK_FILE, FILE, Records, is_source};
 use crate::supervisor::Errno;
 use crate::supervisor::descriptors::Kind;
@@ -25,15 +25,15 @@ pub(in crate::supervisor) struct RecordFiles {
 pub(super) fn dispatch(node: &mut Node, thread: usize, call: c_long) -> Option<Answer> {
     let (_, [first, second, third, ..]) = node.call(thread);
     match call {
-        SYS_open => look_up(node, thread, first, Some(second)),
-        SYS_creat => look_up(node, thread, first, Some(0)),
-        SYS_openat => look_up(node, thread, second, Some(third)),
+        SYS_open | SYS_creat | SYS_openat => {
+            let ([_, path], flags) = files::open_arguments(node, thread);
+            look_up(node, thread, path, Some(flags))
+        }
         SYS_stat | SYS_lstat => look_up(node, thread, first, None),
         SYS_newfstatat => look_up(node, thread, second, None),
-        SYS_write | SYS_pwrite64 if is_record_file(node, thread, first) => Some(write(node, thread, &[[second, third]])),
+        SYS_write | SYS_pwrite64 if is_record_file(node, thread, first) => Some(write(node, thread)),
         SYS_writev | SYS_pwritev if third <= UIO_MAXIOV as u64 && is_record_file(node, thread, first) => {
-            let buffers = node.threads[thread].tracee.read_all(second, third as usize);
-            Some(buffers.and_then(|buffers| write(node, thread, &buffers)))
+            Some(write(node, thread))
         }
         SYS_fsync | SYS_fdatasync if is_record_file(node, thread, first) => Some(SUCCESS),
         // Callers fall back to `write`.
@@ -43,10 +43,10 @@ pub(super) fn dispatch(node: &mut Node, thread: usize, call: c_long) -> Option<A
 }
 
 /// `open_flags` is `None` if the call only asks for a status.
-fn look_up(node: &mut Node, thread: usize, address: u64, open_flags: Option<u64>) -> Option<Answer> {
+fn look_up(node: &mut Node, thread: usize, address: u64, open_flags: Option<c_int>) -> Option<Answer> {
     let path = node.threads[thread].tracee.read_path(address).ok()?;
     if path == FILE || path.ends_with(FALLBACK_FILE) {
-        return open_flags.map(|flags| open(node, thread, address, flags as c_int));
+        return open_flags.map(|flags| open(node, thread, address, flags));
     }
     node.records.new.sources.extend(is_source(&path).then_some(path));
     None
@@ -65,11 +65,8 @@ fn is_record_file(node: &mut Node, thread: usize, number: u64) -> bool {
         && matches!(node.descriptor(thread, number).map(|descriptor| descriptor.kind), Ok(Kind::File(file)) if node.records.opened.contains(&file))
 }
 
-fn write(node: &mut Node, thread: usize, buffers: &[[u64; 2]]) -> Answer {
-    let mut bytes = Vec::new();
-    for &[address, size] in buffers {
-        bytes.extend(node.threads[thread].tracee.read_all::<u8>(address, (size as usize).min(TRANSFER_SIZE_MAX - bytes.len()))?);
-    }
+fn write(node: &mut Node, thread: usize) -> Answer {
+    let bytes = Transfer::of(&node.threads[thread])?.gather(node.threads[thread].tracee, 0, TRANSFER_SIZE_MAX)?;
     let size = bytes.len() as u64;
     node.note_progress(thread);
     node.clock.now += size / OUTPUT_BYTES_PER_NS;

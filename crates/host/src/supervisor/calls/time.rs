@@ -4,10 +4,10 @@ use libc::*;
 
 use super::{Answer, SUCCESS};
 use crate::supervisor::Errno;
+use crate::supervisor::abi::{Unit, zeroed};
 use crate::supervisor::clock::{Base, Deadline, SECOND};
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{Outcome, Wait};
-use crate::supervisor::tracee::Unit;
 
 pub(super) const JIFFY_NS: i64 = 10_000_000;
 const YIELD_NS: u64 = 3_000;
@@ -21,19 +21,16 @@ pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
         SYS_gettimeofday => tracee.write_time(first, wall, Unit::Micros).and(tracee.write(second, 0_u64)).and(SUCCESS),
         SYS_time => tracee.write(first, wall / SECOND).map(|()| Outcome::Return(wall / SECOND)),
         SYS_times => {
-            tracee.write(first, [busy / JIFFY_NS, 0, 0, 0])?;
+            tracee.write(first, tms { tms_utime: busy / JIFFY_NS, ..zeroed() })?;
             Ok(Outcome::Return(node.clock.read(Base::Monotonic) / JIFFY_NS))
         }
         _ => {
-            write_usage(node, thread, second)?;
-            tracee.write_time(second, if first as c_int == RUSAGE_CHILDREN { 0 } else { busy }, Unit::Micros).and(SUCCESS)
+            let mut usage = zeroed::<rusage>();
+            let time = Unit::Micros.encode(if first as c_int == RUSAGE_CHILDREN { 0 } else { busy });
+            usage.ru_utime = timeval { tv_sec: time.tv_sec, tv_usec: time.tv_nsec };
+            tracee.write(second, usage).and(SUCCESS)
         }
     }
-}
-
-/// Writes a `rusage` of zeros.
-pub(super) fn write_usage(node: &Node, thread: usize, address: u64) -> Result<(), Errno> {
-    node.threads[thread].tracee.write(address, [0_u8; size_of::<rusage>()])
 }
 
 pub(super) fn sleep(node: &mut Node, thread: usize) -> Answer {

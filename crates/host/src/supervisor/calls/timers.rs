@@ -1,15 +1,18 @@
 //! Interval timers, POSIX timers and timerfds. A timerfd is really an eventfd, to which the supervisor adds the expirations.
 
+use std::mem::offset_of;
+
 use libc::*;
 
 use super::{Answer, SUCCESS};
+use crate::supervisor::Errno;
+use crate::supervisor::abi::{LAST_SIGNAL, SignalInfo, Unit};
 use crate::supervisor::clock::{Base, Deadline, SECOND};
 use crate::supervisor::descriptors::Channels;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{Id, Outcome, State, Wait};
-use crate::supervisor::tracee::{Tracee, Unit};
+use crate::supervisor::tracee::Tracee;
 use crate::supervisor::vdso::SCRATCH;
-use crate::supervisor::{Errno, signals};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Name {
@@ -63,12 +66,13 @@ fn setting(node: &mut Node, thread: usize, name: Name) -> Result<[i64; 2], Errno
     Ok([timer.interval, timer.deadline.map_or(0, |deadline| node.clock.left(deadline).max(1))])
 }
 
+/// Reads an `itimerspec` or an `itimerval`.
 fn read_setting(tracee: Tracee, address: u64, unit: Unit) -> Result<[i64; 2], Errno> {
-    Ok([tracee.read_time(address, unit)?, tracee.read_time(address.wrapping_add(16), unit)?])
+    Ok([tracee.read_time(address, unit)?, tracee.read_time(address.wrapping_add(offset_of!(itimerspec, it_value) as u64), unit)?])
 }
 
-fn write_setting(tracee: Tracee, address: u64, setting: [i64; 2], unit: Unit) -> Answer {
-    tracee.write(address, setting.map(|ns| [ns / SECOND, ns % SECOND / unit as i64])).and(SUCCESS)
+fn write_setting(tracee: Tracee, address: u64, [interval, left]: [i64; 2], unit: Unit) -> Answer {
+    tracee.write(address, itimerspec { it_interval: unit.encode(interval), it_value: unit.encode(left) }).and(SUCCESS)
 }
 
 /// Returns the previous setting.
@@ -105,6 +109,7 @@ pub(super) fn interval_timer(node: &mut Node, thread: usize) -> Answer {
         }
         SYS_getitimer => write_setting(tracee, second, setting(node, thread, name)?, Unit::Micros),
         _ => {
+            // setitimer(2): Linux takes a null pointer as zeros, which disarm the timer.
             let new = if second == 0 { [0, 0] } else { read_setting(tracee, second, Unit::Micros)? };
             write_setting(tracee, third, arm(node, thread, name, new, false)?, Unit::Micros)
         }
@@ -120,15 +125,16 @@ pub(super) fn create(node: &mut Node, thread: usize) -> Answer {
         return Ok(Outcome::Return(number));
     }
     let id = (0..i32::MAX).find(|&id| find(node, thread, Name::Posix(id)).is_err()).ok_or(Errno(EAGAIN))?;
+    // timer_create(2): without a `sigevent`, the timer sends SIGALRM with its id.
     let mut timer = Timer { value: id as u64, ..Timer::new(Name::Posix(id), base, SIGALRM) };
     if second != 0 {
-        let [_, _, signal, notify, target] = tracee.read::<[i32; 5]>(second)?;
-        if notify != SIGEV_NONE && !(1..=64).contains(&signal) {
+        let event = tracee.read_head::<sigevent>(second, offset_of!(sigevent, sigev_notify_thread_id) + size_of::<Id>())?;
+        if event.sigev_notify != SIGEV_NONE && !(1..=LAST_SIGNAL).contains(&event.sigev_signo) {
             return Err(Errno(EINVAL));
         }
-        timer.value = tracee.read(second)?;
-        timer.signal = if notify == SIGEV_NONE { 0 } else { signal };
-        timer.thread = (notify == SIGEV_THREAD_ID).then_some(target);
+        timer.value = event.sigev_value.sival_ptr as u64;
+        timer.signal = if event.sigev_notify == SIGEV_NONE { 0 } else { event.sigev_signo };
+        timer.thread = (event.sigev_notify == SIGEV_THREAD_ID).then_some(event.sigev_notify_thread_id);
     }
     tracee.write(id_address, id)?;
     node.task(thread).timers.push(timer);
@@ -140,10 +146,10 @@ pub(super) fn set(node: &mut Node, thread: usize) -> Answer {
     let name = named_by_call(node, thread);
     let previous = arm(node, thread, name, read_setting(tracee, new, Unit::Nanos)?, flags as c_int & TIMER_ABSTIME != 0)?;
     if let Name::Descriptor(number) = name {
-        // Setting a timerfd discards the expirations that nobody has read.
+        // timerfd_create(2): setting the timer discards the expirations that nobody has read.
         tracee.write(SCRATCH, pollfd { fd: number as c_int, events: POLLIN, revents: 0 })?;
         if node.inject(thread, SYS_poll, &[SCRATCH, 1, 0])? == 1 {
-            node.inject(thread, SYS_read, &[number.into(), SCRATCH, 8])?;
+            node.inject(thread, SYS_read, &[number.into(), SCRATCH, size_of::<eventfd_t>() as u64])?;
         }
     }
     write_setting(tracee, old, previous, Unit::Nanos)
@@ -177,8 +183,8 @@ impl Node {
         }
         for (process, timer) in fired {
             match timer.name {
-                Name::Interval(_) => self.send(process, None, signals::info(timer.signal, SI_KERNEL, 0, 0)),
-                Name::Posix(id) => self.send(process, timer.thread, signals::info(timer.signal, SI_TIMER, id, timer.value)),
+                Name::Interval(_) => self.send(process, None, SignalInfo::new(timer.signal, SI_KERNEL, 0, 0)),
+                Name::Posix(id) => self.send(process, timer.thread, SignalInfo::new(timer.signal, SI_TIMER, id, timer.value)),
                 // This fails only if the process is dying.
                 Name::Descriptor(number) => _ = self.add_expirations(process, number, timer.overruns + 1),
             }
@@ -192,6 +198,6 @@ impl Node {
         self.threads[thread].tracee.write(SCRATCH, count)?;
         let channels = self.descriptor(thread, number.into()).map_or(Channels::ALL, |descriptor| descriptor.channels);
         self.changed |= channels;
-        self.inject(thread, SYS_write, &[number.into(), SCRATCH, 8])
+        self.inject(thread, SYS_write, &[number.into(), SCRATCH, size_of::<eventfd_t>() as u64])
     }
 }

@@ -8,6 +8,7 @@ use libc::*;
 
 use super::connection::{BUFFER_SIZE, Connection, Ends, Phase, Tuning};
 use crate::supervisor::Errno;
+use crate::supervisor::abi::{Plain, from_bytes};
 use crate::supervisor::random::Random;
 use crate::{Packet, PacketKind};
 
@@ -53,23 +54,21 @@ impl Socket {
         matches!(self.used, Use::Listening { .. })
     }
 
-    /// An option's value, as `N` integers of `SIZE` bytes.
-    pub(in crate::supervisor) fn option<const N: usize, const SIZE: usize>(&self, level: c_int, name: c_int) -> Option<[u64; N]> {
-        let words = self.options.get(&(level, name))?.chunks_exact(SIZE);
-        let numbers = words.map(|word| word.iter().rfold(0, |number, &byte| number << 8 | u64::from(byte)));
-        numbers.take(N).collect::<Vec<_>>().try_into().ok()
+    pub(in crate::supervisor) fn option<T: Plain>(&self, level: c_int, name: c_int) -> Option<T> {
+        self.options.get(&(level, name))?.get(..size_of::<T>()).map(from_bytes)
     }
 
     fn positive_option(&self, level: c_int, name: c_int) -> Option<u64> {
-        self.option::<1, 4>(level, name).map(|[value]| value).filter(|&value| value > 0)
+        self.option::<u32>(level, name).map(u64::from).filter(|&value| value > 0)
     }
 
-    /// Whether the socket may have the same address as others that say so too.
+    /// Whether the socket may have the same address as others that say so too. See SO_REUSEPORT in socket(7).
     fn shares_port(&self) -> bool {
         let is_set = |name| self.positive_option(SOL_SOCKET, name).is_some();
         is_set(SO_REUSEPORT) || !self.is_stream() && is_set(SO_REUSEADDR)
     }
 
+    /// The defaults are those of tcp(7).
     fn tuning(&self) -> Tuning {
         let positive = |level, name| self.positive_option(level, name);
         let seconds = |name, default: u64| positive(IPPROTO_TCP, name).unwrap_or(default) * 1_000_000_000;
@@ -137,7 +136,8 @@ impl Network {
 
     pub(in crate::supervisor) fn close(&mut self, id: SocketId) {
         let Some(socket) = self.sockets.remove(&id) else { return };
-        let resets = socket.is_listening() || matches!(socket.option::<2, 4>(SOL_SOCKET, SO_LINGER), Some([(1..), 0]));
+        let discards = |linger: linger| linger.l_onoff != 0 && linger.l_linger == 0;
+        let resets = socket.is_listening() || socket.option(SOL_SOCKET, SO_LINGER).is_some_and(discards);
         self.connections.values_mut().filter(|(owner, _)| *owner == id).for_each(|(_, connection)| connection.close(resets));
     }
 
@@ -147,6 +147,7 @@ impl Network {
         self.connection(id).into_iter().for_each(|connection| connection.tuning = tuning);
     }
 
+    /// bind(2): a socket is bound only once, to a local address that is free. ip(7): port 0 asks for an ephemeral port.
     pub(in crate::supervisor) fn bind(&mut self, id: SocketId, mut address: SocketAddrV4) -> Result<(), Errno> {
         let (is_stream, shares_port) = (self.socket(id).is_stream(), self.socket(id).shares_port());
         let excludes = |other: &Socket| !(matches!(other.used, Use::Stream(_)) || shares_port && other.shares_port());
@@ -210,7 +211,7 @@ impl Network {
         Ok((id, ends.remote))
     }
 
-    /// Starts to connect, or reports how that has gone since an earlier call.
+    /// Starts to connect, or reports how that has gone since an earlier call, with the errors of connect(2).
     pub(in crate::supervisor) fn connect(&mut self, id: SocketId, remote: SocketAddrV4, now: u64) -> Result<(), Errno> {
         if self.socket(id).is_connecting {
             let Connection { phase, error, .. } = self.connection(id)?;
@@ -269,7 +270,7 @@ impl Network {
         self.connection(id).ok()?.error.take()
     }
 
-    /// Returns how many bytes were taken.
+    /// Returns how many bytes were taken. send(2): a datagram needs a destination, and is sent whole or not at all.
     pub(in crate::supervisor) fn send(&mut self, id: SocketId, bytes: &[u8], to: Option<SocketAddrV4>) -> Result<usize, Errno> {
         let Use::Datagrams { peer, .. } = self.socket(id).used else {
             return self.connection(id).map_err(|_| Errno(EPIPE))?.write(bytes);

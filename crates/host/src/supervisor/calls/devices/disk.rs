@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use libc::*;
 
-use super::transfer::Transfer;
 use crate::supervisor::Errno;
+use crate::supervisor::calls::io::Transfer;
 use crate::supervisor::calls::metadata::{self, HERE, Place, link};
 use crate::supervisor::calls::{Answer, SUCCESS, files};
 use crate::supervisor::clock::Base;
@@ -14,6 +14,7 @@ use crate::supervisor::descriptors::Kind;
 use crate::supervisor::files::FileId;
 use crate::supervisor::machine::disk::{Entry, NameChange, Scope, file_id};
 use crate::supervisor::machine::{Devices, Sync};
+use crate::supervisor::mappings::mappings;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{Outcome, Wait};
 use crate::supervisor::tracee::{Tracee, numbers};
@@ -29,12 +30,7 @@ fn recorded(node: &mut Node, result: io::Result<()>) -> Result<(), Errno> {
 }
 
 pub(super) fn open(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
-    let (tracee, [first, second, third, ..]) = node.call(thread);
-    let (place, flags) = match node.threads[thread].number() {
-        SYS_openat => ([first, second], third as c_int),
-        SYS_open => ([HERE, first], second as c_int),
-        _ => ([HERE, first], O_CREAT | O_TRUNC),
-    };
+    let (tracee, (place, flags)) = (node.threads[thread].tracee, files::open_arguments(node, thread));
     let Some(path) = (flags & (O_CREAT | O_TRUNC) != 0).then(|| locate(tracee, devices, place)).flatten() else {
         return files::open(node, thread);
     };
@@ -57,7 +53,7 @@ pub(super) fn change_name(node: &mut Node, devices: &Devices, thread: usize) -> 
     }
     let [from, to] = metadata::changed_names(call, arguments).map(|place| locate(tracee, devices, place?));
     let gone = to.as_deref().or(from.as_deref()).and_then(Entry::at);
-    // Renaming a file to one of its own names does nothing.
+    // rename(2): renaming a file to one of its own names does nothing.
     let [from_id, to_id] = [&from, &to].map(|path| Some(file_id(&path.as_deref().map(Path::symlink_metadata)?.ok()?)));
     match call {
         SYS_mkdir | SYS_mkdirat => drop(files::make(node, thread)?),
@@ -97,6 +93,7 @@ pub(super) fn write(node: &mut Node, devices: &Devices, thread: usize, file: Fil
     if flags & O_ACCMODE == O_RDONLY || offset.is_some_and(|offset| offset > i64::MAX as u64) {
         return Ok(Outcome::Execute);
     }
+    // pwrite(2): with O_APPEND, Linux appends whatever the offset is.
     let offset = offset.filter(|_| flags & O_APPEND == 0);
     let result = devices.disk.borrow_mut().before_write(&link(tracee, number), offset, size, node.clock.now);
     recorded(node, result)?;
@@ -120,12 +117,8 @@ pub(super) fn map(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
 
 /// The file that is mapped at `address`. The inode in `maps` is not the one that `stat` reports on an overlay file system.
 fn file_at(tracee: Tracee, address: u64) -> Option<FileId> {
-    tracee.describe("maps").lines().find_map(|line| {
-        let (start, end) = line.split_once(' ')?.0.split_once('-')?;
-        let addresses = u64::from_str_radix(start, 16).ok()?..u64::from_str_radix(end, 16).ok()?;
-        let path = &line[line.find('/').filter(|_| addresses.contains(&address))?..];
-        Some(file_id(&Path::new(path).metadata().ok()?))
-    })
+    let mapping = mappings(tracee).into_iter().find(|mapping| mapping.contains(address) && mapping.name.starts_with('/'))?;
+    Some(file_id(&Path::new(&mapping.name).metadata().ok()?))
 }
 
 pub(super) fn sync(node: &mut Node, devices: &Devices, thread: usize) -> Answer {

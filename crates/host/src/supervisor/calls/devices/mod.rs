@@ -9,6 +9,7 @@ mod transfer;
 use libc::*;
 
 use super::{Answer, SUCCESS};
+use crate::supervisor::abi::from_bytes;
 use crate::supervisor::descriptors::{Descriptor, Kind};
 use crate::supervisor::machine::Devices;
 use crate::supervisor::node::Node;
@@ -58,9 +59,9 @@ pub(super) fn dispatch(node: &mut Node, devices: &Devices, thread: usize, call: 
 fn host_name(node: &mut Node, devices: &Devices, thread: usize) -> Answer {
     let (tracee, [address, ..]) = node.call(thread);
     node.inject(thread, SYS_uname, &[address])?;
-    let mut name = [0_u8; 65];
-    name.iter_mut().take(64).zip(devices.name.bytes()).for_each(|(place, byte)| *place = byte);
-    tracee.write(address + std::mem::offset_of!(utsname, nodename) as u64, name).and(SUCCESS)
+    let mut names = tracee.read::<utsname>(address)?;
+    names.nodename = from_bytes(&devices.name.as_bytes()[..devices.name.len().min(names.nodename.len() - 1)]);
+    tracee.write(address, names).and(SUCCESS)
 }
 
 /// The files by which a program finds the names of machines. No name server exists.

@@ -4,19 +4,13 @@ use libc::*;
 use quorate_collections::CompactSort;
 
 use crate::supervisor::Errno;
+use crate::supervisor::abi::Unit;
 use crate::supervisor::calls::{Answer, SUCCESS};
 use crate::supervisor::descriptors::{Channels, Kind};
 use crate::supervisor::node::Node;
 use crate::supervisor::sockets::Interest;
 use crate::supervisor::task::Outcome;
 use crate::supervisor::vdso::SCRATCH;
-
-/// An `epoll_event`, which is packed: the events, and the halves of the data.
-type Event = [u32; 3];
-
-fn event(events: u32, data: u64) -> Event {
-    [events, data as u32, (data >> 32) as u32]
-}
 
 /// The events of `poll` and epoll have the same bits.
 fn with_synonyms(events: c_short) -> c_short {
@@ -29,6 +23,7 @@ fn readiness(node: &mut Node, thread: usize, number: c_int) -> Option<c_short> {
     Some(with_synonyms(node.devices.as_ref()?.network.borrow_mut().readiness(socket)))
 }
 
+/// poll(2): the kernel skips negative descriptors, and reports errors and hang-ups even if nobody asks for them.
 pub(in crate::supervisor::calls) fn poll(node: &mut Node, thread: usize, list: u64, count: u64) -> Result<i64, Errno> {
     if node.sockets.by_inode.is_empty() || count as u32 > u16::MAX.into() {
         return node.inject(thread, SYS_poll, &[list, count, 0]);
@@ -50,7 +45,7 @@ pub(in crate::supervisor::calls) fn poll(node: &mut Node, thread: usize, list: u
     Ok(entries.iter().filter(|entry| entry.revents != 0).count() as i64)
 }
 
-/// `words` is the size of the sets.
+/// `words` is the size of the sets. select(2) lists the events of `poll` that count for each set.
 pub(in crate::supervisor::calls) fn select(node: &mut Node, thread: usize, words: usize) -> Result<i64, Errno> {
     let (tracee, [count, read, write, except, ..]) = node.call(thread);
     let mut ready_bits = Vec::new();
@@ -69,7 +64,7 @@ pub(in crate::supervisor::calls) fn select(node: &mut Node, thread: usize, words
         }
         tracee.write_all(address, &set)?;
     }
-    tracee.write(SCRATCH, [0_i64; 2])?;
+    tracee.write_time(SCRATCH, 0, Unit::Micros)?;
     let real = node.inject(thread, SYS_select, &[count, read, write, except, SCRATCH])?;
     ready_bits.iter().try_for_each(|&(address, bit)| tracee.write(address, tracee.read::<u64>(address)? | bit))?;
     Ok(real + ready_bits.len() as i64)
@@ -81,10 +76,11 @@ pub(super) fn control(node: &mut Node, thread: usize, number: u64) -> Option<Ans
     let (tracee, [set, operation, _, address, ..]) = node.call(thread);
     let mut change = || {
         if operation as c_int == EPOLL_CTL_ADD {
-            let [events, low, high] = tracee.read::<Event>(address)?;
+            let epoll_event { events, u64: data } = tracee.read(address)?;
             node.tickets += 1;
-            let (key, data) = (node.tickets, u64::from(high) << 32 | u64::from(low));
-            tracee.write(SCRATCH, event(0, key))?;
+            let key = node.tickets;
+            // epoll_ctl(2): adding a member again is EEXIST. The kernel finds that out from the placeholder.
+            tracee.write(SCRATCH, epoll_event { events: 0, u64: key })?;
             node.inject(thread, SYS_epoll_ctl, &[set, operation, number, SCRATCH])?;
             let interest = Interest { socket, number: number as i32, events, data, reported_edges: 0, turn: key };
             node.sockets.interests.insert(key, interest);
@@ -93,13 +89,14 @@ pub(super) fn control(node: &mut Node, thread: usize, number: u64) -> Option<Ans
         }
         let (keys, interests) = (node.interests(thread, set as i32), &mut node.sockets.interests);
         let is_meant = |key: &u64| (interests[key].socket, interests[key].number) == (socket, number as i32);
+        // epoll_ctl(2): only a member can be changed or removed. epoll(7): a duplicate descriptor is another member.
         let key = keys.into_iter().find(is_meant).ok_or(Errno(ENOENT))?;
         if operation as c_int == EPOLL_CTL_DEL {
             interests.remove(&key);
             return Ok(Outcome::Execute);
         }
-        let [events, low, high] = tracee.read::<Event>(address)?;
-        let data = u64::from(high) << 32 | u64::from(low);
+        // epoll_ctl(2): EPOLL_CTL_MOD replaces the events and the data, and rearms EPOLLONESHOT.
+        let epoll_event { events, u64: data } = tracee.read(address)?;
         interests.entry(key).and_modify(|interest| *interest = Interest { events, data, reported_edges: 0, ..*interest });
         node.changed |= Channels::SOCKETS;
         SUCCESS
@@ -107,7 +104,7 @@ pub(super) fn control(node: &mut Node, thread: usize, number: u64) -> Option<Ans
     Some(change())
 }
 
-/// Answers a wait for an epoll set, unless none of its simulated sockets is ready.
+/// Answers a wait for an epoll set, unless none of its simulated sockets is ready. epoll_wait(2): ready members take turns.
 pub(in crate::supervisor::calls) fn epoll(node: &mut Node, thread: usize) -> Result<Option<i64>, Errno> {
     let Some(devices) = node.devices.clone().filter(|_| !node.sockets.interests.is_empty()) else { return Ok(None) };
     let (tracee, [set, list, count, ..]) = node.call(thread);
@@ -116,9 +113,10 @@ pub(in crate::supervisor::calls) fn epoll(node: &mut Node, thread: usize) -> Res
         let interest = &node.sockets.interests[&key];
         let events = with_synonyms(network.readiness(interest.socket)) as u32 & (interest.events | (EPOLLERR | EPOLLHUP) as u32);
         let edges = network.socket(interest.socket).edges;
+        // epoll(7): EPOLLONESHOT reports once, and EPOLLET only after a change.
         let is_spent = interest.events & EPOLLONESHOT as u32 != 0 && interest.reported_edges > 0
             || interest.events & EPOLLET as u32 != 0 && interest.reported_edges == edges;
-        ready.extend((events != 0 && !is_spent).then_some((interest.turn, key, edges, event(events, interest.data))));
+        ready.extend((events != 0 && !is_spent).then_some((interest.turn, key, edges, events, interest.data)));
     }
     if ready.is_empty() {
         return Ok(None);
@@ -126,8 +124,8 @@ pub(in crate::supervisor::calls) fn epoll(node: &mut Node, thread: usize) -> Res
     let real = node.inject(thread, SYS_epoll_wait, &[set, list, count, 0])? as usize;
     ready.compact_sort();
     ready.truncate(count as u32 as usize - real);
-    for (index, &(_, key, edges, event)) in ready.iter().enumerate() {
-        tracee.write(list + ((real + index) * size_of::<Event>()) as u64, event)?;
+    for (index, &(_, key, edges, events, data)) in ready.iter().enumerate() {
+        tracee.write(list + ((real + index) * size_of::<epoll_event>()) as u64, epoll_event { events, u64: data })?;
         node.tickets += 1;
         node.sockets.interests.entry(key).and_modify(|interest| (interest.reported_edges, interest.turn) = (edges, node.tickets));
     }

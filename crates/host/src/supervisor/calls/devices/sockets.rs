@@ -7,8 +7,8 @@ use libc::*;
 
 use super::{options, transfer};
 use crate::supervisor::Errno;
+use crate::supervisor::abi::{Unit, to_bytes};
 use crate::supervisor::calls::{Answer, SUCCESS};
-use crate::supervisor::clock::SECOND;
 use crate::supervisor::descriptors::Channels;
 use crate::supervisor::machine::Devices;
 use crate::supervisor::machine::network::{Network, SocketId};
@@ -23,16 +23,19 @@ pub(super) fn read_address(tracee: Tracee, address: u64, size: u64) -> Result<So
     if (size as u32 as usize) < size_of::<sockaddr_in>() {
         return Err(Errno(EINVAL));
     }
-    let [family, 0, high, low, ip @ ..] = tracee.read::<[u8; 8]>(address)? else { return Err(Errno(EAFNOSUPPORT)) };
-    let address = SocketAddrV4::new(ip.into(), u16::from_be_bytes([high, low]));
-    if c_int::from(family) == AF_INET { Ok(address) } else { Err(Errno(EAFNOSUPPORT)) }
+    let given = tracee.read_head::<sockaddr_in>(address, std::mem::offset_of!(sockaddr_in, sin_zero))?;
+    let address = SocketAddrV4::new(u32::from_be(given.sin_addr.s_addr).into(), u16::from_be(given.sin_port));
+    if c_int::from(given.sin_family) == AF_INET { Ok(address) } else { Err(Errno(EAFNOSUPPORT)) }
 }
 
-/// `place` has the addresses of the buffer and of its size.
+/// `place` has the addresses of the buffer and of its size. accept(2): a short buffer cuts the address, but not the size.
 pub(super) fn write_address(tracee: Tracee, place: [u64; 2], address: Option<SocketAddrV4>) -> Result<(), Errno> {
-    let encode = |to: SocketAddrV4| [&[AF_INET as u8, 0][..], &to.port().to_be_bytes(), &to.ip().octets(), &[0; 8]].concat();
-    let bytes = address.map(encode).unwrap_or_default();
-    if place[0] == 0 { Ok(()) } else { write_cut(tracee, place, &bytes).and_then(|_| tracee.write(place[1], bytes.len() as u32)) }
+    let encoded = address.map(|address| {
+        let (sin_addr, sin_port) = (in_addr { s_addr: address.ip().to_bits().to_be() }, address.port().to_be());
+        sockaddr_in { sin_family: AF_INET as sa_family_t, sin_port, sin_addr, sin_zero: [0; 8] }
+    });
+    let bytes = to_bytes(encoded.as_slice());
+    if place[0] == 0 { Ok(()) } else { write_cut(tracee, place, bytes).and_then(|_| tracee.write(place[1], bytes.len() as u32)) }
 }
 
 /// Writes as many bytes as fit, and returns their number.
@@ -61,10 +64,10 @@ pub(super) fn open(node: &mut Node, devices: &Devices, thread: usize) -> Answer 
     add_descriptor(node, thread, kind as c_int, || Ok(devices.network.borrow_mut().open(is_stream)))
 }
 
-/// Waits for an event of a socket, at most for the time in the option.
+/// Waits for an event of a socket, at most for the time in the option. socket(7): a time of 0 is no limit.
 pub(super) fn wait(node: &Node, network: &mut Network, socket: SocketId, option: c_int) -> Answer {
-    let to_ns = |[seconds, micros]: [u64; 2]| (seconds as i64).saturating_mul(SECOND).saturating_add(micros as u32 as i64 * 1000);
-    let timeout = network.socket(socket).option::<2, 8>(SOL_SOCKET, option).map(to_ns).filter(|&timeout| timeout > 0);
+    let to_ns = |time: timeval| Unit::Micros.to_ns(time.tv_sec, (time.tv_usec as u32).into());
+    let timeout = network.socket(socket).option(SOL_SOCKET, option).map(to_ns).filter(|&timeout| timeout > 0);
     Ok(Outcome::Block(Wait::Change(Channels::SOCKETS), timeout.map(|timeout| node.clock.after(timeout))))
 }
 
@@ -80,6 +83,7 @@ pub(super) fn handle(node: &mut Node, devices: &Devices, thread: usize, socket: 
             Err(Errno(EINPROGRESS | EALREADY)) if blocks => wait(node, network, socket, SO_SNDTIMEO),
             result => result.and(SUCCESS),
         },
+        // accept(2): EINVAL unless the socket listens, which `shutdown` ends.
         SYS_accept | SYS_accept4 if !network.socket(socket).is_listening() => Err(Errno(EINVAL)),
         SYS_accept | SYS_accept4 if network.readiness(socket) & POLLRDHUP != 0 => Err(Errno(EINVAL)),
         SYS_accept | SYS_accept4 if network.readiness(socket) & POLLIN == 0 => {

@@ -5,57 +5,16 @@ use std::mem::offset_of;
 use libc::*;
 
 use super::sockets::{read_address, wait, write_address};
+use crate::supervisor::Errno;
+use crate::supervisor::abi::SignalInfo;
 use crate::supervisor::calls::Answer;
+use crate::supervisor::calls::io::Transfer;
 use crate::supervisor::machine::BUFFER_SIZE;
 use crate::supervisor::machine::network::{Network, SocketId};
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{Outcome, Thread};
-use crate::supervisor::{Errno, signals};
 
-/// The arguments of any call that reads or writes.
-pub(super) struct Transfer {
-    /// The address and size of each buffer.
-    buffers: Vec<[u64; 2]>,
-    flags: c_int,
-    /// The address of the peer's address, and its size or the address of that.
-    peer: [u64; 2],
-}
-
-impl Transfer {
-    pub(super) fn of(thread: &Thread) -> Result<Transfer, Errno> {
-        let [_, second, third, fourth, fifth, sixth] = thread.arguments();
-        let list = |address, count: u64| match count <= UIO_MAXIOV as u64 {
-            true => thread.tracee.read_all(address, count as usize),
-            false => Err(Errno(EINVAL)),
-        };
-        let (buffers, flags, peer) = match thread.number() {
-            SYS_readv | SYS_writev | SYS_pwritev => (list(second, third)?, 0, [0, 0]),
-            SYS_recvfrom | SYS_sendto => (vec![[second, third]], fourth, [fifth, sixth]),
-            call @ (SYS_recvmsg | SYS_sendmsg) => {
-                let [name, name_size, buffers, count] = thread.tracee.read(second)?;
-                let size = if call == SYS_sendmsg { name_size } else { second + offset_of!(msghdr, msg_namelen) as u64 };
-                (list(buffers, count)?, third, [name, size])
-            }
-            _ => (vec![[second, third]], 0, [0, 0]),
-        };
-        Ok(Transfer { buffers, flags: flags as c_int, peer })
-    }
-
-    pub(super) fn size(&self) -> u64 {
-        self.buffers.iter().fold(0, |sum, [_, size]| size.saturating_add(sum))
-    }
-
-    /// The address and size of each piece of memory that holds the `count` bytes after the first `skipped` ones.
-    fn pieces(&self, mut skipped: u64, mut count: usize) -> impl Iterator<Item = (u64, usize)> {
-        self.buffers.iter().filter_map(move |&[address, size]| {
-            let start = skipped.min(size);
-            let taken = count.min((size - start) as usize);
-            (skipped, count) = (skipped - start, count - taken);
-            (taken > 0).then_some((address.wrapping_add(start), taken))
-        })
-    }
-}
-
+/// recv(2): MSG_WAITALL fills the buffers unless the stream ends or fails, and MSG_TRUNC asks for the full size of a datagram.
 pub(super) fn receive(node: &mut Node, network: &mut Network, thread: usize, socket: SocketId, blocks: bool) -> Answer {
     let (tracee, [_, header, ..]) = node.call(thread);
     let (transfer, done) = (Transfer::of(&node.threads[thread])?, node.threads[thread].written);
@@ -90,6 +49,7 @@ pub(super) fn receive(node: &mut Node, network: &mut Network, thread: usize, soc
     Ok(Outcome::Return(done as i64 + if has(MSG_TRUNC) { bytes.len() } else { bytes.len().min(room) } as i64))
 }
 
+/// send(2): a stream ignores the destination, and EPIPE comes with SIGPIPE unless MSG_NOSIGNAL is set.
 pub(super) fn send(node: &mut Node, network: &mut Network, thread: usize, socket: SocketId, blocks: bool) -> Answer {
     let Thread { id, process, tracee, written: done, .. } = node.threads[thread];
     let transfer = Transfer::of(&node.threads[thread])?;
@@ -99,8 +59,7 @@ pub(super) fn send(node: &mut Node, network: &mut Network, thread: usize, socket
     let blocks = blocks && transfer.flags & MSG_DONTWAIT == 0;
     let [address, size] = transfer.peer;
     let peer = (address != 0 && !network.socket(socket).is_stream()).then(|| read_address(tracee, address, size)).transpose()?;
-    let pieces = transfer.pieces(done, BUFFER_SIZE).map(|(address, size)| tracee.read_all::<u8>(address, size));
-    match network.send(socket, &pieces.collect::<Result<Vec<_>, _>>()?.concat(), peer) {
+    match network.send(socket, &transfer.gather(tracee, done, BUFFER_SIZE)?, peer) {
         Ok(size) => {
             node.note_progress(thread);
             node.threads[thread].written += size as u64;
@@ -113,7 +72,7 @@ pub(super) fn send(node: &mut Node, network: &mut Network, thread: usize, socket
         Err(_) if done > 0 => Ok(Outcome::Return(done as i64)),
         Err(error) => {
             if error == Errno(EPIPE) && transfer.flags & MSG_NOSIGNAL == 0 {
-                node.send(process, Some(id), signals::info(SIGPIPE, SI_USER, process, 0));
+                node.send(process, Some(id), SignalInfo::new(SIGPIPE, SI_USER, process, 0));
             }
             Err(error)
         }
