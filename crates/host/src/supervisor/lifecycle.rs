@@ -14,7 +14,7 @@ use super::tracee::{self, Stop, Tracee};
 use crate::{Next, ending};
 
 impl Node {
-    /// Gives a new thread or process its virtual id, in every place where the kernel has put the real one.
+    /// Gives a new thread or process its virtual id, in every place where the kernel has put the real one. See clone(2).
     pub(super) fn adopt_child(&mut self, thread: usize) -> io::Result<()> {
         let (creator, [flags, _, parent_word, child_word, ..]) = self.call(thread);
         let flags = match self.threads[thread].number() {
@@ -31,7 +31,8 @@ impl Node {
         let mut child = Thread::new(id, if flags & CLONE_THREAD == 0 { id } else { process }, tracee);
         if flags & CLONE_THREAD == 0 {
             let Task { parent, group, .. } = *self.task(thread);
-            self.tasks.insert(id, Task::new(tracee.0, if flags & CLONE_PARENT == 0 { process } else { parent }, group));
+            let parent = if flags & CLONE_PARENT == 0 { process } else { parent };
+            self.tasks.insert(id, Task { pid: tracee.0, parent, group, ..Task::default() });
         }
         // The kernel ignores bad pointers here too.
         if flags & CLONE_PARENT_SETTID != 0 {

@@ -42,7 +42,7 @@ pub(crate) use probe::check;
 use crate::{Launch, MachineLaunch, Process};
 
 pub(crate) fn start(launch: &Launch) -> io::Result<Box<dyn Process>> {
-    Ok(Box::new(node::Node::start(launch)?))
+    Ok(Box::new(node::Node::start(launch, None)?))
 }
 
 pub(crate) fn start_machine<'l>(

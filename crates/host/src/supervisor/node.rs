@@ -75,11 +75,7 @@ pub(super) struct Node {
 }
 
 impl Node {
-    pub(super) fn start(launch: &Launch) -> io::Result<Node> {
-        Node::start_with(launch, None)
-    }
-
-    pub(super) fn start_with(launch: &Launch, devices: Option<Rc<Devices>>) -> io::Result<Node> {
+    pub(super) fn start(launch: &Launch, devices: Option<Rc<Devices>>) -> io::Result<Node> {
         Node::spawn(launch, devices, true)
     }
 
@@ -103,7 +99,7 @@ impl Node {
             spawn::spawn(launch, ends.each_ref().map(AsRawFd::as_raw_fd), devices.is_some())?;
         let mut node = Node {
             threads: Vec::new(),
-            tasks: ChunkMap::from([(id, Task::new(pid, id - 1, id))]),
+            tasks: ChunkMap::from([(id, Task { pid, parent: id - 1, group: id, ..Task::default() })]),
             group: pid,
             first_id: id,
             last_id: id,

@@ -18,7 +18,7 @@ pub(crate) fn check() -> Result<(), String> {
         std::io::ErrorKind::Unsupported => error.to_string(),
         _ => format!("a trial with /bin/sh failed: {error}"),
     };
-    let mut shell = Node::start(&launch).map_err(failed)?;
+    let mut shell = Node::start(&launch, None).map_err(failed)?;
     shell.write(b"hello\n");
     let (mut output, mut now) = (Vec::new(), 0);
     loop {

@@ -128,6 +128,7 @@ impl Thread {
 }
 
 /// A thread group.
+#[derive(Default)]
 pub(super) struct Task {
     pub(super) pid: pid_t,
     pub(super) parent: Id,
@@ -142,19 +143,4 @@ pub(super) struct Task {
     pub(super) timers: Vec<Timer>,
     /// What the program shall learn about the pending signals that the supervisor has sent.
     pub(super) signal_infos: Vec<SignalInfo>,
-}
-
-impl Task {
-    pub(super) fn new(pid: pid_t, parent: Id, group: Id) -> Task {
-        Task {
-            pid,
-            parent,
-            group,
-            zombie: false,
-            unreported: None,
-            descriptors: ChunkMap::new(),
-            timers: Vec::new(),
-            signal_infos: Vec::new(),
-        }
-    }
 }

@@ -3,7 +3,7 @@
 use libc::*;
 
 use super::{Answer, SUCCESS, wait_for_change};
-use crate::supervisor::descriptors::{Channels, Descriptor, Kind};
+use crate::supervisor::descriptors::{Channels, Kind};
 use crate::supervisor::node::Node;
 use crate::supervisor::streams::{PIPE_CAPACITY, Stream};
 use crate::supervisor::task::Outcome;
@@ -20,20 +20,13 @@ pub(super) fn close(node: &mut Node, thread: usize) -> Answer {
         SYS_close_range => first as u32..=second as u32,
         _ => second as u32..=second as u32,
     };
-    if closed.start() != closed.end() {
-        node.sockets.may_have_closed = true;
-    } else if let Ok(Descriptor { kind: Kind::Network(_), .. }) = node.descriptor(thread, (*closed.start()).into()) {
-        node.task(thread).descriptors.remove(&(*closed.start() as i32));
-        node.sockets.may_have_closed = true;
-        return Ok(Outcome::Execute);
-    }
-    let is_file = closed.start() == closed.end()
-        && !matches!(
-            node.descriptor(thread, (*closed.start()).into()),
-            Ok(Descriptor { kind: Kind::Standard(_) | Kind::Socket | Kind::Signals | Kind::Channel, .. })
-        );
-    if is_file {
-        node.task(thread).descriptors.remove(&(*closed.start() as i32));
+    let number = *closed.start();
+    let kind = (number == *closed.end()).then(|| node.descriptor(thread, number.into()).map(|descriptor| descriptor.kind));
+    node.sockets.may_have_closed |= matches!(kind, None | Some(Ok(Kind::Network(_))));
+    if let Some(Ok(Kind::Network(_))) = kind {
+        node.task(thread).descriptors.remove(&(number as i32));
+    } else if let Some(Ok(Kind::File(_) | Kind::Random) | Err(_)) = kind {
+        node.task(thread).descriptors.remove(&(number as i32));
         node.changed |= Channels::LOCKS;
     } else {
         node.task(thread).timers.retain(|timer| !timer.descriptor().is_some_and(|number| closed.contains(&number)));

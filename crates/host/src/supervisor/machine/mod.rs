@@ -90,7 +90,7 @@ impl Machine {
         let mut programs = Vec::new();
         for (launch, is_server) in [(&launch.server, true), (&launch.client, false)] {
             let Some(launch) = launch else { continue };
-            let node = Node::start_with(launch, Some(devices.clone())).map_err(|error| (Some(launch), error))?;
+            let node = Node::start(launch, Some(devices.clone())).map_err(|error| (Some(launch), error))?;
             programs.push(Program { launch: launch.clone(), is_server, test: None, node: Some(node), due: 0 });
         }
         for test in tests {
@@ -119,7 +119,7 @@ impl Machine {
             Some(node) => node,
             none => {
                 let launch = Launch { seed: self.random.next(), ..program.launch.clone() };
-                none.insert(Node::start_with(&launch, Some(self.devices.clone()))?)
+                none.insert(Node::start(&launch, Some(self.devices.clone()))?)
             }
         };
         let own = node.run(now)?;
