@@ -27,6 +27,19 @@ pub fn every_planted_mistake_is_caught_by_its_listed_run(suite: &Suite) {
     assert_golden(&suite.folder().join("planted.tsv"), &lines);
 }
 
+/// Each case names a swarm of the family without `-swarm`, a planted mistake, and a check that it violates within 100 seeds.
+pub fn assert_swarms_violate(suite: &Suite, cases: &[(&str, &str, &str)]) {
+    for (swarm, variant, check) in cases {
+        let file = format!("{}/{swarm}-swarm.toml", suite.family.name);
+        let plan = scenarios::load(suite.family, &file, &[format!("variant={variant}")]);
+        let is_caught = (1..=100).any(|seed| {
+            let report = run_seed(&plan, seed, Verify::IfExpected).unwrap_or_else(|failure| panic!("{file}: {failure}"));
+            report.checks.iter().any(|found| found.name == *check && matches!(found.verdict, Verdict::Violation(_)))
+        });
+        assert!(is_caught, "{check} misses {variant}");
+    }
+}
+
 struct PlantedMistake {
     family: &'static Family,
     protocol: &'static Protocol,
