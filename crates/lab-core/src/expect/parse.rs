@@ -20,11 +20,10 @@ use super::{
     bound, program, range,
 };
 use crate::arithmetic::{self, Cursor, LENGTH_MAX, NameResolver, Token, TokenKind};
+use crate::expect::checks::is_assertion;
 use crate::metrics::{self, Unit};
-use crate::monitoring::alert_metric;
-use crate::run::assertions::is_assertion;
 use crate::statistics::{LatencyScope, Quantile};
-use crate::text::did_you_mean;
+use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::actor::MessagePurpose;
 use quorate_harness::hosted;
@@ -43,7 +42,7 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
     if let Some(check) = find_check(name, scope) {
         return Ok(Claim::Check(check));
     }
-    let tokenize = if hosted::is_hosted(scope.protocol) { program::tokenize } else { arithmetic::tokenize };
+    let tokenize = if scope.protocol.capabilities().has_open_names { program::tokenize } else { arithmetic::tokenize };
     let tokens = tokenize(text, &|name| is_known(name, scope))?;
     if let [single_token, _end] = &tokens[..] {
         return Err(single_word_error(single_token, scope));
@@ -55,12 +54,12 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
 }
 
 fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
-    scope.protocol.checks.iter().chain([&crate::run::ANSWERED]).map(|check| check.name)
+    scope.protocol.checks.iter().chain([&crate::expect::checks::ANSWERED]).map(|check| check.name)
 }
 
 /// Only the runs of a program know its assertions, so any message is accepted.
 fn find_check(name: &str, scope: &Scope<'_>) -> Option<&'static str> {
-    let assertion = || (hosted::is_hosted(scope.protocol) && is_assertion(name)).then(|| hosted::intern(name));
+    let assertion = || (scope.protocol.capabilities().has_open_names && is_assertion(name)).then(|| hosted::intern(name));
     check_names(scope).find(|check| *check == name).or_else(assertion)
 }
 
@@ -69,7 +68,7 @@ fn find_metric(name: &str, scope: &Scope<'_>) -> Option<&'static MetricInfo> {
 }
 
 fn is_metric(name: &str, scope: &Scope<'_>) -> bool {
-    find_metric(name, scope).is_some() || alert_metric(name).is_some_and(|metric| metric.is_ok())
+    find_metric(name, scope).is_some() || metrics::alert_unit(name).is_some_and(|unit| unit.is_ok())
 }
 
 fn is_known(name: &str, scope: &Scope<'_>) -> bool {
@@ -232,12 +231,13 @@ pub(crate) fn parse_metric(
         let table = parse_table_name(key, cursor, scope)?;
         return Ok(MetricRef::metric(metric_of_table(metric.name, table), Unit::of_metric(metric)));
     }
-    if hosted::is_hosted(scope.protocol)
+    if scope.protocol.capabilities().has_open_names
         && let Some(metric) = program::parse_metric(token, cursor)
     {
         return metric;
     }
-    if let Some(metric) = alert_metric(token.text).filter(|_| find_metric(token.text, scope).is_none()) {
+    if let Some(unit) = metrics::alert_unit(token.text).filter(|_| find_metric(token.text, scope).is_none()) {
+        let metric = unit.map(|unit| MetricRef::metric(hosted::intern(token.text), unit));
         return metric.map_err(|message| token.error(message));
     }
     find_metric(token.text, scope).map(to_metric_ref).ok_or_else(|| {
@@ -302,7 +302,10 @@ pub(crate) fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_
             "kind" => {
                 let kinds = scope.protocol.kinds.iter().filter(|kind| kind.role != MessagePurpose::Client);
                 let names: Vec<&str> = kinds.map(|kind| kind.name).collect();
-                filter.kind.replace(parse_filter_value(key.text, cursor, &names, hosted::is_hosted(scope.protocol))?).is_some()
+                filter
+                    .kind
+                    .replace(parse_filter_value(key.text, cursor, &names, scope.protocol.capabilities().has_open_names)?)
+                    .is_some()
             }
             "role" => {
                 let name = parse_filter_value(key.text, cursor, &ROLES.map(MessagePurpose::name), false)?;

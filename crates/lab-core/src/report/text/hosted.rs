@@ -1,9 +1,9 @@
 //! The lines of the short report that only runs of real programs have: the figures that Maelstrom reports.
 
-use super::numbers::{format_number, format_value};
+use crate::escape::one_line;
 use crate::metrics::Unit;
+use crate::numbers::{format_number, format_value};
 use crate::plan::Plan;
-use crate::report::escape::one_line;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::{LoadModel, Population};
 use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD};
@@ -35,7 +35,7 @@ fn servers(plan: &Plan) -> Vec<String> {
 
 /// Returns `(label, sentence)` pairs, or nothing for other protocols. `value_of` looks up a metric.
 pub(super) fn facts(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Vec<(&'static str, String)> {
-    if !plan.is_hosted() {
+    if !plan.protocol.capabilities().starts_programs {
         return Vec::new();
     }
     let messages = value_of("per_op.server_messages").zip(value_of("per_op.all_messages")).map(|(servers, all)| {

@@ -2,11 +2,12 @@
 //! metrics that are informative for this run.
 
 use super::layout::WIDTH;
-use super::numbers;
 use crate::expect::MetricRef;
-use crate::metrics::{COMMON, LEADERS, Unit};
+use crate::metrics::{COMMON, LEADERS, Unit, is_censored};
+use crate::numbers;
 use crate::plan::Plan;
 use crate::report::parts::PartTables;
+use crate::run::parts::follows_window;
 
 /// A metric selected for the short report. `value` is the run's value, or the median if there are several runs.
 #[derive(Clone, PartialEq, Debug)]
@@ -54,12 +55,13 @@ pub(super) fn key_metrics(
         (!shown_elsewhere.contains(&name)).then(|| KeyMetric { name: name.to_string(), unit, value })
     };
     // The report of a program has its messages per operation, by another definition, and its own metrics in sentences.
-    let informative_metric =
-        |name: &str, unit| informative_metric(name, unit).filter(|_| !plan.is_hosted() || name != "messages.per_op");
+    let informative_metric = |name: &str, unit| {
+        informative_metric(name, unit).filter(|_| !plan.protocol.capabilities().starts_programs || name != "messages.per_op")
+    };
     let referenced: Vec<&MetricRef> = plan.expectations.iter().filter_map(|expectation| expectation.claim.metric()).collect();
     let is_referenced = |name: &str| referenced.iter().any(|metric| *metric.name == *name);
 
-    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.is_hosted());
+    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.protocol.capabilities().starts_programs);
     let declared_metrics = declared_metrics
         .filter(|metric| is_referenced(metric.name) || !parts.has(metric.name) && !is_minor_statistic(plan, parts, metric.name));
     let mut protocol_metrics: Vec<KeyMetric> =
@@ -81,7 +83,7 @@ pub(super) fn key_metrics(
     let referenced_common =
         referenced.iter().filter(|metric| !is_protocol_specific(metric)).map(|metric| (&*metric.name, metric.unit));
     // Sparse reads make a program's convergence look far slower than it is.
-    let is_shown = |name: &&&str| !plan.is_hosted() || !name.starts_with("convergence.");
+    let is_shown = |name: &&&str| !plan.protocol.capabilities().is_opaque || !name.starts_with("convergence.");
     // If updates went on after the last heal, the time since then measures the workload.
     let is_heal_last = value_of("convergence.after_heal") <= value_of("convergence.time");
     let is_telling = |name: &&&str| **name != "convergence.after_heal" || is_heal_last;
@@ -170,6 +172,20 @@ pub(super) fn grid(metrics: &[KeyMetric]) -> String {
     }
     let right = right.iter().map(String::as_str).chain(std::iter::repeat(""));
     left.iter().zip(right).map(|(left, right)| format!("{}\n", format!("  {left}    {right}").trim_end())).collect()
+}
+
+/// Whether a metric measures a feature that the run did not use, such as queues, relays or disk faults. Text reports omit such
+/// metrics.
+pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
+    let is_optional = ["links.", "hosts.", "disk.", "messages.relayed", "ops.unanswered", "ops.overloaded"]
+        .iter()
+        .any(|prefix| metric.starts_with(prefix));
+    match value {
+        None if is_optional || follows_window(metric) || ["ops.goodput", "ops.offered"].contains(&metric) => true,
+        // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.
+        None => metric.starts_with("availability.") && !is_censored(metric),
+        Some(value) => value == 0.0 && is_optional && metric != "disk.forced_writes",
+    }
 }
 
 #[cfg(test)]
