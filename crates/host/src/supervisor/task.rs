@@ -4,10 +4,11 @@ use quorate_collections::ChunkMap;
 
 use libc::{c_int, c_long, pid_t};
 
+use super::abi::SignalInfo;
 use super::calls::Timer;
 use super::clock::Deadline;
 use super::descriptors::{Channels, Descriptor};
-use super::tracee::{Registers, SignalInfo, Tracee};
+use super::tracee::{Registers, Tracee};
 
 /// A process id or thread id as the program sees it. It is above every real id, so the kernel rejects it.
 pub(super) type Id = i32;
@@ -127,6 +128,7 @@ impl Thread {
 }
 
 /// A thread group.
+#[derive(Default)]
 pub(super) struct Task {
     pub(super) pid: pid_t,
     pub(super) parent: Id,
@@ -141,19 +143,4 @@ pub(super) struct Task {
     pub(super) timers: Vec<Timer>,
     /// What the program shall learn about the pending signals that the supervisor has sent.
     pub(super) signal_infos: Vec<SignalInfo>,
-}
-
-impl Task {
-    pub(super) fn new(pid: pid_t, parent: Id, group: Id) -> Task {
-        Task {
-            pid,
-            parent,
-            group,
-            zombie: false,
-            unreported: None,
-            descriptors: ChunkMap::new(),
-            timers: Vec::new(),
-            signal_infos: Vec::new(),
-        }
-    }
 }
