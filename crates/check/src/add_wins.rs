@@ -17,12 +17,11 @@
 mod tests;
 mod updates;
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::final_reads::select::{FinalReads, last_update_end};
 use crate::history::{Answer, Call, FinalMarks, History, Operation, Value};
 use crate::keys::check_each_key;
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::{ChunkMap, ChunkSet, CompactSort};
 use updates::Updates;
 

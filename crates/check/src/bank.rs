@@ -5,11 +5,10 @@
 //! are the keys of `init`, and a transaction counts as a full read if it reads every account before its first write. The check
 //! charges the budget one step per balance.
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
-use crate::checks::Judgement;
 use crate::history::{Act, Answer, Call, History, Init, Model, Operation, ReadResult, Scalar, Value, read_results};
 use crate::keys::check_each_key;
+use crate::verdict::{Judgement, Verdict};
 
 pub const MODELS: &[Model] = &[Model::Bank, Model::MultiRegister, Model::RwRegister];
 

@@ -1,17 +1,16 @@
 //! The registry of checks on client histories. To add a check, write its checker and add an entry to [`CHECKS`].
 
-use crate::Verdict;
 use crate::bank::Overdraft;
-use crate::budget::{Budget, Exhausted};
+use crate::budget::Budget;
 use crate::causal::{self, CausalModel};
 use crate::history::{FinalMarks, History, Model};
 use crate::isolation::{self, Level};
 use crate::sessions::{self, Guarantee};
+pub use crate::verdict::Judgement;
 use crate::{
     add_wins, bank, convergence, counter_bounds, echo, exclusion, final_reads, linearizable, log, membership, monotonic, queues,
     snapshots, unique,
 };
-use serde_json::{Map, Value as Json};
 
 /// A check that users can select by name.
 pub struct Check {
@@ -26,62 +25,6 @@ pub struct Check {
 }
 
 type Judge = fn(&History, &mut Budget<'_>) -> Judgement;
-
-/// The result of a check.
-#[derive(Clone, PartialEq, Debug)]
-pub struct Judgement {
-    /// The verdict, with human-readable evidence.
-    pub verdict: Verdict,
-    /// Machine-readable evidence as named JSON values. Each check documents the facts that it reports.
-    pub facts: Map<String, Json>,
-}
-
-impl From<Verdict> for Judgement {
-    fn from(verdict: Verdict) -> Judgement {
-        Judgement { verdict, facts: Map::new() }
-    }
-}
-
-impl From<Exhausted> for Judgement {
-    fn from(exhausted: Exhausted) -> Judgement {
-        Verdict::Unknown(exhausted.to_string()).into()
-    }
-}
-
-impl Judgement {
-    /// A violation. The fact `operations` lists the ids of the operations in the evidence.
-    pub(crate) fn violation(evidence: String, operations: &[i64]) -> Judgement {
-        Judgement::from(Verdict::Violation(evidence)).with_fact("operations", operations)
-    }
-
-    /// Returns an *unknown* verdict for a model that the check does not support. `subject` names what is checked, such as
-    /// "totals".
-    pub(crate) fn unsupported_model(subject: &str, model: Model) -> Judgement {
-        Verdict::Unknown(format!("{subject} cannot be checked for model {}", model.name())).into()
-    }
-
-    /// The ids of the operations in the evidence.
-    pub fn operations(&self) -> Vec<i64> {
-        let ids = |list: Option<&Json>| {
-            list.and_then(Json::as_array).into_iter().flatten().filter_map(Json::as_i64).collect::<Vec<_>>()
-        };
-        let anomalies = self.facts.get("anomalies").and_then(Json::as_array).into_iter().flatten();
-        let mut found = ids(self.facts.get("operations"));
-        for id in anomalies
-            .flat_map(|anomaly| ids(anomaly.get("transactions")))
-            .chain(self.facts.get("unplaceable").and_then(Json::as_i64))
-        {
-            found.extend(Some(id).filter(|id| !found.contains(id)));
-        }
-        found
-    }
-
-    #[must_use]
-    pub fn with_fact(mut self, name: &str, fact: impl Into<Json>) -> Judgement {
-        self.facts.insert(name.to_string(), fact.into());
-        self
-    }
-}
 
 const fn check(name: &'static str, summary: &'static str, models: &'static [Model], judge: Judge) -> Check {
     Check { name, summary, models, judge }
@@ -287,6 +230,7 @@ pub use self::find_check as named;
 mod tests {
     use super::*;
     use crate::testing::{HistoryBuilder, read_history, unlimited_budget};
+    use crate::verdict::Verdict;
 
     #[test]
     fn the_default_check_of_every_model_supports_it() {
@@ -317,7 +261,7 @@ mod tests {
         let expected = std::fs::read_to_string(format!("{folder}/EXPECTED.jsonl")).expect("the expected verdicts");
         assert!(!expected.is_empty());
         for line in expected.lines() {
-            let entry: Json = serde_json::from_str(line).expect("JSON");
+            let entry: serde_json::Value = serde_json::from_str(line).expect("JSON");
             let [file, check, expected] = ["file", "check", "expect"].map(|name| entry[name].as_str().expect("a string"));
             let history = read_history(&std::fs::read_to_string(format!("{folder}/{file}")).expect(file));
             let verdict = (find_check(check).expect(check).judge)(&history, &mut Budget::new(50_000_000, 1 << 30)).verdict;

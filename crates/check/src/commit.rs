@@ -11,7 +11,7 @@
 //! AC5 is checked only if the run is `settled`, and only for processes that are up at the end. Votes must not change either,
 //! because AC3 relies on them. Latency and durability are not checked. The check runs in O(n log n) time.
 
-use crate::Verdict;
+use crate::verdict::Verdict;
 use quorate_collections::ChunkMap;
 
 /// A vote or decision of a process in a transaction.

@@ -4,13 +4,12 @@
 //! An update with an unknown outcome may take effect between two final reads. A disagreement that such an update can explain makes
 //! the verdict *unknown*, and so does an updated key or element that fewer than two final reads show.
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::describe::{describe_operation, describe_time};
 use crate::final_reads::select::{FinalReads, is_update, last_update_end, updated_elements};
 use crate::history::{Answer, Call, FinalMarks, History, Model, Operation, Outcome, Value};
 use crate::keys::check_each_key;
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::ChunkMap;
 
 pub(crate) const MODELS: &[Model] =

@@ -1,7 +1,7 @@
 //! Checks the final values of a counter: they must equal the sum of the additions. Unacknowledged additions may or may not have
 //! taken effect. Earlier reads are not checked.
 
-use crate::Verdict;
+use crate::verdict::Verdict;
 
 /// An addition to the counter, as its client saw it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

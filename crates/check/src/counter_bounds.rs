@@ -7,11 +7,10 @@
 //! contradict each other. The check `linearizable` finds those errors too, but is more expensive. The budget is charged for
 //! sorting the operations.
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Init, Model, Operation};
 use crate::keys::check_each_key;
+use crate::verdict::{Judgement, Verdict};
 
 /// Prefix sums of additions over time, kept separately for positive and negative amounts.
 #[derive(Default)]

@@ -2,7 +2,8 @@
 //! was never requested, and respect the real-time order of the writes. This is much cheaper than a linearizability check and
 //! names the lost writes. It trusts the log, however, so it does not replace that check.
 
-use crate::{Verdict, list_first};
+use crate::verdict::Verdict;
+use crate::wording::list_first;
 use quorate_collections::ChunkMap;
 
 /// A write, as its client saw it.

@@ -1,10 +1,9 @@
 //! Checks that an echo service returns each request unchanged. Operations that failed or have an unknown outcome are ignored.
 //! Each operation costs one budget step.
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
-use crate::checks::Judgement;
 use crate::history::{Answer, Call, History};
+use crate::verdict::{Judgement, Verdict};
 
 /// Checks that every answer equals the value that the client sent. Reports the fact `acknowledged` (the number of answers), or
 /// for a violation `operations` (the first operation with a wrong answer).

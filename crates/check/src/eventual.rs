@@ -1,7 +1,8 @@
 //! Checks eventual convergence at the end of a run: all live replicas have the same state, and it contains every acknowledged
 //! update. The time until convergence is measured elsewhere.
 
-use crate::{LISTED_MAX, Verdict, list_first};
+use crate::verdict::Verdict;
+use crate::wording::{LISTED_MAX, list_first};
 use quorate_collections::{ChunkMap, CompactSort};
 
 /// A live replica at the end of a run.

@@ -14,11 +14,10 @@
 #[cfg(test)]
 mod tests;
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::history::{Call, History, Init, Model};
 use crate::keys::check_each_key;
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::{ChunkMap, CompactSort};
 
 /// One execution of the critical section, as observed by the resource.

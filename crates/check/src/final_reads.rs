@@ -7,12 +7,11 @@
 
 pub(crate) mod select;
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::counter::SubsetSums;
 use crate::history::{Answer, Call, FinalMarks, History, Init, Model, Operation, Value};
 use crate::keys::check_each_key;
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::{ChunkMap, CompactSort};
 use select::FinalReads;
 

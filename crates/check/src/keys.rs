@@ -1,9 +1,8 @@
 //! Applies checkers of a single object to histories with several keys: the operations of each key form their own history.
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
-use crate::checks::Judgement;
 use crate::history::{History, Operation, Value};
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::ChunkMap;
 
 /// Checks each key separately. Returns the judgement of the first key with a violation, or else of the first key with an unknown

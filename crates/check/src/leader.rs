@@ -2,8 +2,8 @@
 //! understandable consensus algorithm", USENIX ATC 2014, figure 3), and at most one leader with a valid lease at any time (Gray
 //! and Cheriton, "Leases", SOSP 1989). Liveness is not checked.
 
-use crate::Verdict;
 use crate::exclusion::{HoldInterval, find_overlap};
+use crate::verdict::Verdict;
 use quorate_collections::{ChunkMap, CompactSort};
 
 /// An observation that a node became leader, or claimed to be the leader.

@@ -13,9 +13,9 @@
 mod tests;
 mod typing;
 
-use crate::Verdict;
 use crate::budget::Budget;
 use crate::traces::graph::shortest_path;
+use crate::verdict::Verdict;
 use quorate_collections::{ChunkMap, ChunkSet};
 pub use typing::Interleaving;
 use typing::TypingRuns;

@@ -19,9 +19,9 @@
 mod tests;
 
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Message, Model, Operation, Value};
-use crate::{Verdict, list_first, pluralize};
+use crate::verdict::{Judgement, Verdict};
+use crate::wording::{list_first, pluralize};
 use quorate_collections::ChunkMap;
 
 pub const MODELS: &[Model] = &[Model::Log];

@@ -5,11 +5,10 @@
 //! An operation that saw several values of one register spans the range from the least to the greatest. An unwritten register
 //! sorts before all numbers. Operations with an unknown outcome are ignored.
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::history::{Act, Answer, Call, History, Model, Operation, ReadResult, Scalar, Value, read_results};
 use crate::traces::graph::{Graph, shortest_path};
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::ChunkMap;
 
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::RwRegister];

@@ -7,10 +7,10 @@
 //!   delivery). A run must drain the queue at its end. A dequeue with an unknown outcome may have taken any element.
 
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Model, Operation, Value};
 use crate::keys::check_each_key;
-use crate::{Verdict, pluralize};
+use crate::verdict::{Judgement, Verdict};
+use crate::wording::pluralize;
 use quorate_collections::{ChunkMap, CompactSort};
 
 pub const MODELS: &[Model] = &[Model::Queue, Model::Stack];

@@ -4,10 +4,12 @@
 mod hints;
 
 use crate::budget::Budget;
-use crate::checks::{Check, Judgement};
+use crate::checks::Check;
 use crate::history::{Answer, Call, FinalMarks, History, Operation, Recording, write};
 use crate::isolation::{self, KeyOrder, Level};
-use crate::{Verdict, add_wins, convergence, final_reads, membership, pluralize};
+use crate::verdict::{Judgement, Verdict};
+use crate::wording::pluralize;
+use crate::{add_wins, convergence, final_reads, membership};
 use quorate_collections::ChunkMap;
 
 /// Runs a check that supports the model of the history. `key_order` applies to isolation levels.

@@ -1,7 +1,7 @@
 //! Checks the final values of registers. Each value must have been written to its key, and must not have been overwritten by an
 //! acknowledged write whose author had seen it. Any of several concurrent writes may win. Earlier reads are not checked.
 
-use crate::Verdict;
+use crate::verdict::Verdict;
 use quorate_collections::ChunkMap;
 
 /// A write to a register. No two writes may have the same value.

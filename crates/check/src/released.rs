@@ -1,43 +1,13 @@
-//! Compatibility wrappers for the functions and methods of version 0.1 that have been renamed. A renamed type has its alias next
+//! Compatibility wrappers for the methods of version 0.1 that have been renamed. A renamed type or function has its alias next
 //! to its definition. `tests/released.rs` uses all of them.
 
 use crate::budget::{Budget, Exhausted};
-use crate::causal::{self, CausalModel};
-use crate::checks::Judgement;
-use crate::history::History;
+use crate::causal::CausalModel;
 use crate::list::{Change, Interleaving, ListMonitor};
-use crate::sessions::{self, Guarantee};
 use crate::strong_eventual::ConvergenceMonitor;
+use crate::verdict::Judgement;
 use crate::visibility::{Event, Specification, TypeValue};
 use serde_json::Value as Json;
-
-pub fn plain(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    causal::judge(history, CausalModel::Consistency, budget)
-}
-
-pub fn convergence(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    causal::judge(history, CausalModel::Convergence, budget)
-}
-
-pub fn memory(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    causal::judge(history, CausalModel::Memory, budget)
-}
-
-pub fn read_your_writes(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    sessions::judge(history, &[Guarantee::ReadYourWrites], budget)
-}
-
-pub fn monotonic_reads(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    sessions::judge(history, &[Guarantee::MonotonicReads], budget)
-}
-
-pub fn monotonic_writes(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    sessions::judge(history, &[Guarantee::MonotonicWrites], budget)
-}
-
-pub fn writes_follow_reads(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    sessions::judge(history, &[Guarantee::WritesFollowReads], budget)
-}
 
 #[doc(hidden)]
 impl CausalModel {

@@ -14,11 +14,10 @@
 #[cfg(test)]
 mod tests;
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::history::{Act, Answer, Call, History, Model, Operation, ReadResult, Value, read_results};
 use crate::keys::check_each_key;
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::{ChunkMap, ChunkSet, CompactSort};
 
 pub const MODELS: &[Model] = &[Model::Set, Model::MultiRegister, Model::RwRegister, Model::ListAppend];

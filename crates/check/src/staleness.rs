@@ -11,10 +11,10 @@
 //! so a read may have been staler than reported. Versions are assumed to follow the real-time order of the writes.
 
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::checks::Judgement;
 use crate::history::{History, Model, Value};
-use crate::pluralize;
 use crate::traces::{AccessTrace, Source};
+use crate::verdict::Judgement;
+use crate::wording::pluralize;
 use quorate_collections::{ChunkMap, CompactSort};
 
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::Kv, Model::RwRegister];

@@ -12,7 +12,8 @@
 //! sets. The caller must report a delivery before the state that reflects it. Whether a state reflects its updates is checked
 //! only by comparison with other replicas and by the outcome.
 
-use crate::{Verdict, list_first, pluralize};
+use crate::verdict::Verdict;
+use crate::wording::{list_first, pluralize};
 use quorate_collections::{ChunkMap, ChunkSet};
 use std::fmt::Display;
 

@@ -1,11 +1,11 @@
 //! Helpers for the checkers' tests: random numbers, short notations for histories, and assertions on verdicts.
 
-use crate::Verdict;
 use crate::budget::Budget;
 use crate::history::read::Reader;
 use crate::history::{
     Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
 };
+use crate::verdict::Verdict;
 use quorate_collections::CompactSort;
 
 /// Readable values for the `settled` argument of checkers.

@@ -1,11 +1,10 @@
 //! Checks that generated ids are unique. Operations that failed or have an unknown outcome are ignored. Each operation costs one
 //! budget step.
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
-use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Operation, Value};
 use crate::keys::check_each_key;
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::ChunkMap;
 
 /// Checks that all acknowledged ids differ. Reports the fact `acknowledged` (their number), or for a violation `operations` (the

@@ -9,7 +9,8 @@ mod oracle;
 #[cfg(test)]
 mod tests;
 
-use crate::{Verdict, pluralize};
+use crate::verdict::Verdict;
+use crate::wording::pluralize;
 use evaluator::Evaluator;
 use quorate_collections::ChunkMap;
 use std::collections::{BTreeMap, BTreeSet};

@@ -22,11 +22,11 @@ mod session;
 pub(crate) mod tests;
 
 use crate::budget::{Budget, Exhausted};
-use crate::checks::Judgement;
 use crate::history::{History, Model};
 use crate::traces::graph::{CompactGraph, Graph, shortest_path};
 use crate::traces::visible_writes::{Link, VisibleWrites};
 use crate::traces::{AccessTrace, Source};
+use crate::verdict::Judgement;
 
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::Kv, Model::RwRegister];
 
@@ -223,5 +223,18 @@ impl<'a> CausalOrder<'a> {
 // Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::CausalModel as Flavour;
+
 #[doc(hidden)]
-pub use crate::released::{convergence, memory, plain};
+pub fn plain(history: &History, budget: &mut Budget<'_>) -> Judgement {
+    judge(history, CausalModel::Consistency, budget)
+}
+
+#[doc(hidden)]
+pub fn convergence(history: &History, budget: &mut Budget<'_>) -> Judgement {
+    judge(history, CausalModel::Convergence, budget)
+}
+
+#[doc(hidden)]
+pub fn memory(history: &History, budget: &mut Budget<'_>) -> Judgement {
+    judge(history, CausalModel::Memory, budget)
+}

@@ -2,11 +2,11 @@
 //! brute-force oracle, and on simulated replicas. `wx1` writes 1 to x, `rx1` reads it, and `/` separates sessions.
 
 use super::*;
-use crate::Verdict;
 use crate::history::{Answer, Call, Operation, Outcome, Value};
 use crate::testing::{
     HistoryBuilder, Random, Step, assert_verdict, format_steps, parse_sessions, random_steps, unlimited_budget,
 };
+use crate::verdict::Verdict;
 
 const CAUSAL_MODELS: [CausalModel; 3] = [CausalModel::Consistency, CausalModel::Convergence, CausalModel::Memory];
 

@@ -4,9 +4,8 @@
 //! is, unless the process later tried in vain to read, or ended with an unknown outcome: its client then meant to go on. In both
 //! cases the read must begin after all acknowledged updates have completed.
 
-use crate::Verdict;
-use crate::checks::Judgement;
 use crate::history::{Call, FinalMarks, History, Operation, Outcome, Value};
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::{ChunkMap, ChunkSet, CompactSort};
 
 pub(crate) fn is_update(operation: &Operation) -> bool {

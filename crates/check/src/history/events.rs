@@ -18,7 +18,7 @@ mod write;
 
 use super::read::{EVENT_EXAMPLE, Malformed, ReadError};
 use super::{Model, Recording};
-use crate::pluralize;
+use crate::wording::pluralize;
 use event::Event;
 pub use finish::Guess;
 use layout::text_after_logger;

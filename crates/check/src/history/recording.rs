@@ -2,7 +2,7 @@
 
 use super::events::events_with_marks;
 use super::{Act, Answer, Call, EventFormat, Events, Guess, History, Model, Operation, Outcome, ReadResult, Value, write};
-use crate::pluralize;
+use crate::wording::pluralize;
 use quorate_collections::ChunkSet;
 
 /// The ids of the reads that a file marks as final. Empty if the file marks none.

@@ -50,10 +50,9 @@ mod tests;
 mod versions;
 mod witness;
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
-use crate::checks::Judgement;
 use crate::history::{History, Model};
+use crate::verdict::{Judgement, Verdict};
 use explain::Anomaly;
 pub use key_order::KeyOrder;
 use read::{TracedHistory, WriterChoices};

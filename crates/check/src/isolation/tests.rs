@@ -5,10 +5,10 @@ mod evidence;
 
 use super::generate::{self, Size};
 use super::{KeyOrder, Level, judge, judge_with_key_order, oracle, read};
-use crate::Verdict;
 use crate::budget::Budget;
 use crate::history::{Access, Act, Answer, Call, History, Init, Model, Outcome, ReadResult, Value, write};
 use crate::testing::HistoryBuilder;
+use crate::verdict::Verdict;
 use quorate_collections::{ChunkMap, ChunkSet};
 
 const STEPS_MAX: u64 = 50_000_000;

@@ -9,8 +9,9 @@ use super::refute::Contradiction;
 use super::search::{DynSearch, SearchStatus};
 use super::{shrink, timeline};
 use crate::budget::Budget;
-use crate::checks::Judgement;
-use crate::{Verdict, describe, list_first, pluralize};
+use crate::describe;
+use crate::verdict::{Judgement, Verdict};
+use crate::wording::{list_first, pluralize};
 use serde_json::Value as Json;
 
 /// The maximum number of operations shown of a valid order.

@@ -39,10 +39,9 @@ use quorate_collections::ChunkMap;
 pub use refute::judge_written_values;
 pub(crate) use refute::{for_each_observed, for_each_written};
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
-use crate::checks::Judgement;
 use crate::history::{History, Model};
+use crate::verdict::{Judgement, Verdict};
 pub use easy_keys::without_easy_keys;
 use part::{OrderConstraint, Part};
 use refute::Contradiction;

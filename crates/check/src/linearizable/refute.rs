@@ -2,8 +2,9 @@
 //! outcome is unknown.
 
 use super::part::{OrderConstraint, Part};
+use crate::describe;
 use crate::history::{Act, Answer, Call, History, Model, Operation, Outcome, ReadResult, Value, read_results};
-use crate::{Verdict, describe};
+use crate::verdict::Verdict;
 use quorate_collections::{ChunkMap, ChunkSet};
 
 /// An operation whose answer is impossible, and the reason.

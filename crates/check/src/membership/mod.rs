@@ -25,11 +25,10 @@ mod elements;
 #[cfg(test)]
 mod tests;
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
-use crate::checks::Judgement;
 use crate::history::{FinalMarks, History, Model, Value};
 use crate::keys::check_each_key;
+use crate::verdict::{Judgement, Verdict};
 use elements::{Element, ElementHistory};
 
 pub const MODELS: &[Model] = &[Model::Set, Model::Broadcast];

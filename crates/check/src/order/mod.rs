@@ -16,7 +16,7 @@ mod ordered;
 #[cfg(test)]
 mod tests;
 
-use crate::Verdict;
+use crate::verdict::Verdict;
 use quorate_collections::{ChunkMap, ChunkSet};
 
 /// The observations of a run.

@@ -1,11 +1,12 @@
 //! Recognises violations that may come from a missing flag, the wrong check, or a rule that differs from Jepsen's.
 
+use crate::add_wins;
 use crate::budget::Budget;
-use crate::checks::{Check, Judgement};
+use crate::checks::Check;
 use crate::history::{Answer, Call, History, Init, Model, Operation, Recording, Scalar, Value};
 use crate::linearizable::{for_each_observed, for_each_written};
+use crate::verdict::{Judgement, Verdict};
 use crate::visible::escape_hidden;
-use crate::{Verdict, add_wins};
 use quorate_collections::{ChunkMap, ChunkSet};
 use serde_json::Value as Json;
 

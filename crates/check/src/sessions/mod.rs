@@ -26,13 +26,12 @@
 #[cfg(test)]
 mod tests;
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
-use crate::checks::Judgement;
 use crate::history::{History, Model, Operation};
 use crate::traces::graph::{CompactGraph, Graph, shortest_path};
 use crate::traces::visible_writes::{Link, VisibleWrites};
 use crate::traces::{AccessTrace, Source, has_only_unique_writes};
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::ChunkMap;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -278,5 +277,23 @@ fn build_requirements(trace: &AccessTrace<'_>, guarantees: &[Guarantee]) -> Comp
 // Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::{all_for_linearizable_history as all_of_linearizable, judge_all_guarantees as all};
+
 #[doc(hidden)]
-pub use crate::released::{monotonic_reads, monotonic_writes, read_your_writes, writes_follow_reads};
+pub fn read_your_writes(history: &History, budget: &mut Budget<'_>) -> Judgement {
+    judge(history, &[Guarantee::ReadYourWrites], budget)
+}
+
+#[doc(hidden)]
+pub fn monotonic_reads(history: &History, budget: &mut Budget<'_>) -> Judgement {
+    judge(history, &[Guarantee::MonotonicReads], budget)
+}
+
+#[doc(hidden)]
+pub fn monotonic_writes(history: &History, budget: &mut Budget<'_>) -> Judgement {
+    judge(history, &[Guarantee::MonotonicWrites], budget)
+}
+
+#[doc(hidden)]
+pub fn writes_follow_reads(history: &History, budget: &mut Budget<'_>) -> Judgement {
+    judge(history, &[Guarantee::WritesFollowReads], budget)
+}

@@ -2,8 +2,8 @@
 //! `rx1` reads it, `rx` reads the initial value, and `/` separates sessions. [`parse_sessions`] defines the full notation.
 
 use super::*;
-use crate::Verdict;
 use crate::testing::{Random, Step, assert_verdict, format_steps, parse_sessions, random_steps, unlimited_budget};
+use crate::verdict::Verdict;
 
 // The usual abbreviations.
 const RYW: Guarantee = Guarantee::ReadYourWrites;

@@ -12,10 +12,9 @@ mod pasts;
 mod tests;
 pub(crate) mod visible_writes;
 
-use crate::Verdict;
-use crate::checks::Judgement;
 use crate::history::{Access, Act, Answer, Call, History, Init, Model, Operation, ReadResult, ScalarRef, Value, read_results};
 use crate::linearizable::for_each_written;
+use crate::verdict::{Judgement, Verdict};
 use quorate_collections::ChunkMap;
 use std::ops::Range;
 
