@@ -36,4 +36,4 @@ pub use logging::{Logging, log_to_stderr};
 pub use options::{TOPOLOGIES, WORKLOADS};
 pub use own::HISTORY;
 pub use quorate_host::check_supervisor;
-pub use run::{PROTOCOLS, allow_programs};
+pub use run::{PROTOCOLS, allow_programs, are_programs_allowed};

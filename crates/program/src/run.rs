@@ -58,11 +58,17 @@ pub static PROTOCOLS: [Protocol; 1] = [Protocol {
     laws: None,
 }];
 
+/// Process-wide, because [`allow_programs`] is released with that meaning.
 static IS_ALLOWED: AtomicBool = AtomicBool::new(false);
 
 /// Lets all later runs of this process start programs. Until then, they fail.
 pub fn allow_programs() {
     IS_ALLOWED.store(true, Ordering::Relaxed);
+}
+
+#[doc(hidden)]
+pub fn are_programs_allowed() -> bool {
+    IS_ALLOWED.load(Ordering::Relaxed)
 }
 
 fn run(job: &Job<'_>) -> Result<Report, JobError> {
@@ -105,7 +111,7 @@ fn prepare(job: &Job<'_>, is_traced: bool) -> Result<(Rc<Shared>, Workload<Reque
     let workload = build_workload(job, Box::new(to_request))?;
     // A run that only validates the scenario ends before any node starts.
     let starts_programs = job.setup.duration > 1;
-    if starts_programs && !IS_ALLOWED.load(Ordering::Relaxed) {
+    if starts_programs && !are_programs_allowed() {
         return Err(JobError::Options(invalid(
             COMMAND,
             "this scenario starts a program; if you trust it, pass --allow-programs",

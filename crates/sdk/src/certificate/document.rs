@@ -3,35 +3,35 @@
 use super::hash::Hash;
 use super::results::Results;
 use super::scenario::Scenario;
+use crate::built_in::version;
 use crate::files::protect_input;
-use crate::output::{CliError, json_text};
-use crate::scenario_file::read_up_to;
-use crate::version;
+use crate::loading::scenario_file::read_up_to;
+use crate::terminal::{CliError, json_text};
 use serde::de::{DeserializeOwned, Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::path::Path;
 
 /// The version of the formats of certificates, proofs and leaves.
-pub(super) const FORMAT: u32 = 1;
-pub(super) const DOCUMENT_BYTES_MAX: usize = 256 << 20;
+pub(crate) const FORMAT: u32 = 1;
+pub(crate) const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 
 /// Unknown fields are refused, because a reader could take them for verified.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Certificate {
+pub(crate) struct Certificate {
     /// The version of the format.
     certificate: u32,
-    pub(super) version: Version,
-    pub(super) scenario: Scenario,
-    pub(super) seed: u64,
-    pub(super) results: Results,
+    pub(crate) version: Version,
+    pub(crate) scenario: Scenario,
+    pub(crate) seed: u64,
+    pub(crate) results: Results,
     checksums: Checksums,
 }
 
 #[derive(PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Version {
+pub(crate) struct Version {
     quorate: String,
     commit: Option<String>,
 }
@@ -48,7 +48,7 @@ struct Checksums {
 }
 
 impl Certificate {
-    pub(super) fn new(scenario: Scenario, seed: u64, results: Results) -> Certificate {
+    pub(crate) fn new(scenario: Scenario, seed: u64, results: Results) -> Certificate {
         let version = Version::current();
         let checksums = Checksums {
             version: Hash::of_json(&version),
@@ -60,7 +60,7 @@ impl Certificate {
     }
 
     /// The names of the parts that do not match their checksums.
-    pub(super) fn edited_parts(&self) -> Vec<&'static str> {
+    pub(crate) fn edited_parts(&self) -> Vec<&'static str> {
         let Checksums { version, scenario, seed, results } = self.checksums;
         let parts = [
             ("version", version == Hash::of_json(&self.version)),
@@ -73,13 +73,13 @@ impl Certificate {
 }
 
 impl Version {
-    pub(super) fn current() -> Version {
+    pub(crate) fn current() -> Version {
         let commit = Some(version::commit().to_string()).filter(|commit| !commit.is_empty());
         Version { quorate: env!("CARGO_PKG_VERSION").to_string(), commit }
     }
 
     /// Builds without a commit may differ although their versions are equal.
-    pub(super) fn is_same_source(&self, other: &Version) -> bool {
+    pub(crate) fn is_same_source(&self, other: &Version) -> bool {
         self == other && self.commit.is_some()
     }
 }
@@ -90,12 +90,12 @@ impl fmt::Display for Version {
     }
 }
 
-pub(super) fn to_text(document: &impl Serialize) -> String {
+pub(crate) fn to_text(document: &impl Serialize) -> String {
     json_text(&serde_json::to_value(document).expect("all keys are strings"))
 }
 
 /// Reads a certificate or a proof. `kind` names the document and the field with its format, and `source` the command that writes it.
-pub(super) fn read<T: DeserializeOwned>(path: &Path, kind: &str, source: &str) -> Result<T, CliError> {
+pub(crate) fn read<T: DeserializeOwned>(path: &Path, kind: &str, source: &str) -> Result<T, CliError> {
     protect_input(path)?;
     let bytes = read_up_to(path, DOCUMENT_BYTES_MAX).map_err(|error| CliError::io("read", path, &error))?;
     let invalid = |reason: String| CliError::Input(format!("{}: {reason}", path.display()));

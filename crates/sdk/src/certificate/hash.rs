@@ -8,15 +8,15 @@ const HASH_BYTES: usize = 32;
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub(super) struct Hash(pub(super) [u8; HASH_BYTES]);
+pub(crate) struct Hash(pub(crate) [u8; HASH_BYTES]);
 
 impl Hash {
-    pub(super) fn of_parts(parts: &[&[u8]]) -> Hash {
+    pub(crate) fn of_parts(parts: &[&[u8]]) -> Hash {
         Hash(Sha256::digest(parts.concat()).into())
     }
 
     /// Hashes the value's JSON text, without white space.
-    pub(super) fn of_json(value: &impl Serialize) -> Hash {
+    pub(crate) fn of_json(value: &impl Serialize) -> Hash {
         Hash::of_parts(&[&serde_json::to_vec(value).expect("all keys are strings")])
     }
 }

@@ -2,8 +2,8 @@
 
 use super::hash::Hash;
 use super::tree::EventTree;
-use crate::output::CliError;
-use crate::programs;
+use crate::loading::programs;
+use crate::terminal::CliError;
 use quorate_engine::trace::TraceSelection;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::plan::Plan;
@@ -20,12 +20,12 @@ const NODES_MAX: u32 = 10_000;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Results {
-    pub(super) events: u32,
-    pub(super) root: Hash,
+pub(crate) struct Results {
+    pub(crate) events: u32,
+    pub(crate) root: Hash,
     /// The digest that reports show.
-    pub(super) digest: String,
-    pub(super) verdict: String,
+    pub(crate) digest: String,
+    pub(crate) verdict: String,
     checks: BTreeMap<String, String>,
     expectations: BTreeMap<String, String>,
     metrics: BTreeMap<String, MetricValue>,
@@ -36,15 +36,15 @@ pub(super) struct Results {
 struct MetricValue(Value);
 
 /// A value that a replay does not confirm. `None` stands for a name that one side lacks.
-pub(super) struct Difference {
-    pub(super) name: String,
-    pub(super) certified: Option<String>,
-    pub(super) replayed: Option<String>,
+pub(crate) struct Difference {
+    pub(crate) name: String,
+    pub(crate) certified: Option<String>,
+    pub(crate) replayed: Option<String>,
 }
 
 impl Results {
     /// Runs a seed and records all its events. Fails rather than leave one out.
-    pub(super) fn of_run(
+    pub(crate) fn of_run(
         plan: &Plan,
         seed: u64,
         run_error: &dyn Fn(RunFailure) -> CliError,
@@ -85,7 +85,7 @@ impl Results {
     /// Takes out the checks and metrics that `certified` lacks, since a later version may have added them, and returns their names
     /// and values.
     /// If the verdicts differ, a check that did not hold stays, because it may be the reason.
-    pub(super) fn remove_additions(&mut self, certified: &Results) -> Vec<(String, String)> {
+    pub(crate) fn remove_additions(&mut self, certified: &Results) -> Vec<(String, String)> {
         let mut added = Vec::new();
         let has_same_verdict = self.verdict == certified.verdict;
         self.checks.retain(|name, verdict| {
@@ -108,7 +108,7 @@ impl Results {
         added
     }
 
-    pub(super) fn differences(&self, replayed: &Results) -> Vec<Difference> {
+    pub(crate) fn differences(&self, replayed: &Results) -> Vec<Difference> {
         let (certified, replayed) = (self.values(), replayed.values());
         let names: BTreeSet<_> = certified.keys().chain(replayed.keys()).collect();
         let differing = names.into_iter().filter(|name| certified.get(name) != replayed.get(name));
@@ -164,4 +164,9 @@ impl<'de> Deserialize<'de> for MetricValue {
         };
         Ok(MetricValue::of(value))
     }
+}
+
+/// The rows of a summary.
+pub(crate) fn describe(results: &Results) -> Vec<(&'static str, String)> {
+    vec![("Verdict", results.verdict.clone()), ("Events", results.events.to_string()), ("Root", results.root.to_string())]
 }

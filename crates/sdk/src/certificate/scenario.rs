@@ -1,10 +1,9 @@
 //! The scenario of a certificate, with its overrides and data files, so that a replay reads no other file.
 
-use crate::output::CliError;
-use crate::programs;
-use crate::scenario_file::{self, SourceTexts, overrides};
+use crate::loading::scenario_file::{self, overrides};
+use crate::loading::{Loader, programs};
+use crate::terminal::{CliError, SourceTexts};
 use quorate_harness::hosted::FOLDER;
-use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Files, PathBase, RequiredFile, required_files};
 use serde::{Deserialize, Serialize};
@@ -13,7 +12,7 @@ use std::path::Path;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Scenario {
+pub(crate) struct Scenario {
     text: String,
     /// The values of the `--set` flags.
     set: Vec<String>,
@@ -32,7 +31,7 @@ struct DataFile {
 
 impl Scenario {
     /// `plan` must be the result of parsing `texts` with `sets`. The certificate will be stored at `out`.
-    pub(super) fn of(plan: &Plan, texts: &SourceTexts, sets: &[String], out: &Path) -> Result<Scenario, CliError> {
+    pub(crate) fn of(plan: &Plan, texts: &SourceTexts, sets: &[String], out: &Path) -> Result<Scenario, CliError> {
         let text_of = |bytes| String::from_utf8_lossy(bytes).into_owned();
         let data_file = |file: RequiredFile| {
             Some(DataFile { text: text_of(texts.included(&file)?), in_set: file.base == PathBase::Working, path: file.path })
@@ -52,13 +51,13 @@ impl Scenario {
     }
 
     /// Parses the scenario of the certificate at `path`.
-    pub(super) fn plan(&self, registry: &Registry, path: &Path) -> Result<Plan, CliError> {
+    pub(crate) fn plan(&self, loader: &Loader, path: &Path) -> Result<Plan, CliError> {
         let mut files = Files::default();
         for DataFile { path, in_set, text } in &self.files {
             let base = if *in_set { PathBase::Working } else { PathBase::Scenario };
             files.add(RequiredFile { path: path.clone(), base }, path, Ok(text.clone().into_bytes()));
         }
         let texts = SourceTexts::generated(&format!("{} (scenario)", path.display()), self.text.clone()).with_files(files);
-        scenario_file::parse(registry, texts, path, &overrides(&self.set)?, |_| programs::folder_of(path))
+        scenario_file::parse(loader, texts, path, &overrides(&self.set)?, |_| programs::folder_of(path))
     }
 }

@@ -3,7 +3,7 @@
 use super::document::FORMAT;
 use super::hash::Hash;
 use crate::files::write_file;
-use crate::output::CliError;
+use crate::terminal::CliError;
 use ct_merkle::{InclusionProof, RootHash};
 use quorate_engine::trace::Trace;
 use quorate_trace::jsonl::event_lines;
@@ -12,46 +12,46 @@ use sha2::Sha256;
 use std::path::Path;
 
 /// Each leaf is the line of an event in a trace of JSON lines.
-pub(super) struct EventTree {
+pub(crate) struct EventTree {
     trace: Trace,
     leaves: Vec<Hash>,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Proof {
+pub(crate) struct Proof {
     /// The version of the format.
     proof: u32,
-    pub(super) root: Hash,
+    pub(crate) root: Hash,
     /// The number of leaves.
-    pub(super) events: u32,
-    pub(super) id: u32,
+    pub(crate) events: u32,
+    pub(crate) id: u32,
     /// The leaf.
-    pub(super) event: String,
+    pub(crate) event: String,
     /// The audit path, from the leaf's sibling upwards.
     path: Vec<Hash>,
 }
 
 impl EventTree {
-    pub(super) fn of(trace: Trace) -> EventTree {
+    pub(crate) fn of(trace: Trace) -> EventTree {
         let leaves = event_lines(&trace).map(|line| Hash::of_parts(&[&[0], line.as_bytes()])).collect();
         EventTree { trace, leaves }
     }
 
-    pub(super) fn root(&self) -> Hash {
+    pub(crate) fn root(&self) -> Hash {
         tree_hash(&self.leaves)
     }
 
-    pub(super) fn event_count(&self) -> u32 {
+    pub(crate) fn event_count(&self) -> u32 {
         self.leaves.len().try_into().expect("a trace numbers its events with 32 bits")
     }
 
-    pub(super) fn write_events(&self, path: &Path) -> Result<(), CliError> {
+    pub(crate) fn write_events(&self, path: &Path) -> Result<(), CliError> {
         write_file(path, &event_lines(&self.trace).map(|line| line + "\n").collect::<String>())
     }
 
     /// Returns `None` if there is no such event.
-    pub(super) fn prove(&self, id: u32) -> Option<Proof> {
+    pub(crate) fn prove(&self, id: u32) -> Option<Proof> {
         let event = event_lines(&self.trace).nth(id as usize)?;
         let (mut subtree, mut index, mut path) = (self.leaves.as_slice(), id as usize, Vec::new());
         while subtree.len() > 1 {
@@ -82,7 +82,7 @@ fn split(leaves: &[Hash]) -> (&[Hash], &[Hash]) {
 
 impl Proof {
     /// Whether the path leads from the event to the proof's own root.
-    pub(super) fn leads_to_root(&self) -> bool {
+    pub(crate) fn leads_to_root(&self) -> bool {
         let path = InclusionProof::<Sha256>::from_bytes(self.path.iter().flat_map(|hash| hash.0).collect());
         RootHash::new(self.root.0.into(), self.events.into()).verify_inclusion(&self.event, self.id.into(), &path).is_ok()
     }

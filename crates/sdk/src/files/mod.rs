@@ -1,21 +1,20 @@
-//! The one way in which commands touch the user's files. Before a command starts, [`reserve_outputs`] checks every path that it
+//! The one way in which commands touch the user's files. Before a command starts, the module `outputs` checks every path that it
 //! will write. Readers call [`protect_input`], and writers [`write_file`].
 
-mod outputs;
-mod reservation;
-mod target;
+pub(crate) mod reservation;
+pub(crate) mod result_folder;
+pub(crate) mod target;
 mod write;
 
-pub(crate) use outputs::{diagram_beside, reserve_outputs};
 pub(crate) use reservation::protect_input;
-pub(crate) use write::{Overwrite, write_atomically};
-pub(crate) use write::{copy_permissions, write_file, write_new_file};
+pub(crate) use write::{Overwrite, copy_permissions, probe_folder, write_atomically, write_file, write_new_file};
 
-use crate::output::CliError;
+use crate::terminal::CliError;
 use quorate_engine::collections::CompactSort;
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
+use target::Target;
 
 /// Fails if something other than a file that `is_own` recognises has this path. For paths that quorate chooses by itself, such as
 /// those inside a result folder. `is_own` gets the first `bytes` bytes of the file.
@@ -65,5 +64,32 @@ pub(crate) fn files_below(path: &Path, is_wanted: impl Fn(&Path) -> bool) -> io:
         }
     }
     files.compact_sort();
+    Ok(files)
+}
+
+/// The file for the diagram of a shrunk scenario. There is none if the scenario goes to a pipe or a device.
+pub(crate) fn diagram_beside(scenario: &Path) -> Option<PathBuf> {
+    matches!(Target::of(scenario), Ok(Target::Stored(_))).then(|| scenario.with_extension("svg"))
+}
+
+/// Fails if the file that `flag` names has an extension other than `svg`.
+pub(crate) fn check_extension(flag: &str, file: &Path) -> Result<(), CliError> {
+    let Some(extension) = file.extension().filter(|extension| !extension.eq_ignore_ascii_case("svg")) else { return Ok(()) };
+    let (extension, svg) = (extension.to_string_lossy().to_lowercase(), file.with_extension("svg"));
+    let hint = format!("write {flag} {} and convert it, for example with rsvg-convert or Inkscape", svg.display());
+    Err(CliError::Input(format!("{flag}: figures are written as SVG, not as .{extension}; {hint}")))
+}
+
+/// Returns `path` if it is a file, or otherwise all scenario and table files below it, sorted. Skips JSON schemas and
+/// `Cargo.toml`.
+pub(crate) fn scenario_files(path: &Path) -> io::Result<Vec<PathBuf>> {
+    let files = files_below(path, |path| {
+        let name = path.to_string_lossy();
+        let is_scenario = name.ends_with(".toml") || name.ends_with(".json");
+        is_scenario && !name.ends_with(".schema.json") && !path.ends_with("Cargo.toml")
+    })?;
+    if files.is_empty() {
+        return Err(io::Error::new(ErrorKind::NotFound, "the folder has no .toml or .json file"));
+    }
     Ok(files)
 }

@@ -2,7 +2,7 @@
 //! inputs are known only while they are read, because a scenario or table may name further files.
 
 use super::target::Identity;
-use crate::output::CliError;
+use crate::terminal::CliError;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -27,12 +27,12 @@ fn reservations() -> MutexGuard<'static, Vec<Reservation>> {
 }
 
 /// Forgets the outputs of an earlier command in this process.
-pub(super) fn release_all() {
+pub(crate) fn release_all() {
     reservations().clear();
 }
 
 /// Reserves a path for an output. Fails if another output has it.
-pub(super) fn reserve(label: String, path: &Path) -> Result<(), CliError> {
+pub(crate) fn reserve(label: String, path: &Path) -> Result<(), CliError> {
     let Some(identity) = Identity::of(path) else { return Ok(()) };
     let mut reservations = reservations();
     if let Some(other) = reservations.iter().find(|other| other.identity == identity) {

@@ -7,7 +7,7 @@ use std::path::{Component, Path, PathBuf};
 /// Linux follows this many symbolic links in a path.
 const LINKS_MAX: usize = 40;
 
-pub(super) enum Target {
+pub(crate) enum Target {
     /// A regular file or a folder, which need not exist. The path is absolute and has no symbolic links.
     Stored(PathBuf),
     /// A pipe, a device, or an open descriptor such as `/dev/fd/3`.
@@ -18,7 +18,7 @@ pub(super) enum Target {
 
 impl Target {
     /// Follows symbolic links, including a last one whose file does not exist yet.
-    pub(super) fn of(path: &Path) -> io::Result<Target> {
+    pub(crate) fn of(path: &Path) -> io::Result<Target> {
         let mut path = std::path::absolute(path)?;
         for _ in 0..LINKS_MAX {
             let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else {

@@ -2,7 +2,7 @@
 
 use super::reservation::refuse_input;
 use super::target::Target;
-use crate::output::{CliError, print_raw};
+use crate::terminal::{CliError, print_raw};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
@@ -86,7 +86,7 @@ pub(crate) fn copy_permissions(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// Fails unless a file can be created in the folder.
-pub(super) fn probe_folder(folder: &Path) -> io::Result<()> {
+pub(crate) fn probe_folder(folder: &Path) -> io::Result<()> {
     // A kill cannot leave a file without a name behind. The second attempt words the error.
     tempfile::tempfile_in(folder).map(drop).or_else(|_| temporary_file(folder, TEMPORARY_PREFIX).map(drop))
 }

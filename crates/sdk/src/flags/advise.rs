@@ -1,6 +1,6 @@
 //! The flags of `quorate advise`.
 
-use super::Format;
+use crate::terminal::Format;
 use clap::{Args, ValueEnum};
 
 #[derive(Args)]

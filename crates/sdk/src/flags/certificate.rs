@@ -1,6 +1,7 @@
 //! The flags of `quorate certify` and `quorate verify`.
 
-use super::{Format, scenario_path};
+use super::scenario_path;
+use crate::terminal::Format;
 use clap::{Args, ValueHint};
 use std::path::PathBuf;
 

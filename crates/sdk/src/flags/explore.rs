@@ -1,6 +1,7 @@
 //! The flags of `quorate explore`.
 
-use super::{Format, scenario_path};
+use super::scenario_path;
+use crate::terminal::Format;
 use clap::{Args, ValueHint};
 use quorate_lab::units::parse_duration;
 use std::path::PathBuf;

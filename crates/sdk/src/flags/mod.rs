@@ -2,6 +2,7 @@
 
 mod advise;
 mod certificate;
+mod challenges;
 mod explore;
 mod others;
 mod paper;
@@ -9,14 +10,13 @@ mod runs;
 mod search;
 mod test;
 
-use crate::command_line::shell_quoted;
-use crate::output::set_colour_mode;
-use crate::programs::{Permission, set_permission};
+use crate::terminal::{Colour, set_colour_mode, shell_quoted};
 pub(crate) use advise::*;
 pub(crate) use certificate::*;
+pub(crate) use challenges::apply_challenge;
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
-use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum, value_parser};
+use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, value_parser};
 use clap_complete::Shell;
 pub(crate) use explore::*;
 pub(crate) use others::*;
@@ -29,16 +29,16 @@ pub(crate) use test::*;
 
 /// Deterministic simulator of distributed systems. Measures what coordination costs and which guarantees survive faults.
 #[derive(Parser)]
-#[command(name = "quorate", version = crate::version::version_text(), max_term_width = 100, disable_help_subcommand = true, after_help = STATUS_HELP)]
-struct Flags {
+#[command(name = "quorate", version = crate::built_in::version::version_text(), max_term_width = 100, disable_help_subcommand = true, after_help = STATUS_HELP)]
+pub(crate) struct Flags {
     #[command(subcommand)]
-    command: Command,
+    pub(crate) command: Command,
     /// Stop with a message if the command needs more memory than this, such as 8GB. Default: 80 % of the machine's memory.
     #[arg(long, global = true, display_order = 900, value_name = "SIZE", value_parser = quorate_lab::units::parse_bytes)]
     memory_limit: Option<u64>,
     /// Let scenarios start the programs that they name, with your rights. Use it only for files that you trust.
     #[arg(long, global = true, display_order = 901)]
-    allow_programs: bool,
+    pub(crate) allow_programs: bool,
 }
 
 /// Builds the clap command, with the registry's protocols as the valid values of `new --protocol`.
@@ -47,23 +47,17 @@ pub(crate) fn command(registry: &Registry) -> clap::Command {
     Flags::command().mut_subcommand("new", |new| new.mut_arg("protocol", |protocol| protocol.value_parser(protocol_names)))
 }
 
-/// Parses the command line of this process, and applies `--color`, `--memory-limit` and `--allow-programs`.
-pub(crate) fn parse(registry: &Registry) -> Result<Command, clap::Error> {
+/// Parses the command line of this process, and applies `--color` and `--memory-limit`.
+pub(crate) fn parse(registry: &Registry) -> Result<Flags, clap::Error> {
     let matches = command(registry).try_get_matches().map_err(explain_unquoted_range)?;
     let colour = matches.subcommand().and_then(|(_, flags)| flags.try_get_one("color").ok().flatten());
     set_colour_mode(colour.copied().unwrap_or(Colour::Never));
     let mut flags = Flags::from_arg_matches(&matches)?;
-    crate::memory::enforce_limit(flags.memory_limit);
+    crate::resources::memory::enforce_limit(flags.memory_limit);
     if let (Command::Test(test), Some((_, matches))) = (&mut flags.command, matches.subcommand()) {
         test.words = test::given_words(matches);
     }
-    match &flags.command {
-        Command::Validate(_) | Command::Show(_) | Command::Merge(_) | Command::Diff(_) => set_permission(Permission::Unneeded),
-        Command::Test(test) => set_permission(if test.show { Permission::Unneeded } else { Permission::Granted }),
-        _ if flags.allow_programs => set_permission(Permission::Granted),
-        _ => {}
-    }
-    Ok(flags.command)
+    Ok(flags)
 }
 
 /// Replaces the error about an unexpected argument if the shell has split a range, as in `--vary nodes=3..9 step 2`.
@@ -211,18 +205,5 @@ pub(crate) enum Command {
 
 /// A value parser that accepts the path of a scenario file or the name of a built-in scenario.
 fn scenario_path() -> impl TypedValueParser<Value = PathBuf> {
-    PathBufValueParser::new().map(crate::library::resolve)
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Format {
-    Text,
-    Json,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Colour {
-    Auto,
-    Always,
-    Never,
+    PathBufValueParser::new().map(crate::built_in::library::resolve)
 }

@@ -1,6 +1,7 @@
 //! The flags of `validate`, `show`, `new`, `describe`, `list`, `history`, `bench` and `schema`.
 
-use super::{Format, scenario_path};
+use super::scenario_path;
+use crate::terminal::Format;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use quorate_check::checks::{ALIASES, CHECKS};

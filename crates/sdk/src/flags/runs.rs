@@ -1,13 +1,14 @@
 //! The flags of the commands that run scenarios, or show their results.
 
-use super::{AppearanceFlags, Format, SummaryFlags, scenario_path};
+use super::{AppearanceFlags, SummaryFlags, scenario_path};
+use crate::terminal::Format;
 use clap::{Args, ValueEnum, ValueHint};
 use quorate_engine::NodeSet;
 use quorate_lab::sweep::Shard;
 use quorate_lab::units::{parse_duration, parse_node_set};
 use std::path::PathBuf;
 
-#[derive(Args, Clone)]
+#[derive(Args, Clone, Default)]
 pub(crate) struct RunFlags {
     /// Scenario file, name of a built-in scenario (see quorate list scenarios), or - for standard input.
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, value_parser = scenario_path())]
@@ -56,29 +57,6 @@ pub(crate) struct RunFlags {
     pub(crate) junit: Option<PathBuf>,
 }
 
-impl RunFlags {
-    /// The flags for a single run of `file`, with all other flags at their defaults.
-    pub(crate) fn of_file(file: PathBuf, full: bool, format: Format) -> RunFlags {
-        RunFlags {
-            file,
-            seed: None,
-            seeds: None,
-            fail_fast: false,
-            guided: false,
-            set: Vec::new(),
-            full,
-            format,
-            out: None,
-            record: None,
-            threads: None,
-            verify: false,
-            twice: false,
-            playground: None,
-            junit: None,
-        }
-    }
-}
-
 #[derive(Args)]
 pub(crate) struct ReplayFlags {
     /// Recorded run, as written by quorate run --record.
@@ -92,7 +70,7 @@ pub(crate) struct ReplayFlags {
     pub(crate) format: Format,
 }
 
-#[derive(Args)]
+#[derive(Args, Default)]
 pub(crate) struct CheckFlags {
     /// Scenario files, names of built-in scenarios, or folders. In folders, scenarios that set skip in [ci] are ignored.
     #[arg(value_name = "FILE", required = true, value_hint = ValueHint::AnyPath, value_parser = scenario_path())]
@@ -322,7 +300,7 @@ pub(crate) struct DiffFlags {
     #[arg(value_name = "B", value_hint = ValueHint::AnyPath)]
     pub(crate) after: PathBuf,
     /// Largest regression to accept, relative to the baseline mean, such as 5%.
-    #[arg(long, value_name = "PART", value_parser = crate::diff::margin, default_value = "0%")]
+    #[arg(long, value_name = "PART", value_parser = margin, default_value = "0%")]
     pub(crate) margin: f64,
     /// Compare only these metrics, separated by commas.
     #[arg(long, value_name = "M", value_delimiter = ',')]
@@ -460,4 +438,13 @@ pub(crate) enum TableFormat {
     Json,
     /// LaTeX with booktabs.
     Latex,
+}
+
+/// Parses a margin, such as `5%` or `0.05`.
+fn margin(text: &str) -> Result<f64, String> {
+    let (digits, scale) = text.strip_suffix('%').map_or((text, 1.0), |digits| (digits, 100.0));
+    let margin = digits.trim().parse::<f64>().ok().map(|value| value / scale);
+    margin
+        .filter(|margin| (0.0..=10.0).contains(margin))
+        .ok_or_else(|| "write a fraction of the old value, such as 5% or 0.05".to_string())
 }

@@ -1,6 +1,7 @@
 //! The flags of `quorate search`.
 
-use super::{Format, scenario_path};
+use super::scenario_path;
+use crate::terminal::Format;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgGroup, Args, ValueHint};
 use quorate_lab::search::{Method, RUNS};

@@ -1,8 +1,7 @@
 //! The flags of `quorate test`. Those of Maelstrom keep their names and meanings.
 
-use super::Format;
-use clap::builder::TypedValueParser;
-use clap::builder::{PossibleValue, PossibleValuesParser};
+use crate::terminal::Format;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, ValueEnum, ValueHint, value_parser};
@@ -115,7 +114,7 @@ pub(crate) struct ProgramTest {
     #[arg(long = "arg", value_name = "ARGUMENT", allow_hyphen_values = true)]
     pub(crate) leading_arguments: Vec<String>,
     /// One of Fly.io's Gossip Glomers, with its flags and limits. Other flags override its own.
-    #[arg(long, value_name = "NAME", value_parser = crate::test_program::challenge_names())]
+    #[arg(long, value_name = "NAME", value_parser = super::challenges::challenge_names())]
     pub(crate) challenge: Option<String>,
     /// What clients ask, and what is checked. Default: lin-kv.
     #[arg(short, long, value_name = "NAME", value_parser = WorkloadParser, conflicts_with = "challenge")]
@@ -264,7 +263,7 @@ fn parse_availability(text: &str) -> Result<f64, String> {
 pub(super) fn given_words(matches: &ArgMatches) -> Vec<String> {
     let values = |id: &str| -> Vec<String> {
         let given = matches.get_raw(id).filter(|_| matches.value_source(id) == Some(ValueSource::CommandLine));
-        given.into_iter().flatten().map(|value| crate::command_line::shell_quoted(&value.to_string_lossy())).collect()
+        given.into_iter().flatten().map(|value| crate::terminal::shell_quoted(&value.to_string_lossy())).collect()
     };
     let mut arguments = [values("leading_arguments"), values("arguments")].concat();
     if arguments.iter().any(|argument| argument.trim_start_matches(['\'', '$']).starts_with('-')) {

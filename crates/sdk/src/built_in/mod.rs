@@ -1,0 +1,7 @@
+//! What this build contains.
+
+pub(crate) mod bundle;
+pub(crate) mod features;
+pub(crate) mod library;
+pub(crate) mod planted;
+pub(crate) mod version;

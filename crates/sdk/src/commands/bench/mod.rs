@@ -1,0 +1,22 @@
+//! `quorate bench`: runs the benchmarks that come with the built-in protocols.
+
+mod overhead;
+
+use crate::built_in::features::needs_protocols;
+use crate::flags::BenchFlags;
+use crate::terminal::{CliError, Status, print_as};
+use quorate_lab::bundle::BenchmarkRequest;
+
+pub(crate) fn run_benchmarks(flags: &BenchFlags) -> Result<Status, CliError> {
+    let Some(run) = crate::built_in::bundle::get().run_benchmarks else {
+        return Err(needs_protocols("bench"));
+    };
+    let measure_sweep: &dyn Fn() -> _ = &|| overhead::measure(flags.quick, flags.runs);
+    let request = BenchmarkRequest {
+        name: flags.name.as_deref(),
+        quick: flags.quick,
+        measure_sweep: cfg!(feature = "parquet").then_some(measure_sweep),
+    };
+    let (text, document) = run(&request).map_err(CliError::Input)?;
+    print_as(flags.format, || text, || document)
+}

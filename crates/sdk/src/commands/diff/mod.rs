@@ -1,0 +1,201 @@
+//! `quorate diff`: compares two results, metric by metric, over the seeds that both contain. [`quorate_lab::compare`] does the
+//! statistics, and [`stored_result`] reads the results.
+
+mod stored_result;
+
+use crate::flags::DiffFlags;
+use crate::loading::Loader;
+use crate::terminal::{CliError, Status, print_as};
+use quorate_engine::collections::ChunkMap;
+use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
+use quorate_lab::metrics;
+use quorate_lab::run::Unanswered;
+use serde_json::{Value, json};
+use stored_result::{Row, StoredResult};
+
+/// The name of a synthetic metric that is 1 for a failed run and 0 otherwise.
+const FAILED: &str = "failed";
+
+/// The comparison at one point of a sweep, that is, one combination of parameter values. Plain runs count as a single point.
+struct PointComparison {
+    /// The parameter values, such as `nodes=3 network.loss=0.1`. Empty for plain runs.
+    settings: String,
+    /// Number of seeds that occur in both results.
+    pairs: u64,
+    /// Number of pairs whose two runs have the same digest.
+    identical: u64,
+    /// The first seed that passed in the old result and failed in the new one.
+    first_regressed_seed: Option<u64>,
+    metrics: Vec<MetricComparison>,
+    /// The operations that the compared latencies omit, in the old and in the new result.
+    unanswered: [Option<Unanswered>; 2],
+}
+
+/// Compares two results. The command fails if a metric became worse by more than the margin.
+pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Status, CliError> {
+    let named_metrics = || flags.metric.iter().chain(&flags.less).chain(&flags.more).filter(|name| *name != FAILED);
+    if let Some(unknown) = named_metrics().find(|name| metrics::unit_of(loader.registry.iter(), name).is_none()) {
+        return Err(CliError::Input(format!("{unknown} is not a metric; see quorate list metrics")));
+    }
+    let (before, after) = (StoredResult::open(loader, &flags.before)?, StoredResult::open(loader, &flags.after)?);
+    let names: Vec<String> = before.columns().into_iter().filter(|name| after.columns().contains(name)).collect();
+    if let Some(unknown) = named_metrics().find(|name| !names.contains(name)) {
+        let message = format!("{unknown} is not a metric of both results; their common metrics are: {}", names.join(", "));
+        return Err(CliError::Input(message));
+    }
+    let is_wanted = |name: &String| flags.metric.is_empty() || flags.metric.contains(name);
+    let names: Vec<String> = names.into_iter().chain([FAILED.to_string()]).filter(is_wanted).collect();
+    let settings: Vec<String> = before.points().into_iter().filter(|point| after.points().contains(point)).collect();
+    if settings.is_empty() {
+        return Err(CliError::Input("the two sweeps have no parameter combination in common".to_string()));
+    }
+    let lower_is_better = flags.less.iter().cloned().chain([FAILED.to_string()]).collect();
+    // The confidence level applies to all intervals jointly, so the correction for multiple comparisons needs their total number.
+    let test_count = names.iter().map(|name| tests_per_metric(name)).sum::<u64>() * settings.len() as u64;
+    let (registry, higher_is_better) = (loader.registry.clone(), flags.more.clone());
+    let rules = ComparisonRules { registry, margin: flags.margin, lower_is_better, higher_is_better, test_count };
+    let points =
+        settings.iter().map(|point| compare_point(&before, &after, point, &names, &rules)).collect::<Result<Vec<_>, _>>()?;
+    let unmatched = Unmatched::of(&before, &after, &points);
+    print_as(flags.format, || text(flags, &points, &unmatched), || json(flags, &points, &unmatched))?;
+    let regressed = points.iter().flat_map(|point| &point.metrics).any(|metric| metric.finding == Finding::Regression);
+    Ok(if regressed { Status::Failed } else { Status::Held })
+}
+
+/// Compares the runs of one point whose seeds occur in both results.
+fn compare_point(
+    before: &StoredResult,
+    after: &StoredResult,
+    settings: &str,
+    names: &[String],
+    rules: &ComparisonRules,
+) -> Result<PointComparison, CliError> {
+    let (old_rows, new_rows) = (before.rows(settings)?, after.rows(settings)?);
+    let new_index_by_seed: ChunkMap<u64, usize> = new_rows.iter().enumerate().map(|(index, row)| (row.seed, index)).collect();
+    let pairs: Vec<(usize, usize)> =
+        old_rows.iter().enumerate().filter_map(|(index, row)| Some((index, *new_index_by_seed.get(&row.seed)?))).collect();
+    if pairs.is_empty() {
+        let point_text = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
+        return Err(CliError::Input(format!("the results have no common seed{point_text}, so no runs can be compared")));
+    }
+    let mut metrics = Vec::new();
+    for name in names {
+        let (old_values, new_values) = match name.as_str() {
+            FAILED => (failure_indicators(&old_rows), failure_indicators(&new_rows)),
+            name => (before.column(settings, name)?, after.column(settings, name)?),
+        };
+        let (old_values, new_values): (Vec<_>, Vec<_>) =
+            pairs.iter().map(|(old_index, new_index)| (old_values[*old_index], new_values[*new_index])).unzip();
+        metrics.push(rules.compare(name, &old_values, &new_values));
+    }
+    let row_pairs = || pairs.iter().map(|(old_index, new_index)| (&old_rows[*old_index], &new_rows[*new_index]));
+    let has_passed = |row: &Row| row.verdict != "failed";
+    let mut unanswered = [None, None];
+    if names.iter().any(|name| Unanswered::affects(name)) {
+        let (old_indices, new_indices): (Vec<usize>, Vec<usize>) = pairs.iter().copied().unzip();
+        unanswered = [before.unanswered(settings, &old_indices)?, after.unanswered(settings, &new_indices)?];
+    }
+    Ok(PointComparison {
+        unanswered,
+        settings: settings.to_string(),
+        pairs: pairs.len() as u64,
+        identical: row_pairs().filter(|(old, new)| old.digest == new.digest).count() as u64,
+        first_regressed_seed: row_pairs().find(|(old, new)| has_passed(old) && !has_passed(new)).map(|(old, _)| old.seed),
+        metrics,
+    })
+}
+
+fn failure_indicators(rows: &[Row]) -> Vec<Option<f64>> {
+    rows.iter().map(|row| Some(f64::from(row.verdict == "failed"))).collect()
+}
+
+/// Metrics and points that only one result contains.
+struct Unmatched {
+    columns: Vec<String>,
+    points: Vec<String>,
+}
+
+impl Unmatched {
+    fn of(before: &StoredResult, after: &StoredResult, points: &[PointComparison]) -> Unmatched {
+        let (old_columns, new_columns) = (before.columns(), after.columns());
+        let is_unmatched = |name: &&String| !(old_columns.contains(name) && new_columns.contains(name));
+        let is_compared = |settings: &String| points.iter().any(|point| point.settings == *settings);
+        Unmatched {
+            columns: old_columns.iter().chain(&new_columns).filter(is_unmatched).cloned().collect(),
+            points: before.points().into_iter().chain(after.points()).filter(|settings| !is_compared(settings)).collect(),
+        }
+    }
+}
+
+/// The order of findings in reports: regressions first.
+const FINDINGS_BY_SEVERITY: [Finding; 6] =
+    [Finding::Regression, Finding::Worse, Finding::Changed, Finding::Better, Finding::NotSignificant, Finding::Identical];
+
+/// Formats the comparison as text, starting with the number of metrics per finding.
+fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) -> String {
+    let all_metrics = || points.iter().flat_map(|point| &point.metrics);
+    let count = |finding: Finding| all_metrics().filter(|metric| metric.finding == finding).count();
+    let counts_by_finding = FINDINGS_BY_SEVERITY.map(|finding| format!("{} {}", count(finding), finding.name())).join(", ");
+    let mut text = format!("{} against {}: {counts_by_finding}\n", flags.after.display(), flags.before.display());
+    text += &format!(
+        "margin {} %, {} % joint confidence over all {} comparisons\n",
+        flags.margin * 100.0,
+        LEVEL * 100.0,
+        all_metrics().count()
+    );
+    for point in points {
+        let name =
+            if point.settings.is_empty() { "pairs of runs".to_string() } else { format!("{}: pairs of runs", point.settings) };
+        text += &format!("\n{name}: {}, of which {} are identical\n", point.pairs, point.identical);
+        if let Some(seed) = point.first_regressed_seed {
+            text += &format!("  seed {seed} is the first that passed before and fails now\n");
+        }
+        for (side, unanswered) in ["before", "now"].into_iter().zip(point.unanswered) {
+            text.extend(unanswered.map(|unanswered| format!("  each latency {side} {unanswered}\n")));
+        }
+        let is_listed = |finding: &Finding| !matches!(finding, Finding::NotSignificant | Finding::Identical);
+        for finding in FINDINGS_BY_SEVERITY.into_iter().filter(is_listed) {
+            for metric in point.metrics.iter().filter(|metric| metric.finding == finding) {
+                text += &format!("  {:<10} {}: {}\n", finding.name().to_uppercase(), metric.name, metric.describe());
+            }
+        }
+        for finding in [Finding::NotSignificant, Finding::Identical] {
+            let names: Vec<&str> =
+                point.metrics.iter().filter(|metric| metric.finding == finding).map(|metric| metric.name.as_str()).collect();
+            // Most metrics are usually identical, so only their number is shown.
+            let listed = if finding == Finding::Identical { format!("{} metrics", names.len()) } else { names.join(", ") };
+            if !names.is_empty() {
+                text += &format!("  {:<10} {listed}\n", finding.name());
+            }
+        }
+    }
+    for (kind, names) in [("metrics", &unmatched.columns), ("points", &unmatched.points)] {
+        if !names.is_empty() {
+            text += &format!("\n{kind} in only one of the results: {}\n", names.join("; "));
+        }
+    }
+    text
+}
+
+fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) -> Value {
+    let point = |point: &PointComparison| {
+        json!({
+            "point": point.settings,
+            "pairs": point.pairs,
+            "identical": point.identical,
+            "first_broken_seed": point.first_regressed_seed,
+            "unanswered_before": point.unanswered[0].map(Unanswered::share),
+            "unanswered_after": point.unanswered[1].map(Unanswered::share),
+            "metrics": point.metrics.iter().map(MetricComparison::to_json).collect::<Vec<_>>(),
+        })
+    };
+    json!({
+        "before": flags.before.display().to_string(),
+        "after": flags.after.display().to_string(),
+        "margin": flags.margin,
+        "level": LEVEL,
+        "points": points.iter().map(point).collect::<Vec<_>>(),
+        "metrics_of_one": unmatched.columns,
+        "points_of_one": unmatched.points,
+    })
+}

@@ -1,0 +1,166 @@
+//! Reads the inputs of `quorate diff`: a folder or file written by `quorate run --out`, or the folder of a sweep.
+
+use crate::loading::Loader;
+use crate::sweeps::read::{Reader, Results};
+use crate::sweeps::varied_set_args;
+use crate::terminal::CliError;
+use quorate_engine::collections::ChunkSet;
+use quorate_lab::run::Unanswered;
+use serde_json::Value;
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+
+pub(super) enum StoredResult {
+    Runs {
+        /// Runs in the order of the file.
+        rows: Vec<Row>,
+        columns: Vec<String>,
+        /// The values of each column, in the order of the runs. `None` if a run does not have the metric.
+        values: Vec<Vec<Option<f64>>>,
+    },
+    Sweep(Box<Results>),
+}
+
+/// The identity and verdict of one run. Its metrics are stored by column.
+#[derive(Clone)]
+pub(super) struct Row {
+    pub(super) seed: u64,
+    pub(super) digest: String,
+    pub(super) verdict: String,
+}
+
+impl StoredResult {
+    pub(super) fn open(loader: &Loader, path: &Path) -> Result<StoredResult, CliError> {
+        if !path.is_dir() {
+            return read_runs(path);
+        }
+        for name in ["runs.jsonl", "report.json"] {
+            let file = path.join(name);
+            if file.exists() {
+                return read_runs(&file);
+            }
+        }
+        if path.join("sweep.json").exists() {
+            crate::built_in::features::require_parquet()?;
+            return Results::open(loader, path).map(|results| StoredResult::Sweep(Box::new(results)));
+        }
+        let hint = "create one with quorate run FILE --seeds N --out DIR or quorate sweep";
+        Err(CliError::Input(format!("{}: no result found (runs.jsonl, report.json or sweep.json); {hint}", path.display())))
+    }
+
+    /// Returns the parameter values of each point of a sweep's grid. Plain runs have a single point, the empty string.
+    pub(super) fn points(&self) -> Vec<String> {
+        match self {
+            StoredResult::Runs { .. } => vec![String::new()],
+            StoredResult::Sweep(results) => (0..results.manifest.points()).map(|point| settings(results, point)).collect(),
+        }
+    }
+
+    pub(super) fn columns(&self) -> Vec<String> {
+        match self {
+            StoredResult::Runs { columns, .. } => columns.clone(),
+            StoredResult::Sweep(results) => results.manifest.columns.iter().map(|column| column.name.clone()).collect(),
+        }
+    }
+
+    /// The runs of a point, in the order of the file.
+    pub(super) fn rows(&self, point: &str) -> Result<Vec<Row>, CliError> {
+        match self {
+            StoredResult::Runs { rows, .. } => Ok(rows.clone()),
+            StoredResult::Sweep(results) => {
+                let mut rows = Vec::new();
+                let (mut reader, end) = reader(results, point, Vec::new());
+                while let Some(block) = reader.next(end)? {
+                    for (index, (digest, verdict)) in block.digests.iter().zip(&block.verdicts).enumerate() {
+                        let (_, seed) = results.manifest.point_and_seed(block.first + index as u64);
+                        rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string() });
+                    }
+                }
+                Ok(rows)
+            }
+        }
+    }
+
+    /// The unanswered operations of the runs with these indices, if their share is large.
+    pub(super) fn unanswered(&self, point: &str, indices: &[usize]) -> Result<Option<Unanswered>, CliError> {
+        if !Unanswered::METRICS.iter().all(|name| self.columns().iter().any(|column| column == name)) {
+            return Ok(None);
+        }
+        let total = |name| self.column(point, name).map(|values| indices.iter().filter_map(|index| values[*index]).sum());
+        let [unknown, ok, refused] = Unanswered::METRICS.map(total);
+        Ok(Unanswered::from_totals([unknown?, ok?, refused?]))
+    }
+
+    /// The values of a metric, in the order of the runs.
+    pub(super) fn column(&self, point: &str, name: &str) -> Result<Vec<Option<f64>>, CliError> {
+        let column_index = self.columns().iter().position(|column| column == name);
+        let column_index = column_index.ok_or_else(|| CliError::Input(format!("unknown column {name}")))?;
+        match self {
+            StoredResult::Runs { values, .. } => Ok(values[column_index].clone()),
+            StoredResult::Sweep(results) => {
+                let mut values = Vec::new();
+                let (mut reader, end) = reader(results, point, vec![column_index]);
+                while let Some(block) = reader.values(end)? {
+                    values.extend(block.into_iter().flatten());
+                }
+                Ok(values)
+            }
+        }
+    }
+}
+
+/// The settings of a point, such as `nodes=3 network.loss=0.1`.
+fn settings(results: &Results, point: u64) -> String {
+    varied_set_args(&results.manifest, point).join(" ")
+}
+
+/// Returns a reader positioned at the first row of a point, and the row at which the point ends.
+fn reader<'r>(results: &'r Results, point: &str, columns: Vec<usize>) -> (Reader<'r>, u64) {
+    let point_index = (0..results.manifest.points()).find(|number| settings(results, *number) == point);
+    let rows = results.manifest.rows_of(point_index.unwrap_or(0));
+    let mut reader = results.reader(columns);
+    reader.seek(rows.start);
+    (reader, rows.end)
+}
+
+/// Reads a runs.jsonl, or the report.json of a single run.
+fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
+    let file = File::open(path).map_err(|error| CliError::io("read", path, &error))?;
+    let mut documents = Vec::new();
+    if path.extension().is_some_and(|extension| extension == "jsonl") {
+        for (line_index, line) in BufReader::new(file).lines().enumerate() {
+            let line = line.map_err(|error| CliError::io("read", path, &error))?;
+            documents.push((line_index + 1, serde_json::from_str::<Value>(&line)));
+        }
+    } else {
+        documents.push((1, serde_json::from_reader(BufReader::new(file))));
+    }
+    let (mut rows, mut columns, mut values): (_, Vec<String>, Vec<Vec<Option<f64>>>) = (Vec::new(), Vec::new(), Vec::new());
+    let mut seeds = ChunkSet::new();
+    for (line_number, document) in documents {
+        let input_error = |problem: String| CliError::Input(format!("{}:{line_number}: {problem}", path.display()));
+        let document = document.map_err(|error| input_error(format!("invalid JSON: {error}")))?;
+        let text = |key: &str| document[key].as_str().map(str::to_string);
+        let required_fields = (document["seed"].as_u64(), text("digest"), text("verdict"), document["metrics"].as_object());
+        let (Some(seed), Some(digest), Some(verdict), Some(metrics)) = required_fields else {
+            let hint = "to compare many runs, pass the runs.jsonl in the same folder";
+            return Err(input_error(format!("not the result of a run: seed, digest, verdict or metrics is missing; {hint}")));
+        };
+        if !seeds.insert(seed) {
+            return Err(input_error(format!("seed {seed} occurs twice")));
+        }
+        if rows.is_empty() {
+            columns = metrics.keys().cloned().collect();
+            values = vec![Vec::new(); columns.len()];
+        }
+        for (column, values) in columns.iter().zip(&mut values) {
+            values.push(metrics.get(column).and_then(Value::as_f64));
+        }
+        rows.push(Row { seed, digest, verdict });
+    }
+    if rows.is_empty() {
+        return Err(CliError::Input(format!("{}: the file contains no runs", path.display())));
+    }
+    Ok(StoredResult::Runs { rows, columns, values })
+}

@@ -1,0 +1,80 @@
+//! `quorate plot`: reads a result, a sweep, a scenario or a table, runs it if necessary, and writes a figure.
+//! [`quorate_lab::figures`] draws it.
+
+mod runs;
+mod sweep;
+mod table;
+
+use crate::files::{check_extension, write_file};
+use crate::flags::{PlotFlags, PlotKind, PlotWidth};
+use crate::loading::Loader;
+use crate::loading::subject::{self, Subject};
+use crate::terminal::{CliError, Status, print};
+use quorate_lab::figures::Width;
+use std::io::IsTerminal;
+
+/// Only the figure of a sweep can draw the bound of an expectation.
+const NAMED_BOUND: &str = "--bound with a name instead of a value";
+
+/// Draws a figure of the scenario, result, sweep or table that the argument names. Writes it as SVG and, if requested, as CSV.
+pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status, CliError> {
+    check_output(flags)?;
+    let (mut chart, digest) = match Subject::find(&flags.input)? {
+        Subject::Result(report) => runs::draw_result(loader, flags, &report)?,
+        Subject::Table(path) => table::draw_table(loader, flags, &path)?,
+        Subject::Scenario(path) if !wants_sweep_figure(flags) => runs::draw_scenario(loader, flags, &path)?,
+        Subject::Scenario(path) => sweep::draw_scenario(loader, flags, &path)?,
+        Subject::Sweep(folder) => sweep::draw_folder(loader, flags, &folder)?,
+    };
+    // The no-break space keeps the digest on the line of its name.
+    chart.corner_text =
+        flags.digest.then(|| format!("quorate {}, digest\u{a0}{digest}", crate::built_in::version::short_commit()));
+    chart.width = match flags.width {
+        PlotWidth::Single => Width::Single,
+        PlotWidth::Double => Width::Double,
+    };
+    let appearance = flags.appearance.appearance();
+    appearance.add_bounds(&mut chart).map_err(CliError::Input)?;
+    // The data keeps its own names and units, whatever the labels say.
+    let csv = chart.to_csv();
+    appearance.restyle(&mut chart).map_err(CliError::Input)?;
+    if let Some(data) = &flags.data {
+        write_file(data, &csv)?;
+    }
+    match &flags.out {
+        Some(out) => write_file(out, &chart.to_svg())?,
+        None => print(&chart.to_svg())?,
+    }
+    Ok(Status::Held)
+}
+
+/// Whether to draw a metric as a function of a varied key.
+fn wants_sweep_figure(flags: &PlotFlags) -> bool {
+    !flags.vary.is_empty() && matches!(flags.kind, None | Some(PlotKind::Sweep))
+}
+
+/// Rejects unusable output destinations before anything runs.
+fn check_output(flags: &PlotFlags) -> Result<(), CliError> {
+    flags.out.iter().try_for_each(|out| check_extension("-o", out))?;
+    if flags.out.is_none() && std::io::stdout().is_terminal() {
+        return Err(CliError::Input("a terminal cannot show the figure; write it to a file, such as -o figure.svg".to_string()));
+    }
+    Ok(())
+}
+
+/// Fails if any flag in `rejected` was given. `reason` explains why those flags do not apply.
+fn reject_flags(flags: &PlotFlags, reason: &str, rejected: &[&str]) -> Result<(), CliError> {
+    let mut given = vec![
+        ("--seeds", flags.seeds.is_some()),
+        ("--seed", flags.seed.is_some()),
+        ("--set", !flags.set.is_empty()),
+        ("--vary", !flags.vary.is_empty()),
+        ("--x", flags.x.is_some()),
+        ("--y", !flags.y.is_empty()),
+        ("--by", !flags.by.is_empty()),
+        ("--at", !flags.at.is_empty()),
+        (NAMED_BOUND, flags.appearance.appearance().expectation_bounds().next().is_some()),
+    ];
+    given.retain(|(flag, _)| rejected.contains(flag));
+    subject::reject_flags(&flags.input, reason, &given)
+}

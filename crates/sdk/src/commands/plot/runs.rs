@@ -1,0 +1,141 @@
+//! Draws figures of runs. A stored result lacks some of the data that figures need, so its runs are repeated and verified against
+//! the stored digest.
+
+use super::{NAMED_BOUND, reject_flags};
+use crate::flags::{PlotFlags, PlotKind};
+use crate::loading::{Loader, RunResult, ScenarioInput, scenario_file};
+use crate::running::seeds::{RunError, extract_from_seeds};
+use crate::terminal::CliError;
+use quorate_engine::outcome::Digest;
+use quorate_lab::figures::{Chart, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw, draw_default};
+use quorate_lab::plan::Plan;
+use quorate_lab::run::RunReport;
+use quorate_lab::sweep::{grid, settings};
+use std::path::Path;
+
+/// Maximum number of lines in a figure.
+const LINES_MAX: u64 = 6;
+
+/// Runs a scenario for each value of the varied keys, and draws the runs.
+pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
+    reject_sweep_flags(flags, "no key is varied (--vary KEY=A,B,C)")?;
+    let axes = grid(&flags.vary, &scenario_file::overrides(&flags.set)?).map_err(CliError::Input)?;
+    let points: u64 = axes.iter().map(|axis| axis.values.len() as u64).fold(1, u64::saturating_mul);
+    if points > LINES_MAX {
+        return Err(CliError::Input(format!(
+            "the figure would have {points} lines, but the maximum is {LINES_MAX}; vary fewer values"
+        )));
+    }
+    let mut groups = Vec::new();
+    for point in 0..points {
+        let varied: Vec<String> = settings(&axes, point).iter().map(|(key, value)| format!("{key}={value}")).collect();
+        let sets = [&flags.set[..], &varied].concat();
+        let plan = ScenarioInput::new(loader, path, &sets).load()?;
+        groups.push(Group {
+            name: describe_point(&axes, point),
+            first_seed: flags.seed.unwrap_or(plan.seed),
+            seeds: flags.seeds.map(u64::from),
+            plan,
+            run_error: Box::new(move |seed, failure| ScenarioInput::new(loader, path, &sets).run_error(seed, failure)),
+        });
+    }
+    draw_groups(flags, &mut groups)
+}
+
+/// Repeats the runs of a result and draws them.
+pub(super) fn draw_result(loader: &Loader, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
+    reject_flags(flags, "this is a stored result", &["--seeds", "--seed", "--set", "--vary"])?;
+    reject_sweep_flags(flags, "this is a stored result")?;
+    let result = RunResult::read(loader, path)?;
+    let group = Group {
+        name: String::new(),
+        plan: result.plan.clone(),
+        first_seed: result.first_seed,
+        seeds: result.seeds,
+        run_error: Box::new(|seed, failure| result.run_error(seed, failure)),
+    };
+    let (chart, digest) = draw_groups(flags, &mut [group])?;
+    result.check_digest(digest)?;
+    Ok((chart, digest))
+}
+
+fn reject_sweep_flags(flags: &PlotFlags, reason: &str) -> Result<(), CliError> {
+    match flags.kind {
+        Some(PlotKind::Metrics) => {
+            reject_flags(flags, "the figure shows metrics over time", &["--x", "--by", "--at", NAMED_BOUND])
+        }
+        _ => reject_flags(flags, reason, &["--x", "--y", "--by", "--at", NAMED_BOUND]),
+    }
+}
+
+/// The runs of one labelled line.
+struct Group<'a> {
+    name: String,
+    plan: Plan,
+    first_seed: u64,
+    /// `None` for a single run.
+    seeds: Option<u64>,
+    run_error: Box<RunError<'a>>,
+}
+
+impl Group<'_> {
+    fn run<T: Send>(
+        &self,
+        flags: &PlotFlags,
+        extract: impl Fn(&RunReport<'_>) -> T + Sync,
+    ) -> Result<(String, Vec<T>), CliError> {
+        let runs =
+            extract_from_seeds(&self.plan, self.first_seed, self.seeds.unwrap_or(1), flags.threads, &self.run_error, extract)?;
+        Ok((self.name.clone(), runs))
+    }
+}
+
+/// Computes the digest as `quorate run` prints it: combined for `--seeds` or several runs, and otherwise that of the single run.
+fn result_digest<T>(groups: &[(String, Vec<T>)], digest_of: fn(&T) -> Digest, is_combined: bool) -> Digest {
+    let digests: Vec<Digest> = groups.iter().flat_map(|(_, runs)| runs).map(digest_of).collect();
+    if is_combined || digests.len() > 1 { combined_digest(&digests) } else { digests[0] }
+}
+
+/// Runs the groups, and draws the kind of figure that `--kind` selects, or else the default for these runs.
+fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<(Chart, Digest), CliError> {
+    let kind = match flags.kind {
+        None if groups[0].plan.links.settings().monitoring.is_none() => None,
+        None | Some(PlotKind::Metrics) => return draw_metrics(flags, groups, &flags.y),
+        Some(PlotKind::Convergence) => Some(FigureKind::Convergence),
+        Some(PlotKind::Latency) => Some(FigureKind::Latency),
+        Some(PlotKind::Percentiles) => Some(FigureKind::Percentiles),
+        Some(PlotKind::Availability) => Some(FigureKind::Availability),
+        Some(PlotKind::Sweep) => {
+            return Err(CliError::Input("--kind sweep: no key is varied; add --vary KEY=A,B,C".to_string()));
+        }
+        Some(PlotKind::Claims | PlotKind::Costs) => {
+            return Err(CliError::Input("--kind: only tables have claims and costs; see quorate list tables".to_string()));
+        }
+    };
+    let runs = groups.iter().map(|group| group.run(flags, RunData::of)).collect::<Result<Vec<_>, _>>()?;
+    let chart = match kind {
+        Some(kind) => draw(kind, &groups[0].plan, &runs).map_err(|reason| no_figure(flags, &reason))?.into(),
+        None => match draw_default(&groups[0].plan, &runs) {
+            Ok(chart) => chart,
+            // Runs without operations or updates, such as elections, still have messages to show.
+            Err(_) => return draw_metrics(flags, groups, &["rate(messages.total)".to_string()]),
+        },
+    };
+    Ok((chart, result_digest(&runs, |run| run.digest, groups[0].seeds.is_some())))
+}
+
+fn draw_metrics(flags: &PlotFlags, groups: &mut [Group<'_>], chosen: &[String]) -> Result<(Chart, Digest), CliError> {
+    let figures = groups.iter_mut().map(|group| MetricsFigure::new(&mut group.plan, chosen));
+    let figures = figures.collect::<Result<Vec<_>, _>>().map_err(|reason| CliError::Input(format!("--y: {reason}")))?;
+    if !figures.iter().all(|figure| figure.has_same_panels(&figures[0])) {
+        return Err(no_figure(flags, "--vary changes the metrics or the alerts; choose common ones with --y"));
+    }
+    let runs = groups.iter().zip(&figures).map(|(group, figure)| group.run(flags, |report| figure.measure(report)));
+    let runs = runs.collect::<Result<Vec<_>, _>>()?;
+    let chart = figures[0].draw(&runs).map_err(|reason| no_figure(flags, &reason))?;
+    Ok((chart, result_digest(&runs, |run| run.digest, groups[0].seeds.is_some())))
+}
+
+fn no_figure(flags: &PlotFlags, reason: &str) -> CliError {
+    CliError::Input(format!("{}: {reason}", flags.input.display()))
+}

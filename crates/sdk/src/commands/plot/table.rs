@@ -1,0 +1,34 @@
+//! Draws figures of tables: published claims beside measurements, or costs by cluster size.
+
+use super::{NAMED_BOUND, reject_flags};
+use crate::flags::{PlotFlags, PlotKind};
+use crate::loading::Loader;
+use crate::loading::table_plan::load_plan;
+use crate::running::table::{default_figure, run_plan};
+use crate::terminal::CliError;
+use quorate_engine::outcome::Digest;
+use quorate_lab::figures::{Chart, claims_figure, combined_digest, costs_figure};
+use std::path::Path;
+
+/// Runs a table and draws its claims or costs.
+pub(super) fn draw_table(loader: &Loader, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
+    let rejected = ["--seed", "--vary", "--x", "--by", "--at", NAMED_BOUND];
+    reject_flags(flags, "this is a table, which defines its own parameters", &rejected)?;
+    let name_filter = match &flags.y[..] {
+        [] => "",
+        [text] => text,
+        _ => return Err(CliError::Input("--y: a table takes one text, which the names of its rows must contain".to_string())),
+    };
+    let plan = load_plan(loader, path, &flags.set, flags.seeds)?;
+    let report = run_plan(&plan, flags.threads)?;
+    let figure = match flags.kind {
+        None => default_figure(&plan, &report, name_filter),
+        Some(_) if report.comparison.is_some() => Err(format!("{} has only one kind of figure; remove --kind", report.name)),
+        Some(PlotKind::Claims) => claims_figure(&report, name_filter),
+        Some(PlotKind::Costs) => costs_figure(&plan, &report, name_filter),
+        Some(_) => Err("a table supports only --kind claims and --kind costs".to_string()),
+    };
+    let cells = report.rows.iter().flat_map(|row| &row.cells);
+    let digests: Vec<Digest> = cells.filter_map(|cell| Some(cell.provenance.as_ref()?.digest)).collect();
+    Ok((figure.map_err(CliError::Input)?.into(), combined_digest(&digests)))
+}

@@ -1,0 +1,60 @@
+//! `quorate report`: writes an HTML page about a run, a check, a sweep or a table. Verdicts come first, then figures, costs and
+//! faults, a diagram of a failing run, and the commands to reproduce everything.
+
+mod sweep;
+mod table;
+
+use crate::files::write_file;
+use crate::flags::ReportFlags;
+use crate::loading::subject::{self, Subject};
+use crate::loading::{Loader, RunResult, ScenarioInput};
+use crate::resources::parallel::thread_pool;
+use crate::resources::spill;
+use crate::running::page::{ScenarioSource, page};
+use crate::running::seeds::{Seeds, run_seeds};
+use crate::terminal::{CliError, Status};
+use quorate_lab::run::RunFailure;
+use std::path::Path;
+
+/// Writes the page. For a scenario or a stored result, the exit status reflects the verdict.
+pub(crate) fn write_report(loader: &Loader, flags: &ReportFlags) -> Result<Status, CliError> {
+    let (page, status) = match Subject::find(&flags.input)? {
+        Subject::Scenario(path) => scenario_page(loader, flags, &path)?,
+        Subject::Result(path) => result_page(loader, flags, &path)?,
+        Subject::Table(path) => (table::table_page(loader, flags, &path)?, Status::Held),
+        Subject::Sweep(folder) => (sweep::sweep_page(loader, flags, &folder)?, Status::Held),
+    };
+    write_file(&flags.out, &page)?;
+    Ok(status)
+}
+
+/// Rejects `--seed`, `--seeds` and `--set`, which cannot change a stored result.
+fn reject_run_flags(flags: &ReportFlags, reason: &str) -> Result<(), CliError> {
+    let given = [("--seeds", flags.seeds.is_some()), ("--seed", flags.seed.is_some()), ("--set", !flags.set.is_empty())];
+    subject::reject_flags(&flags.input, reason, &given)
+}
+
+/// Runs a scenario in the same way as `quorate check`.
+fn scenario_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(String, Status), CliError> {
+    let scenario = ScenarioInput::new(loader, path, &flags.set);
+    let mut plan = scenario.load()?;
+    plan.seed = flags.seed.unwrap_or(plan.seed);
+    // With --seed alone, only that seed runs.
+    let seeds = Seeds::UntilDecided(flags.seeds.or(flags.seed.map(|_| 1)).unwrap_or(plan.ci.seeds).into());
+    let run_error = |seed, failure: &RunFailure| scenario.run_error(seed, failure);
+    let (report, _) = thread_pool(flags.threads)?.install(|| run_seeds(&plan, seeds, false, path, &run_error))?;
+    Ok((page(&plan, &report, &ScenarioSource::File(scenario), flags.threads, &run_error)?, report.verdict.into()))
+}
+
+/// Repeats the runs of a result, because the page shows more than the result contains.
+fn result_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(String, Status), CliError> {
+    reject_run_flags(flags, "this is a stored result")?;
+    let mut result = RunResult::read(loader, path)?;
+    result.plan.seed = result.first_seed;
+    let run_error = |seed, failure: &RunFailure| result.run_error(seed, failure);
+    let seeds = Seeds::All(result.seeds.unwrap_or(1));
+    let (report, runs) = thread_pool(flags.threads)?.install(|| run_seeds(&result.plan, seeds, false, path, &run_error))?;
+    let digest = if result.seeds.is_some() { report.digest } else { runs.digest_of(report.first_seed).map_err(spill::error)? };
+    result.check_digest(digest)?;
+    Ok((page(&result.plan, &report, &ScenarioSource::Page(loader), flags.threads, &run_error)?, report.verdict.into()))
+}

@@ -1,0 +1,121 @@
+//! Builds the HTML report for a sweep.
+
+use super::reject_run_flags;
+use crate::flags::ReportFlags;
+use crate::loading::Loader;
+use crate::running::page::{TracedRun, figures_html, render_page};
+use crate::sweeps::measures::draw_summaries;
+use crate::sweeps::read::Results;
+use crate::sweeps::{judge, merge, resume_command, scenario_copy};
+use crate::terminal::CliError;
+use quorate_lab::expect::{Expectation, VerdictStatus};
+use quorate_lab::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
+use quorate_lab::report::html::{Source, escape_markup};
+use quorate_lab::sweep::{
+    Manifest, PointSummary, PointVerdict, count_verdicts, metrics_html, missing_evidence_note, point_verdicts_html, rows_agree,
+    verdicts_html,
+};
+use std::path::Path;
+
+/// Builds the page of a sweep, with a diagram of the first run that failed.
+pub(super) fn sweep_page(loader: &Loader, flags: &ReportFlags, folder: &Path) -> Result<String, CliError> {
+    reject_run_flags(flags, "this is the result of a sweep")?;
+    let results = Results::open(loader, folder)?;
+    let (digest, points, verdicts) = merge::summarise_points(&results)?;
+    let manifest = &results.manifest;
+    let plan = scenario_copy::plan(loader, folder, manifest, 0);
+    let expectations = judge::expectations(&results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
+    let measure =
+        expected_measure(&expectations).filter(|text| manifest.columns.iter().any(|column| text.contains(&column.name)));
+
+    let last_seed = manifest.first_seed + (manifest.seeds - 1);
+    let seeds_text = format!("seeds {} to {last_seed} at each of {} points", manifest.first_seed, manifest.points());
+    let mut above = verdicts_section(manifest, &points, &verdicts, &seeds_text);
+    let mut measures = vec![measure.clone()];
+    // Also draw the first bound that did not hold everywhere, and how often single runs failed.
+    let findings = verdicts.iter().flat_map(|point| &point.findings);
+    let mut missed =
+        findings.filter(|finding| finding.verdict.standing != VerdictStatus::Held && finding.verdict.value.is_some());
+    measures.extend(missed.next().map(|finding| Some(format!("expect.{}", finding.expectation.name))));
+    if rows_agree(&points, &verdicts) && points.iter().any(|point| point.failed > 0) {
+        measures.push(Some("failed".to_string()));
+    }
+    let mut figures = Vec::new();
+    for measure in measures {
+        let figure = figure(&results, measure, &expectations, &verdicts)?;
+        figures.extend(figure.filter(|figure| !figures.contains(figure)));
+    }
+    above += &figures_html(&figures);
+    let metric_name = measure.as_deref().map(|measure| measure.rsplit('(').next().unwrap_or(measure).trim_end_matches(')'));
+    let expanded_metrics: Vec<&str> = metric_name.into_iter().chain(["messages.total"]).collect();
+    above += &format!(
+        "<div class=\"parts\"><section class=\"wide\"><h2>Metrics at each point</h2>\n{}</section></div>\n",
+        metrics_html(manifest, &points, &expanded_metrics)
+    );
+
+    let first_failure = merge::first_failure(&results, &points, &verdicts);
+    let failing_run =
+        first_failure.as_ref().and_then(|failure| scenario_copy::plan(loader, folder, manifest, failure.point).zip(failure.seed));
+    // If the run cannot be repeated, the page omits the diagram but still shows the replay command.
+    let traced_run = failing_run.as_ref().and_then(|(plan, seed)| TracedRun::record(plan, *seed).ok());
+    let mut commands = vec![("whole sweep".to_string(), resume_command(loader, manifest, folder))];
+    commands.extend(first_failure.map(|failure| ("first failed run".to_string(), failure.command)));
+    let source = Source {
+        version: crate::built_in::version::version_text(),
+        subject: format!("sweep of scenario {}, {seeds_text}", manifest.scenario),
+        digest: digest.to_string(),
+        commands,
+        facts: vec![("plan", manifest.plan.to_string())],
+        text: (
+            "The scenario, without the sweep's overrides".to_string(),
+            scenario_copy::text(folder, manifest)
+                .unwrap_or_else(|| format!("{} has changed since the sweep, or can no longer be read.", manifest.file)),
+        ),
+    };
+    let summary = plan.map_or(String::new(), |plan| plan.summary);
+    Ok(render_page(&manifest.scenario, &summary, &above, &source.to_html(), traced_run.as_ref()))
+}
+
+/// Renders the overall verdict and those of the points.
+fn verdicts_section(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict], seeds_text: &str) -> String {
+    let total = |count: fn(&PointSummary) -> u64| points.iter().map(count).sum::<u64>();
+    let (failed, undecided) = (total(|point| point.failed), total(|point| point.undecided));
+    let verdict_of_runs = match (failed, undecided) {
+        (1.., _) => VerdictStatus::Failed,
+        _ => VerdictStatus::Undecided,
+    };
+    let verdict = verdicts.iter().map(|point| point.verdict).max().unwrap_or(verdict_of_runs).name();
+    let (mut counts, mut details) = (Vec::new(), String::new());
+    details.extend(missing_evidence_note(verdicts).map(|note| format!("<p>{}</p>\n", escape_markup(note))));
+    if !verdicts.is_empty() {
+        counts.push(format!("points: {}", count_verdicts(verdicts)));
+        details += &point_verdicts_html(manifest, verdicts);
+    }
+    if rows_agree(points, verdicts) {
+        let undecided_text = if undecided > 0 { format!(", {undecided} are undecided") } else { String::new() };
+        counts.insert(0, format!("{failed} of {} runs failed{undecided_text}", manifest.rows()));
+        details += &verdicts_html(manifest, points);
+    }
+    let counts = escape_markup(&format!("{}; {seeds_text}", counts.join("; ")));
+    format!("<section id=\"verdicts\"><p class=\"{verdict}\"><strong>{verdict}</strong>: {counts}</p>\n{details}</section>\n")
+}
+
+/// Draws `measure`, or the default metric, over the grid. Returns `None` if no key varies. If there would be too many lines, pins
+/// keys to their first value, starting with the last key.
+fn figure(
+    results: &Results,
+    measure: Option<String>,
+    expectations: &[Expectation],
+    verdicts: &[PointVerdict],
+) -> Result<Option<Chart>, CliError> {
+    let mut options = SweepFigureOptions { y: measure, ..SweepFigureOptions::default() };
+    for axis in results.manifest.axes.iter().filter(|axis| axis.values.len() > 1).rev() {
+        if let Ok(figure) = SweepChart::new(&results.manifest, &options, expectations) {
+            let drawn: Vec<PointVerdict> =
+                figure.points().iter().filter_map(|point| verdicts.get(*point as usize)).cloned().collect();
+            return draw_summaries(results, &figure, &drawn).map(Some);
+        }
+        options.at.push(format!("{}={}", axis.key, axis.values[0]));
+    }
+    Ok(None)
+}

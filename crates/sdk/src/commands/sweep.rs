@@ -1,0 +1,146 @@
+//! `quorate sweep`: runs the missing parts of a sweep. Intact parts are kept, so the same command resumes an interrupted one.
+
+use crate::flags::SweepFlags;
+use crate::loading::{Loader, ScenarioInput};
+use crate::resources::parallel::{progress_bar, thread_pool};
+use crate::sweeps::folder::Folder;
+use crate::sweeps::part_error::PartError;
+use crate::sweeps::resume::Earlier;
+use crate::sweeps::work::{self, WorkError};
+use crate::sweeps::{all_set_args, plan_sweep, replay_command, scenario_copy, summary};
+use crate::terminal::{CliError, Status, print, print_to_stderr, shell_quoted};
+use quorate_lab::run::RunFailure;
+use quorate_lab::sweep::{Manifest, Shard, Sweep, format_ranges};
+use rayon::prelude::*;
+use std::ops::Range;
+
+/// Runs the missing parts of the sweep or of a shard, or with `--missing` lists the incomplete shards.
+pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, CliError> {
+    let mut sweep = plan_sweep(loader, flags)?;
+    let folder = Folder::new(&flags.out);
+    summary::check_flags(flags, &sweep)?;
+    let pool = thread_pool(flags.threads)?;
+    let earlier = Earlier::find(loader, &folder, &sweep)?;
+    let manifest = earlier.as_ref().map_or(&sweep.manifest, |earlier| &earlier.manifest);
+    if let Some(shard_count) = flags.missing {
+        let missing = incomplete_shards(manifest, &folder, shard_count, &pool)?;
+        let text = format_ranges(missing);
+        if !text.is_empty() {
+            print(&format!("{text}\n"))?;
+        }
+        return Ok(Status::Held);
+    }
+    // Only an equal hash proves that the stored rows came from this text.
+    let scenario = scenario_copy::read(&flags.file)?.filter(|_| manifest.plan == sweep.manifest.plan);
+    folder.claim(manifest, scenario.as_deref())?;
+    let partitioning = manifest.partitioning;
+    let parts = flags.shard.map_or(0..partitioning.parts(), |shard| partitioning.parts_of(shard));
+    let parts_to_run = missing_parts(manifest, &folder, parts.clone(), &pool)?;
+    if let Some(earlier) = earlier {
+        sweep = earlier.resume(sweep, !parts_to_run.is_empty(), &pool)?;
+    }
+    run_with_progress(loader, flags, &sweep, &folder, parts.clone(), &parts_to_run, &pool)?;
+    match flags.shard {
+        None => return summary::merge_and_print(loader, &flags.summary, &flags.out),
+        Some(Shard { number, of }) => {
+            let rows: u64 = parts.clone().map(|part| partitioning.rows_of(part)).map(|rows| rows.end - rows.start).sum();
+            let (part_count, total_parts) = (parts.end - parts.start, partitioning.parts());
+            print(&format!(
+                "shard {number} of {of}: {rows} rows in {part_count} of {total_parts} parts are complete\n\
+                 when all shards are complete: quorate merge {}\n",
+                shell_quoted(&flags.out.display().to_string())
+            ))?;
+        }
+    }
+    Ok(Status::Held)
+}
+
+/// Checks the file of a part. Returns `None` if it is present and intact.
+fn part_error(manifest: &Manifest, folder: &Folder, part: u64) -> Result<Option<PartError>, CliError> {
+    Ok(folder.read_part(manifest, part)?.err())
+}
+
+/// Splits the sweep into `shard_count` shards, and returns the numbers of the shards with missing or damaged parts.
+fn incomplete_shards(
+    manifest: &Manifest,
+    folder: &Folder,
+    shard_count: u64,
+    pool: &rayon::ThreadPool,
+) -> Result<Vec<u64>, CliError> {
+    let is_intact: Vec<bool> = match folder.manifest()? {
+        None => vec![false; manifest.partitioning.parts() as usize],
+        Some(existing) => {
+            folder.check_same_sweep(manifest, &existing)?;
+            let is_intact_part = |part: u64| Ok(part_error(manifest, folder, part)?.is_none());
+            pool.install(|| {
+                (0..manifest.partitioning.parts()).into_par_iter().map(is_intact_part).collect::<Result<_, CliError>>()
+            })?
+        }
+    };
+    let is_incomplete = |number: &u64| {
+        manifest.partitioning.parts_of(Shard { number: *number, of: shard_count }).any(|part| !is_intact[part as usize])
+    };
+    Ok((1..=shard_count).filter(is_incomplete).collect())
+}
+
+/// Returns those of `parts` that are missing or damaged.
+fn missing_parts(
+    manifest: &Manifest,
+    folder: &Folder,
+    parts: Range<u64>,
+    pool: &rayon::ThreadPool,
+) -> Result<Vec<u64>, CliError> {
+    let error_of_part = |part: u64| Ok((part, part_error(manifest, folder, part)?));
+    let errors: Vec<(u64, Option<PartError>)> =
+        pool.install(|| parts.into_par_iter().map(error_of_part).collect::<Result<_, CliError>>())?;
+    let mut parts_to_run = Vec::new();
+    for (part, error) in errors {
+        let Some(error) = error else { continue };
+        let message = format!("{}: {}", folder.part_path(part).display(), error.describe());
+        match error {
+            PartError::Missing => {}
+            PartError::Damaged => print_to_stderr(&format!("{message}; running it again\n")),
+            PartError::Foreign(_) | PartError::Misplaced(_) => {
+                return Err(CliError::Input(format!("{message}; move it elsewhere")));
+            }
+        }
+        parts_to_run.push(part);
+    }
+    Ok(parts_to_run)
+}
+
+/// Runs `parts_to_run`. The progress bar counts the rest of `parts` as done.
+fn run_with_progress(
+    loader: &Loader,
+    flags: &SweepFlags,
+    sweep: &Sweep,
+    folder: &Folder,
+    parts: Range<u64>,
+    parts_to_run: &[u64],
+    pool: &rayon::ThreadPool,
+) -> Result<(), CliError> {
+    let manifest = &sweep.manifest;
+    let row_count = |part: u64| manifest.partitioning.rows_of(part).end - manifest.partitioning.rows_of(part).start;
+    let total_runs: u64 = parts.map(row_count).sum();
+    let remaining_runs: u64 = parts_to_run.iter().copied().map(row_count).sum();
+    let progress = progress_bar(total_runs, "runs");
+    progress.set_position(total_runs - remaining_runs);
+    progress.reset_eta();
+    let result = work::run_and_write(sweep, folder, parts_to_run, pool, &progress);
+    progress.finish_and_clear();
+    result.map_err(|error| match error {
+        WorkError::Other(error) => error,
+        WorkError::Run(row, failure) => error_for_failed_row(loader, flags, manifest, row, &failure),
+    })
+}
+
+/// Builds the error for a row that produced no report, with a command that replays the row.
+fn error_for_failed_row(loader: &Loader, flags: &SweepFlags, manifest: &Manifest, row: u64, failure: &RunFailure) -> CliError {
+    let (point, seed) = manifest.point_and_seed(row);
+    match ScenarioInput::new(loader, &flags.file, &all_set_args(manifest, point)).run_error(seed, failure) {
+        located @ CliError::InvalidFile(..) => {
+            CliError::Rendered(format!("{}to replay it: {}\n", located.text(), replay_command(loader, manifest, point, seed)))
+        }
+        error => error,
+    }
+}

@@ -1,0 +1,100 @@
+//! `quorate table`: loads a table and its scenarios, runs them on all cores, and prints the results, which do not depend on the
+//! number of threads.
+
+use crate::built_in::library;
+use crate::built_in::version::with_commit;
+use crate::files::{check_extension, write_file};
+use crate::flags::{TableFlags, TableFormat};
+use crate::loading::table_plan::{LoadedTable, plan_table, select_cell};
+use crate::loading::{Loader, tables};
+use crate::running::table::{default_figure, run_plan, run_plan_with_label};
+use crate::terminal::{CliError, Format, SourceTexts, Status, print, print_json, program};
+use quorate_check::visible::one_line;
+use quorate_figure::wrap;
+use quorate_lab::figures::{Figure, Width};
+use quorate_lab::table::{TablePlan, TableReport};
+use quorate_lab::text::with_defaults;
+use std::path::{Path, PathBuf};
+
+const CELL_HINT: &str = "To print the scenario of a cell, add --cell 'ROW | COLUMN' (names or numbers).\n\
+    To draw its run, give the table and that flag to the command trace.\n";
+
+/// Runs a table and prints its report; without a name, lists the tables.
+pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, CliError> {
+    if flags.all {
+        return run_all(loader, flags);
+    }
+    let Some(name_or_path) = &flags.table else {
+        return tables::list(if flags.format == TableFormat::Json { Format::Json } else { Format::Text });
+    };
+    let plan = load_plan_for_flags(loader, &tables::resolve(name_or_path)?, flags)?;
+    if let Some(cell) = &flags.cell {
+        return print_cell(&plan, cell);
+    }
+    flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
+    let report = run_plan(&plan, flags.threads)?;
+    match flags.format {
+        TableFormat::Text => print(&format!("{}\n{CELL_HINT}", report.to_text()))?,
+        TableFormat::Md => print(&report.to_markdown())?,
+        TableFormat::Csv => print(&report.to_csv())?,
+        TableFormat::Latex => print(&report.to_latex())?,
+        TableFormat::Json => print_json(&with_commit(report.to_json()))?,
+    }
+    flags.plot.iter().try_for_each(|file| write_default_figure(&plan, &report, file))?;
+    Ok(Status::Held)
+}
+
+/// Prints the scenario of a cell, below comments that say how the cell uses it.
+fn print_cell(table: &LoadedTable, text: &str) -> Result<Status, CliError> {
+    let cell = select_cell(table, text)?;
+    let (scenario, plan) = table.scenarios().nth(cell.scenario).expect("a cell has a scenario");
+    let texts = SourceTexts::read(&library::join(&table.folder, &scenario.path))?;
+    let copy = with_defaults(plan, &texts.source(), &scenario.overrides);
+    let copy = copy.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
+    let runs = (cell.seeds > 0).then(|| format!("To repeat its runs: {} run FILE --seeds {}", program(), cell.seeds));
+    let comments =
+        [format!("The cell \"{}\" of the table {}.", cell.name, table.name())].into_iter().chain(cell.note).chain(runs);
+    let lines = comments.flat_map(|comment| wrap::lines(one_line(&comment).split(' '), &[78]));
+    print(&format!("# {}\n{copy}", lines.collect::<Vec<_>>().join("\n# ")))?;
+    Ok(Status::Held)
+}
+
+/// Runs every table. All formats but JSON are printed as each table ends, so that a log shows the progress.
+fn run_all(loader: &Loader, flags: &TableFlags) -> Result<Status, CliError> {
+    // Load all tables first, so that an error in the last one is reported at once, not after minutes of runs.
+    let load = |path: &PathBuf| load_plan_for_flags(loader, path, flags);
+    let plans = tables::files_by_name()?.values().map(load).collect::<Result<Vec<_>, _>>()?;
+    let mut documents = Vec::new();
+    for (index, plan) in plans.iter().enumerate() {
+        let label = format!("runs of {} ({}/{})", plan.name(), index + 1, plans.len());
+        let report = run_plan_with_label(plan, flags.threads, &label)?;
+        let separator = if index == 0 { "" } else { "\n" };
+        match flags.format {
+            TableFormat::Text => print(&format!("{separator}{}", report.to_text()))?,
+            TableFormat::Md => print(&format!("{separator}{}", report.to_markdown()))?,
+            // LaTeX can hold only a few dozen floats that wait for a page.
+            TableFormat::Latex => print(&format!("{separator}{}\\clearpage\n", report.to_latex()))?,
+            TableFormat::Csv => {
+                let repeated_headers = usize::from(index > 0);
+                print(&report.to_csv().split_inclusive('\n').skip(repeated_headers).collect::<String>())?;
+            }
+            TableFormat::Json => documents.push(with_commit(report.to_json())),
+        }
+    }
+    if flags.format == TableFormat::Json {
+        print_json(&documents.into())?;
+    }
+    Ok(Status::Held)
+}
+
+fn load_plan_for_flags(loader: &Loader, path: &Path, flags: &TableFlags) -> Result<LoadedTable, CliError> {
+    let (table, texts) = tables::load(path)?;
+    let table = if flags.quick { table.quick() } else { table };
+    plan_table(loader, path, table, &texts, &flags.set, flags.seeds)
+}
+
+/// Writes the figure for `quorate table --plot`.
+fn write_default_figure(plan: &TablePlan, report: &TableReport, file: &Path) -> Result<(), CliError> {
+    let figure = default_figure(plan, report, "").map_err(|reason| CliError::Input(format!("--plot: {reason}")))?;
+    write_file(file, &Figure { width: Width::Double, ..figure }.to_svg())
+}

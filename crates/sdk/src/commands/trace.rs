@@ -1,0 +1,167 @@
+//! `quorate trace`: records one run and prints it as a diagram or a log.
+
+use crate::files::write_file;
+use crate::flags::{TraceFlags, TraceFormat};
+use crate::loading::table_plan::{load_plan, select_cell};
+use crate::loading::{Loader, ScenarioInput, tables};
+use crate::running::story::describe_run;
+use crate::terminal::{CliError, Status, classify_failure, print_raw, print_to_stderr};
+use quorate_check::visible::one_line;
+use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_lab::plan::Plan;
+use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed, trace_seed};
+use quorate_trace::{RunInfo, chrome, diagram, html, jsonl, otlp, selection_for, shiviz};
+
+/// Runs a seed and writes its trace. If no time range is given, a preliminary run chooses one.
+pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status, CliError> {
+    let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
+    let (plan, seed, start) = match &flags.cell {
+        Some(cell) => load_cell(scenario, cell, flags.seed)?,
+        None => {
+            let plan = scenario.load()?;
+            let seed = flags.seed.unwrap_or(plan.seed);
+            (plan, seed, None)
+        }
+    };
+    let plan = plan.for_seed(seed);
+    let run_error = |failure| match flags.cell {
+        Some(_) => classify_failure(&failure, format!("{}, seed {seed}: {failure}", plan.summary)),
+        None => scenario.run_error(seed, &failure),
+    };
+    let (from, until) = (flags.from.map(Time).or(start.filter(|_| flags.until.is_none())), flags.until.map(Time));
+    if from.unwrap_or(Time::ZERO) >= until.unwrap_or(Time::NEVER) {
+        return Err(CliError::Input("--from must be before --until".to_string()));
+    }
+    if output_format(flags) == TraceFormat::Blocks {
+        if flags.nodes.is_some() || flags.past {
+            return Err(CliError::Input("--to blocks shows the blocks of all nodes; remove --nodes and --past".to_string()));
+        }
+        let report = run_seed(&plan, seed, Verify::IfExpected).map_err(run_error)?;
+        let period = from.unwrap_or(Time::ZERO)..until.unwrap_or(Time::NEVER);
+        let picture = quorate_trace::blocks::svg(&report.evidence, period, &describe_run(&plan, &report));
+        return write_output(flags, &picture.map_err(|reason| CliError::Input(format!("--to blocks: {reason}")))?);
+    }
+    let last_node = NodeId(plan.nodes - 1);
+    if let Some(highest_node) = flags.nodes.as_ref().and_then(NodeSet::last).filter(|highest_node| *highest_node > last_node) {
+        return Err(CliError::Input(format!(
+            "--nodes includes {}, but the last node of the scenario is {}",
+            highest_node.0, last_node.0
+        )));
+    }
+    let node_count = flags.nodes.as_ref().map_or(u64::from(plan.nodes), NodeSet::len);
+    if matches!(output_format(flags), TraceFormat::Shiviz) && node_count > shiviz::HOSTS_MAX as u64 {
+        return Err(CliError::Input(format!(
+            "a log for ShiViz can have at most {} nodes, not {node_count}, because each event has a vector clock of all nodes; \
+             choose some with --nodes, such as --nodes 0..20",
+            shiviz::HOSTS_MAX
+        )));
+    }
+    let is_otlp = output_format(flags) == TraceFormat::Otlp;
+    if flags.epoch.is_some() && !is_otlp {
+        return Err(CliError::Input("--epoch applies only to --to otlp".to_string()));
+    }
+    let selection = if from.is_none() && until.is_none() && !is_otlp {
+        let outcome = run_seed(&plan, seed, Verify::IfExpected).map_err(run_error)?.outcome;
+        selection_for(&outcome, flags.nodes.clone())
+    } else {
+        let (from, until) = (from.unwrap_or(Time::ZERO), until.unwrap_or(Time::NEVER));
+        TraceSelection { from, until, nodes: flags.nodes.clone(), ..TraceSelection::default() }
+    };
+    let (report, mut trace) = trace_seed(&plan, seed, selection).map_err(run_error)?;
+    if flags.past {
+        let Some(violation) = trace.first_violation() else {
+            return Err(CliError::Input(format!("--past: seed {seed} has no violation among the recorded events")));
+        };
+        trace.retain_causal_past(violation);
+    }
+    let run_info = describe_run(&plan, &report);
+    let text = match output_format(flags) {
+        TraceFormat::Svg => diagram::svg(&trace, &run_info),
+        TraceFormat::Html => html::page(&trace, &run_info),
+        TraceFormat::Blocks => unreachable!("the tree of blocks needs no trace"),
+        TraceFormat::Shiviz => {
+            if shiviz::has_too_many_hosts(&trace) {
+                let limit = shiviz::HOSTS_MAX;
+                print_to_stderr(&format!(
+                    "note: the log has only the selected nodes and no clients, to stay within {limit} hosts\n"
+                ));
+            }
+            shiviz::export(&trace, &run_info)
+        }
+        TraceFormat::Otlp => export_spans(&trace, &run_info, &report, flags.epoch.unwrap_or(otlp::DEFAULT_EPOCH))?,
+        TraceFormat::Chrome => chrome::export(&trace, &run_info),
+        TraceFormat::Jsonl => jsonl::export(&trace, &RunInfo { failures: report.failures(), ..run_info }),
+    };
+    write_output(flags, &text)
+}
+
+fn write_output(flags: &TraceFlags, text: &str) -> Result<Status, CliError> {
+    match &flags.out {
+        Some(path) => write_file(path, text)?,
+        None => print_raw(text)?,
+    }
+    Ok(Status::Held)
+}
+
+fn export_spans(trace: &Trace, run_info: &RunInfo, report: &RunReport<'_>, epoch: u32) -> Result<String, CliError> {
+    if let Some(last) = trace.events.last().filter(|_| trace.omitted_events > 0) {
+        let (count, end) = (trace.omitted_events, last.at);
+        print_to_stderr(&format!(
+            "note: the spans end at {end} and omit {count} events; choose a part with --from and --until\n"
+        ));
+    }
+    let spans = otlp::export(trace, run_info, &report.plan.links.settings().roles, report.outcome.digest, epoch);
+    let reason = "--to otlp: no recorded event belongs to a client's operation; --to chrome shows all events";
+    let spans = spans.ok_or_else(|| CliError::Input(reason.to_string()))?;
+    size_warning(spans.len()).iter().for_each(|warning| print_to_stderr(warning));
+    Ok(spans)
+}
+
+fn size_warning(request_bytes: usize) -> Option<String> {
+    /// The default limit that the OTLP specification recommends to servers.
+    const REQUEST_MIB_MAX: usize = 64;
+    let size_mib = request_bytes.div_ceil(1 << 20);
+    (size_mib > REQUEST_MIB_MAX).then(|| {
+        format!(
+            "warning: the request has {size_mib} MiB, and collectors may refuse more than {REQUEST_MIB_MAX} MiB; \
+             export it in parts with --from and --until\n"
+        )
+    })
+}
+
+fn output_format(flags: &TraceFlags) -> TraceFormat {
+    flags.to.unwrap_or(match flags.out.as_ref().and_then(|path| path.extension()?.to_str()) {
+        Some("html") => TraceFormat::Html,
+        Some("jsonl") => TraceFormat::Jsonl,
+        _ => TraceFormat::Svg,
+    })
+}
+
+/// Loads the scenario of a cell, and chooses one of its seeds unless `seed` is given. Also returns the time at which the
+/// measurement starts, unless it covers the whole run.
+fn load_cell(scenario: ScenarioInput<'_>, text: &str, seed: Option<u64>) -> Result<(Plan, u64, Option<Time>), CliError> {
+    let table = load_plan(scenario.loader, &tables::resolve(scenario.path)?, scenario.sets, None)?;
+    let cell = select_cell(&table, text)?;
+    let run_error = |failure: RunFailure| classify_failure(&failure, format!("{}: {failure}", table.name()));
+    let seed = seed.map_or_else(|| table.seed_to_show(&cell), Ok).map_err(run_error)?;
+    let (_, plan) = table.scenarios().nth(cell.scenario).expect("a cell has a scenario");
+    cell.note.iter().for_each(|note| print_to_stderr(&format!("note: {}\n", one_line(note))));
+    let run = cell.measures_last_operation.then(|| run_seed(plan, seed, Verify::IfExpected)).transpose().map_err(run_error)?;
+    let start = run.and_then(|run| run.outcome.operations.last()?.invoked());
+    let mut plan = plan.clone();
+    // The summary of the file describes the scenario before the table has changed it.
+    plan.summary = format!("{}: {}", table.name(), cell.name);
+    Ok((plan, seed, start))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_above_the_limit_of_otlp_gets_a_warning_with_its_size() {
+        assert_eq!(size_warning(64 << 20), None);
+        assert!(size_warning((64 << 20) + 1).is_some_and(|warning| warning.contains("has 65 MiB")));
+    }
+}

@@ -1,0 +1,142 @@
+//! `quorate validate`: checks scenario and table files without running them.
+
+use crate::files::scenario_files;
+use crate::flags::ValidateFlags;
+use crate::loading::{Loader, ScenarioInput};
+use crate::terminal::{CliError, Format, SourceTexts, Status, print, print_json, print_to_stderr};
+use quorate_lab::report::escape::one_line;
+use quorate_lab::run::{self, RunFailure};
+use quorate_lab::text::{Errors, Problem, is_table, line_column};
+use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
+
+/// Checks all files, and prints the name of each valid one and the errors of the others.
+pub(crate) fn validate_files(loader: &Loader, flags: &ValidateFlags) -> Result<Status, CliError> {
+    let mut results = Vec::new();
+    for path in &flags.paths {
+        match scenario_files(path) {
+            Ok(files) => {
+                for path in files {
+                    let validity = validate(loader, &path, &flags.set)?;
+                    results.push(FileResult { path, validity });
+                }
+            }
+            Err(error) => {
+                let validity = Validity::Unreadable(CliError::io("read", path, &error));
+                results.push(FileResult { path: path.clone(), validity });
+            }
+        }
+    }
+    let status = results.iter().map(|result| result.validity.status()).max().unwrap_or(Status::Held);
+    match flags.format {
+        Format::Json => print_json(&results.iter().map(FileResult::to_json).collect::<Vec<Value>>().into())?,
+        Format::Text => print_text(results)?,
+    }
+    Ok(status)
+}
+
+struct FileResult {
+    path: PathBuf,
+    validity: Validity,
+}
+
+enum Validity {
+    /// The file is valid. Contains the name of the scenario or table.
+    Valid(String),
+    /// The file, or a file that it references, is invalid.
+    Invalid(Errors, Box<SourceTexts>),
+    /// Each value is valid, but the protocol rejects their combination.
+    RejectedByProtocol(RunFailure),
+    Unreadable(CliError),
+}
+
+/// Checks a file as a table or as a scenario.
+fn validate(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, CliError> {
+    let is_table = path != Path::new("-") && SourceTexts::read(path).is_ok_and(|texts| is_table(&texts.source()));
+    let validity = if is_table {
+        crate::loading::table_plan::load_plan(loader, path, sets, None).map(|plan| Validity::Valid(plan.name().to_string()))
+    } else {
+        validate_scenario(ScenarioInput::new(loader, path, sets))
+    };
+    match validity {
+        Err(CliError::InvalidFile(errors, texts)) => Ok(Validity::Invalid(errors, texts)),
+        Err(error @ CliError::System(_)) => Ok(Validity::Unreadable(error)),
+        // Other errors, such as an invalid flag, apply to all files. Propagate them, so that they are reported once.
+        validity => validity,
+    }
+}
+
+fn validate_scenario(scenario: ScenarioInput<'_>) -> Result<Validity, CliError> {
+    let plan = scenario.load()?;
+    match run::check_with_protocol(&plan) {
+        Ok(()) => Ok(Validity::Valid(plan.name)),
+        Err(failure) => match scenario.locate_failure(&failure) {
+            Some(located) => Err(located),
+            None => Ok(Validity::RejectedByProtocol(failure)),
+        },
+    }
+}
+
+/// Prints valid files to standard output and errors to standard error.
+fn print_text(results: Vec<FileResult>) -> Result<(), CliError> {
+    let file_count = results.len();
+    let name_lengths = results.iter().filter_map(|result| match &result.validity {
+        Validity::Valid(name) => Some(name.len()),
+        _ => None,
+    });
+    let width = name_lengths.max().unwrap_or(0);
+    let mut invalid_count = 0;
+    for FileResult { path, validity } in results {
+        invalid_count += usize::from(!matches!(validity, Validity::Valid(_)));
+        match validity {
+            Validity::Valid(name) => print(&format!("ok  {name:width$}  {}\n", one_line(&path.to_string_lossy())))?,
+            Validity::Invalid(errors, texts) => print_to_stderr(&CliError::InvalidFile(errors, texts).text()),
+            Validity::RejectedByProtocol(failure) => {
+                print_to_stderr(&(one_line(&format!("{}: error: {failure}", path.display())) + "\n"))
+            }
+            Validity::Unreadable(error) => print_to_stderr(&error.text()),
+        }
+    }
+    if invalid_count > 0 && file_count > 1 {
+        print_to_stderr(&format!("{invalid_count} of {file_count} files are invalid\n"));
+    }
+    Ok(())
+}
+
+impl Validity {
+    fn status(&self) -> Status {
+        match self {
+            Validity::Valid(_) => Status::Held,
+            Validity::Invalid(..) | Validity::RejectedByProtocol(_) => Status::InvalidInput,
+            Validity::Unreadable(_) => Status::Unreadable,
+        }
+    }
+}
+
+impl FileResult {
+    fn to_json(&self) -> Value {
+        let (name, problems) = match &self.validity {
+            Validity::Valid(name) => (Some(name), Vec::new()),
+            Validity::Invalid(errors, texts) => {
+                (None, errors.problems.iter().map(|problem| problem_json(problem, texts)).collect())
+            }
+            Validity::RejectedByProtocol(failure) => (None, vec![self.problem_without_position(&failure.path, &failure.message)]),
+            Validity::Unreadable(error) => (None, vec![self.problem_without_position("", &error.reason())]),
+        };
+        json!({ "path": self.path.display().to_string(), "name": name, "ok": name.is_some(), "problems": problems })
+    }
+
+    /// Formats a problem that has no line or column. `path` is the path of the key at fault, or empty.
+    fn problem_without_position(&self, path: &str, message: &str) -> Value {
+        json!({ "file": self.path.display().to_string(), "line": null, "column": null, "path": path, "message": message, "help": null })
+    }
+}
+
+fn problem_json(problem: &Problem, texts: &SourceTexts) -> Value {
+    let (file, bytes) = texts.source_of_problem(problem);
+    let (line, column) = problem.span.as_ref().map(|span| line_column(bytes, span.start)).unzip();
+    let path = &problem.path;
+    // A problem's message normally starts with its key path. Omit that here, because the path has its own JSON field.
+    let message = Problem { path: String::new(), ..problem.clone() }.to_string();
+    json!({ "file": file, "line": line, "column": column, "path": path, "message": message, "help": problem.help })
+}

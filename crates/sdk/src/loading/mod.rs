@@ -1,0 +1,15 @@
+//! Turns the scenarios, tables and results that a command names into plans.
+
+mod comparison;
+mod input;
+pub(crate) mod programs;
+pub(crate) mod scenario_file;
+mod stored_run;
+pub(crate) mod subject;
+pub(crate) mod table_plan;
+pub(crate) mod tables;
+
+pub(crate) use input::{Generated, ScenarioInput};
+pub(crate) use programs::Permission;
+pub(crate) use scenario_file::Loader;
+pub(crate) use stored_run::RunResult;

@@ -1,0 +1,150 @@
+//! What every command must do for a scenario whose nodes are real programs: ask for permission, find the program's files, fall back
+//! to real time, and confirm that a failure repeats.
+
+use crate::files::protect_input;
+use crate::terminal::{CliError, json_text, warn_once};
+use quorate_engine::Time;
+use quorate_engine::outcome::{Digest, Outcome};
+use quorate_engine::trace::TraceSelection;
+use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME};
+use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::registry::Registry;
+use quorate_lab::plan::Plan;
+use quorate_lab::run::{simulate, trace_seed};
+use quorate_program::{PROTOCOLS, YIELDS, check_supervisor, files_of_tests, locate, log_to_stderr};
+use quorate_trace::divergence::first_difference;
+use std::path::{Component, Path, PathBuf};
+
+/// What a command may do with programs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Permission {
+    Missing,
+    /// The command runs no scenario, so it needs neither permission nor the program.
+    Unneeded,
+    Granted,
+}
+
+impl Permission {
+    /// The flag that suggested commands need, if this command had it.
+    pub(crate) fn flag(self) -> Option<String> {
+        (self == Permission::Granted).then(|| "--allow-programs".to_string())
+    }
+}
+
+/// Adds the protocol `program`, unless the user has a protocol of that name.
+pub(crate) fn register(registry: Registry) -> Registry {
+    if registry.find(PROTOCOLS[0].name).is_some() { registry } else { registry.and(&PROTOCOLS) }
+}
+
+/// Makes the plan's `folder` relative to the working directory instead of `base`, and checks that the program can start. The error
+/// concerns the option `command`.
+pub(crate) fn prepare(plan: &mut Plan, base: &Path, permission: Permission) -> Result<(), String> {
+    match permission {
+        Permission::Unneeded => return Ok(()),
+        Permission::Granted => {}
+        Permission::Missing => return Err("this scenario starts a program; if you trust it, pass --allow-programs".to_string()),
+    }
+    let folder: PathBuf = base.join(plan.options.text(FOLDER)).components().filter(|part| *part != Component::CurDir).collect();
+    let command = plan.options.words(COMMAND);
+    command.first().map(|name| locate(name, &folder)).transpose()?;
+    let lists =
+        plan.options.iter_all().filter_map(|(_, value)| if let OptionValue::Words(words) = value { Some(words) } else { None });
+    let mut files: Vec<PathBuf> = lists.flatten().map(|word| folder.join(word)).filter(|path| path.is_file()).collect();
+    files.extend(files_of_tests(&plan.options, &folder));
+    files.iter().try_for_each(|file| protect_input(file)).map_err(|error| error.reason().to_string())?;
+    plan.options.set_value(FOLDER, OptionValue::Text(folder_text(&folder)));
+    if !plan.options.flag(REAL_TIME)
+        && let Err(reason) = check_supervisor()
+    {
+        warn_once(&[format!("warning: {reason}, so the program runs in real time, and the run will not repeat")]);
+        plan.options.set(REAL_TIME, Value::Flag(true));
+    }
+    Ok(())
+}
+
+/// The canonical path of a folder that need not exist yet.
+fn resolve(folder: &Path) -> Option<PathBuf> {
+    let folder = std::path::absolute(folder).ok()?;
+    folder.canonicalize().ok().or_else(|| Some(resolve(folder.parent()?)?.join(folder.file_name()?)))
+}
+
+fn folder_text(folder: &Path) -> String {
+    if folder.as_os_str().is_empty() { ".".to_string() } else { folder.to_string_lossy().into_owned() }
+}
+
+/// The folder from which a stored file finds its program. For a device, that is the working directory.
+pub(crate) fn folder_of(file: &Path) -> &Path {
+    file.parent().filter(|parent| !parent.as_os_str().is_empty() && !file.starts_with("/dev")).unwrap_or(Path::new("."))
+}
+
+/// The option `folder` for a copy of the plan that is stored as `file`. `None` for other protocols.
+pub(crate) fn folder_seen_from(plan: &Plan, file: &Path) -> Option<String> {
+    let folder =
+        PathBuf::from(plan.is_hosted().then(|| plan.options.text(FOLDER)).filter(|folder| Path::new(folder).is_relative())?);
+    let (folder, base) = (folder.canonicalize().ok()?, resolve(folder_of(file))?);
+    let shared = folder.components().zip(base.components()).take_while(|(one, other)| one == other).count();
+    let upwards = base.components().skip(shared).map(|_| Component::ParentDir);
+    Some(folder_text(&upwards.chain(folder.components().skip(shared)).collect::<PathBuf>()))
+}
+
+/// The JSON report as the result folder `out` stores it: its scenario finds the program from there.
+pub(crate) fn stored_report(plan: &Plan, document: &str, out: Option<&Path>) -> String {
+    let Some(folder) = out.and_then(|out| folder_seen_from(plan, &out.join("report.json"))) else { return document.to_string() };
+    let mut report: serde_json::Value = serde_json::from_str(document).expect("a report is JSON");
+    report["scenario"]["protocol"][plan.protocol.name][FOLDER] = folder.into();
+    json_text(&report)
+}
+
+fn is_real_time(plan: &Plan) -> bool {
+    plan.is_hosted() && plan.options.flag(REAL_TIME)
+}
+
+/// Fails if the plan runs in real time. `user` is the command or flag that runs a seed more than once.
+pub(crate) fn require_repetition(plan: &Plan, user: &str) -> Result<(), CliError> {
+    match is_real_time(plan) {
+        true => Err(CliError::Input(format!(
+            "{user} needs runs that repeat, and those in real time do not; use Linux on x86-64, without --real-time or real-time = true"
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// Whether commands that run a seed again can be suggested.
+pub(crate) fn repeats(plan: &Plan) -> bool {
+    !is_real_time(plan)
+}
+
+/// Runs a program's failing seed again. If the digest differs, says so, with the first difference that further runs show.
+pub(crate) fn confirm_failure(plan: &Plan, seed: u64, digest: Digest) -> Option<String> {
+    const ATTEMPTS: usize = 3;
+    if !plan.is_hosted() || is_real_time(plan) {
+        return None;
+    }
+    log_to_stderr(&[]);
+    // Real processor time decides when an endless loop is cut off.
+    let is_stuck = |outcome: &Outcome| outcome.violations.iter().any(|violation| violation.broken.property == YIELDS.name);
+    if simulate(plan, seed).is_ok_and(|outcome| outcome.digest == digest || is_stuck(&outcome)) {
+        return None;
+    }
+    let difference = (0..ATTEMPTS).find_map(|_| describe_difference(plan, seed));
+    let difference = difference.unwrap_or_else(|| format!("{} further runs did not differ in pairs", 2 * ATTEMPTS));
+    Some(format!("the program does not repeat: seed {seed} gave another run the second time. {difference}. {REMEDY}"))
+}
+
+pub(crate) const REMEDY: &str =
+    "Look for what a seed cannot decide: files outside the node's folder, the path of that folder, or the instruction RDRAND";
+
+/// Traces the seed twice, and describes the first event that differs.
+pub(crate) fn describe_difference(plan: &Plan, seed: u64) -> Option<String> {
+    let mut from = Time::ZERO;
+    loop {
+        let selection = TraceSelection { from, ..TraceSelection::default() };
+        let [first, second] = [(), ()].map(|()| trace_seed(plan, seed, selection.clone()).ok().map(|(_, trace)| trace));
+        let (first, second) = first.zip(second)?;
+        if let Some((at, difference)) = first_difference(&first, &second) {
+            return Some(format!("The first difference is at {at}: {difference}"));
+        }
+        // The trace was truncated at its size limit. Continue from its last event.
+        from = first.events.last().filter(|last| first.omitted_events > 0 && last.at > from)?.at;
+    }
+}

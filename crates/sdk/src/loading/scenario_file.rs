@@ -1,0 +1,275 @@
+//! Loads a scenario file and the files that it references, enforcing size limits.
+
+use super::programs::{self, Permission};
+use crate::built_in::library;
+use crate::files::protect_input;
+use crate::resources::memory;
+use crate::terminal::{CliError, SourceTexts, classify_failure, program, warn_once};
+use flate2::read::MultiGzDecoder;
+use quorate_harness::hosted;
+use quorate_harness::registry::Registry;
+use quorate_lab::plan::Plan;
+use quorate_lab::run::{RunFailure, check_with_protocol};
+use quorate_lab::text::{
+    self, Files, INCLUDED_BYTES_MAX, Override, PathBase, RequiredFile, SOURCE_BYTES_MAX, Source, TRACE_BYTES_MAX,
+};
+use std::fs::File;
+use std::io::{self, ErrorKind, Read};
+use std::path::{Path, PathBuf};
+
+/// What a command needs to load scenarios.
+#[derive(Clone)]
+pub(crate) struct Loader {
+    pub(crate) registry: Registry,
+    pub(crate) permission: Permission,
+}
+
+impl SourceTexts {
+    /// Reads a scenario or table. `-` is standard input.
+    pub(crate) fn read(path: &Path) -> Result<SourceTexts, CliError> {
+        Ok(SourceTexts { name: path.display().to_string(), bytes: read(path)?, files: Files::default() })
+    }
+
+    /// Treats the file like an included one: decompresses it, and converts its encoding and line ends.
+    pub(crate) fn decode_data_file(self) -> Result<SourceTexts, CliError> {
+        let bytes = match self.bytes {
+            bytes if bytes.len() > SOURCE_BYTES_MAX => {
+                Err(format!("the file is larger than the limit of {} MiB", SOURCE_BYTES_MAX >> 20))
+            }
+            bytes if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes, INCLUDED_BYTES_MAX),
+            bytes => Ok(bytes),
+        };
+        let bytes = bytes.map_err(|reason| CliError::Input(format!("cannot read {}: {reason}", self.name)))?;
+        Ok(SourceTexts { bytes: quorate_check::decode::decode(&bytes), ..self })
+    }
+
+    /// Wraps a text that this program generated.
+    pub(crate) fn generated(name: &str, text: String) -> SourceTexts {
+        SourceTexts { name: name.to_string(), bytes: text.into_bytes(), files: Files::default() }
+    }
+
+    /// Supplies the files that the scenario references, instead of reading them.
+    pub(crate) fn with_files(self, files: Files) -> SourceTexts {
+        SourceTexts { files, ..self }
+    }
+
+    /// The decoded content of a referenced file, or `None` if it could not be read.
+    pub(crate) fn included(&self, file: &RequiredFile) -> Option<&[u8]> {
+        self.files.content(file)
+    }
+
+    /// Attaches the source location of the offending key to a protocol's validation error. Returns `None` if no single key is at
+    /// fault.
+    pub(super) fn locate(self, overrides: &[Override], failure: &RunFailure) -> Option<CliError> {
+        let errors = text::locate_error(&self.source(), overrides, &failure.path, &failure.message)?;
+        Some(CliError::InvalidFile(errors, Box::new(self)))
+    }
+}
+
+/// Parses the `--set` flags.
+pub(crate) fn overrides(sets: &[String]) -> Result<Vec<Override>, CliError> {
+    let parse_override = |set: &String| {
+        Override::parse(set)
+            .ok_or_else(|| CliError::Input(format!("--set {set}: write --set KEY=VALUE, such as --set network.loss=0.05")))
+    };
+    sets.iter().map(parse_override).collect()
+}
+
+/// Reads the files that a scenario references, then parses the scenario. Paths in the scenario are relative to the folder of
+/// `path`. A path given in an override is relative to the folder that `override_folder` returns for that path.
+pub(crate) fn parse_with_files<'p>(
+    loader: &Loader,
+    texts: SourceTexts,
+    path: &'p Path,
+    overrides: &[Override],
+    override_folder: impl Fn(&str) -> &'p Path,
+) -> Result<Plan, CliError> {
+    parse(loader, read_files(texts, path, overrides, &override_folder)?, path, overrides, override_folder)
+}
+
+pub(super) fn read_files<'p>(
+    mut texts: SourceTexts,
+    path: &'p Path,
+    overrides: &[Override],
+    override_folder: impl Fn(&str) -> &'p Path,
+) -> Result<SourceTexts, CliError> {
+    let required_files = match text::required_files(&texts.source(), overrides) {
+        Ok(required_files) => required_files,
+        Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
+    };
+    let traces = if required_files.is_empty() { Vec::new() } else { text::required_traces(&texts.source(), overrides) };
+    for file in required_files {
+        let folder = match file.base {
+            PathBase::Scenario => path.parent().unwrap_or(Path::new("")),
+            PathBase::Working => override_folder(&file.path),
+        };
+        let bytes_max = if traces.contains(&file) { TRACE_BYTES_MAX } else { INCLUDED_BYTES_MAX };
+        read_included_file(&mut texts.files, file, folder, bytes_max);
+    }
+    Ok(texts)
+}
+
+/// Reads the files that a scenario within a report refers to, which only long traces are. Their paths are those of the command line.
+pub(crate) fn files_of_report(source: &Source<'_>) -> Files {
+    let mut files = Files::default();
+    for file in text::required_traces(source, &[]) {
+        read_included_file(&mut files, file, Path::new(""), TRACE_BYTES_MAX);
+    }
+    files
+}
+
+/// Like [`parse_with_files`], but reads no file: `texts` has them. The folders serve only to find a program.
+pub(crate) fn parse<'p>(
+    loader: &Loader,
+    texts: SourceTexts,
+    path: &'p Path,
+    overrides: &[Override],
+    override_folder: impl Fn(&str) -> &'p Path,
+) -> Result<Plan, CliError> {
+    let mut plan = match parse_and_warn(&loader.registry, &texts, overrides) {
+        Ok(plan) => plan,
+        Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
+    };
+    if plan.is_hosted() {
+        let key_of = |option: &str| format!("protocol.{}.{option}", plan.protocol.name);
+        let (command_key, folder_key) = (key_of(hosted::COMMAND), key_of(hosted::FOLDER));
+        let base = match overrides.iter().rfind(|set| [&command_key, &folder_key].iter().any(|key| set.key.trim() == *key)) {
+            Some(set) => override_folder(&set.value),
+            None => path.parent().unwrap_or(Path::new("")),
+        };
+        if let Err(message) = programs::prepare(&mut plan, base, loader.permission) {
+            let failure = RunFailure { path: command_key, message, is_panic: false };
+            return Err(texts.locate(overrides, &failure).unwrap_or(CliError::Input(failure.message)));
+        }
+    }
+    memory::check_nodes(&loader.registry, &plan)?;
+    Ok(plan)
+}
+
+fn parse_and_warn(registry: &Registry, texts: &SourceTexts, overrides: &[Override]) -> Result<Plan, text::Errors> {
+    let (plan, warnings) = text::parse_with_warnings(registry, &texts.source(), overrides, &texts.files)?;
+    warn_once(&warnings);
+    Ok(plan)
+}
+
+/// Like [`parse_with_files`], but also lets the protocol check its options.
+pub(crate) fn parse_and_check<'p>(
+    loader: &Loader,
+    texts: SourceTexts,
+    path: &'p Path,
+    overrides: &[Override],
+    override_folder: impl Fn(&str) -> &'p Path,
+) -> Result<Plan, CliError> {
+    let plan = parse_with_files(loader, texts.clone(), path, overrides, override_folder)?;
+    match check_with_protocol(&plan) {
+        Ok(()) => Ok(plan),
+        Err(failure) => {
+            let unlocated = classify_failure(&failure, format!("{}: {failure}", texts.name));
+            Err(texts.locate(overrides, &failure).unwrap_or(unlocated))
+        }
+    }
+}
+
+pub(crate) fn read(path: &Path) -> Result<Vec<u8>, CliError> {
+    protect_input(path)?;
+    if path == Path::new("-") {
+        let mut bytes = Vec::new();
+        let read = io::stdin().lock().take(SOURCE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes);
+        return read.map(|_| bytes).map_err(|error| CliError::System(format!("cannot read standard input: {error}")));
+    }
+    read_up_to(path, SOURCE_BYTES_MAX).map_err(|error| {
+        let suggestion = suggest_name(&error, path, library::scenarios());
+        let reason = match error.kind() == ErrorKind::NotFound && path.extension().is_none() {
+            true => describe_unknown_name(&path.to_string_lossy(), &suggestion),
+            false => format!("{error}{suggestion}"),
+        };
+        CliError::System(format!("cannot read {}: {reason}", path.display()))
+    })
+}
+
+/// Explains a name that looks like that of a built-in scenario, and is none.
+fn describe_unknown_name(name: &str, suggestion: &str) -> String {
+    let (unknown, program) = ("there is no such file or built-in scenario", program());
+    let mut protocols = crate::built_in::bundle::get().families.iter().flat_map(|family| family.protocols);
+    if library::tables().any(|table| table.file_stem().is_some_and(|stem| stem == name)) {
+        format!("{unknown}, but a table; use {program} table {name}")
+    } else if protocols.any(|protocol| protocol.name == name) {
+        format!("{unknown}, but a protocol; {program} describe {name} lists its scenarios")
+    } else if suggestion.is_empty() {
+        format!("{unknown}; {program} list scenarios names them")
+    } else {
+        format!("{unknown}{suggestion}")
+    }
+}
+
+/// Reads a referenced file, relative to `folder`, into `files`. Read errors are stored too, so that the parser can report them at
+/// the reference.
+fn read_included_file(files: &mut Files, file: RequiredFile, folder: &Path, bytes_max: usize) {
+    let path = library::join(folder, &file.path);
+    let protected = protect_input(&path).map_err(|error| io::Error::other(error.reason()));
+    let bytes = match protected.and_then(|()| read_up_to(&path, bytes_max)) {
+        Ok(bytes) if bytes.len() > bytes_max => {
+            Err(format!("the file is larger than {} MiB, the limit for included files", bytes_max >> 20))
+        }
+        Ok(bytes) if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes, bytes_max),
+        Ok(bytes) => Ok(bytes),
+        Err(error) => Err(format!("{error}{}", suggest_name(&error, &path, std::iter::empty()))),
+    };
+    files.add(file, path.display().to_string(), bytes);
+}
+
+/// The first bytes of a gzip file.
+pub(crate) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+
+/// Decompresses a gzip file, up to the size limit.
+fn decompress(bytes: &[u8], bytes_max: usize) -> Result<Vec<u8>, String> {
+    let mut contents = Vec::new();
+    let read = MultiGzDecoder::new(bytes).take(bytes_max as u64 + 1).read_to_end(&mut contents);
+    match read {
+        Ok(_) if contents.len() > bytes_max => {
+            Err(format!("the decompressed file is larger than {} MiB, the limit for included files", bytes_max >> 20))
+        }
+        Ok(_) => Ok(contents),
+        Err(error) => Err(format!("the file looks like gzip, but cannot be decompressed: {error}")),
+    }
+}
+
+/// Reads at most one byte more than allowed, which is enough to detect a file that is too long.
+pub(crate) fn read_up_to(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
+    if let Some(built_in) = library::read(path) {
+        return built_in.map(<[u8]>::to_vec).map_err(io::Error::other);
+    }
+    let file = File::open(path)?;
+    if file.metadata()?.is_dir() {
+        return Err(io::Error::other("it is a directory; name a file instead"));
+    }
+    let mut bytes = Vec::new();
+    file.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// If the file does not exist, suggests a similarly named file in the same folder or a built-in scenario.
+fn suggest_name(error: &io::Error, path: &Path, built_in: impl Iterator<Item = PathBuf>) -> String {
+    if error.kind() != ErrorKind::NotFound {
+        return String::new();
+    }
+    let folder = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let file_name = path.file_name().unwrap_or_default().to_string_lossy();
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let files = entries.map(|entry| {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        (strsim::jaro_winkler(&file_name, &name), folder.join(name).display().to_string())
+    });
+    let scenarios = built_in.map(|path| library::display_name(&path));
+    let scenarios = scenarios.map(|name| (strsim::jaro_winkler(&path.to_string_lossy(), &name), name));
+    // The examples of the help name built-in scenarios, which have no extension.
+    let note = if path.extension().is_none() { crate::built_in::features::missing_library_note() } else { String::new() };
+    did_you_mean(files.chain(scenarios), 0.8) + &note
+}
+
+/// Suggests the name with the highest score, if one exceeds `score_min`.
+pub(crate) fn did_you_mean(candidates: impl Iterator<Item = (f64, String)>, score_min: f64) -> String {
+    let similar = candidates.filter(|(score, _)| *score > score_min);
+    let best = similar.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cmp(&a.1)));
+    best.map_or(String::new(), |(_, name)| format!("; did you mean {name}?"))
+}

@@ -1,0 +1,80 @@
+//! Reads a result of `quorate run --out`, so that its runs can be repeated.
+
+use super::scenario_file::Loader;
+use crate::files::protect_input;
+use crate::terminal::CliError;
+use quorate_engine::outcome::Digest;
+use quorate_lab::plan::Plan;
+use quorate_lab::run::RunFailure;
+use quorate_lab::text::{Source, parse_with};
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+
+/// A result of `quorate run --out`, whose runs can be repeated.
+pub(crate) struct RunResult {
+    path: PathBuf,
+    pub(crate) plan: Plan,
+    pub(crate) first_seed: u64,
+    /// Number of seeds; `None` for the result of a single run.
+    pub(crate) seeds: Option<u64>,
+    digest: String,
+    /// The commit of quorate that wrote the result, if known.
+    commit: Option<String>,
+}
+
+const RERUN_HINT: &str = "run the scenario again with --out";
+
+impl RunResult {
+    /// Reads a JSON report of `quorate run`.
+    pub(crate) fn read(loader: &Loader, path: &Path) -> Result<RunResult, CliError> {
+        protect_input(path)?;
+        let bytes = std::fs::read(path).map_err(|error| CliError::io("read", path, &error))?;
+        let input_error = |problem: &str| CliError::Input(format!("{}: {problem}", path.display()));
+        let report: Value =
+            serde_json::from_slice(&bytes).map_err(|error| input_error(&format!("the file is damaged: {error}")))?;
+        let first_seed = report["seed"].as_u64().or(report["first_seed"].as_u64());
+        let (Some(first_seed), Some(digest), true) = (first_seed, report["digest"].as_str(), report["scenario"].is_object())
+        else {
+            return Err(input_error("not a report of quorate run: seed, digest or scenario is missing"));
+        };
+        let text = report["scenario"].to_string();
+        let source = Source { name: path.display().to_string(), bytes: text.as_bytes() };
+        let mut plan = parse_with(&loader.registry, &source, &[], &crate::loading::scenario_file::files_of_report(&source))
+            .map_err(|_| input_error(&format!("this version of quorate cannot parse the stored scenario; {RERUN_HINT}")))?;
+        if plan.is_hosted() {
+            crate::loading::programs::prepare(&mut plan, path.parent().unwrap_or(Path::new("")), loader.permission)
+                .map_err(|problem| input_error(&problem))?;
+        }
+        Ok(RunResult {
+            path: path.to_path_buf(),
+            plan,
+            first_seed,
+            seeds: report["seeds"].as_u64(),
+            digest: digest.to_string(),
+            commit: report["commit"].as_str().map(str::to_string),
+        })
+    }
+
+    /// Builds an error about this result, with a hint to run the scenario again.
+    fn error(&self, problem: &str) -> CliError {
+        CliError::Input(format!("{}: {problem}; {RERUN_HINT}", self.path.display()))
+    }
+
+    pub(crate) fn run_error(&self, seed: u64, failure: &RunFailure) -> CliError {
+        self.error(&format!("seed {seed}: {failure}"))
+    }
+
+    /// Compares the digest of the repeated runs with the stored one.
+    pub(crate) fn check_digest(&self, digest: Digest) -> Result<(), CliError> {
+        if digest.to_string() == self.digest {
+            return Ok(());
+        }
+        if self.plan.is_hosted() {
+            return Err(self.error("the runs now have different digests: the program has changed, or does not repeat"));
+        }
+        let commit_text = self.commit.as_ref().map_or(String::new(), |commit| format!(" ({commit})"));
+        Err(self.error(&format!(
+            "the runs now have different digests, because another version of quorate{commit_text} wrote the result"
+        )))
+    }
+}

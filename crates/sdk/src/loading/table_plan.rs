@@ -1,0 +1,81 @@
+//! Loads a table with all its scenarios.
+
+use super::scenario_file::{self, Loader};
+use super::{comparison, tables};
+use crate::built_in::library;
+use crate::resources::parallel::check_job_count;
+use crate::terminal::{CliError, SourceTexts};
+use quorate_lab::plan::Plan;
+use quorate_lab::table::{SelectedCell, Table, TablePlan, TableScenario};
+use quorate_lab::text::Errors;
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+
+/// The plan of a table, with what its searches need to load their scenarios again.
+pub(crate) struct LoadedTable {
+    plan: TablePlan,
+    pub(crate) loader: Loader,
+    pub(crate) folder: PathBuf,
+}
+
+impl Deref for LoadedTable {
+    type Target = TablePlan;
+
+    fn deref(&self) -> &TablePlan {
+        &self.plan
+    }
+}
+
+/// Reads a table and its scenarios, and applies `--set` and `--seeds`.
+pub(crate) fn load_plan(loader: &Loader, path: &Path, sets: &[String], seeds: Option<u32>) -> Result<LoadedTable, CliError> {
+    let (table, texts) = tables::load(path)?;
+    plan_table(loader, path, table, &texts, sets, seeds)
+}
+
+/// Loads the scenarios of a table. `texts` is the source of the table, and `path` is its file.
+pub(crate) fn plan_table(
+    loader: &Loader,
+    path: &Path,
+    mut table: Table,
+    texts: &SourceTexts,
+    sets: &[String],
+    seeds: Option<u32>,
+) -> Result<LoadedTable, CliError> {
+    let overrides = scenario_file::overrides(sets)?;
+    let folder = path.parent().unwrap_or(Path::new(""));
+    comparison::read_files(&mut table, texts, folder, &overrides)?;
+    let invalid_table = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
+    let scenarios = table.scenarios(&loader.registry, &overrides, seeds).map_err(&invalid_table)?;
+    check_job_count(scenarios.as_slice().iter().map(|scenario| u64::from(scenario.seeds)).sum(), "runs")?;
+    let plans = scenarios
+        .as_slice()
+        .iter()
+        .map(|scenario| load_scenario(loader, scenario, folder, &invalid_table))
+        .collect::<Result<Vec<_>, _>>()?;
+    Ok(LoadedTable { plan: scenarios.plan(plans).map_err(invalid_table)?, loader: loader.clone(), folder: folder.to_path_buf() })
+}
+
+/// Loads one scenario of the table. Errors caused by the table's overrides are reported at their position in the table file.
+fn load_scenario(
+    loader: &Loader,
+    scenario: &TableScenario,
+    folder: &Path,
+    invalid_table: &impl Fn(Errors) -> CliError,
+) -> Result<Plan, CliError> {
+    let path = library::join(folder, &scenario.path);
+    let texts = SourceTexts::read(&path).map_err(|error| invalid_table(scenario.unreadable_error(&error.reason())))?;
+    // Files named by the table are relative to the table.
+    let override_folder = |path: &str| if scenario.sets_path(path) { folder } else { Path::new("") };
+    let plan = scenario_file::parse_and_check(loader, texts, &path, &scenario.overrides, override_folder);
+    plan.map_err(|error| match error {
+        CliError::InvalidFile(errors, texts) => match scenario.errors_in_table(&errors) {
+            Some(errors) => invalid_table(errors),
+            None => CliError::InvalidFile(errors, texts),
+        },
+        error => error,
+    })
+}
+
+pub(crate) fn select_cell(table: &TablePlan, text: &str) -> Result<SelectedCell, CliError> {
+    table.select_cell(text).map_err(|message| CliError::Input(format!("--cell: {message}")))
+}

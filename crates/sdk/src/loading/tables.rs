@@ -1,0 +1,138 @@
+//! Resolves table names. A name refers to a file in the nearest `scenarios/tables` folder, searching upwards from the working
+//! directory, and otherwise to a built-in table. A path refers to the file itself.
+
+use super::scenario_file::did_you_mean;
+use crate::built_in::features::missing_library_note;
+use crate::built_in::library;
+use crate::terminal::{CliError, Format, SourceTexts, Status, append_rows, append_wrapped, print_as, program};
+use quorate_engine::collections::ChunkMap;
+use quorate_lab::table::{Comparison, Table, parse};
+use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
+
+pub(crate) struct TableFile {
+    pub(crate) path: PathBuf,
+    pub(crate) table: Table,
+}
+
+/// Finds the nearest `scenarios/tables` folder, in the working directory or one of its ancestors.
+fn find_folder() -> Option<PathBuf> {
+    let working_folder = std::env::current_dir().ok()?;
+    let found = working_folder.ancestors().map(|parent| parent.join("scenarios/tables")).find(|folder| folder.is_dir())?;
+    // A relative path is shorter and the same on every machine.
+    Some(found.strip_prefix(&working_folder).map(Path::to_path_buf).unwrap_or(found))
+}
+
+/// All tables by name. Tables in the folder take precedence over built-in ones.
+pub(crate) fn files_by_name() -> Result<ChunkMap<String, PathBuf>, CliError> {
+    let mut files: Vec<PathBuf> = library::tables().collect();
+    if let Some(folder) = find_folder() {
+        let entries = std::fs::read_dir(&folder).map_err(|error| CliError::io("read", &folder, &error))?;
+        let paths = entries.flatten().map(|entry| entry.path());
+        files.extend(paths.filter(|path| path.extension().is_some_and(|extension| extension == "toml")));
+    }
+    Ok(files.into_iter().filter_map(|path| Some((path.file_stem()?.to_str()?.to_string(), path))).collect())
+}
+
+/// Loads all tables, sorted by name. Fails if any of them is invalid.
+pub(crate) fn load_all() -> Result<Vec<TableFile>, CliError> {
+    let load = |path: PathBuf| load(&path).map(|(table, _)| TableFile { path, table });
+    files_by_name()?.into_values().map(load).collect()
+}
+
+/// The table of this name, if it exists and is valid.
+pub(crate) fn find_by_name(name: &str) -> Option<TableFile> {
+    let path = files_by_name().ok()?.remove(name)?;
+    load(&path).ok().map(|(table, _)| TableFile { path, table })
+}
+
+/// Resolves a name or path from the command line.
+pub(crate) fn resolve(table: &Path) -> Result<PathBuf, CliError> {
+    let name = table.to_string_lossy();
+    let is_path = name.contains(['/', '\\', '.']) || name == "-" || table.exists();
+    if is_path {
+        return Ok(library::resolve(table.to_path_buf()));
+    }
+    let mut files = files_by_name()?;
+    files.remove(&*name).ok_or_else(|| unknown_table(&name, files.keys()))
+}
+
+fn unknown_table<'n>(name: &str, known: impl Iterator<Item = &'n String>) -> CliError {
+    let suggestion = did_you_mean(known.map(|known| (strsim::jaro_winkler(name, known), known.clone())), 0.7);
+    CliError::Input(format!("unknown table {name:?}{suggestion}\n{} table lists all tables{}", program(), missing_library_note()))
+}
+
+pub(crate) fn load(path: &Path) -> Result<(Table, SourceTexts), CliError> {
+    let texts = SourceTexts::read(path)?;
+    match parse(&texts.source()) {
+        Ok(table) => Ok((table, texts)),
+        Err(errors) => Err(CliError::InvalidFile(errors, Box::new(texts))),
+    }
+}
+
+impl TableFile {
+    pub(crate) fn to_json(&self) -> Value {
+        let rows = self.table.rows.iter().map(|row| row.name.as_str());
+        let bugs = self.table.bugs.iter().map(|bug| bug.name.as_str());
+        let comparison = self.table.comparison.iter();
+        let quantities = comparison.clone().flat_map(|comparison| comparison.columns().map(|(name, _)| name));
+        json!({
+            "name": self.table.name,
+            "summary": self.table.summary,
+            "question": self.table.question,
+            "source": self.table.source,
+            "file": self.path.display().to_string(),
+            "columns": self.table.columns.iter().map(|column| column.name.as_str()).chain(quantities).collect::<Vec<_>>(),
+            "rows": rows.chain(bugs).chain(comparison.flat_map(Comparison::row_names)).collect::<Vec<_>>(),
+        })
+    }
+}
+
+pub(crate) fn list(format: Format) -> Result<Status, CliError> {
+    let tables = load_all()?;
+    if tables.is_empty() {
+        crate::terminal::print_to_stderr(&format!("no tables{}\n", missing_library_note()));
+    }
+    let text = || {
+        let mut text = String::new();
+        append_rows(&mut text, 0, &tables.iter().map(|entry| (&entry.table.name, &entry.table.summary)).collect::<Vec<_>>());
+        if let Some(first) = tables.iter().find(|entry| entry.table.name == "costs").or(tables.first()) {
+            text.push('\n');
+            append_wrapped(
+                &mut text,
+                "",
+                &format!("To run one: {0} table NAME. Start with: {0} table {1}", program(), first.table.name),
+            );
+        }
+        text
+    };
+    print_as(format, text, || tables.iter().map(TableFile::to_json).collect::<Vec<Value>>().into())
+}
+
+/// Formats the description of a table for `quorate describe`.
+pub(crate) fn page(entry: &TableFile) -> String {
+    let table = &entry.table;
+    let mut text = format!("{}: a table\n", table.name);
+    append_wrapped(&mut text, "  ", &table.summary);
+    let file = entry.path.display().to_string();
+    let mut details = vec![("source", table.source.as_str()), ("file", &file)];
+    details.extend(table.question.as_deref().map(|question| ("question", question)));
+    details.extend(table.note.as_deref().map(|note| ("note", note)));
+    append_rows(&mut text, 2, &details);
+    if let Some(comparison) = &table.comparison {
+        text.push_str("\nMechanisms\n");
+        append_wrapped(&mut text, "  ", &comparison.row_names().collect::<Vec<_>>().join("; "));
+        text.push_str("\nQuantities\n");
+        append_rows(&mut text, 2, &comparison.columns().collect::<Vec<_>>());
+    } else if table.bugs.is_empty() {
+        text.push_str("\nRows\n");
+        append_rows(&mut text, 2, &table.rows.iter().map(|row| (row.measure(), &row.name)).collect::<Vec<_>>());
+        text.push_str("\nColumns\n");
+        table.columns.iter().for_each(|column| append_wrapped(&mut text, "  ", &column.name));
+    } else {
+        text.push_str("\nBugs\n");
+        append_rows(&mut text, 2, &table.bugs.iter().map(|bug| (&bug.name, &bug.source)).collect::<Vec<_>>());
+    }
+    text.push_str(&format!("\nTo run it: {} table {}\n", program(), table.name));
+    text
+}

@@ -1,0 +1,155 @@
+//! Lists the outputs of each command, and checks them before the command starts.
+
+use crate::files::reservation::{release_all, reserve};
+use crate::files::target::Target;
+use crate::files::{beginning, diagram_beside, probe_folder, refuse_foreign, result_folder};
+use crate::flags::{Command, HistoryCommand};
+use crate::terminal::CliError;
+use quorate_lab::text::SOURCE_BYTES_MAX;
+use serde_json::Value;
+use std::fs::OpenOptions;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Folder,
+    Scenario,
+    /// HTML, SVG or XML.
+    Markup,
+    /// Any other text.
+    Data,
+}
+
+/// The flags that name outputs. A folder precedes the files, because they may lie in it.
+fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
+    use Kind::{Data, Folder, Markup, Scenario};
+    match command {
+        Command::Run(flags) => vec![("--out", flags.out.as_ref(), Folder), ("--record", flags.record.as_ref(), Scenario)],
+        Command::Check(flags) => vec![
+            ("--report", flags.report.as_ref(), Folder),
+            ("--junit", flags.junit.as_ref(), Markup),
+            ("--summary", flags.summary.as_ref(), Data),
+        ],
+        Command::Test(flags) => vec![("--out", flags.out.as_ref(), Folder), ("--junit", flags.junit.as_ref(), Markup)],
+        Command::Report(flags) => vec![("--out", Some(&flags.out), Markup)],
+        Command::Trace(flags) => vec![("--out", flags.out.as_ref(), Data)],
+        Command::Certify(flags) => vec![("--out", Some(&flags.out), Data), ("--events", flags.events.as_ref(), Data)],
+        Command::Verify(flags) => vec![("--out", flags.out.as_ref(), Data), ("--events", flags.events.as_ref(), Data)],
+        Command::Shrink(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
+        Command::Explore(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
+        Command::Why(flags) => vec![("--plot", flags.plot.as_ref(), Markup)],
+        Command::Sweep(flags) => vec![("--out", flags.missing.is_none().then_some(&flags.out), Folder)],
+        Command::Plot(flags) => vec![("--out", flags.out.as_ref(), Markup), ("--data", flags.data.as_ref(), Data)],
+        Command::Table(flags) => vec![("--plot", flags.plot.as_ref(), Markup)],
+        Command::New(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
+        Command::History { command: HistoryCommand::Check(flags) } => vec![("--html", flags.html.as_ref(), Markup)],
+        Command::History { command: HistoryCommand::Convert(flags) } => vec![("--out", flags.out.as_ref(), Data)],
+        Command::Replay(_)
+        | Command::Merge(_)
+        | Command::Search(_)
+        | Command::Diff(_)
+        | Command::Advise(_)
+        | Command::Validate(_)
+        | Command::Show(_)
+        | Command::Describe(_)
+        | Command::List(_)
+        | Command::Bench(_)
+        | Command::Schema(_)
+        | Command::Completions { .. }
+        | Command::Man => Vec::new(),
+    }
+}
+
+/// Checks that every output of the command can be written without harm, and reserves its path. Creates nothing.
+pub(crate) fn reserve_outputs(command: &Command) -> Result<(), CliError> {
+    release_all();
+    reserve("standard output".to_string(), Path::new("/dev/stdout"))?;
+    let mut planned_folder = None;
+    for (flag, path, kind) in outputs(command) {
+        let Some(path) = path else { continue };
+        let label = format!("{flag} {}", path.display());
+        let action = if kind == Kind::Folder { "create the folder" } else { "write" };
+        let io_error = |error| CliError::io(action, path, &error);
+        match (Target::of(path).map_err(io_error)?, kind) {
+            (Target::Stored(folder), Kind::Folder) => {
+                check_folder(&folder).map_err(io_error)?;
+                planned_folder = Some(folder);
+            }
+            (_, Kind::Folder) => return Err(io_error(ErrorKind::NotADirectory.into())),
+            (Target::Stored(file), _) => {
+                check_file(path, &file, planned_folder.as_deref()).map_err(io_error)?;
+                let is_run = matches!(command, Command::Run(_) | Command::Test(_));
+                refuse_part_of_result(&label, &file, planned_folder.as_deref().filter(|_| is_run))?;
+                refuse_other_content(&label, &file, kind)?;
+            }
+            (Target::Stream, _) => {}
+            (Target::StandardOutput | Target::StandardError, _) => continue,
+        }
+        reserve(label, path)?;
+    }
+    match command {
+        Command::Shrink(flags) => flags.out.as_deref().and_then(diagram_beside).map_or(Ok(()), |file| reserve_diagram(&file)),
+        _ => Ok(()),
+    }
+}
+
+/// The user did not name this file, so it may replace only an earlier diagram.
+fn reserve_diagram(path: &Path) -> Result<(), CliError> {
+    reserve(format!("the diagram {}", path.display()), path)?;
+    refuse_foreign(path, 4_096, |text| text.contains(r#"font-family="Inter, "#) && text.contains(r#"<desc id="desc">"#))
+}
+
+/// Fails unless the folder can be written to, or created with its missing ancestors.
+fn check_folder(folder: &Path) -> io::Result<()> {
+    probe_folder(folder.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(folder))
+}
+
+/// Fails unless the file can be written. `path` is its spelling on the command line.
+fn check_file(path: &Path, file: &Path, planned_folder: Option<&Path>) -> io::Result<()> {
+    if path.to_string_lossy().ends_with(std::path::is_separator) {
+        return Err(io::Error::other("the path names a folder; name a file instead"));
+    }
+    match file.parent().filter(|_| !file.exists()) {
+        Some(folder) if planned_folder.is_some_and(|planned| planned.starts_with(folder)) && !folder.exists() => Ok(()),
+        Some(folder) => probe_folder(folder),
+        None => OpenOptions::new().write(true).open(file).map(drop),
+    }
+}
+
+/// Fails if the file belongs to a result or a sweep, or will belong to the result in `planned_result`.
+fn refuse_part_of_result(label: &str, file: &Path, planned_result: Option<&Path>) -> Result<(), CliError> {
+    let is_part = result_folder::owns(file, planned_result) || crate::sweeps::folder::owns(file);
+    match is_part {
+        true => Err(CliError::Input(format!("{label} would overwrite a part of a stored result; write to another file"))),
+        false => Ok(()),
+    }
+}
+
+/// Extensions of the files that quorate reads.
+const INPUT_EXTENSIONS: [&str; 11] = ["toml", "json", "jsonl", "edn", "txt", "log", "csv", "tsv", "dot", "gml", "gz"];
+
+/// Fails if the output would replace a file that is evidently meant as an input. That happens when the value of a flag is
+/// forgotten, as in `quorate check --junit a.toml b.toml`.
+fn refuse_other_content(label: &str, file: &Path, kind: Kind) -> Result<(), CliError> {
+    let Some(text) = beginning(file, SOURCE_BYTES_MAX as u64) else { return Ok(()) };
+    let text = text.trim_start_matches('\u{feff}').trim();
+    let has_input_extension =
+        file.extension().is_some_and(|found| INPUT_EXTENSIONS.iter().any(|input| found.eq_ignore_ascii_case(input)));
+    let content = match kind {
+        _ if text.is_empty() || text.starts_with('<') => return Ok(()),
+        Kind::Markup | Kind::Data if is_scenario_or_table(text) => "a scenario or table",
+        Kind::Markup if has_input_extension => "a data file",
+        _ => return Ok(()),
+    };
+    Err(CliError::Input(format!("{label} would overwrite {content}; write to another file")))
+}
+
+fn is_scenario_or_table(text: &str) -> bool {
+    let states_schema =
+        |line: &str| line.trim_start().strip_prefix("schema").is_some_and(|rest| rest.trim_start().starts_with('='));
+    match serde_json::from_str::<Value>(text) {
+        Ok(document) => document["schema"].is_number() && document["name"].is_string(),
+        Err(_) => text.lines().any(states_schema),
+    }
+}

@@ -1,0 +1,6 @@
+//! The cores and the memory of the machine.
+
+pub(crate) mod memory;
+pub(crate) mod parallel;
+pub(crate) mod slow_build;
+pub(crate) mod spill;

@@ -1,0 +1,77 @@
+//! `quorate run --guided`: runs the batches of a [`Guide`] until a run fails, and reports that run like any other.
+
+use super::reproduction::Reproduction;
+use super::run::{run_command, run_one};
+use crate::built_in::version::with_commit;
+use crate::flags::RunFlags;
+use crate::loading::ScenarioInput;
+use crate::resources::parallel::{progress_bar, run_until_error, thread_pool};
+use crate::terminal::{CliError, Status, labelled_command, print_as, report_style};
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::guide::{Guide, Trial};
+use quorate_lab::plan::Plan;
+use quorate_lab::run::Verify;
+use quorate_lab::text::format_branches;
+
+pub(crate) fn run_guided(
+    scenario: ScenarioInput<'_>,
+    flags: &RunFlags,
+    plan: &Plan,
+    first_seed: u64,
+    budget: u32,
+) -> Result<Status, CliError> {
+    let mut guide = Guide::new(plan, first_seed, budget);
+    search(&mut guide, scenario, flags, plan, budget)?;
+    if let Some(trial) = guide.example().filter(|_| guide.verdict() == VerdictStatus::Failed) {
+        let (sets, flags) = (&sets_of(trial, scenario), RunFlags { seeds: None, guided: false, ..flags.clone() });
+        return match run_one(ScenarioInput { sets, ..scenario }, &flags, &trial.plan(plan), trial.seed, None, Some(&guide))? {
+            Status::Failed => Ok(Status::Failed),
+            _ => Err(CliError::System("the guided run failed, but not when it ran again; examine it with --twice".to_string())),
+        };
+    }
+    let replay = guide.example().map(|trial| {
+        let scenario = ScenarioInput { sets: &sets_of(trial, scenario), ..scenario };
+        format!("\n{}", labelled_command("Replay", &run_command(scenario, flags, &Reproduction::of_seeds(trial.seed, 1))))
+    });
+    let text = || guide.to_text(report_style(), flags.full) + &replay.unwrap_or_default();
+    print_as(flags.format, text, || with_commit(guide.to_json())).map(|_| guide.verdict().into())
+}
+
+fn search(
+    guide: &mut Guide<'_>,
+    scenario: ScenarioInput<'_>,
+    flags: &RunFlags,
+    plan: &Plan,
+    budget: u32,
+) -> Result<(), CliError> {
+    let (pool, progress) = (thread_pool(flags.threads)?, progress_bar(budget.into(), "runs"));
+    let verify = if flags.verify { Verify::Always } else { Verify::IfExpected };
+    loop {
+        let batch = guide.next_batch();
+        if batch.is_empty() {
+            return Ok(());
+        }
+        // A failing run counts as an error, so that later runs are skipped.
+        let run = |index: u64| match batch[index as usize].run(plan, verify) {
+            Ok(result) if !result.has_failed() => Ok(result),
+            last => Err(last),
+        };
+        let results = pool.install(|| run_until_error(0..batch.len() as u64, |index| run(index).inspect(|_| progress.inc(1))));
+        for (trial, result) in batch.into_iter().zip(results) {
+            let to_error =
+                |failure| ScenarioInput { sets: &sets_of(&trial, scenario), ..scenario }.run_error(trial.seed, &failure);
+            let result = result.or_else(|last| last).map_err(to_error)?;
+            guide.add_run(trial, &result);
+            if result.has_failed() {
+                return Ok(());
+            }
+        }
+    }
+}
+
+/// The overrides with which `quorate run` repeats one run of the search.
+fn sets_of(trial: &Trial, scenario: ScenarioInput<'_>) -> Vec<String> {
+    let others = scenario.sets.iter().filter(|set| set.split('=').next().is_none_or(|key| key.trim() != "branches"));
+    let branches = format_branches(&trial.branches).map(|branches| format!("branches={branches}"));
+    others.cloned().chain(branches).collect()
+}

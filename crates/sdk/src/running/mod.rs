@@ -1,0 +1,11 @@
+//! Runs plans and presents their results, for more than one command.
+
+mod guided;
+pub(crate) mod page;
+mod playground;
+pub(crate) mod reproduction;
+pub(crate) mod run;
+pub(crate) mod seeds;
+pub(crate) mod story;
+pub(crate) mod table;
+pub(crate) mod verdicts;

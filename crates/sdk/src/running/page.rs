@@ -1,0 +1,185 @@
+//! Builds the HTML page about the runs of a scenario, and the parts that other pages share with it.
+
+use super::reproduction::Reproduction;
+use super::seeds::extract_from_seeds;
+use crate::loading::{Loader, ScenarioInput};
+use crate::terminal::{CliError, shell_quoted};
+use quorate_engine::trace::Trace;
+use quorate_lab::describe::plan_to_toml;
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::figures::{Chart, RunData, dark_page_css, default_kind, draw};
+use quorate_lab::plan::Plan;
+use quorate_lab::report::cases::Case;
+use quorate_lab::report::html::{self, Source, verdicts};
+use quorate_lab::report::section::Section;
+use quorate_lab::report::text::describe_setting;
+use quorate_lab::run::{MultiRunReport, RunFailure, RunReport, Verify, run_seed, trace_seed};
+use quorate_trace::{RunInfo, selection_for};
+use std::path::Path;
+
+/// Where a reader of the page can find the scenario. This determines the replay commands.
+pub(crate) enum ScenarioSource<'a> {
+    File(ScenarioInput<'a>),
+    /// The copy of the scenario embedded in the page.
+    Page(&'a Loader),
+}
+
+impl ScenarioSource<'_> {
+    fn replay(&self, plan: &Plan, runs: &Reproduction) -> String {
+        let saved_file = format!("{}.toml", safe_file_name(&plan.name));
+        let scenario = match self {
+            ScenarioSource::File(scenario) => *scenario,
+            ScenarioSource::Page(loader) => ScenarioInput::new(loader, Path::new(&saved_file), &[]),
+        };
+        runs.command("run", scenario).join(" ")
+    }
+}
+
+/// Returns the file name that the page suggests for saving the embedded scenario.
+fn saved_file_name(name: &str) -> String {
+    shell_quoted(&format!("{}.toml", safe_file_name(name)))
+}
+
+/// Removes special characters from a name, for use in a file name.
+pub(crate) fn safe_file_name(name: &str) -> String {
+    name.chars().filter(|letter| letter.is_ascii_alphanumeric() || *letter == '-').take(80).collect()
+}
+
+/// Maximum number of runs in a figure. These runs are repeated, because the report does not keep the data that figures need.
+const DRAWN_RUNS_MAX: u64 = 1_000;
+
+/// Builds the page of a scenario, with a diagram of a failing run or else of the first run.
+pub(crate) fn page(
+    plan: &Plan,
+    report: &MultiRunReport<'_>,
+    origin: &ScenarioSource<'_>,
+    threads: Option<u16>,
+    run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
+) -> Result<String, CliError> {
+    let cases: Vec<Case> =
+        report.cases().into_iter().map(|case| Case { observed: describe_observation(report.seeds, &case), ..case }).collect();
+    let failed_cases = cases.iter().filter(|case| case.standing == VerdictStatus::Failed);
+    let failing_run = failed_cases.map(|case| Reproduction::of_case(report, case)).find(|runs| runs.seeds == 1);
+    let failing_seed = failing_run.as_ref().map(|run| run.seed);
+    let seed = failing_seed.unwrap_or(report.first_seed);
+    let drawn_plan = plan.for_seed(seed);
+    let traced_run = TracedRun::record(&drawn_plan, seed).map_err(|failure| run_error(seed, &failure))?;
+    let last_seed = report.first_seed + (report.seeds - 1);
+    let seeds_text = if report.seeds == 1 {
+        format!("seed {last_seed}")
+    } else {
+        format!("{} seeds, {} to {last_seed}", report.seeds, report.first_seed)
+    };
+
+    let mut drawn_runs = vec![vec![RunData::of(&traced_run.run)]];
+    if report.seeds > 1 {
+        let drawn_seeds = report.seeds.min(DRAWN_RUNS_MAX);
+        drawn_runs.insert(0, extract_from_seeds(plan, report.first_seed, drawn_seeds, threads, run_error, RunData::of)?);
+    }
+    let (mut figures, mut kinds) = (Vec::new(), Vec::new());
+    for runs in drawn_runs {
+        let kind = default_kind(plan, &runs);
+        // Skip the traced run's figure if the figure of all runs is of the same kind, because that already includes its curve.
+        if !kinds.contains(&kind) {
+            figures.extend(draw(kind, plan, &[(String::new(), runs)]));
+            kinds.push(kind);
+        }
+    }
+
+    let mut above = verdicts(report.verdict, &seeds_text, &cases);
+    above += &figures_html(&figures);
+    let mut below = String::new();
+    if report.seeds > 1 {
+        let reason = match cases.iter().find(|case| case.seed.is_some()).map(|case| case.standing) {
+            Some(VerdictStatus::Failed) => "which fails",
+            Some(VerdictStatus::Undecided) => "the worst for an undecided expectation",
+            _ => "the first one",
+        };
+        above +=
+            &format!("<section id=\"of\"><p>The sections below describe the run with seed {seed}, {reason}.</p></section>\n");
+        below += &Section { heading: "Metrics of all seeds", ..report.metrics() }.to_html();
+    }
+    above += &format!("<div class=\"parts\">\n{}</div>\n", traced_run.sections());
+
+    let mut saved_plan = plan.clone();
+    saved_plan.seed = seed;
+    let mut commands =
+        vec![(format!("seed {seed}"), origin.replay(plan, &failing_run.unwrap_or(Reproduction::of_seeds(seed, 1))))];
+    if report.seeds > 1 {
+        let all_seeds_command = origin.replay(plan, &Reproduction::of_seeds(report.first_seed, report.seeds));
+        commands.insert(0, ("all seeds".to_string(), all_seeds_command));
+    }
+    let caption = match origin {
+        ScenarioSource::File(_) => "The scenario as it was run".to_string(),
+        ScenarioSource::Page(_) => format!("The scenario as it was run: save it as {}", saved_file_name(&plan.name)),
+    };
+    let run_digest = traced_run.run.outcome.digest.to_string();
+    let (digest, facts) = match report.seeds {
+        1 => (run_digest, Vec::new()),
+        _ => (report.digest.to_string(), vec![("digest of the run shown", run_digest)]),
+    };
+    let source = Source {
+        version: crate::built_in::version::version_text(),
+        subject: format!("scenario {}, {seeds_text}", plan.name),
+        digest,
+        commands,
+        facts,
+        text: (caption, plan_to_toml(&saved_plan)),
+    };
+    let subtitle = format!("{} {}", plan.summary, describe_setting(&drawn_plan, Some(seed)));
+    Ok(render_page(&plan.name, subtitle.trim(), &above, &(below + &source.to_html()), Some(&traced_run)))
+}
+
+/// Returns the observed value of an expectation or check. For a single seed, strips the phrases that count runs.
+fn describe_observation(seeds: u64, case: &Case) -> String {
+    match (seeds, case.observed.split_once("in the first: ")) {
+        (1, Some((_, evidence))) => evidence.to_string(),
+        (1, None) if case.observed.starts_with("0 failures") => String::new(),
+        _ => case.observed.clone(),
+    }
+}
+
+/// A run with its trace, for the diagram on the page.
+pub(crate) struct TracedRun<'p> {
+    run: RunReport<'p>,
+    trace: Trace,
+    run_info: RunInfo,
+}
+
+impl TracedRun<'_> {
+    /// Runs the seed twice: first to choose which time range to trace, then to record it.
+    pub(crate) fn record(plan: &Plan, seed: u64) -> Result<TracedRun<'_>, RunFailure> {
+        let outcome = run_seed(plan, seed, Verify::IfExpected)?.outcome;
+        let (run, trace) = trace_seed(plan, seed, selection_for(&outcome, None))?;
+        let run_info = crate::running::story::describe_run(plan, &run);
+        Ok(TracedRun { run, trace, run_info })
+    }
+
+    fn sections(&self) -> String {
+        self.run.sections().iter().map(|section| section.to_html()).collect()
+    }
+}
+
+/// Builds the page. `above` and `below` are the HTML before and after the diagram.
+pub(crate) fn render_page(title: &str, subtitle: &str, above: &str, below: &str, traced_run: Option<&TracedRun<'_>>) -> String {
+    let report = quorate_trace::html::Report {
+        title: title.to_string(),
+        subtitle: subtitle.to_string(),
+        style: format!("{}{}", html::STYLE, dark_page_css("plots")),
+        above: above.to_string(),
+        below: format!("<div class=\"parts\">\n{below}</div>\n"),
+    };
+    quorate_trace::html::report(&report, traced_run.map(|traced| (&traced.trace, &traced.run_info)))
+}
+
+/// Renders the figures as HTML, or returns an empty string if there are none.
+pub(crate) fn figures_html(figures: &[impl Clone + Into<Chart>]) -> String {
+    let figure_html = |figure: Chart| format!("<figure>{}</figure>\n", figure.to_element());
+    match figures {
+        [] => String::new(),
+        figures => format!(
+            "<div class=\"plots\">\n{}</div>\n",
+            figures.iter().cloned().map(Into::into).map(figure_html).collect::<String>()
+        ),
+    }
+}

@@ -1,0 +1,91 @@
+//! Decides which runs show a failure, so that the suggested commands do. One run shows a violated check or a missed bound. For a
+//! rate, the commands add the condition as an expectation of its own. Only all runs together show a standard deviation.
+
+use crate::loading::ScenarioInput;
+use crate::terminal::shell_quoted;
+use quorate_lab::expect::{Claim, Expectation, VerdictStatus};
+use quorate_lab::report::cases::Case;
+use quorate_lab::run::MultiRunReport;
+use quorate_lab::shrink::expectation_of_one_run;
+
+/// The runs that show a verdict.
+pub(crate) struct Reproduction {
+    pub(crate) seed: u64,
+    /// The number of seeds, starting with `seed`.
+    pub(crate) seeds: u64,
+    /// The expectation that failed, if it is not a check.
+    property: Option<String>,
+    /// The value of a `--set` flag without which the run would not fail.
+    added_expectation: Option<String>,
+}
+
+impl Reproduction {
+    pub(crate) fn of_seeds(seed: u64, seeds: u64) -> Reproduction {
+        Reproduction { seed, seeds, property: None, added_expectation: None }
+    }
+
+    /// The worst run of a case, or all runs if no single one fails it.
+    pub(crate) fn of_case(report: &MultiRunReport<'_>, case: &Case) -> Reproduction {
+        let expectation =
+            report.plan.expectations.iter().find(|expectation| Some(&expectation.name) == case.expectation.as_ref());
+        // A program that violates a check usually misses bounds as a consequence, and the check shrinks to a clearer story.
+        let is_violation =
+            |other: &Case| other.expectation.is_none() && other.standing == VerdictStatus::Failed && other.seed == case.seed;
+        let expectation = expectation.filter(|_| !report.plan.is_hosted() || !report.cases().iter().any(is_violation));
+        let single_run = case.seed.filter(|_| case.standing == VerdictStatus::Failed).and_then(|seed| match expectation {
+            Some(expectation) => Reproduction::of_expectation(expectation, seed),
+            None => Some(Reproduction::of_seeds(seed, 1)),
+        });
+        single_run.unwrap_or(Reproduction::of_seeds(report.first_seed, report.seeds))
+    }
+
+    /// The first run that fails, or all runs if there is none.
+    pub(crate) fn of_report(report: &MultiRunReport<'_>) -> Reproduction {
+        let first_failed_run = |case: &Case| {
+            let mut judged = report.plan.expectations.iter().zip(&report.expectations);
+            let verdict = judged.find(|(expectation, _)| Some(&expectation.name) == case.expectation.as_ref());
+            let seed = verdict.map_or(case.seed, |(_, verdict)| Some(report.first_seed + verdict.first_failed? as u64));
+            Reproduction::of_case(report, &Case { seed, ..case.clone() })
+        };
+        let cases = report.cases();
+        let failures = cases.iter().filter(|case| case.standing == VerdictStatus::Failed).map(first_failed_run);
+        let first = failures.min_by_key(|failure| (failure.seeds, failure.seed));
+        first.unwrap_or(Reproduction::of_seeds(report.first_seed, report.seeds))
+    }
+
+    /// A run that counts against the expectation. Returns `None` if one run cannot show that.
+    pub(crate) fn of_expectation(expectation: &Expectation, seed: u64) -> Option<Reproduction> {
+        let condition = expectation_of_one_run(expectation)?;
+        let mut reproduction = Reproduction::of_seeds(seed, 1);
+        if matches!(condition.claim, Claim::Compare(_)) {
+            let is_key = |character: char| character.is_ascii_alphanumeric() || character == '-' || character == '_';
+            let name = if condition.name.chars().all(is_key) { &condition.name } else { "condition" };
+            reproduction.added_expectation =
+                (condition != *expectation).then(|| format!("expect.{name}-in-this-run={}", condition.text));
+            // A command line cannot contain a zero byte.
+            reproduction.property = Some(condition.name).filter(|name| !name.contains('\0'));
+        }
+        Some(reproduction)
+    }
+
+    /// Builds the words of `quorate run` or `quorate report`.
+    pub(crate) fn command(&self, subcommand: &str, scenario: ScenarioInput<'_>) -> Vec<String> {
+        let added = self.added_expectation.iter().filter(|set| !scenario.sets.contains(set));
+        let sets: Vec<String> = scenario.sets.iter().chain(added).cloned().collect();
+        let mut words = ScenarioInput { sets: &sets, ..scenario }.command_words(subcommand, self.seed);
+        words.extend((self.seeds > 1).then(|| format!("--seeds {}", self.seeds)));
+        words
+    }
+
+    /// Builds the words of `quorate shrink`. Returns `None` if no single run fails.
+    pub(crate) fn shrink_command(&self, scenario: ScenarioInput<'_>) -> Option<Vec<String>> {
+        let mut words = scenario.command_words("shrink", self.seed);
+        words.extend(self.property.as_deref().map(property_flag));
+        (self.seeds == 1).then_some(words)
+    }
+}
+
+/// Formats `--property`, whose value may look like a flag.
+pub(crate) fn property_flag(name: &str) -> String {
+    format!("--property{}{}", if name.starts_with('-') { '=' } else { ' ' }, shell_quoted(name))
+}

@@ -1,0 +1,311 @@
+//! Runs one seed, or many on all cores, and reports them. Results are processed in the order of their seeds, so they do not depend
+//! on the number of threads.
+
+use super::guided::run_guided;
+use super::playground;
+use super::reproduction::Reproduction;
+use super::verdicts::write_junit;
+use crate::built_in::planted;
+use crate::built_in::version::with_commit;
+use crate::files::result_folder::NewResult;
+use crate::files::write_file;
+use crate::flags::RunFlags;
+use crate::loading::{ScenarioInput, programs};
+use crate::resources::parallel::{stream_jobs, stream_jobs_until};
+use crate::resources::spill;
+use crate::terminal::{
+    CliError, Format, Status, append_wrapped, json_text, labelled_command, print, print_to_stderr, report_style,
+};
+use quorate_check::history::write;
+use quorate_engine::outcome::Digest;
+use quorate_harness::hosted;
+use quorate_harness::options::OptionValue;
+use quorate_lab::describe::plan_to_toml;
+use quorate_lab::expect::{StoppingRule, VerdictStatus};
+use quorate_lab::guide::Guide;
+use quorate_lab::plan::Plan;
+use quorate_lab::run::{
+    MarkTally, ReportDetail, RunReport, SeedResult, Verify, check_with_protocol, run_seed_with_detail, simulate, summarise,
+};
+use quorate_lab::schedule::{ScheduleScope, write_out};
+use quorate_lab::text::SOURCE_BYTES_MAX;
+use serde_json::Value;
+use std::path::Path;
+
+/// The file and the overrides are those of `scenario`, not of `flags`.
+pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Result<Status, CliError> {
+    let plan = scenario.load()?;
+    let first_seed = flags.seed.unwrap_or(plan.seed);
+    let repeating = [("--twice", flags.twice), ("--record", flags.record.is_some()), ("--guided", flags.guided)];
+    for (flag, _) in repeating.iter().filter(|(_, is_set)| *is_set) {
+        programs::require_repetition(&plan, flag)?;
+    }
+    if flags.out.is_some() {
+        // An invalid scenario must not leave an empty folder behind.
+        check_with_protocol(&plan).map_err(|failure| scenario.run_error(first_seed, &failure))?;
+    }
+    let out = flags.out.as_deref().map(NewResult::begin).transpose()?;
+    match flags.seeds {
+        None => run_one(scenario, flags, &plan, first_seed, out, None),
+        Some(budget) if flags.guided => run_guided(scenario, flags, &plan, first_seed, budget),
+        Some(seed_count) => run_many(scenario, flags, &plan, first_seed, seed_count, out),
+    }
+}
+
+/// Runs one seed, writes its files, and prints the report. `guide` is the search that found the run, if any.
+pub(crate) fn run_one(
+    scenario: ScenarioInput<'_>,
+    flags: &RunFlags,
+    plan: &Plan,
+    seed: u64,
+    out: Option<NewResult>,
+    guide: Option<&Guide<'_>>,
+) -> Result<Status, CliError> {
+    let plan = &*plan.for_seed(seed);
+    let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Evidence)?;
+    let history = take_history(&mut report);
+    let failure = (report.verdict == VerdictStatus::Failed).then_some((seed, report.outcome.digest));
+    let mut document = report.to_json();
+    guide.iter().for_each(|guide| guide.add_to_json(&mut document));
+    let (document, doubt) = confirmed_document(plan, document, failure);
+    if let Some(path) = &flags.junit {
+        let summary = summarise(plan, &[report.brief()], StoppingRule::FixedSample);
+        write_junit(path, scenario, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
+    }
+    if let Some(out) = out {
+        out.finish_one(&programs::stored_report(plan, &document, flags.out.as_deref()), history.as_deref())?;
+    }
+    if let Some(path) = &flags.record {
+        write_schedule(scenario, plan, &report, path)?;
+    }
+    let reproduction = Reproduction::of_seeds(seed, 1);
+    let link = || playground::link_line(scenario, flags, plan, seed, report.outcome.digest);
+    let discovery = guide.map_or_else(String::new, |guide| format!("\n{}", guide.discovery_line()));
+    let text = || match flags.full {
+        true => report.to_text(report_style(), &run_command(scenario, flags, &reproduction).join(" ")) + &discovery + &link(),
+        false => {
+            report.to_summary(report_style())
+                + &discovery
+                + &next_steps(scenario, flags, plan, report.verdict, &reproduction)
+                + &link()
+        }
+    };
+    print_report(flags, plan, &document, text, report.verdict).inspect(|_| warn(doubt))
+}
+
+/// Formats the JSON report. If the failing run, given by seed and digest, is one of a program that does not repeat, the report
+/// says so, and the same words are returned.
+fn confirmed_document(plan: &Plan, mut report: Value, failure: Option<(u64, Digest)>) -> (String, Option<String>) {
+    let doubt = failure.and_then(|(seed, digest)| programs::confirm_failure(plan, seed, digest));
+    if let Some(doubt) = &doubt {
+        report["does_not_repeat"] = doubt.as_str().into();
+    }
+    (json_text(&with_commit(report)), doubt)
+}
+
+fn warn(doubt: Option<String>) {
+    let mut text = String::new();
+    doubt.iter().for_each(|doubt| append_wrapped(&mut text, "warning: ", doubt));
+    print_to_stderr(&text);
+}
+
+/// Writes the run as a schedule (a scenario with all random choices recorded), after verifying that it reproduces the digest.
+fn write_schedule(scenario: ScenarioInput<'_>, plan: &Plan, report: &RunReport<'_>, path: &Path) -> Result<(), CliError> {
+    let to_cli_error = |failure| scenario.run_error(report.seed, &failure);
+    let mut schedule = write_out(plan, report.seed, ScheduleScope::Run).map_err(to_cli_error)?;
+    if simulate(&schedule, schedule.seed).map_err(to_cli_error)?.digest != report.outcome.digest {
+        return Err(CliError::System(format!(
+            "seed {} has faults that a schedule cannot express, so --record wrote nothing; replay it with --seed instead",
+            report.seed
+        )));
+    }
+    if let Some(folder) = programs::folder_seen_from(plan, path) {
+        schedule.options.set_value(hosted::FOLDER, OptionValue::Text(folder));
+    }
+    schedule.relocate_traces(|file| crate::built_in::library::portable_path(Path::new(file)));
+    let text = plan_to_toml(&schedule);
+    if text.len() > SOURCE_BYTES_MAX {
+        return Err(CliError::Input(format!(
+            "the schedule has {} bytes, but a scenario file may have at most {SOURCE_BYTES_MAX}; shorten the run",
+            text.len()
+        )));
+    }
+    write_file(path, &text)
+}
+
+/// Runs consecutive seeds in parallel, writes their files, and prints the summary.
+fn run_many(
+    scenario: ScenarioInput<'_>,
+    flags: &RunFlags,
+    plan: &Plan,
+    first_seed: u64,
+    seed_count: u32,
+    out: Option<NewResult>,
+) -> Result<Status, CliError> {
+    if first_seed.checked_add(u64::from(seed_count) - 1).is_none() {
+        return Err(CliError::Input(format!(
+            "--seeds {seed_count} with first seed {first_seed} exceeds the largest possible seed, {}",
+            u64::MAX
+        )));
+    }
+    let run = |index: u64| {
+        let seed = first_seed + index;
+        let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Metrics)?;
+        let mut history = take_history(&mut report).filter(|_| out.is_some());
+        // Threads may run past the first failure, and those seeds must leave no file.
+        if let Some(out) = out.as_ref().filter(|_| !flags.fail_fast) {
+            history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
+        }
+        Ok((report.brief(), history, report.outcome.ledger.observations().marks().to_vec()))
+    };
+    let mut results = spill::accumulator(plan);
+    let mut marks = MarkTally::default();
+    let add_run = |(result, history, reached): (SeedResult, Option<String>, Vec<_>)| {
+        marks.add_run(&reached);
+        if let Some(out) = &out {
+            history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
+            out.add_run(&result.to_json(plan))?;
+        }
+        results.add_run(result).map_err(spill::error)
+    };
+    if flags.fail_fast {
+        let has_failed = |(result, ..): &(SeedResult, _, _)| result.verdict == VerdictStatus::Failed;
+        stream_jobs_until(flags.threads, seed_count.into(), "seeds", run, &has_failed, add_run)?;
+    } else {
+        stream_jobs(flags.threads, seed_count.into(), "seeds", run, add_run)?;
+    }
+    let summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
+    if summary.seeds < u64::from(seed_count) {
+        print_to_stderr(&format!("note: --fail-fast stopped after {} of {seed_count} seeds\n", summary.seeds));
+    }
+    let reproduction = Reproduction::of_report(&summary);
+    let digest_of = |seed| results.digest_of(seed).map_err(spill::error);
+    let failure = (summary.verdict == VerdictStatus::Failed).then_some((reproduction.seed, digest_of(reproduction.seed)?));
+    let mut document = summary.to_json();
+    marks.add_to_json(&mut document);
+    let (document, doubt) = confirmed_document(plan, document, failure);
+    if let Some(out) = out {
+        out.finish_many(&programs::stored_report(plan, &document, flags.out.as_deref()))?;
+    }
+    flags.junit.iter().try_for_each(|path| write_junit(path, scenario, &summary, &digest_of, doubt.as_deref()))?;
+    let text = || match flags.full {
+        true => summary.to_text_with_marks(report_style(), &marks, |_| run_command(scenario, flags, &reproduction).join(" ")),
+        false => {
+            summary.to_summary_with_marks(report_style(), &marks)
+                + &next_steps(scenario, flags, plan, summary.verdict, &reproduction)
+        }
+    };
+    let text_with_link = || text() + &playground::link_line(scenario, flags, plan, first_seed, summary.digest);
+    print_report(flags, plan, &document, text_with_link, summary.verdict).inspect(|_| warn(doubt))
+}
+
+/// Prints a report in the requested format, and returns the exit status.
+fn print_report(
+    flags: &RunFlags,
+    plan: &Plan,
+    document: &str,
+    text: impl FnOnce() -> String,
+    verdict: VerdictStatus,
+) -> Result<Status, CliError> {
+    match flags.format {
+        Format::Json => print(document)?,
+        Format::Text => print(&(text() + &planted_hint(plan, verdict)))?,
+    }
+    Ok(verdict.into())
+}
+
+/// Suggests follow-up commands. After a failure, the first command replays it.
+fn next_steps(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &Plan, verdict: VerdictStatus, runs: &Reproduction) -> String {
+    let with = |words: Vec<String>, flag: &str| [words, vec![flag.to_string()]].concat();
+    let mut steps = match verdict {
+        VerdictStatus::Failed if programs::repeats(plan) => {
+            vec![("Replay", run_command(scenario, flags, runs)), ("Details", vec!["add --full".to_string()])]
+        }
+        _ => vec![("Details", with(run_command(scenario, flags, runs), "--full"))],
+    };
+    if plan.is_hosted() && verdict == VerdictStatus::Held && flags.seeds.is_none() {
+        steps.push(("More seeds", run_command(scenario, flags, &Reproduction::of_seeds(runs.seed, 20))));
+    }
+    // These commands read the scenario again, and standard input can be read only once.
+    if scenario.path != Path::new("-") && programs::repeats(plan) {
+        // They have no --verify, but an expectation on the check has the same effect.
+        let needs_verified = flags.verify
+            && plan.protocol.checks.iter().any(|check| check.name == "verified")
+            && !plan.expectations.iter().any(|expectation| expectation.name == "verified");
+        let sets: Vec<String> =
+            scenario.sets.iter().cloned().chain(needs_verified.then(|| "expect.verified=verified".into())).collect();
+        let scenario = ScenarioInput { sets: &sets, ..scenario };
+        // The result must not replace the scenario, which may itself have been shrunk.
+        let out = if scenario.path.ends_with("small.toml") { "--out smaller.toml" } else { "--out small.toml" };
+        let shrink = runs.shrink_command(scenario).filter(|_| verdict == VerdictStatus::Failed);
+        steps.extend(shrink.map(|words| ("Shrink", with(words, out))));
+        steps.push(("Picture", with(runs.command("report", scenario), "--out report.html")));
+    }
+    format!("\n{}", steps.iter().map(|(label, words)| labelled_command(label, words)).collect::<String>())
+}
+
+/// If a planted mistake (a deliberate bug) is enabled but the run passed, returns a hint with a command that exposes the mistake.
+fn planted_hint(plan: &Plan, verdict: VerdictStatus) -> String {
+    let example = planted::example(plan.protocol.name, plan.variant).filter(|_| verdict == VerdictStatus::Held);
+    example.map_or_else(String::new, |example| format!("\nA run that exposes {}:\n{}", plan.variant, example.command()))
+}
+
+/// Formats the history of client operations, if there were any.
+fn take_history(report: &mut RunReport<'_>) -> Option<String> {
+    // The operations of a program's own workload fit no model of histories.
+    if let Some(entries) = report.evidence.get(quorate_program::HISTORY).filter(|_| report.plan.is_hosted()) {
+        let lines: String = entries.as_array().into_iter().flatten().map(|entry| format!("{entry}\n")).collect();
+        report.evidence = serde_json::Value::Null;
+        return Some(lines).filter(|lines| !lines.is_empty());
+    }
+    report.history.as_ref().filter(|history| !history.operations.is_empty()).map(write::text)
+}
+
+/// Runs a seed. With `--twice`, runs it again and fails if the two results differ.
+fn run_seed<'p>(
+    scenario: ScenarioInput<'_>,
+    flags: &RunFlags,
+    plan: &'p Plan,
+    seed: u64,
+    detail: ReportDetail,
+) -> Result<RunReport<'p>, CliError> {
+    let verify = if flags.verify { Verify::Always } else { Verify::IfExpected };
+    let detail = match (&flags.out, flags.twice) {
+        (Some(_), _) => ReportDetail::History,
+        (None, true) => detail.max(ReportDetail::Evidence),
+        (None, false) => detail,
+    };
+    let run = || run_seed_with_detail(plan, seed, verify, detail).map_err(|failure| scenario.run_error(seed, &failure));
+    let report = run()?;
+    if flags.twice {
+        let second_report = run()?;
+        if report.to_json() != second_report.to_json() {
+            return Err(CliError::System(format!(
+                "seed {seed} gave two different results, with digests {} and {}{}",
+                report.outcome.digest,
+                second_report.outcome.digest,
+                describe_divergence(plan, seed)
+            )));
+        }
+    }
+    Ok(report)
+}
+
+/// Describes the first event that differs, to help locate the nondeterminism.
+fn describe_divergence(plan: &Plan, seed: u64) -> String {
+    match (programs::describe_difference(plan, seed), plan.is_hosted()) {
+        (Some(difference), true) => format!(". {difference}. {}", programs::REMEDY),
+        (Some(difference), false) => format!(
+            ". {difference}. An actor must take time and random choices only from its context, and must not depend on the iteration order of hash maps"
+        ),
+        (None, true) => format!(". {}", programs::REMEDY),
+        (None, false) => ": this is a bug in quorate; please report it with the scenario".to_string(),
+    }
+}
+
+/// The words of the command that repeats runs with the same flags.
+pub(crate) fn run_command(scenario: ScenarioInput<'_>, flags: &RunFlags, runs: &Reproduction) -> Vec<String> {
+    let mut words = runs.command("run", scenario);
+    words.extend(flags.verify.then(|| "--verify".to_string()));
+    words
+}

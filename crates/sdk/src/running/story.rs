@@ -1,0 +1,28 @@
+//! The words that accompany the diagram of a run.
+
+use crate::terminal::append_wrapped;
+use quorate_engine::time::format_duration;
+use quorate_lab::plan::Plan;
+use quorate_lab::run::RunReport;
+use quorate_trace::RunInfo;
+use quorate_trace::story::Sentence;
+
+/// Collects the captions of a diagram: the scenario, protocol and seed, and the checks and expectations that failed.
+pub(crate) fn describe_run(plan: &Plan, report: &RunReport<'_>) -> RunInfo {
+    RunInfo {
+        name: plan.name.to_string(),
+        summary: plan.summary.clone(),
+        protocol: plan.protocol.name.to_string(),
+        seed: report.seed,
+        failures: report.explained_failures(),
+    }
+}
+
+/// Formats the story with timestamps, starting each line with `line_prefix`.
+pub(crate) fn format_story(story: &[Sentence], line_prefix: &str) -> String {
+    let mut text = String::new();
+    for Sentence { at, text: sentence } in story {
+        append_wrapped(&mut text, &format!("{:>10}  ", format_duration(at.0 / 1_000 * 1_000)), sentence);
+    }
+    text.lines().map(|line| format!("{line_prefix}{line}\n")).collect()
+}

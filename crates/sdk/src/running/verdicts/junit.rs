@@ -1,0 +1,77 @@
+//! Writes verdicts as JUnit XML: one test suite per file and one test case per expectation or check. Timings are omitted, so that
+//! the output is deterministic.
+
+use super::print::{culprit, seeds};
+use super::{CheckedCase, CheckedFile};
+use crate::terminal::CliError;
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::report::escape::{self, one_line};
+use std::path::{Component, Path};
+
+/// Renders the verdicts of all files as XML.
+pub(crate) fn report(checked: &[CheckedFile]) -> Result<String, CliError> {
+    let mut report = Report::new("quorate check");
+    for file in checked {
+        let mut suite = TestSuite::new(one_line(&file.file.display().to_string()));
+        suite.add_property(("seeds", &*seeds(file)));
+        suite.add_property(("first-seed", &*file.first_seed.to_string()));
+        suite.add_property(("digest", &*file.digest));
+        suite.add_test_cases(file.cases.iter().map(|checked_case| test_case(file, checked_case)));
+        suite.add_test_cases(file.notes().iter().map(|note| skipped_case(file, note)));
+        report.add_test_suite(suite);
+    }
+    let text = report.to_string().map_err(|error| CliError::System(format!("cannot write the JUnit report: {error}")))?;
+    // Remove `skipped` from the root element: Jenkins's schema allows it only on suites, and the xUnit plugin rejects invalid
+    // files.
+    Ok(text.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1) + "\n")
+}
+
+/// Converts an expectation or check to a JUnit test case. JUnit has no undecided status, so undecided cases become errors.
+fn test_case(file: &CheckedFile, checked_case: &CheckedCase) -> TestCase {
+    let kind = match checked_case.case.standing {
+        VerdictStatus::Held => None,
+        VerdictStatus::Failed => Some((NonSuccessKind::Failure, "failed")),
+        VerdictStatus::Undecided => Some((NonSuccessKind::Error, "undecided")),
+    };
+    let mut status = TestCaseStatus::success();
+    if let Some((kind, type_name)) = kind {
+        status = TestCaseStatus::non_success(kind);
+        let mut text = format!("observed {}\nseeds {}\n", checked_case.case.observed, seeds(file));
+        if let Some(line) = checked_case.line {
+            text += &format!("line {line} of {}\n", file.file.display());
+        }
+        let mut message = checked_case.case.observed.clone();
+        if let Some(culprit) = culprit(file, checked_case) {
+            message += &format!("; {culprit}");
+            text += &format!("{culprit}\n");
+        }
+        if let Some(failure) = &checked_case.failure {
+            message += &format!("; worst seed {}", failure.seed);
+            text += &format!("worst seed {}\ndigest {}\nreplay: {}\n", failure.seed, failure.digest, failure.replay);
+        }
+        let text = escape::escape_hidden(&text);
+        status.set_message(one_line(&message)).set_type(type_name).set_description(escape::log(&text));
+    }
+    let mut case = TestCase::new(one_line(&checked_case.case.text), status);
+    case.set_classname(one_line(&class_name(&file.file)));
+    case
+}
+
+/// Readers of JUnit files show little but test cases.
+fn skipped_case(file: &CheckedFile, note: &str) -> TestCase {
+    let mut case = TestCase::new(one_line(note), TestCaseStatus::skipped());
+    case.set_classname(one_line(&class_name(&file.file)));
+    case
+}
+
+/// The class name for the cases of a file, such as `scenarios.raft.swarm` for scenarios/raft/swarm.toml. Tools that read JUnit
+/// files show the part before the last dot as a package.
+fn class_name(file: &Path) -> String {
+    let path = file.with_extension("");
+    let names = path.components().filter_map(|part| match part {
+        Component::Normal(name) => Some(name.to_string_lossy().replace('.', "_")),
+        _ => None,
+    });
+    names.collect::<Vec<_>>().join(".")
+}

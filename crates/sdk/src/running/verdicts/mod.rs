@@ -1,0 +1,239 @@
+//! Judges scenarios as tests. Each expectation of a scenario and each check of its protocol is one test case. A scenario runs with
+//! as many seeds as it takes to decide its cases, and failed seeds are never retried.
+
+pub(crate) mod github;
+pub(crate) mod junit;
+pub(crate) mod print;
+
+use super::reproduction::Reproduction;
+use super::seeds::{Seeds, run_seeds};
+use crate::files::{scenario_files, write_file};
+use crate::flags::CheckFlags;
+use crate::loading::programs::confirm_failure;
+use crate::loading::{Loader, ScenarioInput, scenario_file};
+use crate::resources::spill;
+use crate::terminal::{CliError, SourceTexts, Status, classify_failure};
+use quorate_engine::outcome::Digest;
+use quorate_harness::judge::Finding;
+use quorate_lab::expect::{Claim, VerdictStatus};
+use quorate_lab::plan::Plan;
+use quorate_lab::report::cases::Case;
+use quorate_lab::run::{Caveat, CheckSummary, MultiRunReport, RunFailure, check_with_protocol};
+use quorate_lab::shrink::expectation_of_one_run;
+use quorate_lab::text::{is_table, line_of};
+use std::path::{Path, PathBuf};
+
+/// The results for one scenario file.
+pub(crate) struct CheckedFile {
+    file: PathBuf,
+    /// The name of the planted mistake, or "right" for the correct protocol.
+    variant: &'static str,
+    pub(crate) verdict: VerdictStatus,
+    /// Number of seeds that ran.
+    seeds: u64,
+    /// Maximum number of seeds.
+    seed_budget: u64,
+    first_seed: u64,
+    digest: String,
+    pub(crate) cases: Vec<CheckedCase>,
+    caveat: Option<Caveat>,
+    /// The checks that have no case, because the protocol promised them in no run, and that a run violated.
+    anomalies: Vec<Finding>,
+}
+
+/// The verdict on one expectation or check, with the details needed to investigate a failure.
+pub(crate) struct CheckedCase {
+    pub(crate) case: Case,
+    /// The worst run, if the case failed.
+    failure: Option<Failure>,
+    /// The number of runs that miss the bound, if the case did not hold and a single run can miss it.
+    missed: Option<u64>,
+    /// Line of the expectation in its file.
+    line: Option<usize>,
+}
+
+struct Failure {
+    seed: u64,
+    digest: String,
+    /// Command that shows the verdict: it replays the run, or all runs if no single one fails.
+    replay: String,
+    /// Command that reduces the run to a small scenario, if the run fails by itself.
+    shrink: Option<String>,
+}
+
+/// Reads all scenarios. If any is invalid, nothing runs.
+pub(crate) fn load_plans(loader: &Loader, flags: &CheckFlags) -> Result<Vec<(PathBuf, Plan)>, CliError> {
+    let mut plans = Vec::new();
+    let mut error_text = String::new();
+    for path in &flags.paths {
+        let is_folder = path.is_dir();
+        for file in scenario_files(path).map_err(|error| CliError::io("read", path, &error))? {
+            // Tables in folders are skipped: `quorate table` runs them.
+            if is_folder && is_table(&SourceTexts::read(&file)?.source()) {
+                continue;
+            }
+            match load_plan(ScenarioInput::new(loader, &file, &flags.set)) {
+                Ok(plan) if is_folder && plan.ci.skip => {}
+                Ok(plan) => plans.push((file, plan)),
+                Err(error @ CliError::System(_)) => return Err(error),
+                Err(error) => error_text += &error.text(),
+            }
+        }
+    }
+    match (error_text.is_empty(), plans.is_empty()) {
+        (false, _) => Err(CliError::Rendered(error_text)),
+        (true, true) => Err(CliError::Input("no scenario to check: every file is a table or sets skip in [ci]".to_string())),
+        (true, false) => Ok(plans),
+    }
+}
+
+/// Loads a scenario and lets its protocol validate the options.
+fn load_plan(scenario: ScenarioInput<'_>) -> Result<Plan, CliError> {
+    let plan = scenario.load()?;
+    let Err(failure) = check_with_protocol(&plan) else { return Ok(plan) };
+    let unlocated = || classify_failure(&failure, format!("{}: {failure}", scenario.path.display()));
+    Err(scenario.locate_failure(&failure).unwrap_or_else(unlocated))
+}
+
+/// Runs a scenario until its expectations are decided.
+pub(crate) fn check_file<'p>(
+    loader: &Loader,
+    flags: &CheckFlags,
+    file: &Path,
+    plan: &'p Plan,
+) -> Result<(CheckedFile, MultiRunReport<'p>), CliError> {
+    let seed_budget = u64::from(flags.seeds.unwrap_or(plan.ci.seeds));
+    let seeds = if flags.all { Seeds::All(seed_budget) } else { Seeds::UntilDecided(seed_budget) };
+    let scenario = ScenarioInput::new(loader, file, &flags.set);
+    let run_error = |seed, failure: &RunFailure| scenario.run_error(seed, failure);
+    let (report, runs) = run_seeds(plan, seeds, flags.fail_fast, file, &run_error)?;
+    let digest_of = |seed| runs.digest_of(seed).map_err(spill::error);
+    let mut checked = describe_file(scenario, &report, seed_budget, &digest_of)?;
+    let mut failed = checked.cases.iter().filter(|checked| checked.case.standing == VerdictStatus::Failed);
+    if let Some(seed) = failed.find_map(|checked| checked.case.seed) {
+        checked.add_doubt(confirm_failure(plan, seed, digest_of(seed)?).as_deref());
+    }
+    Ok((checked, report))
+}
+
+/// Looks up the digest of a seed that has run.
+type DigestOf<'a> = &'a dyn Fn(u64) -> Result<Digest, CliError>;
+
+/// Writes the verdicts of `quorate test` as JUnit XML. `doubt` says that the program does not repeat.
+pub(crate) fn write_junit(
+    path: &Path,
+    scenario: ScenarioInput<'_>,
+    report: &MultiRunReport<'_>,
+    digest_of: DigestOf<'_>,
+    doubt: Option<&str>,
+) -> Result<(), CliError> {
+    let mut checked = describe_file(scenario, report, report.seeds, digest_of)?;
+    checked.add_doubt(doubt);
+    // The scenario has no file, and so no lines.
+    checked.file = report.plan.name.clone().into();
+    checked.cases.iter_mut().for_each(|checked| checked.line = None);
+    write_file(path, &junit::report(&[checked])?)
+}
+
+impl CheckedFile {
+    /// What the cases do not show: that the verdict says little, and the violations that fail nothing.
+    fn notes(&self) -> Vec<String> {
+        let caveat = self.caveat.map(|caveat| format!("{}: {}", caveat.label(), caveat.explanation()));
+        let anomaly = |finding: &Finding| format!("violated, but not promised: {} ({})", finding.check, finding.reason);
+        caveat.into_iter().chain(self.anomalies.iter().map(anomaly)).collect()
+    }
+
+    /// Adds a remark to what was observed in each failed case.
+    fn add_doubt(&mut self, doubt: Option<&str>) {
+        for checked in self.cases.iter_mut().filter(|checked| checked.case.standing == VerdictStatus::Failed) {
+            checked.case.observed.extend(doubt.map(|doubt| format!("\n{doubt}")));
+        }
+    }
+}
+
+/// Attaches the source line and replay commands to each case.
+fn describe_file(
+    scenario: ScenarioInput<'_>,
+    report: &MultiRunReport<'_>,
+    seed_budget: u64,
+    digest_of: DigestOf<'_>,
+) -> Result<CheckedFile, CliError> {
+    let source = scenario.read()?;
+    let overrides = scenario_file::overrides(scenario.sets)?;
+    let add_replay = |case: Case| {
+        let reproduction = Reproduction::of_case(report, &case);
+        let describe_failure = |seed| {
+            digest_of(seed).map(|digest| Failure {
+                seed,
+                digest: digest.to_string(),
+                replay: reproduction.command("run", scenario).join(" "),
+                shrink: reproduction
+                    .shrink_command(scenario)
+                    .filter(|_| case.standing == VerdictStatus::Failed)
+                    .map(|words| words.join(" ")),
+            })
+        };
+        let failure = case.seed.map(describe_failure).transpose()?;
+        let line = case.expectation.as_ref().and_then(|name| line_of(&source.source(), &overrides, "expect", name));
+        Ok(CheckedCase { missed: count_missed_runs(report, &case), case, failure, line })
+    };
+    Ok(CheckedFile {
+        file: scenario.path.to_path_buf(),
+        variant: report.plan.variant,
+        verdict: report.verdict,
+        seeds: report.seeds,
+        seed_budget,
+        first_seed: report.first_seed,
+        digest: report.digest.to_string(),
+        caveat: report.caveat(),
+        anomalies: report
+            .checks
+            .iter()
+            .filter(|check| check.not_judged == report.seeds)
+            .filter_map(CheckSummary::unpromised_violation)
+            .collect(),
+        cases: report.cases().into_iter().map(add_replay).collect::<Result<_, CliError>>()?,
+    })
+}
+
+/// Counts the runs that miss the bound of a case that did not hold. The evidence of a check already has that number.
+fn count_missed_runs(report: &MultiRunReport<'_>, case: &Case) -> Option<u64> {
+    let mut judged = report.plan.expectations.iter().zip(&report.expectations);
+    let (expectation, verdict) = judged.find(|(expectation, _)| Some(&expectation.name) == case.expectation.as_ref())?;
+    let has_count = matches!(expectation.claim, Claim::Compare(_)) && expectation_of_one_run(expectation).is_some();
+    // A single run leaves a rate undecided, and is not counted.
+    let is_counted = case.standing == VerdictStatus::Failed || case.standing == VerdictStatus::Undecided && report.seeds > 1;
+    (has_count && is_counted).then_some(verdict.failed)
+}
+
+/// Number of cases by verdict, over all files.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct VerdictCounts {
+    passed: usize,
+    failed: usize,
+    undecided: usize,
+}
+
+impl VerdictCounts {
+    pub(crate) fn of(checked: &[CheckedFile]) -> VerdictCounts {
+        let all_cases = || checked.iter().flat_map(|file| &file.cases);
+        let count = |status: VerdictStatus| all_cases().filter(|checked| checked.case.standing == status).count();
+        let [passed, failed, undecided] = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided].map(count);
+        VerdictCounts { passed, failed, undecided }
+    }
+
+    pub(crate) fn status(self) -> Status {
+        match self {
+            VerdictCounts { failed: 1.., .. } => Status::Failed,
+            VerdictCounts { undecided: 1.., .. } => Status::Undecided,
+            _ => Status::Held,
+        }
+    }
+
+    /// The counts as text, such as `12 passed, 1 failed`. Undecided cases are mentioned only if there are any.
+    fn describe(self) -> String {
+        let VerdictCounts { passed, failed, undecided } = self;
+        let undecided = if undecided > 0 { format!(", {undecided} undecided") } else { String::new() };
+        format!("{passed} passed, {failed} failed{undecided}")
+    }
+}

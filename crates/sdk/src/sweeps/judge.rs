@@ -1,0 +1,40 @@
+//! Judges the points of a stored sweep.
+
+use super::read::{Reader, Results};
+use super::scenario_copy;
+use crate::resources::spill;
+use crate::terminal::CliError;
+use quorate_lab::expect::Expectation;
+use quorate_lab::sweep::{PointJudge, PointVerdict};
+
+/// Returns the expectations at a point, and moves `reader` to its first row. The parts of earlier releases have no evidence, so
+/// their expectations come from the scenario; the result is `None` if that can no longer be read.
+pub(crate) fn expectations(results: &Results, reader: &mut Reader<'_>, point: u64) -> Result<Option<Vec<Expectation>>, CliError> {
+    reader.seek(results.manifest.rows_of(point).start);
+    reader.open_part()?;
+    let stored = reader.evidence()?.and_then(|evidence| evidence.expectations(point)).map(<[Expectation]>::to_vec);
+    Ok(stored.or_else(|| Some(scenario_copy::plan(&results.loader, results.path(), &results.manifest, point)?.expectations)))
+}
+
+pub(super) fn point_judge<'e>(results: &Results, point: u64, expectations: &'e [Expectation]) -> PointJudge<'e> {
+    PointJudge::new(&results.manifest, point, expectations, spill::RESULTS_IN_MEMORY_BYTES, tempfile::spooled_tempfile(0))
+}
+
+/// Judges some points, and reads only the columns that their expectations need. The result is empty if these are unknown.
+pub(crate) fn judge_points(results: &Results, points: &[u64]) -> Result<Vec<PointVerdict>, CliError> {
+    let mut verdicts = Vec::new();
+    for &point in points {
+        let Some(expectations) = expectations(results, &mut results.reader(Vec::new()), point)? else {
+            return Ok(Vec::new());
+        };
+        let mut judge = point_judge(results, point, &expectations);
+        let (columns, rows) = (judge.columns().to_vec(), results.manifest.rows_of(point));
+        let mut reader = results.reader(columns.clone());
+        reader.seek(rows.start);
+        while let Some(block) = reader.next(rows.end)? {
+            judge.add_rows(&block, &columns, reader.evidence()?).map_err(spill::error)?;
+        }
+        verdicts.push(judge.finish().map_err(spill::error)?);
+    }
+    Ok(verdicts)
+}

@@ -1,0 +1,195 @@
+//! Verifies that all parts (Parquet files) of a sweep are present and intact, and judges and summarises each point
+//! (combination of parameter values). The summary files are written only after all parts have been read.
+
+use super::read::Results;
+use super::{judge, replay_command, varied_set_args};
+use crate::loading::Loader;
+use crate::resources::parallel::progress_bar;
+use crate::resources::spill;
+use crate::terminal::{CliError, shell_quoted};
+use quorate_engine::outcome::Digest;
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::sweep::{
+    PointSummariser, PointSummary, PointVerdict, RowDigest, count_verdicts, missing_evidence_note, rows_agree, to_csv,
+    to_markdown_with_verdicts, verdicts_to_csv, verdicts_to_text,
+};
+use serde_json::json;
+use std::path::{Path, PathBuf};
+
+pub(crate) struct Merged {
+    results: Results,
+    /// The digest of all rows.
+    pub(crate) digest: Digest,
+    pub(crate) points: Vec<PointSummary>,
+    /// Empty if the expectations are unknown.
+    pub(super) verdicts: Vec<PointVerdict>,
+    summary_paths: Vec<PathBuf>,
+}
+
+/// Reads all parts and writes the summary files.
+pub(crate) fn merge_folder(loader: &Loader, path: &Path) -> Result<Merged, CliError> {
+    let results = Results::open(loader, path)?;
+    let folder = super::folder::Folder::new(path);
+    folder.refuse_foreign_summaries()?;
+    let (digest, points, verdicts) = summarise_points(&results)?;
+    let manifest = &results.manifest;
+    let csv = folder.write_text("summary.csv", &to_csv(manifest, &points))?;
+    let markdown =
+        folder.write_text("summary.md", &to_markdown_with_verdicts(manifest, &points, &verdicts, &digest.to_string()))?;
+    let mut summary_paths = vec![csv, markdown];
+    if !verdicts.is_empty() {
+        summary_paths.push(folder.write_text("verdicts.csv", &verdicts_to_csv(manifest, &verdicts))?);
+    }
+    folder.remove_leftovers()?;
+    Ok(Merged { results, digest, points, verdicts, summary_paths })
+}
+
+/// Reads all rows, and returns their digest, and the summary and verdict of each point. There are no verdicts if the expectations
+/// are unknown.
+pub(crate) fn summarise_points(results: &Results) -> Result<(Digest, Vec<PointSummary>, Vec<PointVerdict>), CliError> {
+    let manifest = &results.manifest;
+    let progress = progress_bar(manifest.rows(), "rows");
+    let mut reader = results.reader((0..manifest.columns.len()).collect());
+    let (mut digest, mut part_digest) = (RowDigest::EMPTY, RowDigest::EMPTY);
+    let all_columns: Vec<usize> = (0..manifest.columns.len()).collect();
+    let mut summariser = PointSummariser::new(manifest, 0);
+    let (mut points, mut verdicts) = (Vec::new(), Vec::new());
+    for point in 0..manifest.points() {
+        summariser.start_point(manifest, point);
+        let expectations = judge::expectations(results, &mut reader, point)?;
+        let mut judge = expectations.as_ref().map(|expectations| judge::point_judge(results, point, expectations));
+        while let Some(block) = reader.next(manifest.rows_of(point).end)? {
+            summariser.add_rows(manifest, &block);
+            if let Some(judge) = &mut judge {
+                judge.add_rows(&block, &all_columns, reader.evidence()?).map_err(spill::error)?;
+            }
+            part_digest.add(manifest, &block);
+            let part = manifest.partitioning.part_of(block.first);
+            // At the end of a part, verify the digest of its rows against the part's metadata.
+            if block.first + block.len() as u64 == manifest.partitioning.rows_of(part).end {
+                let complete_digest = std::mem::replace(&mut part_digest, RowDigest::EMPTY);
+                reader.check_digest(complete_digest.finish(manifest))?;
+                digest.merge(&complete_digest);
+            }
+        }
+        let summary = finish_summary(results, &mut summariser, point, &all_columns)?;
+        let verdict = judge.map(|judge| judge.finish()).transpose().map_err(spill::error)?;
+        verdicts.push(verdict.map(|verdict| verdict.with_unanswered(manifest, &summary)));
+        points.push(summary);
+        progress.inc(manifest.seeds);
+    }
+    progress.finish_and_clear();
+    Ok((digest.finish(manifest), points, verdicts.into_iter().collect::<Option<_>>().unwrap_or_default()))
+}
+
+/// The first point that failed, with a seed that contributes to the failure and a command that shows it.
+pub(crate) struct FirstFailure {
+    pub(crate) point: u64,
+    pub(crate) seed: Option<u64>,
+    pub(crate) command: String,
+}
+
+pub(crate) fn first_failure(results: &Results, points: &[PointSummary], verdicts: &[PointVerdict]) -> Option<FirstFailure> {
+    let Results { manifest, loader, .. } = results;
+    let of_run = |point, seed| FirstFailure { point, seed: Some(seed), command: replay_command(loader, manifest, point, seed) };
+    if verdicts.is_empty() {
+        return points.iter().find_map(|point| Some(of_run(point.point, point.first_failed_seed?)));
+    }
+    let failed = verdicts.iter().find(|point| point.verdict == VerdictStatus::Failed)?;
+    Some(match failed.decisive_run() {
+        Some(index) => of_run(failed.point, manifest.first_seed + index as u64),
+        // Only all seeds together show that a statistic fails.
+        None => FirstFailure {
+            point: failed.point,
+            seed: failed.first_failed_seed,
+            command: format!(
+                "{} --seeds {}",
+                replay_command(loader, manifest, failed.point, manifest.first_seed),
+                manifest.seeds
+            ),
+        },
+    })
+}
+
+/// Completes the summary of a point after the first pass over its rows. Columns with many distinct values need further passes
+/// until their quantiles are exact. `columns` maps the summariser's column indices to those of the sweep.
+pub(crate) fn finish_summary(
+    results: &Results,
+    summariser: &mut PointSummariser,
+    point: u64,
+    columns: &[usize],
+) -> Result<PointSummary, CliError> {
+    let rows = results.manifest.rows_of(point);
+    loop {
+        let columns_left = summariser.end_pass();
+        if columns_left.is_empty() {
+            return Ok(summariser.finish());
+        }
+        let mut reader = results.reader(columns_left.iter().map(|column| columns[*column]).collect());
+        reader.seek(rows.start);
+        while let Some(values) = reader.values(rows.end)? {
+            summariser.add_columns(&values, &columns_left);
+        }
+    }
+}
+
+impl Merged {
+    /// Sums a count over all points.
+    fn total(&self, count: impl Fn(&PointSummary) -> u64) -> u64 {
+        self.points.iter().map(count).sum()
+    }
+
+    /// The point and seed of the first failing run.
+    fn first_failed(&self) -> Option<(u64, u64)> {
+        self.points.iter().find_map(|point| Some((point.point, point.first_failed_seed?)))
+    }
+
+    pub(crate) fn to_text(&self, folder: &Path) -> String {
+        let manifest = &self.results.manifest;
+        let last_seed = manifest.first_seed + (manifest.seeds - 1);
+        let mut text = format!(
+            "{}: {} rows in {} parts ({} points, seeds {} to {last_seed})\ndigest {} over all rows\n",
+            manifest.scenario,
+            manifest.rows(),
+            manifest.partitioning.parts(),
+            manifest.points(),
+            manifest.first_seed,
+            self.digest
+        );
+        text.extend(missing_evidence_note(&self.verdicts).map(|note| format!("{note}\n")));
+        if !self.verdicts.is_empty() {
+            text += &format!("\n{}\npoints: {}\n", verdicts_to_text(manifest, &self.verdicts), count_verdicts(&self.verdicts));
+        }
+        if rows_agree(&self.points, &self.verdicts) {
+            let (failed, undecided) = (self.total(|point| point.failed), self.total(|point| point.undecided));
+            let held = manifest.rows() - failed - undecided;
+            text += &format!("runs: {held} held, {failed} failed, {undecided} undecided\n");
+        }
+        if let Some(failure) = first_failure(&self.results, &self.points, &self.verdicts) {
+            text += &format!("first failure: {}\n", failure.command);
+        }
+        let summaries: Vec<String> = self.summary_paths.iter().map(|path| shell_quoted(&path.display().to_string())).collect();
+        let rows = shell_quoted(&folder.join("part-*.parquet").display().to_string());
+        text + &format!("summaries: {}\nrows: {rows}\n", summaries.join(", "))
+    }
+
+    pub(super) fn to_json(&self) -> serde_json::Value {
+        let Results { manifest, loader, .. } = &self.results;
+        let first_failure = self.first_failed().map(|(point, seed)| {
+            json!({ "seed": seed, "vary": varied_set_args(manifest, point), "replay": replay_command(loader, manifest, point, seed) })
+        });
+        json!({
+            "digest": self.digest.to_string(),
+            "rows": manifest.rows(),
+            "plan": manifest.plan.to_string(),
+            "parts": manifest.partitioning.parts(),
+            "points": manifest.points(),
+            "failed": self.total(|point| point.failed),
+            "undecided": self.total(|point| point.undecided),
+            "first_failed": first_failure,
+            "verdict": self.verdicts.iter().map(|point| point.verdict).max().map(VerdictStatus::name),
+            "verdicts": self.verdicts.iter().map(|point| point.to_json(manifest)).collect::<Vec<_>>(),
+            "summaries": self.summary_paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
+        })
+    }
+}

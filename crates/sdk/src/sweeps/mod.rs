@@ -1,0 +1,199 @@
+//! Runs a scenario over a grid of settings and many seeds, and stores the results as Parquet files. A *point* is one combination
+//! of settings, and each run is one *row*. A *part* is a file of consecutive rows, and a *shard* is a range of parts.
+
+#[cfg(feature = "parquet")]
+mod columns;
+pub(crate) mod folder;
+pub(crate) mod judge;
+pub(crate) mod measures;
+pub(crate) mod merge;
+#[cfg(feature = "parquet")]
+mod part;
+#[cfg(not(feature = "parquet"))]
+#[path = "plain_part.rs"]
+mod part;
+pub(crate) mod part_error;
+#[cfg(feature = "parquet")]
+mod part_rows;
+pub(crate) mod read;
+pub(crate) mod resume;
+pub(crate) mod scenario_copy;
+pub(crate) mod summary;
+pub(crate) mod work;
+
+use crate::built_in::library;
+use crate::flags::SweepFlags;
+use crate::loading::{Loader, scenario_file};
+use crate::terminal::{CliError, SourceTexts, print_to_stderr, program, shell_quoted};
+use folder::Folder;
+use quorate_lab::plan::Plan;
+use quorate_lab::sweep::{Axis, Manifest, Sweep, grid, settings};
+use quorate_lab::text::{Origin, Override, idle_options, risky_options, unused_settings};
+use std::ops::Range;
+use std::path::Path;
+use work::WorkError;
+
+/// Runs these parts even if they exist, without a progress bar. Used by `bench` and `plot`.
+pub(crate) fn run_parts(sweep: &Sweep, path: &Path, parts: Range<u64>, pool: &rayon::ThreadPool) -> Result<(), CliError> {
+    let folder = Folder::new(path);
+    folder.claim(&sweep.manifest, None)?;
+    let parts: Vec<u64> = parts.collect();
+    let result = work::run_and_write(sweep, &folder, &parts, pool, &indicatif::ProgressBar::hidden());
+    result.map_err(|error| match error {
+        WorkError::Other(error) => error,
+        WorkError::Run(_, failure) => CliError::Input(failure.to_string()),
+    })
+}
+
+/// Sums the file sizes of all parts. A missing part counts as 0 bytes.
+pub(crate) fn total_part_size_bytes(sweep: &Sweep, path: &Path) -> u64 {
+    let folder = Folder::new(path);
+    let size = |part| std::fs::metadata(folder.part_path(part)).map_or(0, |file| file.len());
+    (0..sweep.manifest.partitioning.parts()).map(size).sum()
+}
+
+/// Parses the scenario at every point of the grid, so that errors are reported before anything runs.
+pub(crate) fn plan_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Sweep, CliError> {
+    let overrides = scenario_file::overrides(&flags.set)?;
+    let axes = grid(&flags.vary, &overrides).map_err(CliError::Input)?;
+    let texts = SourceTexts::read(&flags.file)?;
+    let points = axes.iter().try_fold(1u64, |points, axis| points.checked_mul(axis.values.len() as u64));
+    let points = points.filter(|points| *points <= POINTS_MAX);
+    let Some(points) = points else {
+        return Err(CliError::Input(format!("the grid has more than {POINTS_MAX} points; vary fewer keys or values")));
+    };
+    let plans = (0..points)
+        .map(|point| plan_point(loader, flags, &texts, &overrides, &axes, point))
+        .collect::<Result<Vec<Plan>, CliError>>()?;
+    warn_about_unused_settings(&texts, &overrides, &axes, &plans);
+    let first_seed = flags.seed.unwrap_or(plans[0].seed);
+    Sweep::new(&flags.file.display().to_string(), &flags.set, axes, plans, flags.seeds, first_seed).map_err(CliError::Input)
+}
+
+/// Prints each warning once. Which settings take effect depends on the protocol, so the first point of each protocol stands for
+/// the others.
+fn warn_about_unused_settings(texts: &SourceTexts, fixed: &[Override], axes: &[Axis], plans: &[Plan]) {
+    let (mut protocols, mut first_points) = (Vec::new(), Vec::new());
+    for (point, plan) in plans.iter().enumerate() {
+        if !protocols.contains(&plan.protocol.name) {
+            protocols.push(plan.protocol.name);
+            first_points.push(point);
+        }
+    }
+    let mut printed = Vec::new();
+    for point in first_points {
+        let overrides = [fixed, &varied_overrides(axes, point as u64)].concat();
+        let mut idle = idle_options(&plans[point], &texts.source(), &overrides);
+        // An option is worth setting if it has an effect at any point.
+        for (other, plan) in plans.iter().enumerate().filter(|(_, plan)| plan.protocol.name == plans[point].protocol.name) {
+            if !idle.is_empty() {
+                let idle_there = idle_options(plan, &texts.source(), &[fixed, &varied_overrides(axes, other as u64)].concat());
+                idle.retain(|(path, _)| idle_there.iter().any(|(other, _)| other == path));
+            }
+        }
+        let idle = idle.into_iter().map(|(_, warning)| warning);
+        for warning in unused_settings(&plans[point], &texts.source(), &overrides, &protocols).into_iter().chain(idle) {
+            if !printed.contains(&warning) {
+                print_to_stderr(&format!("{warning}\n"));
+                printed.push(warning);
+            }
+        }
+    }
+    for (point, plan) in plans.iter().enumerate() {
+        let overrides = [fixed, &varied_overrides(axes, point as u64)].concat();
+        crate::terminal::warn_once(&risky_options(plan, &texts.source(), &overrides));
+    }
+}
+
+fn varied_overrides(axes: &[Axis], point: u64) -> Vec<Override> {
+    settings(axes, point).into_iter().map(|(key, value)| Override { key: key.to_string(), value: value.to_string() }).collect()
+}
+
+/// Maximum number of grid points, because the plans of all points are kept in memory.
+const POINTS_MAX: u64 = 1_000_000;
+
+/// Parses and validates the scenario at one point of the grid.
+fn plan_point(
+    loader: &Loader,
+    flags: &SweepFlags,
+    texts: &SourceTexts,
+    fixed: &[Override],
+    axes: &[Axis],
+    point: u64,
+) -> Result<Plan, CliError> {
+    let varied = varied_overrides(axes, point);
+    let overrides: Vec<Override> = fixed.iter().chain(&varied).cloned().collect();
+    scenario_file::parse_and_check(loader, texts.clone(), &flags.file, &overrides, |_| Path::new(""))
+        .map_err(|error| describe_error_at_point(&flags.vary, &varied, error))
+}
+
+/// Reports an error at a point of the grid, and names the --vary flag that caused it.
+fn describe_error_at_point(vary: &[String], varied: &[Override], error: CliError) -> CliError {
+    let mut text = String::new();
+    if let CliError::InvalidFile(errors, _) = &error {
+        for problem in &errors.problems {
+            let Origin::Flag(flag) = &problem.origin else { continue };
+            let axis_index = varied.iter().position(|setting| *flag == format!("{}={}", setting.key, setting.value));
+            let Some(axis_index) = axis_index else { continue };
+            let path = if problem.path.is_empty() { String::new() } else { format!("{}: ", problem.path) };
+            let value = &varied[axis_index].value;
+            text += &format!("error: --vary {}: {value}: {path}{}\n", vary[axis_index], problem.message);
+            if let Some(help) = bare_range_help(&varied[axis_index]).as_ref().or(problem.help.as_ref()) {
+                text += &format!("      = help: {help}\n");
+            }
+        }
+    }
+    // The value may be invalid only in combination with others.
+    let combination_note = if varied.len() > 1 { format!("this occurs with {}\n", vary_flags(varied)) } else { String::new() };
+    if !text.is_empty() {
+        return CliError::Rendered(text + &combination_note);
+    }
+    match error {
+        CliError::InvalidFile(..) if !varied.is_empty() => {
+            CliError::Rendered(format!("{}this occurs with {}\n", error.text(), vary_flags(varied)))
+        }
+        error => error,
+    }
+}
+
+/// Says how to write a range, if the value is a bare `A..B`.
+fn bare_range_help(Override { key, value }: &Override) -> Option<String> {
+    let (start, end) = value.split_once("..")?;
+    [start, end].iter().all(|end| end.starts_with(|first: char| first.is_ascii_digit())).then(|| {
+        format!("{value} is one value; for a range, write --vary '{key}={value} step STEP' or --vary '{key}={value} log COUNT'")
+    })
+}
+
+/// The values at a point as flags: `--vary nodes=3 --vary network.loss=0.1`.
+fn vary_flags(varied: &[Override]) -> String {
+    varied.iter().map(|setting| format!("--vary {}={}", setting.key, setting.value)).collect::<Vec<_>>().join(" ")
+}
+
+/// The varied keys at a point, as `KEY=VALUE` arguments for `--set`.
+pub(crate) fn varied_set_args(manifest: &Manifest, point: u64) -> Vec<String> {
+    manifest.settings(point).into_iter().map(|(key, value)| format!("{key}={value}")).collect()
+}
+
+/// All `--set` arguments needed to reproduce a point with `quorate run`.
+pub(crate) fn all_set_args(manifest: &Manifest, point: u64) -> Vec<String> {
+    [&manifest.set[..], &varied_set_args(manifest, point)].concat()
+}
+
+fn scenario_arguments(loader: &Loader, manifest: &Manifest) -> String {
+    let permission = loader.permission.flag().map(|flag| format!(" {flag}")).unwrap_or_default();
+    shell_quoted(&library::display_name(Path::new(&manifest.file))) + &permission
+}
+
+pub(crate) fn replay_command(loader: &Loader, manifest: &Manifest, point: u64, seed: u64) -> String {
+    let line = format!("{} run {} --seed {seed}", program(), scenario_arguments(loader, manifest));
+    all_set_args(manifest, point).iter().fold(line, |line, set| line + " --set " + &shell_quoted(set))
+}
+
+/// The command that runs the missing parts of a sweep.
+pub(crate) fn resume_command(loader: &Loader, manifest: &Manifest, folder: &Path) -> String {
+    let mut line = format!("{} sweep {}", program(), scenario_arguments(loader, manifest));
+    manifest.axes.iter().for_each(|axis| line += &format!(" --vary {}", shell_quoted(&axis.text())));
+    line += &format!(" --seeds {} --seed {}", manifest.seeds, manifest.first_seed);
+    manifest.set.iter().for_each(|set| line += &format!(" --set {}", shell_quoted(set)));
+    line + &format!(" --out {}", shell_quoted(&folder.display().to_string()))
+}

@@ -1,0 +1,198 @@
+//! Reads the rows (runs) of a sweep in order, in blocks. At most one part (Parquet file) is in memory at a time.
+
+use super::folder::Folder;
+#[cfg(not(feature = "parquet"))]
+use super::part::PartRows;
+use super::part::{self, Part, PartError};
+#[cfg(feature = "parquet")]
+use super::part_rows::PartRows;
+use super::resume_command;
+use crate::loading::Loader;
+use crate::terminal::{CliError, print_to_stderr};
+use quorate_engine::outcome::Digest;
+use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, format_ranges};
+use std::fmt::Display;
+use std::path::Path;
+
+const BLOCK_ROWS_MAX: u64 = 4_096;
+
+/// A complete sweep.
+pub(crate) struct Results {
+    pub(crate) manifest: Manifest,
+    pub(crate) loader: Loader,
+    folder: Folder,
+}
+
+impl Results {
+    /// Opens the folder of a sweep, and checks that all parts exist. Damage is detected only when a part is read.
+    ///
+    /// # Errors
+    /// If there is no sweep, a part is missing, or there is an unrelated Parquet file.
+    pub(crate) fn open(loader: &Loader, path: &Path) -> Result<Results, CliError> {
+        let folder = Folder::new(path);
+        if !path.is_dir() {
+            let error = std::fs::read_dir(path).err().map_or("it is not a folder".to_string(), |error| error.to_string());
+            return Err(CliError::System(format!("cannot read the folder {}: {error}", path.display())));
+        }
+        let Some(manifest) = folder.manifest()? else {
+            return Err(CliError::Input(format!("{}: not a sweep: sweep.json is missing", path.display())));
+        };
+        let results = Results { manifest, loader: loader.clone(), folder };
+        results.check_completeness()?;
+        let (stored, own) = (&results.manifest.quorate, env!("CARGO_PKG_VERSION"));
+        if stored != own {
+            let path = path.display();
+            print_to_stderr(&format!(
+                "note: quorate {stored} computed {path}; its runs may differ if version {own} replays them\n"
+            ));
+        }
+        Ok(results)
+    }
+
+    /// Fails if a part is missing, or if the folder contains a Parquet file that is not a part.
+    fn check_completeness(&self) -> Result<(), CliError> {
+        let Results { manifest, loader, folder } = self;
+        if let Some(unrelated_file) = folder.unrelated_files(manifest)?.first() {
+            let bytes = std::fs::read(unrelated_file).map_err(|error| CliError::io("read", unrelated_file, &error))?;
+            // No part has the number `u64::MAX`, so `open` always fails, and its error explains what the file is.
+            let reason = match part::open(manifest, u64::MAX, bytes) {
+                Err(error) if error != PartError::Damaged => error.describe(),
+                _ => "the file does not belong to this sweep".to_string(),
+            };
+            return Err(CliError::Input(format!("{}: {reason}; move it elsewhere", unrelated_file.display())));
+        }
+        let missing: Vec<u64> = (0..manifest.partitioning.parts()).filter(|part| !folder.part_path(*part).exists()).collect();
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let (count, parts, rerun_command) =
+            (missing.len(), manifest.partitioning.parts(), resume_command(loader, manifest, &folder.path));
+        Err(CliError::Input(format!(
+            "{}: {count} of {parts} parts are missing: {}\nto run them here: {rerun_command}\nto list the incomplete shards: {rerun_command} --missing N",
+            folder.path.display(),
+            format_ranges(missing),
+        )))
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.folder.path
+    }
+
+    /// Creates a reader at row 0. `columns` are indices into the manifest's columns.
+    pub(crate) fn reader(&self, columns: Vec<usize>) -> Reader<'_> {
+        Reader { results: self, columns, row: 0, part: None }
+    }
+
+    /// Reads a part, and fails if it is missing or damaged.
+    pub(crate) fn part(&self, part: u64) -> Result<Part, CliError> {
+        let Results { manifest, loader, folder } = self;
+        folder.read_part(manifest, part)?.map_err(|error| {
+            let hint = if error == PartError::Missing { "run this again" } else { "delete it and run this again" };
+            let (path, command) = (folder.part_path(part), resume_command(loader, manifest, &folder.path));
+            CliError::Input(format!("{}: {}; {hint}: {command}", path.display(), error.describe()))
+        })
+    }
+
+    fn unreadable_part(&self, part: u64, error: &impl Display) -> CliError {
+        CliError::Input(format!("{}: cannot read the file: {error}", self.folder.part_path(part).display()))
+    }
+}
+
+/// Reads the rows of a sweep, starting at any row.
+pub(crate) struct Reader<'r> {
+    results: &'r Results,
+    columns: Vec<usize>,
+    row: u64,
+    part: Option<OpenPart>,
+}
+
+struct OpenPart {
+    part_index: u64,
+    rows: PartRows,
+    /// The number of the next row that `rows` returns.
+    next_row: u64,
+    file: Part,
+    /// Decoded on first use.
+    evidence: Option<Evidence>,
+}
+
+impl Reader<'_> {
+    pub(crate) fn seek(&mut self, row: u64) {
+        self.row = row;
+    }
+
+    /// Reads the next block of rows, all from the same point and part. Returns `None` once the reader reaches row `end`.
+    pub(crate) fn next(&mut self, end: u64) -> Result<Option<Rows>, CliError> {
+        self.read_block(end, PartRows::next)
+    }
+
+    /// Like [`Reader::next`], but returns only the metrics, by column, which is faster.
+    pub(crate) fn values(&mut self, end: u64) -> Result<Option<Vec<Cells>>, CliError> {
+        self.read_block(end, PartRows::values)
+    }
+
+    /// Opens the part of the next row, unless it is open.
+    pub(crate) fn open_part(&mut self) -> Result<(), CliError> {
+        let manifest = &self.results.manifest;
+        let part_index = manifest.partitioning.part_of(self.row);
+        if self.part.as_ref().is_some_and(|open| open.part_index == part_index && open.next_row <= self.row) {
+            return Ok(());
+        }
+        self.part = None;
+        let (file, next_row) = (self.results.part(part_index)?, manifest.partitioning.rows_of(part_index).start);
+        let rows =
+            file.read(manifest, next_row, &self.columns).map_err(|error| self.results.unreadable_part(part_index, &error))?;
+        self.part = Some(OpenPart { part_index, rows, next_row, file, evidence: None });
+        Ok(())
+    }
+
+    /// The evidence of the open part, which is that of the last block. `None` if an earlier release wrote the part.
+    pub(crate) fn evidence(&mut self) -> Result<Option<&Evidence>, CliError> {
+        let Some(open) = &mut self.part else { return Ok(None) };
+        if open.evidence.is_none() {
+            open.evidence = open.file.evidence().map_err(|error| self.results.unreadable_part(open.part_index, &error))?;
+        }
+        Ok(open.evidence.as_ref())
+    }
+
+    /// Reads up to the end of the point, of the part or of the block, whichever comes first. Opens the part if necessary, and
+    /// skips rows before `self.row`.
+    fn read_block<T, E: Display>(
+        &mut self,
+        end: u64,
+        mut read: impl FnMut(&mut PartRows, usize) -> Result<T, E>,
+    ) -> Result<Option<T>, CliError> {
+        let manifest = &self.results.manifest;
+        if self.row >= end {
+            return Ok(None);
+        }
+        let (point, _) = manifest.point_and_seed(self.row);
+        let current_part = manifest.partitioning.part_of(self.row);
+        let end = end
+            .min(manifest.rows_of(point).end)
+            .min(manifest.partitioning.rows_of(current_part).end)
+            .min(self.row + BLOCK_ROWS_MAX);
+        self.open_part()?;
+        let open_part = self.part.as_mut().expect("the part was just opened");
+        while open_part.next_row < self.row {
+            let skipped_rows = (self.row - open_part.next_row).min(BLOCK_ROWS_MAX);
+            open_part.rows.values(skipped_rows as usize).map_err(|error| self.results.unreadable_part(current_part, &error))?;
+            open_part.next_row += skipped_rows;
+        }
+        let block = read(&mut open_part.rows, (end - self.row) as usize)
+            .map_err(|error| self.results.unreadable_part(current_part, &error))?;
+        open_part.next_row = end;
+        self.row = end;
+        Ok(Some(block))
+    }
+
+    /// Fails if the rows of the current part do not have the digest in its metadata.
+    pub(crate) fn check_digest(&self, digest: Digest) -> Result<(), CliError> {
+        match &self.part {
+            Some(open) if open.file.digest != digest.to_string() => {
+                Err(self.results.unreadable_part(open.part_index, &"the rows do not match the stored digest"))
+            }
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,13 @@
+//! What the user reads: results, errors and suggested commands.
+
+mod error_text;
+mod layout;
+mod output;
+mod panics;
+mod shell;
+
+pub(crate) use error_text::SourceTexts;
+pub(crate) use layout::*;
+pub(crate) use output::*;
+pub(crate) use panics::hide_caught_panics;
+pub(crate) use shell::*;

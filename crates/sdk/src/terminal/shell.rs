@@ -1,0 +1,43 @@
+//! Formats the shell commands that reports suggest to the user.
+
+use quorate_figure::wrap;
+use quorate_lab::report::escape;
+use std::path::Path;
+
+/// Returns the command that the user types to start this program.
+pub(crate) fn program() -> String {
+    let invoked_as = std::env::args().next().unwrap_or_default();
+    if Path::new(&invoked_as).file_stem().is_some_and(|name| name == "quorate") {
+        "quorate".to_string()
+    } else if std::env::var_os("CARGO").is_some() {
+        // Cargo sets this for programs that `cargo run` and `cargo test` start.
+        "cargo run --".to_string()
+    } else {
+        shell_quoted(&invoked_as)
+    }
+}
+
+/// Quotes a word for the shell. `##[` is split by quotes, because printing would escape it as a workflow command.
+pub(crate) fn shell_quoted(word: &str) -> String {
+    let quoted = escape::shell_quoted(word);
+    quoted.replace("##[", if quoted.starts_with('$') { "##'$'[" } else { "##''[" })
+}
+
+pub(crate) fn set_flags(sets: &[String]) -> Vec<String> {
+    sets.iter().map(|set| format!("--set {}", shell_quoted(set))).collect()
+}
+
+pub(crate) const LABEL_WIDTH: usize = 13;
+
+/// Formats a suggested command as a line of a report, after its label.
+pub(crate) fn labelled_command(label: &str, words: &[String]) -> String {
+    format!("  {label:<LABEL_WIDTH$}{}\n", wrap_command(words, 2 + LABEL_WIDTH))
+}
+
+/// Wraps a command at 80 columns with backslash continuations. `label_width` is the column at which the command starts.
+pub(crate) fn wrap_command(words: &[String], label_width: usize) -> String {
+    let indent = label_width + 2;
+    // Reserve two columns for the trailing space and backslash.
+    let widths = [label_width, indent].map(|start| 78_usize.saturating_sub(start));
+    wrap::lines(words, &widths).join(&format!(" \\\n{:indent$}", ""))
+}

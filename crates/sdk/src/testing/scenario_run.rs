@@ -1,0 +1,60 @@
+//! The measurements of one run, for `cargo test` tests of a protocol.
+
+use crate::loading::scenario_file::did_you_mean;
+use crate::terminal::program;
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::run::SeedResult;
+
+/// One run of a scenario. Created by [`ScenarioTest::run`](crate::ScenarioTest::run) and
+/// [`ScenarioTest::runs`](crate::ScenarioTest::runs).
+#[derive(Clone, Debug)]
+pub struct ScenarioRun {
+    pub(super) result: SeedResult,
+}
+
+impl ScenarioRun {
+    pub fn seed(&self) -> u64 {
+        self.result.seed
+    }
+
+    /// Whether the checks held, and those expectations that a single run can decide.
+    pub fn has_held(&self) -> bool {
+        self.result.verdict == VerdictStatus::Held
+    }
+
+    /// Returns a metric, such as `messages.total` or one of the protocol's own. Times are in seconds, sizes in bytes, and shares
+    /// between 0 and 1.
+    ///
+    /// # Panics
+    /// If there is no such metric, or if it has no value in this run.
+    #[track_caller]
+    pub fn metric(&self, name: &str) -> f64 {
+        let Some(value) = self.optional_metric(name) else {
+            panic!("{name} has no value in the run with seed {}; optional_metric returns None for such a run", self.seed())
+        };
+        value
+    }
+
+    /// Like [`metric`](Self::metric), but returns `None` if the run has no value, as for a latency if nothing was answered.
+    ///
+    /// # Panics
+    /// If there is no such metric.
+    #[track_caller]
+    pub fn optional_metric(&self, name: &str) -> Option<f64> {
+        if let Some((_, value)) = self.metrics().find(|(known, _)| *known == name) {
+            return value;
+        }
+        if name.contains('(') {
+            panic!("{name} was not counted; a run counts messages by a filter only if [expect] uses the same filter");
+        }
+        let suggestion =
+            did_you_mean(self.metrics().map(|(known, _)| (strsim::jaro_winkler(name, known), known.to_string())), 0.8);
+        panic!("unknown metric {name:?}{suggestion}\n{} list metrics lists all metrics", program())
+    }
+
+    /// The names and values of all metrics.
+    pub fn metrics(&self) -> impl Iterator<Item = (&str, Option<f64>)> {
+        let filtered_counts = self.result.slices.iter().map(|(name, value)| (&**name, *value));
+        self.result.metrics.iter().map(|(name, value)| (*name, *value)).chain(filtered_counts)
+    }
+}
