@@ -1,5 +1,5 @@
 // Converts between the page's state and the fragment of its address. docs/playground.md lists the fields, and
-// crates/sdk/src/playground.rs writes them too. The fragment never reaches a server.
+// crates/sdk/src/running/playground.rs writes them too. The fragment never reaches a server.
 
 const PLAIN_FIELDS = ['seed', 'seeds', 'from', 'until', 'nodes', 'past', 'view', 'panel', 'lesson', 'step', 'digest'];
 /** The command's limit for a scenario. It also keeps a short link from unpacking to gigabytes. */

@@ -39,8 +39,7 @@ pub use built_in::bundle::install_bundle;
 pub use quorate_harness::registry::{Footprint, Registry};
 pub use quorate_harness::{derived, objects, prelude};
 use terminal::CliError;
-pub use testing::scenario_run::ScenarioRun;
-pub use testing::scenario_test::{ScenarioTest, scenario};
+pub use testing::{ScenarioRun, ScenarioTest, scenario};
 // The prelude has the types in the signatures of hooks. These crates have the types of their fields.
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;

@@ -1,7 +1,7 @@
 //! The scenario of a certificate, with its overrides and data files, so that a replay reads no other file.
 
-use crate::loading::scenario_file::{self, overrides};
-use crate::loading::{Loader, programs};
+use crate::loading::scenario_file::overrides;
+use crate::loading::{Loader, Parser, programs};
 use crate::terminal::{CliError, SourceTexts};
 use quorate_harness::hosted::FOLDER;
 use quorate_lab::plan::Plan;
@@ -58,6 +58,6 @@ impl Scenario {
             files.add(RequiredFile { path: path.clone(), base }, path, Ok(text.clone().into_bytes()));
         }
         let texts = SourceTexts::generated(&format!("{} (scenario)", path.display()), self.text.clone()).with_files(files);
-        scenario_file::parse(loader, texts, path, &overrides(&self.set)?, |_| programs::folder_of(path))
+        Parser { loader, path, overrides: &overrides(&self.set)?, override_folder: &|_| programs::folder_of(path) }.parse(texts)
     }
 }

@@ -3,7 +3,7 @@
 use crate::files::{create_folder, refuse_foreign, write_file};
 use crate::flags::CheckFlags;
 use crate::loading::{Loader, ScenarioInput};
-use crate::resources::parallel::{run_jobs, stream_jobs_until};
+use crate::resources::parallel::stream_jobs;
 use crate::running::page::{ScenarioSource, page, safe_file_name};
 use crate::running::verdicts::{CheckedFile, VerdictCounts, check_file, github, junit, load_plans, print};
 use crate::terminal::{CliError, Format, Status, print, print_json, print_to_stderr};
@@ -21,15 +21,11 @@ pub(crate) fn check_scenarios(loader: &Loader, flags: &CheckFlags) -> Result<Sta
         check_file(loader, flags, file, plan)
     };
     let mut checked = Vec::new();
-    if flags.fail_fast {
-        let has_failed = |(file, _): &(CheckedFile, _)| file.verdict == VerdictStatus::Failed;
-        stream_jobs_until(flags.threads, plans.len() as u64, "files", check, &has_failed, |result| {
-            checked.push(result);
-            Ok(())
-        })?;
-    } else {
-        checked = run_jobs(flags.threads, plans.len() as u64, "files", check)?;
-    }
+    let has_failed = |(file, _): &(CheckedFile, _)| file.verdict == VerdictStatus::Failed;
+    stream_jobs(flags.threads, plans.len() as u64, "files", check, flags.fail_fast.then_some(has_failed), |result| {
+        checked.push(result);
+        Ok(())
+    })?;
     if checked.len() < plans.len() {
         print_to_stderr(&format!("note: --fail-fast stopped after {} of {} files\n", checked.len(), plans.len()));
     }

@@ -2,13 +2,12 @@
 
 use crate::built_in::version::with_commit;
 use crate::flags::SearchFlags;
-use crate::loading::{Loader, ScenarioInput, scenario_file};
+use crate::loading::{Loader, Parser, ScenarioInput, scenario_file};
 use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::running::seeds::PoolSimulator;
 use crate::terminal::{CliError, SourceTexts, Status, print_as, report_style, warn_once, wrap_command};
 use quorate_lab::search::{BoundaryQuestion, Budget, Extreme, Goal, SearchError, TuningQuestion, find_boundary, tune};
 use quorate_lab::text::{self, Override};
-use std::path::Path;
 use std::sync::Once;
 
 pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status, CliError> {
@@ -21,7 +20,7 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
     let (texts, warned) = (SourceTexts::read(&flags.file)?, Once::new());
     let load = |setting: &[Override]| {
         let overrides = [&fixed, setting].concat();
-        let plan = scenario_file::parse_and_check(loader, texts.clone(), &flags.file, &overrides, |_| Path::new(""))?;
+        let plan = Parser::new(loader, &flags.file, &overrides).parse_and_check(texts.clone())?;
         warned.call_once(|| warn_once(&text::warnings(&plan, &texts.source(), &overrides)));
         Ok(plan)
     };

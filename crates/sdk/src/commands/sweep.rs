@@ -10,7 +10,7 @@ use crate::sweeps::work::{self, WorkError};
 use crate::sweeps::{all_set_args, plan_sweep, replay_command, scenario_copy, summary};
 use crate::terminal::{CliError, Status, print, print_to_stderr, shell_quoted};
 use quorate_lab::run::RunFailure;
-use quorate_lab::sweep::{Manifest, Shard, Sweep, format_ranges};
+use quorate_lab::sweep::{Manifest, Shard, format_ranges};
 use rayon::prelude::*;
 use std::ops::Range;
 
@@ -39,11 +39,21 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     if let Some(earlier) = earlier {
         sweep = earlier.resume(sweep, !parts_to_run.is_empty(), &pool)?;
     }
-    run_with_progress(loader, flags, &sweep, &folder, parts.clone(), &parts_to_run, &pool)?;
+    let count_rows = |part: u64| partitioning.rows_of(part).end - partitioning.rows_of(part).start;
+    let rows: u64 = parts.clone().map(count_rows).sum();
+    // The progress bar counts the intact parts as done.
+    let progress = progress_bar(rows, "runs");
+    progress.set_position(rows - parts_to_run.iter().copied().map(count_rows).sum::<u64>());
+    progress.reset_eta();
+    let result = work::run_and_write(&sweep, &folder, &parts_to_run, &pool, &progress);
+    progress.finish_and_clear();
+    result.map_err(|error| match error {
+        WorkError::Other(error) => error,
+        WorkError::Run(row, failure) => error_for_failed_row(loader, flags, &sweep.manifest, row, &failure),
+    })?;
     match flags.shard {
         None => return summary::merge_and_print(loader, &flags.summary, &flags.out),
         Some(Shard { number, of }) => {
-            let rows: u64 = parts.clone().map(|part| partitioning.rows_of(part)).map(|rows| rows.end - rows.start).sum();
             let (part_count, total_parts) = (parts.end - parts.start, partitioning.parts());
             print(&format!(
                 "shard {number} of {of}: {rows} rows in {part_count} of {total_parts} parts are complete\n\
@@ -53,11 +63,6 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
         }
     }
     Ok(Status::Held)
-}
-
-/// Checks the file of a part. Returns `None` if it is present and intact.
-fn part_error(manifest: &Manifest, folder: &Folder, part: u64) -> Result<Option<PartError>, CliError> {
-    Ok(folder.read_part(manifest, part)?.err())
 }
 
 /// Splits the sweep into `shard_count` shards, and returns the numbers of the shards with missing or damaged parts.
@@ -71,7 +76,7 @@ fn incomplete_shards(
         None => vec![false; manifest.partitioning.parts() as usize],
         Some(existing) => {
             folder.check_same_sweep(manifest, &existing)?;
-            let is_intact_part = |part: u64| Ok(part_error(manifest, folder, part)?.is_none());
+            let is_intact_part = |part: u64| Ok(folder.read_part(manifest, part)?.is_ok());
             pool.install(|| {
                 (0..manifest.partitioning.parts()).into_par_iter().map(is_intact_part).collect::<Result<_, CliError>>()
             })?
@@ -90,7 +95,7 @@ fn missing_parts(
     parts: Range<u64>,
     pool: &rayon::ThreadPool,
 ) -> Result<Vec<u64>, CliError> {
-    let error_of_part = |part: u64| Ok((part, part_error(manifest, folder, part)?));
+    let error_of_part = |part: u64| Ok((part, folder.read_part(manifest, part)?.err()));
     let errors: Vec<(u64, Option<PartError>)> =
         pool.install(|| parts.into_par_iter().map(error_of_part).collect::<Result<_, CliError>>())?;
     let mut parts_to_run = Vec::new();
@@ -107,31 +112,6 @@ fn missing_parts(
         parts_to_run.push(part);
     }
     Ok(parts_to_run)
-}
-
-/// Runs `parts_to_run`. The progress bar counts the rest of `parts` as done.
-fn run_with_progress(
-    loader: &Loader,
-    flags: &SweepFlags,
-    sweep: &Sweep,
-    folder: &Folder,
-    parts: Range<u64>,
-    parts_to_run: &[u64],
-    pool: &rayon::ThreadPool,
-) -> Result<(), CliError> {
-    let manifest = &sweep.manifest;
-    let row_count = |part: u64| manifest.partitioning.rows_of(part).end - manifest.partitioning.rows_of(part).start;
-    let total_runs: u64 = parts.map(row_count).sum();
-    let remaining_runs: u64 = parts_to_run.iter().copied().map(row_count).sum();
-    let progress = progress_bar(total_runs, "runs");
-    progress.set_position(total_runs - remaining_runs);
-    progress.reset_eta();
-    let result = work::run_and_write(sweep, folder, parts_to_run, pool, &progress);
-    progress.finish_and_clear();
-    result.map_err(|error| match error {
-        WorkError::Other(error) => error,
-        WorkError::Run(row, failure) => error_for_failed_row(loader, flags, manifest, row, &failure),
-    })
 }
 
 /// Builds the error for a row that produced no report, with a command that replays the row.

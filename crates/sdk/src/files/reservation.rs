@@ -21,6 +21,7 @@ impl Reservation {
     }
 }
 
+/// Process-wide, like the command line and the standard output from which the outputs follow.
 fn reservations() -> MutexGuard<'static, Vec<Reservation>> {
     static RESERVATIONS: Mutex<Vec<Reservation>> = Mutex::new(Vec::new());
     RESERVATIONS.lock().unwrap_or_else(PoisonError::into_inner)

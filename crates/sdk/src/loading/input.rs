@@ -1,6 +1,6 @@
 //! Loads the scenario that a command names, locates its failures, and builds the commands that run it again.
 
-use super::scenario_file::{Loader, overrides, parse, read_files};
+use super::scenario_file::{Loader, Parser, overrides};
 use crate::built_in::library::file_argument;
 use crate::terminal::{CliError, SourceTexts, classify_failure, print_to_stderr, program, set_flags};
 use quorate_lab::plan::Plan;
@@ -46,8 +46,9 @@ impl<'a> ScenarioInput<'a> {
     /// Like [`Self::load`], but also returns the texts, because standard input and pipes cannot be read again.
     pub(crate) fn load_with_texts(self) -> Result<(Plan, SourceTexts), CliError> {
         let overrides = overrides(self.sets)?;
-        let texts = read_files(self.read()?, self.path, &overrides, |_| Path::new(""))?;
-        let plan = parse(self.loader, texts.clone(), self.path, &overrides, |_| Path::new(""))?;
+        let parser = Parser::new(self.loader, self.path, &overrides);
+        let texts = parser.read_files(self.read()?)?;
+        let plan = parser.parse(texts.clone())?;
         warnings(&plan, &texts.source(), &overrides).iter().for_each(|warning| print_to_stderr(&format!("{warning}\n")));
         Ok((plan, texts))
     }

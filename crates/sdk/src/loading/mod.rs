@@ -11,5 +11,5 @@ pub(crate) mod tables;
 
 pub(crate) use input::{Generated, ScenarioInput};
 pub(crate) use programs::Permission;
-pub(crate) use scenario_file::Loader;
+pub(crate) use scenario_file::{Loader, Parser};
 pub(crate) use stored_run::RunResult;

@@ -75,38 +75,77 @@ pub(crate) fn overrides(sets: &[String]) -> Result<Vec<Override>, CliError> {
     sets.iter().map(parse_override).collect()
 }
 
-/// Reads the files that a scenario references, then parses the scenario. Paths in the scenario are relative to the folder of
-/// `path`. A path given in an override is relative to the folder that `override_folder` returns for that path.
-pub(crate) fn parse_with_files<'p>(
-    loader: &Loader,
-    texts: SourceTexts,
-    path: &'p Path,
-    overrides: &[Override],
-    override_folder: impl Fn(&str) -> &'p Path,
-) -> Result<Plan, CliError> {
-    parse(loader, read_files(texts, path, overrides, &override_folder)?, path, overrides, override_folder)
+/// Turns the text of a scenario into a plan.
+#[derive(Clone, Copy)]
+pub(crate) struct Parser<'a> {
+    pub(crate) loader: &'a Loader,
+    /// Paths in the scenario are relative to the folder of this one.
+    pub(crate) path: &'a Path,
+    pub(crate) overrides: &'a [Override],
+    /// Returns the folder to which a path in an override is relative.
+    pub(crate) override_folder: &'a dyn Fn(&str) -> &'a Path,
 }
 
-pub(super) fn read_files<'p>(
-    mut texts: SourceTexts,
-    path: &'p Path,
-    overrides: &[Override],
-    override_folder: impl Fn(&str) -> &'p Path,
-) -> Result<SourceTexts, CliError> {
-    let required_files = match text::required_files(&texts.source(), overrides) {
-        Ok(required_files) => required_files,
-        Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
-    };
-    let traces = if required_files.is_empty() { Vec::new() } else { text::required_traces(&texts.source(), overrides) };
-    for file in required_files {
-        let folder = match file.base {
-            PathBase::Scenario => path.parent().unwrap_or(Path::new("")),
-            PathBase::Working => override_folder(&file.path),
-        };
-        let bytes_max = if traces.contains(&file) { TRACE_BYTES_MAX } else { INCLUDED_BYTES_MAX };
-        read_included_file(&mut texts.files, file, folder, bytes_max);
+impl<'a> Parser<'a> {
+    /// Paths in the overrides are relative to the working directory.
+    pub(crate) fn new(loader: &'a Loader, path: &'a Path, overrides: &'a [Override]) -> Parser<'a> {
+        Parser { loader, path, overrides, override_folder: &|_| Path::new("") }
     }
-    Ok(texts)
+
+    /// Reads the files that a scenario references, then parses the scenario.
+    pub(crate) fn parse_with_files(self, texts: SourceTexts) -> Result<Plan, CliError> {
+        self.parse(self.read_files(texts)?)
+    }
+
+    pub(super) fn read_files(self, mut texts: SourceTexts) -> Result<SourceTexts, CliError> {
+        let Parser { path, overrides, override_folder, .. } = self;
+        let required_files = match text::required_files(&texts.source(), overrides) {
+            Ok(required_files) => required_files,
+            Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
+        };
+        let traces = if required_files.is_empty() { Vec::new() } else { text::required_traces(&texts.source(), overrides) };
+        for file in required_files {
+            let folder = match file.base {
+                PathBase::Scenario => path.parent().unwrap_or(Path::new("")),
+                PathBase::Working => override_folder(&file.path),
+            };
+            let bytes_max = if traces.contains(&file) { TRACE_BYTES_MAX } else { INCLUDED_BYTES_MAX };
+            read_included_file(&mut texts.files, file, folder, bytes_max);
+        }
+        Ok(texts)
+    }
+
+    /// Like [`Self::parse_with_files`], but reads no file: `texts` has them. The folders serve only to find a program.
+    pub(crate) fn parse(self, texts: SourceTexts) -> Result<Plan, CliError> {
+        let Parser { loader, path, overrides, override_folder } = self;
+        let (mut plan, warnings) = match text::parse_with_warnings(&loader.registry, &texts.source(), overrides, &texts.files) {
+            Ok(parsed) => parsed,
+            Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
+        };
+        warn_once(&warnings);
+        if plan.is_hosted() {
+            let key_of = |option: &str| format!("protocol.{}.{option}", plan.protocol.name);
+            let (command_key, folder_key) = (key_of(hosted::COMMAND), key_of(hosted::FOLDER));
+            let base = match overrides.iter().rfind(|set| [&command_key, &folder_key].iter().any(|key| set.key.trim() == *key)) {
+                Some(set) => override_folder(&set.value),
+                None => path.parent().unwrap_or(Path::new("")),
+            };
+            if let Err(message) = programs::prepare(&mut plan, base, loader.permission) {
+                let failure = RunFailure { path: command_key, message, is_panic: false };
+                return Err(texts.locate(overrides, &failure).unwrap_or(CliError::Input(failure.message)));
+            }
+        }
+        memory::check_nodes(&loader.registry, &plan)?;
+        Ok(plan)
+    }
+
+    /// Like [`Self::parse_with_files`], but also lets the protocol check its options.
+    pub(crate) fn parse_and_check(self, texts: SourceTexts) -> Result<Plan, CliError> {
+        let plan = self.parse_with_files(texts.clone())?;
+        let Err(failure) = check_with_protocol(&plan) else { return Ok(plan) };
+        let unlocated = classify_failure(&failure, format!("{}: {failure}", texts.name));
+        Err(texts.locate(self.overrides, &failure).unwrap_or(unlocated))
+    }
 }
 
 /// Reads the files that a scenario within a report refers to, which only long traces are. Their paths are those of the command line.
@@ -116,58 +155,6 @@ pub(crate) fn files_of_report(source: &Source<'_>) -> Files {
         read_included_file(&mut files, file, Path::new(""), TRACE_BYTES_MAX);
     }
     files
-}
-
-/// Like [`parse_with_files`], but reads no file: `texts` has them. The folders serve only to find a program.
-pub(crate) fn parse<'p>(
-    loader: &Loader,
-    texts: SourceTexts,
-    path: &'p Path,
-    overrides: &[Override],
-    override_folder: impl Fn(&str) -> &'p Path,
-) -> Result<Plan, CliError> {
-    let mut plan = match parse_and_warn(&loader.registry, &texts, overrides) {
-        Ok(plan) => plan,
-        Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
-    };
-    if plan.is_hosted() {
-        let key_of = |option: &str| format!("protocol.{}.{option}", plan.protocol.name);
-        let (command_key, folder_key) = (key_of(hosted::COMMAND), key_of(hosted::FOLDER));
-        let base = match overrides.iter().rfind(|set| [&command_key, &folder_key].iter().any(|key| set.key.trim() == *key)) {
-            Some(set) => override_folder(&set.value),
-            None => path.parent().unwrap_or(Path::new("")),
-        };
-        if let Err(message) = programs::prepare(&mut plan, base, loader.permission) {
-            let failure = RunFailure { path: command_key, message, is_panic: false };
-            return Err(texts.locate(overrides, &failure).unwrap_or(CliError::Input(failure.message)));
-        }
-    }
-    memory::check_nodes(&loader.registry, &plan)?;
-    Ok(plan)
-}
-
-fn parse_and_warn(registry: &Registry, texts: &SourceTexts, overrides: &[Override]) -> Result<Plan, text::Errors> {
-    let (plan, warnings) = text::parse_with_warnings(registry, &texts.source(), overrides, &texts.files)?;
-    warn_once(&warnings);
-    Ok(plan)
-}
-
-/// Like [`parse_with_files`], but also lets the protocol check its options.
-pub(crate) fn parse_and_check<'p>(
-    loader: &Loader,
-    texts: SourceTexts,
-    path: &'p Path,
-    overrides: &[Override],
-    override_folder: impl Fn(&str) -> &'p Path,
-) -> Result<Plan, CliError> {
-    let plan = parse_with_files(loader, texts.clone(), path, overrides, override_folder)?;
-    match check_with_protocol(&plan) {
-        Ok(()) => Ok(plan),
-        Err(failure) => {
-            let unlocated = classify_failure(&failure, format!("{}: {failure}", texts.name));
-            Err(texts.locate(overrides, &failure).unwrap_or(unlocated))
-        }
-    }
 }
 
 pub(crate) fn read(path: &Path) -> Result<Vec<u8>, CliError> {

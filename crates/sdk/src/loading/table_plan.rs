@@ -1,6 +1,6 @@
 //! Loads a table with all its scenarios.
 
-use super::scenario_file::{self, Loader};
+use super::scenario_file::{self, Loader, Parser};
 use super::{comparison, tables};
 use crate::built_in::library;
 use crate::resources::parallel::check_job_count;
@@ -65,9 +65,9 @@ fn load_scenario(
     let path = library::join(folder, &scenario.path);
     let texts = SourceTexts::read(&path).map_err(|error| invalid_table(scenario.unreadable_error(&error.reason())))?;
     // Files named by the table are relative to the table.
-    let override_folder = |path: &str| if scenario.sets_path(path) { folder } else { Path::new("") };
-    let plan = scenario_file::parse_and_check(loader, texts, &path, &scenario.overrides, override_folder);
-    plan.map_err(|error| match error {
+    let override_folder = &|path: &str| if scenario.sets_path(path) { folder } else { Path::new("") };
+    let parser = Parser { loader, path: &path, overrides: &scenario.overrides, override_folder };
+    parser.parse_and_check(texts).map_err(|error| match error {
         CliError::InvalidFile(errors, texts) => match scenario.errors_in_table(&errors) {
             Some(errors) => invalid_table(errors),
             None => CliError::InvalidFile(errors, texts),

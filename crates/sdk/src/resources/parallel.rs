@@ -20,7 +20,7 @@ pub(crate) fn run_jobs<T: Send>(
     const JOBS_PER_BLOCK: u64 = 1 << 18;
     check_job_count(count, unit)?;
     let mut results = Vec::new();
-    run_in_blocks(&thread_pool(threads)?, count, JOBS_PER_BLOCK..=JOBS_PER_BLOCK, unit, run, &|_| false, |result| {
+    run_in_blocks(&thread_pool(threads)?, count, JOBS_PER_BLOCK..=JOBS_PER_BLOCK, unit, run, None, |result| {
         results.push(result);
         Ok(())
     })?;
@@ -39,31 +39,21 @@ pub(crate) fn check_job_count(count: u64, unit: &str) -> Result<(), CliError> {
     )))
 }
 
-/// Like [`run_jobs`], but passes the results to `consume` in order, and keeps only a few hundred per thread in memory.
+/// Like [`run_jobs`], but passes the results to `consume` in order, and keeps only a few hundred per thread in memory. Ends with
+/// the lowest-numbered job whose result `is_last`, if that is given.
 pub(crate) fn stream_jobs<T: Send>(
     threads: Option<u16>,
     count: u64,
     unit: &str,
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
-    consume: impl FnMut(T) -> Result<(), CliError>,
-) -> Result<(), CliError> {
-    let pool = thread_pool(threads)?;
-    let jobs_per_block = JOBS_PER_THREAD * pool.current_num_threads() as u64;
-    run_in_blocks(&pool, count, jobs_per_block..=jobs_per_block, unit, run, &|_| false, consume)
-}
-
-/// Like [`stream_jobs`], but ends with the lowest-numbered job whose result `is_last`.
-pub(crate) fn stream_jobs_until<T: Send>(
-    threads: Option<u16>,
-    count: u64,
-    unit: &str,
-    run: impl Fn(u64) -> Result<T, CliError> + Sync,
-    is_last: &(dyn Fn(&T) -> bool + Sync),
+    is_last: Option<fn(&T) -> bool>,
     consume: impl FnMut(T) -> Result<(), CliError>,
 ) -> Result<(), CliError> {
     let pool = thread_pool(threads)?;
     let thread_count = pool.current_num_threads() as u64;
-    run_in_blocks(&pool, count, thread_count..=JOBS_PER_THREAD * thread_count, unit, run, is_last, consume)
+    let block_size_max = JOBS_PER_THREAD * thread_count;
+    let block_size_min = if is_last.is_some() { thread_count } else { block_size_max };
+    run_in_blocks(&pool, count, block_size_min..=block_size_max, unit, run, is_last, consume)
 }
 
 /// Threads wait for each other at the end of a block. With this many jobs each, the wait is a small share of the time.
@@ -76,7 +66,7 @@ fn run_in_blocks<T: Send>(
     block_sizes: RangeInclusive<u64>,
     unit: &str,
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
-    is_last: &(dyn Fn(&T) -> bool + Sync),
+    is_last: Option<fn(&T) -> bool>,
     mut consume: impl FnMut(T) -> Result<(), CliError>,
 ) -> Result<(), CliError> {
     let progress = progress_bar(count, unit);
@@ -85,7 +75,7 @@ fn run_in_blocks<T: Send>(
         let result = run(job);
         progress.inc(1);
         match result {
-            Ok(result) if !is_last(&result) => Ok(result),
+            Ok(result) if !is_last.is_some_and(|is_last| is_last(&result)) => Ok(result),
             last => Err(last),
         }
     };

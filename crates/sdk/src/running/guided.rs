@@ -37,6 +37,13 @@ pub(crate) fn run_guided(
     print_as(flags.format, text, || with_commit(guide.to_json())).map(|_| guide.verdict().into())
 }
 
+/// The overrides with which `quorate run` repeats one run of the search.
+fn sets_of(trial: &Trial, scenario: ScenarioInput<'_>) -> Vec<String> {
+    let others = scenario.sets.iter().filter(|set| set.split('=').next().is_none_or(|key| key.trim() != "branches"));
+    let branches = format_branches(&trial.branches).map(|branches| format!("branches={branches}"));
+    others.cloned().chain(branches).collect()
+}
+
 fn search(
     guide: &mut Guide<'_>,
     scenario: ScenarioInput<'_>,
@@ -67,11 +74,4 @@ fn search(
             }
         }
     }
-}
-
-/// The overrides with which `quorate run` repeats one run of the search.
-fn sets_of(trial: &Trial, scenario: ScenarioInput<'_>) -> Vec<String> {
-    let others = scenario.sets.iter().filter(|set| set.split('=').next().is_none_or(|key| key.trim() != "branches"));
-    let branches = format_branches(&trial.branches).map(|branches| format!("branches={branches}"));
-    others.cloned().chain(branches).collect()
 }

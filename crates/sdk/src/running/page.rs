@@ -26,7 +26,7 @@ pub(crate) enum ScenarioSource<'a> {
 
 impl ScenarioSource<'_> {
     fn replay(&self, plan: &Plan, runs: &Reproduction) -> String {
-        let saved_file = format!("{}.toml", safe_file_name(&plan.name));
+        let saved_file = saved_file_name(plan);
         let scenario = match self {
             ScenarioSource::File(scenario) => *scenario,
             ScenarioSource::Page(loader) => ScenarioInput::new(loader, Path::new(&saved_file), &[]),
@@ -36,8 +36,8 @@ impl ScenarioSource<'_> {
 }
 
 /// Returns the file name that the page suggests for saving the embedded scenario.
-fn saved_file_name(name: &str) -> String {
-    shell_quoted(&format!("{}.toml", safe_file_name(name)))
+fn saved_file_name(plan: &Plan) -> String {
+    format!("{}.toml", safe_file_name(&plan.name))
 }
 
 /// Removes special characters from a name, for use in a file name.
@@ -99,7 +99,8 @@ pub(crate) fn page(
             &format!("<section id=\"of\"><p>The sections below describe the run with seed {seed}, {reason}.</p></section>\n");
         below += &Section { heading: "Metrics of all seeds", ..report.metrics() }.to_html();
     }
-    above += &format!("<div class=\"parts\">\n{}</div>\n", traced_run.sections());
+    let sections: String = traced_run.run.sections().iter().map(Section::to_html).collect();
+    above += &format!("<div class=\"parts\">\n{sections}</div>\n");
 
     let mut saved_plan = plan.clone();
     saved_plan.seed = seed;
@@ -111,7 +112,7 @@ pub(crate) fn page(
     }
     let caption = match origin {
         ScenarioSource::File(_) => "The scenario as it was run".to_string(),
-        ScenarioSource::Page(_) => format!("The scenario as it was run: save it as {}", saved_file_name(&plan.name)),
+        ScenarioSource::Page(_) => format!("The scenario as it was run: save it as {}", shell_quoted(&saved_file_name(plan))),
     };
     let run_digest = traced_run.run.outcome.digest.to_string();
     let (digest, facts) = match report.seeds {
@@ -153,10 +154,6 @@ impl TracedRun<'_> {
         let (run, trace) = trace_seed(plan, seed, selection_for(&outcome, None))?;
         let run_info = crate::running::story::describe_run(plan, &run);
         Ok(TracedRun { run, trace, run_info })
-    }
-
-    fn sections(&self) -> String {
-        self.run.sections().iter().map(|section| section.to_html()).collect()
     }
 }
 

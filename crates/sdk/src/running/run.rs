@@ -11,7 +11,7 @@ use crate::files::result_folder::NewResult;
 use crate::files::write_file;
 use crate::flags::RunFlags;
 use crate::loading::{ScenarioInput, programs};
-use crate::resources::parallel::{stream_jobs, stream_jobs_until};
+use crate::resources::parallel::stream_jobs;
 use crate::resources::spill;
 use crate::terminal::{
     CliError, Format, Status, append_wrapped, json_text, labelled_command, print, print_to_stderr, report_style,
@@ -168,12 +168,8 @@ fn run_many(
         }
         results.add_run(result).map_err(spill::error)
     };
-    if flags.fail_fast {
-        let has_failed = |(result, ..): &(SeedResult, _, _)| result.verdict == VerdictStatus::Failed;
-        stream_jobs_until(flags.threads, seed_count.into(), "seeds", run, &has_failed, add_run)?;
-    } else {
-        stream_jobs(flags.threads, seed_count.into(), "seeds", run, add_run)?;
-    }
+    let has_failed = |(result, ..): &(SeedResult, _, _)| result.verdict == VerdictStatus::Failed;
+    stream_jobs(flags.threads, seed_count.into(), "seeds", run, flags.fail_fast.then_some(has_failed), add_run)?;
     let summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
     if summary.seeds < u64::from(seed_count) {
         print_to_stderr(&format!("note: --fail-fast stopped after {} of {seed_count} seeds\n", summary.seeds));

@@ -2,7 +2,7 @@
 
 use super::seeds::PoolSimulator;
 use crate::built_in::library;
-use crate::loading::scenario_file;
+use crate::loading::Parser;
 use crate::loading::table_plan::LoadedTable;
 use crate::resources::parallel::{check_job_count, run_jobs};
 use crate::terminal::{CliError, SourceTexts, classify_failure, hide_caught_panics};
@@ -59,9 +59,9 @@ fn run_search(table: &LoadedTable, search: &TableSearch<'_>) -> Result<Tuning, C
     let path = library::join(&table.folder, &scenario.path);
     let texts = SourceTexts::read(&path)?;
     let load = |setting: &[Override]| {
-        let override_folder = |path: &str| if scenario.sets_path(path) { &*table.folder } else { Path::new("") };
+        let override_folder = &|path: &str| if scenario.sets_path(path) { &*table.folder } else { Path::new("") };
         let overrides = [&scenario.overrides, setting].concat();
-        scenario_file::parse_and_check(&table.loader, texts.clone(), &path, &overrides, override_folder)
+        Parser { loader: &table.loader, path: &path, overrides: &overrides, override_folder }.parse_and_check(texts.clone())
     };
     tune(&search.question, search.budget, &PoolSimulator { load: &load, progress: ProgressBar::hidden() }).map_err(|error| {
         let message = format!("{}: {}: {error}", table.name(), scenario.path);

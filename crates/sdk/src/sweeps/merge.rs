@@ -9,10 +9,8 @@ use crate::resources::spill;
 use crate::terminal::{CliError, shell_quoted};
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::sweep::{
-    PointSummariser, PointSummary, PointVerdict, RowDigest, count_verdicts, missing_evidence_note, rows_agree, to_csv,
-    to_markdown_with_verdicts, verdicts_to_csv, verdicts_to_text,
-};
+use quorate_lab::sweep::{PointSummariser, PointSummary, PointVerdict, RowDigest, count_verdicts, missing_evidence_note};
+use quorate_lab::sweep::{rows_agree, to_csv, to_markdown_with_verdicts, verdicts_to_csv, verdicts_to_text};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 

@@ -23,7 +23,7 @@ pub(crate) mod work;
 
 use crate::built_in::library;
 use crate::flags::SweepFlags;
-use crate::loading::{Loader, scenario_file};
+use crate::loading::{Loader, Parser, scenario_file};
 use crate::terminal::{CliError, SourceTexts, print_to_stderr, program, shell_quoted};
 use folder::Folder;
 use quorate_lab::plan::Plan;
@@ -62,9 +62,12 @@ pub(crate) fn plan_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Sweep, C
     let Some(points) = points else {
         return Err(CliError::Input(format!("the grid has more than {POINTS_MAX} points; vary fewer keys or values")));
     };
-    let plans = (0..points)
-        .map(|point| plan_point(loader, flags, &texts, &overrides, &axes, point))
-        .collect::<Result<Vec<Plan>, CliError>>()?;
+    let plan_point = |point| {
+        let varied = varied_overrides(&axes, point);
+        let plan = Parser::new(loader, &flags.file, &[&overrides[..], &varied].concat()).parse_and_check(texts.clone());
+        plan.map_err(|error| describe_error_at_point(&flags.vary, &varied, error))
+    };
+    let plans = (0..points).map(plan_point).collect::<Result<Vec<Plan>, CliError>>()?;
     warn_about_unused_settings(&texts, &overrides, &axes, &plans);
     let first_seed = flags.seed.unwrap_or(plans[0].seed);
     Sweep::new(&flags.file.display().to_string(), &flags.set, axes, plans, flags.seeds, first_seed).map_err(CliError::Input)
@@ -111,21 +114,6 @@ fn varied_overrides(axes: &[Axis], point: u64) -> Vec<Override> {
 
 /// Maximum number of grid points, because the plans of all points are kept in memory.
 const POINTS_MAX: u64 = 1_000_000;
-
-/// Parses and validates the scenario at one point of the grid.
-fn plan_point(
-    loader: &Loader,
-    flags: &SweepFlags,
-    texts: &SourceTexts,
-    fixed: &[Override],
-    axes: &[Axis],
-    point: u64,
-) -> Result<Plan, CliError> {
-    let varied = varied_overrides(axes, point);
-    let overrides: Vec<Override> = fixed.iter().chain(&varied).cloned().collect();
-    scenario_file::parse_and_check(loader, texts.clone(), &flags.file, &overrides, |_| Path::new(""))
-        .map_err(|error| describe_error_at_point(&flags.vary, &varied, error))
-}
 
 /// Reports an error at a point of the grid, and names the --vary flag that caused it.
 fn describe_error_at_point(vary: &[String], varied: &[Override], error: CliError) -> CliError {

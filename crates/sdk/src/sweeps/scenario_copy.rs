@@ -3,8 +3,8 @@
 use super::all_set_args;
 use super::folder::Folder;
 use crate::built_in::library;
-use crate::loading::Loader;
-use crate::loading::scenario_file::{overrides, parse_with_files};
+use crate::loading::scenario_file::overrides;
+use crate::loading::{Loader, Parser};
 use crate::terminal::{CliError, SourceTexts};
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::Manifest;
@@ -56,5 +56,5 @@ pub(crate) fn text(folder: &Path, manifest: &Manifest) -> Option<String> {
 pub(crate) fn plan(loader: &Loader, folder: &Path, manifest: &Manifest, point: u64) -> Option<Plan> {
     let texts = SourceTexts::generated(&manifest.file, text(folder, manifest)?);
     let overrides = overrides(&all_set_args(manifest, point)).ok()?;
-    parse_with_files(loader, texts, Path::new(&manifest.file), &overrides, |_| Path::new("")).ok()
+    Parser::new(loader, Path::new(&manifest.file), &overrides).parse_with_files(texts).ok()
 }

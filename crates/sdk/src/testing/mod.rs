@@ -1,4 +1,164 @@
-//! Scenarios in the `cargo test` tests of other crates.
+//! Runs scenarios as `cargo test` tests of a protocol.
 
-pub(crate) mod scenario_run;
-pub(crate) mod scenario_test;
+mod scenario_run;
+
+use crate::flags::CheckFlags;
+use crate::loading::{Loader, Permission, ScenarioInput, programs};
+use crate::resources::parallel::run_until_error;
+use crate::running::verdicts::{CheckedFile, VerdictCounts, check_file, load_plans, print};
+use crate::terminal::CliError;
+use quorate_harness::registry::{Protocol, Registry};
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::run::run_seed_result;
+pub use scenario_run::ScenarioRun;
+use std::path::Path;
+use std::slice;
+
+/// A builder for a test that runs a scenario. Created by [`scenario`].
+#[must_use = "the scenario does not run until you call `assert_holds`, `assert_finds`, `run` or `runs`"]
+pub struct ScenarioTest {
+    registry: Registry,
+    flags: CheckFlags,
+}
+
+/// Runs a scenario file as a test:
+///
+/// ```ignore
+/// #[test]
+/// fn agrees_within_two_seconds() {
+///     quorate::scenario("spread.toml").with(&spread::PROTOCOL).seeds(500).assert_holds();
+/// }
+///
+/// #[test]
+/// fn a_run_takes_few_messages() {
+///     let run = quorate::scenario("spread.toml").with(&spread::PROTOCOL).seed(7).run();
+///     assert!(run.metric("messages.total") < 1000.0);
+/// }
+/// ```
+///
+/// The path is relative to the package root. The built-in protocols are already registered.
+pub fn scenario(path: impl AsRef<Path>) -> ScenarioTest {
+    let flags = CheckFlags { paths: vec![path.as_ref().to_path_buf()], ..CheckFlags::default() };
+    ScenarioTest { registry: crate::built_in::bundle::registry(), flags }
+}
+
+impl ScenarioTest {
+    /// Registers a protocol, so that the scenario can use it.
+    ///
+    /// # Panics
+    /// If another protocol has the same name.
+    #[track_caller]
+    pub fn with(mut self, protocol: &'static Protocol) -> ScenarioTest {
+        self.registry = self.registry.and(slice::from_ref(protocol));
+        self
+    }
+
+    /// Lets this scenario, and all others of this process, start the programs that they name, as `--allow-programs` does.
+    pub fn allow_programs(mut self) -> ScenarioTest {
+        quorate_program::allow_programs();
+        self.registry = programs::register(self.registry);
+        self
+    }
+
+    /// Sets the first seed. Default: the scenario's `seed`.
+    pub fn seed(self, seed: u64) -> ScenarioTest {
+        self.set(&format!("seed={seed}"))
+    }
+
+    /// Sets the number of seeds. An assertion stops early once every expectation is decided. Default: `seeds` in `[ci]`.
+    ///
+    /// # Panics
+    /// If `seeds` is 0.
+    #[track_caller]
+    pub fn seeds(mut self, seeds: u32) -> ScenarioTest {
+        assert!(seeds > 0, "a test needs at least one seed");
+        self.flags.seeds = Some(seeds);
+        self
+    }
+
+    /// Overrides a key of the scenario, as `--set` does: `.set("network.loss=0.1")`.
+    pub fn set(mut self, change: &str) -> ScenarioTest {
+        self.flags.set.push(change.to_string());
+        self
+    }
+
+    /// Asserts that all expectations and all checks of the protocol hold.
+    ///
+    /// # Panics
+    /// If any of them fails or is undecided, or if the scenario is invalid. The message shows the observed value, the worst seed
+    /// and the command that replays it.
+    #[track_caller]
+    pub fn assert_holds(self) {
+        let checked = self.check();
+        assert!(checked.verdict == VerdictStatus::Held, "\n{}", describe(checked));
+    }
+
+    /// Asserts that the named check or expectation fails for at least one seed. Use this to test deliberate bugs.
+    ///
+    /// # Panics
+    /// If it does not fail, or if the scenario is invalid.
+    #[track_caller]
+    pub fn assert_finds(self, check: &str) {
+        let checked = self.check();
+        let has_failed = checked.cases.iter().map(|checked| &checked.case).any(|case| {
+            case.standing == VerdictStatus::Failed && (case.text == check || case.expectation.as_deref() == Some(check))
+        });
+        assert!(has_failed, "{check} did not fail\n{}", describe(checked));
+    }
+
+    /// Runs one seed and returns its metrics, whether or not the expectations hold.
+    ///
+    /// # Panics
+    /// If the scenario is invalid, if the protocol panics, or if [`seeds`](Self::seeds) asked for several runs.
+    #[track_caller]
+    #[must_use = "a run asserts nothing by itself"]
+    pub fn run(self) -> ScenarioRun {
+        assert!(self.flags.seeds.is_none_or(|seeds| seeds == 1), "run() runs one seed; call runs() for several");
+        self.seeds(1).runs().remove(0)
+    }
+
+    /// Runs all seeds in parallel and returns their metrics in the order of the seeds, whether or not the expectations hold.
+    ///
+    /// # Panics
+    /// If the scenario is invalid, or if the protocol panics.
+    #[track_caller]
+    #[must_use = "runs assert nothing by themselves"]
+    pub fn runs(self) -> Vec<ScenarioRun> {
+        let loader = self.loader();
+        let plans = expect_success(load_plans(&loader, &self.flags));
+        let [(file, plan)] = &plans[..] else { panic!("the folder has {} scenarios; name one file", plans.len()) };
+        let scenario = ScenarioInput::new(&loader, file, &self.flags.set);
+        let run = |index: u64| -> Result<ScenarioRun, CliError> {
+            let too_large = || CliError::Input(format!("the seeds after {} exceed the largest possible seed", plan.seed));
+            let seed = plan.seed.checked_add(index).ok_or_else(too_large)?;
+            let result = run_seed_result(plan, seed).map_err(|failure| scenario.run_error(seed, &failure))?;
+            Ok(ScenarioRun { result })
+        };
+        expect_success(run_until_error(0..self.flags.seeds.unwrap_or(plan.ci.seeds).into(), run).into_iter().collect())
+    }
+
+    fn loader(&self) -> Loader {
+        let permission = if quorate_program::are_programs_allowed() { Permission::Granted } else { Permission::Missing };
+        Loader { registry: self.registry.clone(), permission }
+    }
+
+    #[track_caller]
+    fn check(&self) -> CheckedFile {
+        let loader = self.loader();
+        let plans = expect_success(load_plans(&loader, &self.flags));
+        expect_success(check_file(&loader, &self.flags, &plans[0].0, &plans[0].1)).0
+    }
+}
+
+#[track_caller]
+fn expect_success<T>(result: Result<T, CliError>) -> T {
+    match result {
+        Ok(value) => value,
+        Err(error) => panic!("\n{}", error.text()),
+    }
+}
+
+fn describe(checked: CheckedFile) -> String {
+    let checked = [checked];
+    print::text(&checked, &VerdictCounts::of(&checked))
+}

@@ -11,10 +11,8 @@ use crate::terminal::CliError;
 use quorate_lab::expect::{Expectation, VerdictStatus};
 use quorate_lab::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
 use quorate_lab::report::html::{Source, escape_markup};
-use quorate_lab::sweep::{
-    Manifest, PointSummary, PointVerdict, count_verdicts, metrics_html, missing_evidence_note, point_verdicts_html, rows_agree,
-    verdicts_html,
-};
+use quorate_lab::sweep::{Manifest, PointSummary, PointVerdict, count_verdicts, metrics_html, missing_evidence_note};
+use quorate_lab::sweep::{point_verdicts_html, rows_agree, verdicts_html};
 use std::path::Path;
 
 /// Builds the page of a sweep, with a diagram of the first run that failed.

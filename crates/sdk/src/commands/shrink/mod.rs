@@ -6,7 +6,7 @@ mod progress;
 use crate::built_in::library::{self, file_argument};
 use crate::files::{diagram_beside, write_file};
 use crate::flags::ShrinkFlags;
-use crate::loading::{Loader, ScenarioInput, programs, scenario_file};
+use crate::loading::{Loader, Parser, ScenarioInput, programs, scenario_file};
 use crate::resources::parallel::thread_pool;
 use crate::running::reproduction::property_flag;
 use crate::running::story::{describe_run, format_story};
@@ -46,7 +46,7 @@ pub(crate) fn shrink_run(loader: &Loader, flags: &ShrinkFlags) -> Result<Status,
     (request.property, request.runs_max, request.source) = (flags.property.as_deref(), runs_max, Some(texts.source()));
     (request.overrides, request.holds_with, request.program_folder) = (&overrides, &holds_with, program_folder.as_deref());
     if !holds_with.is_empty() {
-        scenario_file::parse_and_check(loader, texts.clone(), &flags.file, &request.overrides_that_hold(), |_| Path::new(""))?;
+        Parser::new(loader, &flags.file, &request.overrides_that_hold()).parse_and_check(texts.clone())?;
     }
     let (seed, reduction) = hide_caught_panics(|| shrink_seeds(scenario, flags, &plan, &request))?;
     let shrunk = &reduction.shrunk;
