@@ -17,11 +17,10 @@ pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<St
     };
     let digest = simulate(&plan, plan.seed).map_err(|failure| scenario.run_error(plan.seed, &failure))?.digest;
     if digest != recorded {
-        let (changed, command) =
-            (if plan.is_hosted() { "the file or the program" } else { "the file" }, loader.command_start("run", &flags.file));
+        let changed = if plan.protocol.capabilities().starts_programs { "the file or the program" } else { "the file" };
         return Err(CliError::Input(format!(
             "{file}: the run has digest {digest}, but {recorded} was recorded: {changed} has changed, or another version of quorate wrote it; inspect the run with {}",
-            command.join(" ")
+            loader.command_start("run", &flags.file).join(" ")
         )));
     }
     run_scenario(scenario, &RunFlags { full: flags.full, format: flags.format, ..RunFlags::default() })

@@ -123,7 +123,7 @@ impl<'a> Parser<'a> {
             Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
         };
         warn_once(&warnings);
-        if plan.is_hosted() {
+        if plan.protocol.capabilities().starts_programs {
             let key_of = |option: &str| format!("protocol.{}.{option}", plan.protocol.name);
             let (command_key, folder_key) = (key_of(hosted::COMMAND), key_of(hosted::FOLDER));
             let base = match overrides.iter().rfind(|set| [&command_key, &folder_key].iter().any(|key| set.key.trim() == *key)) {
