@@ -7,7 +7,7 @@ use crate::files::{check_extension, write_file};
 use crate::flags::{TableFlags, TableFormat};
 use crate::loading::table_plan::{LoadedTable, plan_table, select_cell};
 use crate::loading::{Loader, tables};
-use crate::running::table::{default_figure, run_plan, run_plan_with_label};
+use crate::running::table::{default_figure, run_plan};
 use crate::terminal::{CliError, Format, SourceTexts, Status, print, print_json, program};
 use quorate_check::visible::one_line;
 use quorate_figure::wrap;
@@ -32,7 +32,7 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
         return print_cell(&plan, cell);
     }
     flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
-    let report = run_plan(&plan, flags.threads)?;
+    let report = run_plan(&plan, flags.threads, "runs")?;
     match flags.format {
         TableFormat::Text => print(&format!("{}\n{CELL_HINT}", report.to_text()))?,
         TableFormat::Md => print(&report.to_markdown())?,
@@ -67,7 +67,7 @@ fn run_all(loader: &Loader, flags: &TableFlags) -> Result<Status, CliError> {
     let mut documents = Vec::new();
     for (index, plan) in plans.iter().enumerate() {
         let label = format!("runs of {} ({}/{})", plan.name(), index + 1, plans.len());
-        let report = run_plan_with_label(plan, flags.threads, &label)?;
+        let report = run_plan(plan, flags.threads, &label)?;
         let separator = if index == 0 { "" } else { "\n" };
         match flags.format {
             TableFormat::Text => print(&format!("{separator}{}", report.to_text()))?,

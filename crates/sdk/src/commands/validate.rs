@@ -68,13 +68,8 @@ fn validate(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, C
 
 fn validate_scenario(scenario: ScenarioInput<'_>) -> Result<Validity, CliError> {
     let plan = scenario.load()?;
-    match run::check_with_protocol(&plan) {
-        Ok(()) => Ok(Validity::Valid(plan.name)),
-        Err(failure) => match scenario.locate_failure(&failure) {
-            Some(located) => Err(located),
-            None => Ok(Validity::RejectedByProtocol(failure)),
-        },
-    }
+    let Err(failure) = run::check_with_protocol(&plan) else { return Ok(Validity::Valid(plan.name)) };
+    scenario.locate_failure(&failure).map_or(Ok(Validity::RejectedByProtocol(failure)), Err)
 }
 
 /// Prints valid files to standard output and errors to standard error.

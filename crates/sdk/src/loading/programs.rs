@@ -79,13 +79,8 @@ pub(crate) fn folder_of(file: &Path) -> &Path {
 
 /// The option `folder` for a copy of the plan that is stored as `file`. `None` for other protocols.
 pub(crate) fn folder_seen_from(plan: &Plan, file: &Path) -> Option<String> {
-    let folder = PathBuf::from(
-        plan.protocol
-            .capabilities()
-            .starts_programs
-            .then(|| plan.options.text(FOLDER))
-            .filter(|folder| Path::new(folder).is_relative())?,
-    );
+    let folder = plan.protocol.capabilities().starts_programs.then(|| PathBuf::from(plan.options.text(FOLDER)));
+    let folder = folder.filter(|folder| folder.is_relative())?;
     let (folder, base) = (folder.canonicalize().ok()?, resolve(folder_of(file))?);
     let shared = folder.components().zip(base.components()).take_while(|(one, other)| one == other).count();
     let upwards = base.components().skip(shared).map(|_| Component::ParentDir);

@@ -13,14 +13,8 @@ use quorate_lab::plan::Plan;
 use quorate_lab::run::Verify;
 use quorate_lab::text::format_branches;
 
-pub(crate) fn run_guided(
-    scenario: ScenarioInput<'_>,
-    flags: &RunFlags,
-    plan: &Plan,
-    first_seed: u64,
-    budget: u32,
-) -> Result<Status, CliError> {
-    let mut guide = Guide::new(plan, first_seed, budget);
+pub(crate) fn run_guided(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &Plan, budget: u32) -> Result<Status, CliError> {
+    let mut guide = Guide::new(plan, flags.seed.unwrap_or(plan.seed), budget);
     search(&mut guide, scenario, flags, plan, budget)?;
     if let Some(trial) = guide.example().filter(|_| guide.verdict() == VerdictStatus::Failed) {
         let (sets, flags) = (&sets_of(trial, scenario), RunFlags { seeds: None, guided: false, ..flags.clone() });

@@ -47,7 +47,7 @@ pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Res
     let out = flags.out.as_deref().map(NewResult::begin).transpose()?;
     match flags.seeds {
         None => run_one(scenario, flags, &plan, first_seed, out, None),
-        Some(budget) if flags.guided => run_guided(scenario, flags, &plan, first_seed, budget),
+        Some(budget) if flags.guided => run_guided(scenario, flags, &plan, budget),
         Some(seed_count) => run_many(scenario, flags, &plan, first_seed, seed_count, out),
     }
 }

@@ -18,13 +18,9 @@ use std::path::Path;
 /// quick runs with few seeds skip it.
 const SHRINKING_RUNS_MIN: u64 = 20_000;
 
-/// Runs all jobs of the table. For a table of known bugs, also shrinks the first run that found each bug.
-pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>) -> Result<TableReport, CliError> {
-    run_plan_with_label(plan, threads, "runs")
-}
-
-/// Like [`run_plan`]. `label` follows the number of runs in the progress bar.
-pub(crate) fn run_plan_with_label(plan: &LoadedTable, threads: Option<u16>, label: &str) -> Result<TableReport, CliError> {
+/// Runs all jobs of the table. For a table of known bugs, also shrinks the first run that found each bug. `label` follows
+/// the number of runs in the progress bar.
+pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) -> Result<TableReport, CliError> {
     let jobs = plan.jobs();
     let results: Vec<SeedResult> = run_jobs(threads, jobs.len() as u64, label, |index| {
         let job = jobs[index as usize];

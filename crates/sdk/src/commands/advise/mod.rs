@@ -61,7 +61,7 @@ pub(crate) fn advise(loader: &Loader, flags: &AdviseFlags) -> Result<Status, Cli
     let texts = SourceTexts::generated("advice", comparison_file(&requirements));
     let table = table::parse(&texts.source()).map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
     let seeds = (requirements.nodes > FAULT_NODES_MAX).then_some(1);
-    let report = run_plan(&plan_table(loader, &path, table, &texts, &[], seeds)?, flags.threads)?;
+    let report = run_plan(&plan_table(loader, &path, table, &texts, &[], seeds)?, flags.threads, "runs")?;
     let comparison = report.comparison.as_ref().expect("the generated table is a comparison");
     let assessments: Vec<Assessment<'_>> =
         (0..report.rows.len()).map(|row| assess(&requirements, &report, comparison, row)).collect();

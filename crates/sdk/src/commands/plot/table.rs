@@ -20,7 +20,7 @@ pub(super) fn draw_table(loader: &Loader, flags: &PlotFlags, path: &Path) -> Res
         _ => return Err(CliError::Input("--y: a table takes one text, which the names of its rows must contain".to_string())),
     };
     let plan = load_plan(loader, path, &flags.set, flags.seeds)?;
-    let report = run_plan(&plan, flags.threads)?;
+    let report = run_plan(&plan, flags.threads, "runs")?;
     let figure = match flags.kind {
         None => default_figure(&plan, &report, name_filter),
         Some(_) if report.comparison.is_some() => Err(format!("{} has only one kind of figure; remove --kind", report.name)),

@@ -19,7 +19,7 @@ pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> R
     let seed_flag = [("--seed", flags.seed.is_some())];
     reject_flags(&flags.input, "this is a table, whose scenarios set their own seeds", &seed_flag)?;
     let plan = load_plan(loader, path, &flags.set, flags.seeds)?;
-    let report = run_plan(&plan, flags.threads)?;
+    let report = run_plan(&plan, flags.threads, "runs")?;
 
     let labels = [
         (CellVerdict::Differs, "differ"),
