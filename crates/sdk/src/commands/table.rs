@@ -12,7 +12,6 @@ use crate::terminal::{CliError, Format, SourceTexts, Status, print, print_json, 
 use quorate_check::visible::one_line;
 use quorate_figure::wrap;
 use quorate_lab::figures::{Figure, Width};
-use quorate_lab::table::{TablePlan, TableReport};
 use quorate_lab::text::with_defaults;
 use std::path::{Path, PathBuf};
 
@@ -40,7 +39,10 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
         TableFormat::Latex => print(&report.to_latex())?,
         TableFormat::Json => print_json(&with_commit(report.to_json()))?,
     }
-    flags.plot.iter().try_for_each(|file| write_default_figure(&plan, &report, file))?;
+    if let Some(file) = &flags.plot {
+        let figure = default_figure(&plan, &report, "").map_err(|reason| CliError::Input(format!("--plot: {reason}")))?;
+        write_file(file, &Figure { width: Width::Double, ..figure }.to_svg())?;
+    }
     Ok(Status::Held)
 }
 
@@ -91,10 +93,4 @@ fn load_plan_for_flags(loader: &Loader, path: &Path, flags: &TableFlags) -> Resu
     let (table, texts) = tables::load(path)?;
     let table = if flags.quick { table.quick() } else { table };
     plan_table(loader, path, table, &texts, &flags.set, flags.seeds)
-}
-
-/// Writes the figure for `quorate table --plot`.
-fn write_default_figure(plan: &TablePlan, report: &TableReport, file: &Path) -> Result<(), CliError> {
-    let figure = default_figure(plan, report, "").map_err(|reason| CliError::Input(format!("--plot: {reason}")))?;
-    write_file(file, &Figure { width: Width::Double, ..figure }.to_svg())
 }

@@ -13,7 +13,8 @@ pub(crate) fn expectations(results: &Results, reader: &mut Reader<'_>, point: u6
     reader.seek(results.manifest.rows_of(point).start);
     reader.open_part()?;
     let stored = reader.evidence()?.and_then(|evidence| evidence.expectations(point)).map(<[Expectation]>::to_vec);
-    Ok(stored.or_else(|| Some(scenario_copy::plan(&results.loader, results.path(), &results.manifest, point)?.expectations)))
+    Ok(stored
+        .or_else(|| Some(scenario_copy::plan(&results.loader, &results.folder.path, &results.manifest, point)?.expectations)))
 }
 
 pub(super) fn point_judge<'e>(results: &Results, point: u64, expectations: &'e [Expectation]) -> PointJudge<'e> {

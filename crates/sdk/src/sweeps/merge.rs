@@ -137,11 +137,6 @@ impl Merged {
         self.points.iter().map(count).sum()
     }
 
-    /// The point and seed of the first failing run.
-    fn first_failed(&self) -> Option<(u64, u64)> {
-        self.points.iter().find_map(|point| Some((point.point, point.first_failed_seed?)))
-    }
-
     pub(crate) fn to_text(&self, folder: &Path) -> String {
         let manifest = &self.results.manifest;
         let last_seed = manifest.first_seed + (manifest.seeds - 1);
@@ -173,7 +168,8 @@ impl Merged {
 
     pub(super) fn to_json(&self) -> serde_json::Value {
         let Results { manifest, loader, .. } = &self.results;
-        let first_failure = self.first_failed().map(|(point, seed)| {
+        let first_failed_run = self.points.iter().find_map(|point| Some((point.point, point.first_failed_seed?)));
+        let first_failure = first_failed_run.map(|(point, seed)| {
             json!({ "seed": seed, "vary": varied_set_args(manifest, point), "replay": replay_command(loader, manifest, point, seed) })
         });
         json!({

@@ -20,7 +20,7 @@ const BLOCK_ROWS_MAX: u64 = 4_096;
 pub(crate) struct Results {
     pub(crate) manifest: Manifest,
     pub(crate) loader: Loader,
-    folder: Folder,
+    pub(super) folder: Folder,
 }
 
 impl Results {
@@ -72,10 +72,6 @@ impl Results {
             folder.path.display(),
             format_ranges(missing),
         )))
-    }
-
-    pub(crate) fn path(&self) -> &Path {
-        &self.folder.path
     }
 
     /// Creates a reader at row 0. `columns` are indices into the manifest's columns.
