@@ -68,7 +68,7 @@ fn run(arguments: Vec<String>) -> Result<(), String> {
     let mut crates = BTreeSet::new();
     for file in arguments {
         let path = root.join(&file);
-        crates.insert(file.split('/').next().unwrap_or_default().to_string());
+        crates.insert(file.split("/src/").next().unwrap_or_default().to_string());
         let text = read(&path)?;
         let tree = syn::parse_file(&text).map_err(|error| format!("{}: {error}", path.display()))?;
         let mut sites = sites::find(&text, &tree);
