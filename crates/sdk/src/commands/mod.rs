@@ -51,7 +51,7 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
         Command::Validate(_) | Command::Show(_) | Command::Merge(_) | Command::Diff(_) => Permission::Unneeded,
         Command::Test(test) if test.show => Permission::Unneeded,
         Command::Test(_) => Permission::Granted,
-        _ if allow_programs => Permission::Granted,
+        _ if allow_programs || quorate_program::are_programs_allowed() => Permission::Granted,
         _ => Permission::Missing,
     };
     if permission == Permission::Granted {
