@@ -1,18 +1,24 @@
-//! Generates `Wire::wire_fields` and `Wire::wire_copy`, through which byzantine nodes falsify fields. Both are `#[inline]`, so
-//! that they are compiled only for the parts of messages.
+//! Generates `Wire::wire_fields` and `Wire::wire_copy`, through which traces read fields and byzantine nodes falsify them. Both
+//! are `#[inline]`, so that they are compiled only for the parts of messages.
 
 use crate::attribute::has_flag;
 use proc_macro2::TokenStream;
 use quote::{ToTokens, format_ident, quote};
+use syn::ext::IdentExt;
 use syn::{Data, DataEnum, DeriveInput, Fields, Member, Result, Type};
 
 pub(crate) fn methods(input: &DeriveInput) -> Result<TokenStream> {
     let body = match &input.data {
         Data::Struct(data) if !may_be_unsized(input, &data.fields) => {
             let arm = visit_fields(quote! { Self }, &data.fields)?;
-            quote! { match self { #arm } }
+            let name = input.ident.unraw().to_string();
+            quote! { visitor.name(#name); match self { #arm } }
         }
-        Data::Enum(data) if !data.variants.is_empty() => visit_variants(data)?,
+        Data::Enum(data) if !data.variants.is_empty() => {
+            let variants = data.variants.iter().map(|variant| &variant.ident);
+            let (names, visit) = (variants.clone().map(|variant| variant.unraw().to_string()), visit_variants(data)?);
+            quote! { visitor.name(match self { #(Self::#variants { .. } => #names,)* }); #visit }
+        }
         _ => return Ok(TokenStream::new()),
     };
     Ok(quote! {
@@ -64,7 +70,7 @@ fn visit_fields(path: TokenStream, fields: &Fields) -> Result<TokenStream> {
         members.extend((!has_flag(field, "wire", "skip")?).then_some(member));
     }
     let names = members.iter().map(|member| match member {
-        Member::Named(name) => name.to_string().trim_start_matches("r#").to_string(),
+        Member::Named(name) => name.unraw().to_string(),
         Member::Unnamed(_) if members.len() == 1 => String::new(),
         Member::Unnamed(position) => position.index.to_string(),
     });

@@ -3,7 +3,7 @@
 use crate::node_name;
 use crate::program::{content, has_programs, logged_line, note};
 use crate::words::json::Body;
-use crate::words::{describe_fields, describe_value, without_debug_text};
+use crate::words::{describe_fields, describe_value, fields_of, without_debug_text};
 use quorate_check::visible::one_line;
 use quorate_engine::PropertyViolation;
 use quorate_engine::time::{Nanos, format_duration};
@@ -104,7 +104,7 @@ pub(crate) fn describe_content(trace: &Trace, send: &TraceEvent, length_max: usi
         return Body::parse(content(trace, send)).describe(length_max);
     }
     let kind = trace.kinds[usize::from(kind)].name.replace('-', " ");
-    let fields = describe_fields(trace.text(send), length_max);
+    let fields = describe_fields(&fields_of(trace, send), length_max);
     let is_in_kind = |field: &str| field.contains(char::is_alphabetic) && kind.contains(field);
     fields.split(", ").filter(|field| !is_in_kind(field)).collect::<Vec<_>>().join(", ")
 }

@@ -3,7 +3,7 @@
 
 use crate::describe::shorten;
 use crate::program::note;
-use crate::words::{describe_fields, describe_name, fill_story};
+use crate::words::{describe_fields, describe_name, fields_of, fill_story};
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 
 /// A fact's summary that begins with one of these nouns, as in "The leader …", is about the node that stated the fact.
@@ -18,9 +18,9 @@ const NOTE_LENGTH_MAX: usize = 80;
 /// Turns a fact into a predicate that can follow the node's name, such as ` voted for n0 in term 2`. Returns `None` if stories skip
 /// the fact.
 pub(crate) fn fact_statement(trace: &Trace, event: &TraceEvent, fact: u32) -> Option<String> {
-    let text = trace.text(event);
+    let value = &fields_of(trace, event);
     if let Some(story) = trace.fact_story(fact) {
-        return (!story.is_empty()).then(|| format!(" {}", fill_story(story, text)));
+        return (!story.is_empty()).then(|| format!(" {}", fill_story(story, value)));
     }
     let summary = first_sentence(trace.fact_summary(fact));
     let mut words = summary.splitn(3, ' ');
@@ -28,13 +28,13 @@ pub(crate) fn fact_statement(trace: &Trace, event: &TraceEvent, fact: u32) -> Op
     let is_subject =
         ["A", "An", "The", "This"].contains(&article) && NODE_NOUNS.split(' ').any(|role| role == noun.trim_end_matches("'s"));
     let statement = match article {
-        "" => format!(": {}", describe_name(text)),
+        "" => format!(": {}", describe_name(value)),
         "It" => format!(" {noun} {rest}"),
         _ if is_subject && noun.ends_with("'s") => format!("'s {rest}"),
         _ if is_subject => format!(" {rest}"),
         _ => format!(": {summary}"),
     };
-    let fields = describe_fields(text, 2 * LABEL_LENGTH_MAX);
+    let fields = describe_fields(value, 2 * LABEL_LENGTH_MAX);
     Some(if fields.is_empty() { statement } else { format!("{statement} ({fields})") })
 }
 
@@ -44,12 +44,12 @@ pub(crate) fn fact_label(trace: &Trace, event: &TraceEvent) -> Option<String> {
     if let Some(note) = note(trace, event) {
         return Some(shorten(&note, NOTE_LENGTH_MAX));
     }
-    let text = trace.text(event);
-    let label = match (trace.fact_story(fact), describe_fields(text, LABEL_LENGTH_MAX * 2 / 3)) {
+    let value = &fields_of(trace, event);
+    let label = match (trace.fact_story(fact), describe_fields(value, LABEL_LENGTH_MAX * 2 / 3)) {
         (Some(""), _) => return None,
-        (Some(story), _) => fill_story(story, text),
-        (None, fields) if fields.is_empty() => describe_name(text),
-        (None, fields) => format!("{}: {fields}", describe_name(text)),
+        (Some(story), _) => fill_story(story, value),
+        (None, fields) if fields.is_empty() => describe_name(value),
+        (None, fields) => format!("{}: {fields}", describe_name(value)),
     };
     Some(shorten(&label, LABEL_LENGTH_MAX))
 }

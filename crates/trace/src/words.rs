@@ -1,11 +1,13 @@
-//! Turns `Debug` text into words. Traces know messages and facts only by that text, and nobody should have to read it:
+//! Turns the fields of messages and facts into words, because nobody should have to read `Debug` text:
 //! `Prepare(0, Ballot { round: 3, proposer: 1 })` becomes `ballot 3 of n1`.
 
 pub(crate) mod json;
 mod parse;
 
-use parse::{Field, Value, parse};
+use parse::parse;
 use quorate_check::visible::one_line;
+use quorate_engine::trace::{Trace, TraceEvent};
+use quorate_engine::wire::fields::{Field, Value};
 
 /// A number with at least this many digits is taken for a hash.
 pub(crate) const HASH_DIGITS_MIN: usize = 12;
@@ -13,11 +15,16 @@ pub(crate) const HASH_DIGITS_MIN: usize = 12;
 /// A list that needs more characters is cut to its first element.
 const LIST_LENGTH_MAX: usize = 32;
 
+/// The message or fact of an event: the fields that it hands in, or else those that its text shows.
+pub(crate) fn fields_of<'a>(trace: &'a Trace, event: &TraceEvent) -> Value<'a> {
+    trace.fields(event).unwrap_or_else(|| parse(trace.text(event)))
+}
+
 /// Describes the fields of a message or fact in at most `length_max` characters, without its name. Leaves out hashes, maps, empty
 /// values and the fields that do not fit.
-pub(crate) fn describe_fields(text: &str, length_max: usize) -> String {
+pub(crate) fn describe_fields(value: &Value<'_>, length_max: usize) -> String {
     let mut description = String::new();
-    for phrase in describe_each_field(text) {
+    for phrase in describe_each_field(value) {
         let separator = if description.is_empty() { "" } else { ", " };
         if description.chars().count() + separator.len() + phrase.chars().count() <= length_max {
             description = format!("{description}{separator}{phrase}");
@@ -27,20 +34,20 @@ pub(crate) fn describe_fields(text: &str, length_max: usize) -> String {
 }
 
 /// Describes each field of a message or fact, except hashes, maps and empty values.
-pub(crate) fn describe_each_field(text: &str) -> Vec<String> {
-    let mut phrases = field_phrases(parse(text).unwrapped().fields());
+pub(crate) fn describe_each_field(value: &Value<'_>) -> Vec<String> {
+    let mut phrases = field_phrases(unwrapped(value).fields());
     phrases.retain(|phrase| !phrase.contains('{'));
     phrases
 }
 
 /// Describes a value by its name and fields, without hashes: `write key 1, value 2`.
 pub(crate) fn describe_value(text: &str) -> String {
-    name_and_fields(parse(text).unwrapped())
+    name_and_fields(unwrapped(&parse(text)))
 }
 
 /// The name of a value, such as `state changed`.
-pub(crate) fn describe_name(text: &str) -> String {
-    lower_case_words(parse(text).unwrapped().name())
+pub(crate) fn describe_name(value: &Value<'_>) -> String {
+    lower_case_words(unwrapped(value).name())
 }
 
 /// Replaces each piece of `Debug` text in a sentence, such as `Write(0, 3)`, by words.
@@ -54,7 +61,7 @@ pub(crate) fn without_debug_text(sentence: &str) -> String {
         if parse::starts_named_group(&rest[..length], &rest[length..]) {
             let (value, after) = parse::first_term(rest);
             length = rest.len() - after.len();
-            result += &name_and_fields(value.unwrapped());
+            result += &name_and_fields(unwrapped(&value));
         } else {
             result += &rest[..length];
         }
@@ -64,8 +71,7 @@ pub(crate) fn without_debug_text(sentence: &str) -> String {
 }
 
 /// Fills the placeholders of a [story](quorate_engine::Fact::story) with the fields of a fact. `…` stands for a missing field.
-pub(crate) fn fill_story(story: &str, fact: &str) -> String {
-    let fact = parse(fact);
+pub(crate) fn fill_story(story: &str, fact: &Value<'_>) -> String {
     let mut parts = story.split('{');
     let mut text = parts.next().unwrap_or("").to_string();
     for part in parts {
@@ -74,7 +80,7 @@ pub(crate) fn fill_story(story: &str, fact: &str) -> String {
             placeholder.split_once('?').map_or((placeholder, None), |(name, rest)| (name, rest.split_once(':')));
         text += &match (fact.find_field(name), choices) {
             (None, _) => "…".to_string(),
-            (Some(Value::Word("false" | "None")), Some((_, no))) => no.to_string(),
+            (Some(value), Some((_, no))) if matches!(value.word(), Some("false" | "None")) => no.to_string(),
             (Some(_), Some((yes, _))) => yes.to_string(),
             (Some(value), None) => placeholder_text(value),
         };
@@ -83,13 +89,23 @@ pub(crate) fn fill_story(story: &str, fact: &str) -> String {
     text
 }
 
+/// Strips wrappers: `Step(Promised { a: 1 })` and `Request { data: Promised { a: 1 }, extra: None }` yield `Promised { a: 1 }`.
+/// Keeps the wrapper of an id, because the id is its content.
+fn unwrapped<'v, 'a>(value: &'v Value<'a>) -> &'v Value<'a> {
+    let mut present = value.fields().iter().map(|field| &field.value).filter(|value| value.word() != Some("None"));
+    match (present.next(), present.next()) {
+        (Some(inner @ Value::Group { name, .. }), None) if !name.is_empty() && identifier(inner).is_none() => unwrapped(inner),
+        _ => value,
+    }
+}
+
 /// Describes a value without the names of its wrappers: `Register(Some(5))` becomes `5`.
 fn placeholder_text(value: &Value<'_>) -> String {
     if let Some(identifier) = identifier(value) {
         return identifier;
     }
     match value {
-        Value::Word("None") => "nothing".to_string(),
+        Value::Word(word) if word == "None" => "nothing".to_string(),
         Value::Word(word) => lower_case_words(word),
         Value::Group { name, fields, .. } if !name.is_empty() && fields.len() == 1 => placeholder_text(&fields[0].value),
         _ => Some(phrases(value).join(", ")).filter(|text| !text.is_empty()).unwrap_or_else(|| "nothing".to_string()),
@@ -111,7 +127,7 @@ fn name_and_fields(value: &Value<'_>) -> String {
 /// The usual way to write an id of the engine, or a round that belongs to a node, such as a ballot.
 fn identifier(value: &Value<'_>) -> Option<String> {
     let Value::Group { name, fields, .. } = value else { return None };
-    let word = |field: &Field<'_>| if let Value::Word(word) = field.value { Some(word.to_string()) } else { None };
+    let word = |field: &Field<'_>| field.value.word().map(str::to_string);
     let node = |field: &Field<'_>| identifier(&field.value).or_else(|| Some(format!("n{}", word(field)?)));
     match (*name, &fields[..]) {
         ("NodeId", [number]) => Some(format!("n{}", word(number)?)),
@@ -174,9 +190,9 @@ fn phrases_of_field(field: &Field<'_>) -> Vec<String> {
     let repeats_type = !field.is_word() && field.value.name().to_lowercase().contains(name) && !name.ends_with('s');
     match (&field.value, phrases(&field.value)) {
         _ if name.contains("digest") || name.contains("hash") => Vec::new(),
-        (Value::Word("true"), _) => vec![label],
+        (Value::Word(word), _) if word == "true" => vec![label],
         // Only an outcome, such as `is_granted`, is worth mentioning when it is false.
-        (Value::Word("false"), _) => label.ends_with("ed").then(|| format!("not {label}")).into_iter().collect(),
+        (Value::Word(word), _) if word == "false" => label.ends_with("ed").then(|| format!("not {label}")).into_iter().collect(),
         (Value::Group { open: '{', .. }, _) if name.ends_with("request") => vec![name_and_fields(&field.value)],
         (Value::Group { .. }, phrases) if name.ends_with("request") || name.ends_with("id") => phrases,
         (_, phrases) if phrases.is_empty() || repeats_type || phrases[0].starts_with(&label) => phrases,
@@ -246,7 +262,7 @@ mod tests {
             ("Prepare { part: [Access { key: 0, action: Add(-1) }] }", "part [add -1 at key 0]"),
             ("Heartbeat", ""),
         ] {
-            assert_eq!(describe_fields(text, 60), expected);
+            assert_eq!(describe_fields(&parse(text), 60), expected);
         }
     }
 
@@ -265,7 +281,7 @@ mod tests {
     fn stories_are_filled_with_fields() {
         let fact = "Decided { tx: TxId { operation: OpId(27), origin: NodeId(3) }, commit: false, value: Register(Some(5)) }";
         let story = "{commit?commits:aborts} {operation} of {origin}: {2}, {unknown}";
-        assert_eq!(fill_story(story, fact), "aborts operation 27 of n3: 5, …");
+        assert_eq!(fill_story(story, &parse(fact)), "aborts operation 27 of n3: 5, …");
     }
 
     /// Texts are cut at any character, and a `Debug` implementation may write anything.
@@ -273,7 +289,8 @@ mod tests {
     fn every_prefix_of_a_text_is_read() {
         let text = r#"A { b: [(1, "é\", ]")], c: {n0#1: D(E)} of {}, f: ) ] } : , G(H { "#;
         for (end, _) in text.char_indices().skip(1) {
-            assert!(describe_name(&text[..end]).len() <= 1 && describe_fields(&text[..end], 20).chars().count() <= 20);
+            let value = parse(&text[..end]);
+            assert!(describe_name(&value).len() <= 1 && describe_fields(&value, 20).chars().count() <= 20);
         }
         // Deep brackets must not overflow the stack.
         assert!(!without_debug_text(&"A(".repeat(100_000)).contains("A("));

@@ -173,7 +173,7 @@ impl FieldVisitor for Liar<'_> {
         other
     }
 
-    fn list(&mut self, length: usize) -> ListEdit {
+    fn list(&mut self, length: usize, _: char) -> ListEdit {
         if length == 0 {
             return ListEdit::Keep;
         }

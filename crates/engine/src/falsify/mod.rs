@@ -17,6 +17,9 @@ use std::ops::Deref;
 
 /// Receives the fields of a value from [`Wire::wire_fields`], and may change one.
 pub trait FieldVisitor {
+    /// Names the struct or the variant, before its fields.
+    fn name(&mut self, _name: &'static str) {}
+
     /// Visits the fields of a struct or of a variant. `names` has one name for each; that of a wrapper's only field is empty.
     fn fields(&mut self, names: &[&'static str], fields: &mut [&mut dyn WireField]);
 
@@ -34,16 +37,24 @@ pub trait FieldVisitor {
 
     #[doc(hidden)]
     fn node(&mut self, node: NodeId) -> NodeId {
-        node
+        self.name("NodeId");
+        NodeId(self.number(node.0.into(), 0, u32::MAX.into()) as u32)
     }
 
-    /// Chooses what happens to a collection. The collection ignores an edit that it cannot make.
     #[doc(hidden)]
-    fn list(&mut self, length: usize) -> ListEdit;
+    fn text(&mut self, _text: &str) {}
+
+    /// Chooses what happens to a collection, whose text begins with `open`. The collection ignores an edit that it cannot make.
+    #[doc(hidden)]
+    fn list(&mut self, length: usize, open: char) -> ListEdit;
 
     /// Visits the item that [`ListEdit::Visit`] names, or the copy that [`ListEdit::Repeat`] has added.
     #[doc(hidden)]
-    fn item(&mut self, index: usize, item: &mut dyn WireField);
+    fn item(&mut self, _index: usize, _item: &mut dyn WireField) {}
+
+    /// Visits each item after [`ListEdit::Read`]. Keys, and the items of a set, are copies.
+    #[doc(hidden)]
+    fn entry(&mut self, _key: Option<&mut dyn WireField>, _item: &mut dyn WireField) {}
 
     /// Visits a copy of a signed part. Returns the keys with which to sign the copy, if it may have changed.
     #[doc(hidden)]
@@ -92,6 +103,7 @@ impl<T: Wire + 'static> SignedField for T {
 #[derive(Clone, Copy, Debug)]
 pub enum ListEdit {
     Keep,
+    Read,
     Visit(usize),
     Drop(usize),
     Repeat(usize),

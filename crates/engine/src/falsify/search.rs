@@ -78,7 +78,7 @@ impl FieldVisitor for Search<'_> {
         }
     }
 
-    fn list(&mut self, length: usize) -> ListEdit {
+    fn list(&mut self, length: usize, _: char) -> ListEdit {
         if length == 0 { ListEdit::Keep } else { ListEdit::Visit(self.choices.below(length)) }
     }
 

@@ -2,7 +2,7 @@
 
 use super::search::ITEM;
 use crate::id::NodeId;
-use std::fmt::Debug;
+use crate::wire::fields::Value;
 
 /// The number of characters that a description shows of a value.
 const VALUE_CHARACTERS_MAX: usize = 60;
@@ -22,7 +22,7 @@ pub(super) enum Change {
     None,
     /// The texts of the value before and after.
     Value(String, String),
-    /// Like `Swapped`, but the liar has made the value up. Fields need not be `Debug`, so the texts are cut from the messages.
+    /// Like `Swapped`, but the liar has made the value up. The values of both come from the fields of the messages.
     Replaced,
     Swapped,
     Added,
@@ -34,86 +34,100 @@ pub(super) enum Change {
 
 impl Lie {
     /// Such as `vote.view changed from 3 to 4`.
-    pub(crate) fn describe(&self, genuine: &dyn Debug, falsified: &dyn Debug) -> String {
+    pub(crate) fn describe(&self, genuine: Option<Value<'_>>, falsified: Option<Value<'_>>) -> String {
         let step = |&(name, index): &(&str, usize)| if name == ITEM { format!("[{index}]") } else { format!(".{name}") };
         let path: String = self.path.iter().map(step).collect();
-        let path = path.strip_prefix('.').map_or_else(|| format!("content{path}"), str::to_string);
-        let values = || {
-            let name = self.path.last().map_or("", |(name, _)| name);
-            match differing_parts(&format!("{genuine:?}"), &format!("{falsified:?}"), name) {
-                Some([before, after]) => format!(" from {before} to {after}"),
-                None => String::new(),
+        let difference = || {
+            let mut differences = Vec::new();
+            if let (Some(before), Some(after)) = (&genuine, &falsified) {
+                add_differences("", before, after, &mut differences);
+            }
+            match &differences[..] {
+                [] => format!("{path} changed"),
+                [only] => only.clone(),
+                [first, _] => format!("{first}, with 1 more field"),
+                [first, others @ ..] => format!("{first}, with {} more fields", others.len()),
             }
         };
         let change = match &self.change {
-            Change::Value(before, after) => format!(" changed from {before} to {after}"),
-            Change::None | Change::Replaced => format!(" changed{}", values()),
-            Change::Swapped => format!(" changed{}, as in another message", values()),
-            Change::Added => " added from another message".to_string(),
-            Change::Dropped(index) => format!("[{index}] dropped"),
-            Change::Repeated(index) => format!("[{index}] repeated"),
-            Change::Cleared(length) => format!(" changed from {length} items to none"),
+            Change::Value(before, after) => format!("{path} changed from {before} to {after}"),
+            Change::None | Change::Replaced => difference(),
+            Change::Swapped => format!("{}, as in another message", difference()),
+            Change::Added => format!("{path} added from another message"),
+            Change::Dropped(index) => format!("{path}[{index}] dropped"),
+            Change::Repeated(index) => format!("{path}[{index}] repeated"),
+            Change::Cleared(length) => format!("{path} changed from {length} items to none"),
         };
+        let change = change.strip_prefix('.').map_or_else(|| format!("content{change}"), str::to_string);
         let signers: Vec<String> = self.replaced_signers.iter().map(NodeId::to_string).collect();
         match signers.is_empty() {
-            true => format!("{path}{change}"),
-            false => format!("{path}{change}, and signed by liars in place of {}", signers.join(" ")),
+            true => change,
+            false => format!("{change}, and signed by liars in place of {}", signers.join(" ")),
         }
     }
 }
 
-/// Cuts the fields that differ from two `Debug` texts, without the leading `name`. `None` if the texts are equal.
-fn differing_parts(before: &str, after: &str, name: &str) -> Option<[String; 2]> {
-    let texts: [Vec<char>; 2] = [before.chars().collect(), after.chars().collect()];
-    let common_start = texts[0].iter().zip(&texts[1]).take_while(|(one, other)| one == other).count();
-    let ends = texts.each_ref().map(|text| text[common_start..].iter().rev());
-    let common_end = ends[0].clone().zip(ends[1].clone()).take_while(|(one, other)| one == other).count();
-    let is_delimiter = |letter: &char| ",{[(".contains(*letter);
-    // If a list ends in one text and goes on in the other, show it from its start.
-    let is_closing = |text: &Vec<char>| text.get(common_start).is_some_and(|letter| "]}".contains(*letter));
-    let start = match texts.iter().any(is_closing) {
-        true => texts[0][..common_start].iter().rposition(|letter| "[{".contains(*letter)).unwrap_or(0),
-        false => texts[0][..common_start].iter().rposition(is_delimiter).map_or(0, |index| index + 1),
-    };
-    let label = format!("{name}: ");
-    let cut = |text: &Vec<char>| {
-        // If the cut starts at the changed field, a later difference is only the signature that the change has broken.
-        let is_at_field = text[start..].iter().collect::<String>().trim_start().starts_with(&label);
-        let end_min = if is_at_field { common_start } else { text.len() - common_end };
-        let mut depth = 0;
-        let mut is_end = |index: &usize| {
-            let is_end = *index >= end_min && depth <= 0 && ",}])".contains(text[*index]);
-            depth += i32::from("{[(".contains(text[*index])) - i32::from("}])".contains(text[*index]));
-            is_end
-        };
-        let part: String = text[start..(start..text.len()).find(&mut is_end).unwrap_or(text.len())].iter().collect();
-        let part = part.trim();
-        let part = part.strip_prefix(&label).unwrap_or(part);
-        match part.char_indices().nth(VALUE_CHARACTERS_MAX) {
-            Some((end, _)) => format!("{}…", &part[..end]),
-            None => part.to_string(),
+/// Adds the innermost fields that differ, each as `.view changed from 3 to 4`.
+fn add_differences(path: &str, before: &Value<'_>, after: &Value<'_>, differences: &mut Vec<String>) {
+    let keys = |value| Value::fields(value).iter().map(|field| &field.key);
+    match (before, after) {
+        _ if before == after => {}
+        // The signers of a changed content are no further lie.
+        (Value::Sequence(one), Value::Sequence(other)) if one[0] != other[0] => {
+            add_differences(path, &one[0], &other[0], differences);
         }
-    };
-    (before != after).then(|| texts.each_ref().map(cut))
+        (Value::Group { name, open, fields }, _)
+            if *name == after.name() && *name != "NodeId" && keys(before).eq(keys(after)) =>
+        {
+            for (index, (one, other)) in fields.iter().zip(after.fields()).enumerate() {
+                let step = match open {
+                    '(' if fields.len() == 1 => String::new(),
+                    '(' => format!(".{index}"),
+                    _ if name.is_empty() => format!("[{index}]"),
+                    _ => format!(".{}", one.name()),
+                };
+                add_differences(&format!("{path}{step}"), &one.value, &other.value, differences);
+            }
+        }
+        _ => differences.push(format!("{path} changed from {} to {}", describe_briefly(before), describe_briefly(after))),
+    }
+}
+
+fn describe_briefly(value: &Value<'_>) -> String {
+    match (value, value.to_string()) {
+        (Value::Group { name: "NodeId", fields, .. }, _) => format!("n{}", fields[0].value),
+        (_, text) if text.chars().count() <= VALUE_CHARACTERS_MAX => text,
+        (Value::Group { name: "", fields, .. }, _) => {
+            format!("{} item{}", fields.len(), if fields.len() == 1 { "" } else { "s" })
+        }
+        (Value::Word(_), _) => "a long text".to_string(),
+        _ => format!("{}(…)", value.name()),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::id::UpdateId;
+    use crate::wire::Wire;
+    use std::collections::BTreeMap;
+
+    #[track_caller]
+    fn check<T: Wire + Clone + 'static>(before: T, after: T, expected: &str) {
+        let lie = Lie { change: Change::Replaced, ..Lie::default() };
+        assert_eq!(lie.describe(Value::of(&before), Value::of(&after)), expected);
+    }
 
     #[test]
-    fn the_differing_fields_are_cut_whole() {
-        for (before, after, expected) in [
-            ("A { x: 12, y: 5 }", "A { x: 13, y: 5 }", Some(["12", "13"])),
-            ("A { w: 1, x: None }", "A { w: 1, x: Some((1, 2)) }", Some(["None", "Some((1, 2))"])),
-            ("A { x: [], y: 5 }", "A { x: [1, 2], y: 5 }", Some(["[]", "[1, 2]"])),
-            ("A { x: [1], y: 5 }", "A { x: [1, 1], y: 5 }", Some(["[1]", "[1, 1]"])),
-            ("A(B { p: 1, q: 2, r: 3 })", "A(B { p: 2, q: 3, r: 3 })", Some(["p: 1, q: 2", "p: 2, q: 3"])),
-            ("A { x: Red, y: 5 } signed", "A { x: Green, y: 5 } counterfeit", Some(["Red", "Green"])),
-            ("Ping", "Pong", Some(["Ping", "Pong"])),
-            ("Ping", "Ping", None),
-        ] {
-            assert_eq!(differing_parts(before, after, "x"), expected.map(|texts| texts.map(String::from)), "{before} {after}");
-        }
+    fn a_lie_names_the_innermost_field_that_differs() {
+        let id = |origin, number| UpdateId { origin: NodeId(origin), number };
+        check(Some(id(0, 12)), Some(id(0, 13)), "number changed from 12 to 13");
+        check(id(0, 1), id(1, 2), "origin changed from n0 to n1, with 1 more field");
+        check((1u8, None), (1, Some((1u8, true))), "1 changed from None to Some((1, true))");
+        check(vec![1u8, 2], vec![1, 3], "content[1] changed from 2 to 3");
+        check(vec![], vec![1u8; 50], "content changed from [] to 50 items");
+        check(None, Some(vec![1u8; 50]), "content changed from None to Some(…)");
+        check(BTreeMap::from([(1u8, 2u8)]), BTreeMap::from([(3, 2)]), "content changed from {1: 2} to {3: 2}");
+        check("no fields", "to read", "content changed");
     }
 }

@@ -16,6 +16,7 @@ use crate::ledger::DropCause;
 use crate::monitor::PropertyViolation;
 use crate::outcome::OperationStatus;
 use crate::time::Time;
+use crate::wire::fields::Value;
 pub(crate) use causes::MessageKey;
 pub use recorder::OperationTexts;
 pub(crate) use recorder::{MessageContent, MessageHeader, Recorder};
@@ -283,6 +284,14 @@ impl Trace {
             TraceEventKind::Fact(fact) => self.details.facts.get(fact),
             _ => "",
         }
+    }
+
+    /// The fields of the message that the event sends to a replica. `None` for other events, and if the [text](Trace::text) must
+    /// word the message: it is cut, or a hand-written `Debug` or a field with `#[wire(skip)]` makes it differ from the fields.
+    #[doc(hidden)]
+    pub fn fields(&self, event: &TraceEvent) -> Option<Value<'static>> {
+        let TraceEventKind::Send { kind, content, .. } = event.kind else { return None };
+        if usize::from(kind) < self.kinds.len() - CLIENT_KIND_COUNT { self.details.messages.fields(content) } else { None }
     }
 
     /// What a [falsifying](crate::fault::Behaviour::falsifying) node changed in the message that the event sends, such as

@@ -483,7 +483,7 @@ impl<A: Actor> Recording<A> {
             program_names: None,
             blamed_operations: Vec::new(),
             details: Rc::new(EventDetails {
-                messages: LazyTexts::new(self.messages),
+                messages: LazyTexts::of_messages(self.messages),
                 client_messages: LazyTexts::new(self.client_messages),
                 fact_summaries: self.facts.iter().map(Fact::summary).collect(),
                 fact_stories: self.facts.iter().map(Fact::story).collect(),

@@ -1,7 +1,8 @@
 //! Lazily formatted `Debug` text for the values in a trace. Most values are never shown, so each is formatted on first use.
 
-use crate::actor::Timer;
+use crate::actor::{Message, Timer};
 use crate::timers;
+use crate::wire::fields::Value;
 use std::cell::OnceCell;
 use std::fmt::{Debug, Display, Formatter, Write};
 use std::rc::Rc;
@@ -17,10 +18,12 @@ pub(super) struct LazyTexts(Rc<dyn DebugValues>);
 trait DebugValues {
     fn count(&self) -> usize;
     fn text(&self, index: usize) -> &str;
+    fn fields(&self, index: usize) -> Option<Value<'static>>;
 }
 
 struct DebugTexts<V> {
     values: Vec<V>,
+    read_fields: fn(&V) -> Option<Value<'static>>,
     /// Empty until the first text is read.
     texts: OnceCell<Vec<OnceCell<Box<str>>>>,
 }
@@ -34,11 +37,19 @@ impl<V: Debug> DebugValues for DebugTexts<V> {
         let texts = self.texts.get_or_init(|| vec![OnceCell::new(); self.values.len()]);
         texts[index].get_or_init(|| truncated_debug_text(&self.values[index]).into())
     }
+
+    fn fields(&self, index: usize) -> Option<Value<'static>> {
+        (self.read_fields)(&self.values[index])
+    }
 }
 
 impl LazyTexts {
     pub(super) fn new<V: Debug + 'static>(values: Vec<V>) -> LazyTexts {
-        LazyTexts(Rc::new(DebugTexts { values, texts: OnceCell::new() }))
+        LazyTexts(Rc::new(DebugTexts { values, read_fields: |_| None, texts: OnceCell::new() }))
+    }
+
+    pub(super) fn of_messages<M: Message>(values: Vec<M>) -> LazyTexts {
+        LazyTexts(Rc::new(DebugTexts { values, read_fields: Value::of, texts: OnceCell::new() }))
     }
 
     /// The names of all timers of a protocol.
@@ -48,6 +59,12 @@ impl LazyTexts {
 
     pub(super) fn get(&self, index: u32) -> &str {
         self.0.text(index as usize)
+    }
+
+    /// The fields of a value, unless its text shows others. The derives cannot tell whether a `Debug` is hand-written.
+    pub(super) fn fields(&self, index: u32) -> Option<Value<'static>> {
+        let text = Some(self.get(index)).filter(|text| !text.ends_with('…'))?;
+        self.0.fields(index as usize).filter(|fields| fields.to_string() == text)
     }
 
     fn iter(&self) -> impl Iterator<Item = &str> {

@@ -2,6 +2,8 @@
 
 #![warn(missing_docs)]
 
+#[doc(hidden)]
+pub mod fields;
 mod standard;
 
 use crate::falsify::{IsStatic, VisitShared};
@@ -48,8 +50,8 @@ pub trait Wire {
         count.0
     }
 
-    /// Hands the encoded fields to a [falsifying](crate::fault::Behaviour::falsifying) node, which may change one. The derives
-    /// write this method. By default a value has no fields, so that liars can only swap it for one that they have seen.
+    /// Hands the encoded fields to a trace, or to a [falsifying](crate::fault::Behaviour::falsifying) node, which may change one.
+    /// The derives write this method. By default a value has no fields, so that liars can only swap it for one that they have seen.
     ///
     /// ```
     /// use quorate_engine::wire::{FieldVisitor, Sink, Wire};
@@ -63,6 +65,7 @@ pub trait Wire {
     ///     }
     ///
     ///     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+    ///         visitor.name("Put");
     ///         visitor.fields(&["key", "value"], &mut [&mut self.key, &mut self.value]);
     ///     }
     ///

@@ -29,6 +29,7 @@ impl Wire for bool {
     }
 
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor.name(if *self { "true" } else { "false" });
         *self ^= visitor.unit_variant(usize::from(*self), 2).is_some();
     }
 
@@ -75,6 +76,7 @@ impl Wire for OpId {
     }
 
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor.name("OpId");
         self.0.wire_fields(visitor);
     }
 
@@ -89,6 +91,7 @@ impl Wire for UpdateId {
     }
 
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor.name("Update");
         visitor.fields(&["origin", "number"], &mut [&mut self.origin, &mut self.number]);
     }
 
@@ -107,6 +110,7 @@ impl Wire for String {
     }
 
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor.text(self);
         match visitor.unit_variant(0, 3) {
             Some(1) => self.push('x'),
             Some(_) => _ = self.pop(),
@@ -129,6 +133,7 @@ impl<T: Wire> Wire for Option<T> {
     where
         Self: 'static,
     {
+        visitor.name(if self.is_some() { "Some" } else { "None" });
         match self {
             Some(_) if visitor.unit_variant(1, 1).is_some() => *self = None,
             Some(value) => visitor.fields(&[""], &mut [value]),
@@ -213,8 +218,14 @@ impl<T: Wire> Wire for [T] {
     where
         Self: 'static,
     {
-        if let ListEdit::Visit(index) = visitor.list(self.len()) {
-            visitor.item(index, &mut self[index]);
+        match visitor.list(self.len(), '[') {
+            ListEdit::Read => {
+                for item in self {
+                    visitor.entry(None, item);
+                }
+            }
+            ListEdit::Visit(index) => visitor.item(index, &mut self[index]),
+            _ => {}
         }
     }
 
@@ -232,8 +243,13 @@ macro_rules! encode_sequences {
             where
                 Self: 'static,
             {
-                match visitor.list(self.len()) {
+                match visitor.list(self.len(), '[') {
                     ListEdit::Keep => {}
+                    ListEdit::Read => {
+                        for item in self {
+                            visitor.entry(None, item);
+                        }
+                    }
                     ListEdit::Visit(index) => visitor.item(index, &mut self[index]),
                     ListEdit::Drop(index) => _ = self.remove(index),
                     ListEdit::Repeat(index) => {
@@ -262,70 +278,64 @@ fn all_except(index: usize) -> impl FnMut() -> bool {
 
 // These implementations do not require `Ord`, without which no key can be added, and a B-tree cannot remove one.
 
-impl<T: Wire> Wire for BTreeSet<T> {
-    encode_items!();
+/// Implements [`Wire`] for a set and a map. With `$retain`, a liar can drop an entry.
+macro_rules! encode_set_and_map {
+    ($set:ident, $map:ident $(, $retain:ident)?) => {
+        impl<T: Wire> Wire for $set<T> {
+            encode_items!();
 
-    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor)
-    where
-        Self: 'static,
-    {
-        if let ListEdit::Clear = visitor.list(self.len()) {
-            self.clear();
-        }
-    }
-}
-
-impl<K: Wire, V: Wire> Wire for BTreeMap<K, V> {
-    encode_items!();
-
-    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor)
-    where
-        Self: 'static,
-    {
-        match visitor.list(self.len()) {
-            ListEdit::Visit(index) => visitor.item(index, self.values_mut().nth(index).expect("the index is below the length")),
-            ListEdit::Clear => self.clear(),
-            _ => {}
-        }
-    }
-}
-
-impl<T: Wire> Wire for ChunkSet<T> {
-    encode_items!();
-
-    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor)
-    where
-        Self: 'static,
-    {
-        match visitor.list(self.len()) {
-            ListEdit::Drop(index) => {
-                let mut keeps_next = all_except(index);
-                self.retain(|_| keeps_next());
+            fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor)
+            where
+                Self: 'static,
+            {
+                match visitor.list(self.len(), '{') {
+                    ListEdit::Read => {
+                        for item in &*self {
+                            let Some(mut item) = item.wire_copy() else { return };
+                            visitor.entry(None, &mut *item);
+                        }
+                    }
+                    $(ListEdit::Drop(index) => {
+                        let mut keeps_next = all_except(index);
+                        self.$retain(|_| keeps_next());
+                    })?
+                    ListEdit::Clear => self.clear(),
+                    _ => {}
+                }
             }
-            ListEdit::Clear => self.clear(),
-            _ => {}
         }
-    }
-}
 
-impl<K: Wire, V: Wire> Wire for ChunkMap<K, V> {
-    encode_items!();
+        impl<K: Wire, V: Wire> Wire for $map<K, V> {
+            encode_items!();
 
-    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor)
-    where
-        Self: 'static,
-    {
-        match visitor.list(self.len()) {
-            ListEdit::Visit(index) => visitor.item(index, self.values_mut().nth(index).expect("the index is below the length")),
-            ListEdit::Drop(index) => {
-                let mut keeps_next = all_except(index);
-                self.retain(|_, _| keeps_next());
+            fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor)
+            where
+                Self: 'static,
+            {
+                match visitor.list(self.len(), '{') {
+                    ListEdit::Read => {
+                        for (key, value) in self {
+                            let Some(mut key) = key.wire_copy() else { return };
+                            visitor.entry(Some(&mut *key), value);
+                        }
+                    }
+                    ListEdit::Visit(index) => {
+                        visitor.item(index, self.values_mut().nth(index).expect("the index is below the length"));
+                    }
+                    $(ListEdit::Drop(index) => {
+                        let mut keeps_next = all_except(index);
+                        self.$retain(|_, _| keeps_next());
+                    })?
+                    ListEdit::Clear => self.clear(),
+                    _ => {}
+                }
             }
-            ListEdit::Clear => self.clear(),
-            _ => {}
         }
-    }
+    };
 }
+
+encode_set_and_map!(BTreeSet, BTreeMap);
+encode_set_and_map!(ChunkSet, ChunkMap, retain);
 
 macro_rules! encode_tuples {
     ($(($($field:ident $index:tt),*)),*) => {

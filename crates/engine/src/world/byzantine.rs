@@ -20,6 +20,7 @@ use crate::schedule::{Event, Schedule};
 use crate::signature::{Addition, Forger, SeenMessages};
 use crate::time::Nanos;
 use crate::wire::Wire;
+use crate::wire::fields::Value;
 use std::cell::RefCell;
 use std::collections::VecDeque;
 
@@ -210,7 +211,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 return Some(message);
             };
             record.messages_changed += 1;
-            self.recorder.record(|trace| trace.next_lie = Some(lie.describe(&message, &falsified)));
+            self.recorder.record(|trace| trace.next_lie = Some(lie.describe(Value::of(&message), Value::of(&falsified))));
             return Some(falsified);
         }
         match &active_behaviour.behaviour {

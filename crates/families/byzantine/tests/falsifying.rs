@@ -143,6 +143,18 @@ fn a_liar_changes_each_kind_of_field_and_the_trace_names_the_change() {
 }
 
 #[test]
+fn a_trace_has_the_fields_of_a_message_unless_its_text_shows_others() {
+    let setup = Setup::plain(1, 2, MILLISECOND, Distribution::Constant { ns: MILLISECOND });
+    let (_, trace) = erased::trace::<Node>(&setup, &(), Vec::new().into(), TraceSelection::default(), &|_| Vec::new()).unwrap();
+    let fields: Vec<String> = trace.events.iter().filter_map(|event| Some(trace.fields(event)?.to_string())).collect();
+    // The text of `Plain` also has the unsent field.
+    assert_eq!(
+        fields,
+        ["Relay { own: 0 signed by n0, heard: 0 signed by n0 }", "Relay { own: 100 signed by n1, heard: 100 signed by n1 }"]
+    );
+}
+
+#[test]
 fn a_liar_changes_one_field_and_cannot_sign_for_others() {
     let (received, _) = tell_lies(false);
     let signatures: BTreeSet<(NodeId, u32)> = received.iter().flat_map(|each| each.genuine.clone()).collect();

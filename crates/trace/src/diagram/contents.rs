@@ -5,7 +5,7 @@ use crate::arrows::Arrow;
 use crate::describe::describe_content;
 use crate::node_name;
 use crate::program::has_programs;
-use crate::words::describe_each_field;
+use crate::words::{describe_each_field, fields_of};
 use quorate_engine::collections::{ChunkSet, CompactSort};
 
 /// The number of characters in the fields of a label.
@@ -17,8 +17,9 @@ const MAIN_FIELDS: [&str; 2] = ["value", "token"];
 impl Diagram<'_> {
     /// Whether the messages that are drawn mention more than one key.
     pub(super) fn has_several_keys(&self) -> bool {
-        let texts = self.arrow_lines.iter().map(|(index, _)| self.trace.text(&self.trace.events[self.arrows[*index].event]));
-        let keys = texts.flat_map(describe_each_field).filter(|field| field_name(field) == "key");
+        let sends = self.arrow_lines.iter().map(|(index, _)| &self.trace.events[self.arrows[*index].event]);
+        let keys =
+            sends.flat_map(|send| describe_each_field(&fields_of(self.trace, send))).filter(|field| field_name(field) == "key");
         keys.collect::<ChunkSet<String>>().len() > 1
     }
 
@@ -42,7 +43,7 @@ impl Diagram<'_> {
             ["origin" | "from" | "sender", node] | ["attempt", _, "of", node] => ends.iter().any(|end| end == node),
             _ => false,
         };
-        let mut fields = describe_each_field(self.trace.text(send));
+        let mut fields = describe_each_field(&fields_of(self.trace, send));
         fields.retain(|field| !is_redundant(field));
         let mut chosen: Vec<usize> = (0..fields.len()).collect();
         chosen.compact_sort_by_key(|index| (!MAIN_FIELDS.contains(&field_name(&fields[*index])), *index));

@@ -1,7 +1,7 @@
 //! Puts the JSON body of a program's message into words: `{"type": "gossip", "messages": [3, 4]}` becomes `messages 3, 4`. The
 //! parser of `Debug` text reads it, because traces cut long bodies and a number may have any size.
 
-use super::parse::{Field, Value, parse};
+use super::{Field, Value, parse};
 use crate::describe::shorten;
 use quorate_check::visible::one_line;
 

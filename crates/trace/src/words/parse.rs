@@ -1,87 +1,7 @@
 //! Parses `Debug` text into a tree. Any text is accepted, because traces cut long texts and protocols may format values their own
-//! way.
+//! way. Brackets nested deeper than [`DEPTH_MAX`] are read as words.
 
-/// Deeper brackets are read as words, which bounds the recursion.
-const DEPTH_MAX: usize = 32;
-
-pub(super) enum Value<'a> {
-    /// A number, a name or a quoted text.
-    Word(&'a str),
-    /// A struct or a variant with fields. Without a name, a tuple, list, set or map. `open` is the opening bracket.
-    Group { name: &'a str, open: char, fields: Vec<Field<'a>> },
-    /// Several values separated by spaces.
-    Sequence(Vec<Value<'a>>),
-}
-
-pub(super) struct Field<'a> {
-    /// The name of a struct's field, or the key of a map's entry.
-    pub(super) key: Option<Value<'a>>,
-    pub(super) value: Value<'a>,
-}
-
-impl<'a> Value<'a> {
-    pub(super) fn name(&self) -> &'a str {
-        match self {
-            Value::Word(name) | Value::Group { name, .. } => name,
-            Value::Sequence(terms) => terms.first().map_or("", Value::name),
-        }
-    }
-
-    pub(super) fn fields(&self) -> &[Field<'a>] {
-        if let Value::Group { fields, .. } = self { fields } else { &[] }
-    }
-
-    /// Strips wrappers: `Step(Promised { a: 1 })` and `Request { data: Promised { a: 1 }, extra: None }` yield `Promised { a: 1 }`.
-    /// Keeps the wrapper of an id, because the id is its content.
-    pub(super) fn unwrapped(&self) -> &Value<'a> {
-        let mut present = self.fields().iter().map(|field| &field.value).filter(|value| !matches!(value, Value::Word("None")));
-        match (present.next(), present.next()) {
-            (Some(inner @ Value::Group { name, .. }), None) if !name.is_empty() && super::identifier(inner).is_none() => {
-                inner.unwrapped()
-            }
-            _ => self,
-        }
-    }
-
-    /// Finds a field by its position, or the outermost field with a name.
-    pub(super) fn find_field(&self, name: &str) -> Option<&Value<'a>> {
-        if let Ok(position) = name.parse::<usize>() {
-            return self.fields().get(position).map(|field| &field.value);
-        }
-        let mut pending = std::collections::VecDeque::from([self]);
-        while let Some(value) = pending.pop_front() {
-            if let Some(field) = value.fields().iter().find(|field| field.name() == name) {
-                return Some(&field.value);
-            }
-            pending.extend(value.fields().iter().map(|field| &field.value));
-            if let Value::Sequence(terms) = value {
-                pending.extend(terms);
-            }
-        }
-        None
-    }
-}
-
-impl<'a> Field<'a> {
-    /// Empty if the field has no name.
-    pub(super) fn name(&self) -> &'a str {
-        if let Some(Value::Word(name)) = self.key { name } else { "" }
-    }
-
-    pub(super) fn is_word(&self) -> bool {
-        matches!(self.value, Value::Word(_))
-    }
-
-    /// The key and the value of an element of a collection. A pair counts as an entry of a map.
-    pub(super) fn as_entry(&self) -> (Option<&Value<'a>>, &Value<'a>) {
-        match (&self.key, &self.value) {
-            (None, Value::Group { name: "", open: '(', fields }) if fields.len() == 2 => {
-                (Some(&fields[0].value), &fields[1].value)
-            }
-            (key, value) => (key.as_ref(), value),
-        }
-    }
-}
+use quorate_engine::wire::fields::{DEPTH_MAX, Field, Value};
 
 pub(super) fn parse(text: &str) -> Value<'_> {
     Parser { rest: text }.value(0)
@@ -136,7 +56,7 @@ impl<'a> Parser<'a> {
             self.rest = after.trim_start_matches(' ');
             return self.group(word, depth);
         }
-        Value::Word(word)
+        Value::Word(word.into())
     }
 
     fn group(&mut self, name: &'a str, depth: usize) -> Value<'a> {
