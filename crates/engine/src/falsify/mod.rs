@@ -12,6 +12,7 @@ use crate::signature::Forger;
 use crate::wire::Wire;
 pub(crate) use liar::falsify;
 use std::any::Any;
+use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::ops::Deref;
 
@@ -41,8 +42,8 @@ pub trait FieldVisitor {
         NodeId(self.number(node.0.into(), 0, u32::MAX.into()) as u32)
     }
 
-    #[doc(hidden)]
-    fn text(&mut self, _text: &str) {}
+    /// Shows a value that has no fields, such as a hash. Its `Debug` text must be one word, or a quoted text.
+    fn word(&mut self, _value: &dyn Debug) {}
 
     /// Chooses what happens to a collection, whose text begins with `open`. The collection ignores an edit that it cannot make.
     #[doc(hidden)]

@@ -45,8 +45,7 @@ impl Lie {
             match &differences[..] {
                 [] => format!("{path} changed"),
                 [only] => only.clone(),
-                [first, _] => format!("{first}, with 1 more field"),
-                [first, others @ ..] => format!("{first}, with {} more fields", others.len()),
+                [first, ..] => format!("{first}, among other fields"),
             }
         };
         let change = match &self.change {
@@ -83,8 +82,8 @@ fn add_differences(path: &str, before: &Value<'_>, after: &Value<'_>, difference
                 let step = match open {
                     '(' if fields.len() == 1 => String::new(),
                     '(' => format!(".{index}"),
-                    _ if name.is_empty() => format!("[{index}]"),
-                    _ => format!(".{}", one.name()),
+                    _ if one.name().starts_with(char::is_alphabetic) => format!(".{}", one.name()),
+                    _ => format!("[{index}]"),
                 };
                 add_differences(&format!("{path}{step}"), &one.value, &other.value, differences);
             }
@@ -122,7 +121,7 @@ mod tests {
     fn a_lie_names_the_innermost_field_that_differs() {
         let id = |origin, number| UpdateId { origin: NodeId(origin), number };
         check(Some(id(0, 12)), Some(id(0, 13)), "number changed from 12 to 13");
-        check(id(0, 1), id(1, 2), "origin changed from n0 to n1, with 1 more field");
+        check(id(0, 1), id(1, 2), "origin changed from n0 to n1, among other fields");
         check((1u8, None), (1, Some((1u8, true))), "1 changed from None to Some((1, true))");
         check(vec![1u8, 2], vec![1, 3], "content[1] changed from 2 to 3");
         check(vec![], vec![1u8; 50], "content changed from [] to 50 items");

@@ -163,8 +163,8 @@ impl FieldVisitor for Reader {
         number
     }
 
-    fn text(&mut self, text: &str) {
-        self.value = Value::Word(format!("{text:?}").into());
+    fn word(&mut self, value: &dyn fmt::Debug) {
+        self.value = Value::Word(format!("{value:?}").into());
     }
 
     fn list(&mut self, _: usize, open: char) -> ListEdit {

@@ -110,7 +110,7 @@ impl Wire for String {
     }
 
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
-        visitor.text(self);
+        visitor.word(self);
         match visitor.unit_variant(0, 3) {
             Some(1) => self.push('x'),
             Some(_) => _ = self.pop(),

@@ -6,6 +6,7 @@ use super::options::{AddedMistake, Mistake};
 use quorate::machine::Request;
 use quorate::prelude::*;
 use quorate_engine::SharedContent;
+use quorate_engine::wire::FieldVisitor;
 use std::fmt::{Debug, Formatter};
 
 /// A request with the signature of its client.
@@ -38,6 +39,10 @@ impl Digest {
 impl Wire for Digest {
     fn encode(&self, sink: &mut impl Sink) {
         sink.add_size_and_digest(DIGEST_BYTES, self.0);
+    }
+
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor.word(self);
     }
 }
 

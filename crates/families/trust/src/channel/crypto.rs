@@ -34,6 +34,10 @@ impl Wire for KeyShare {
     fn encode(&self, sink: &mut impl Sink) {
         sink.add_size_and_digest(KEY_SHARE_BYTES, (self.owner, self.number).wire_digest());
     }
+
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor.word(self);
+    }
 }
 
 /// Written like a hash, which diagrams leave out.
