@@ -12,11 +12,15 @@ use crate::signature::Forger;
 use crate::wire::Wire;
 pub(crate) use liar::falsify;
 use std::any::Any;
+use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::ops::Deref;
 
 /// Receives the fields of a value from [`Wire::wire_fields`], and may change one.
 pub trait FieldVisitor {
+    /// Names the struct or the variant, before its fields.
+    fn name(&mut self, _name: &'static str) {}
+
     /// Visits the fields of a struct or of a variant. `names` has one name for each; that of a wrapper's only field is empty.
     fn fields(&mut self, names: &[&'static str], fields: &mut [&mut dyn WireField]);
 
@@ -34,16 +38,24 @@ pub trait FieldVisitor {
 
     #[doc(hidden)]
     fn node(&mut self, node: NodeId) -> NodeId {
-        node
+        self.name("NodeId");
+        NodeId(self.number(node.0.into(), 0, u32::MAX.into()) as u32)
     }
 
-    /// Chooses what happens to a collection. The collection ignores an edit that it cannot make.
+    /// Shows a value that has no fields, such as a hash. Its `Debug` text must be one word, or a quoted text.
+    fn word(&mut self, _value: &dyn Debug) {}
+
+    /// Chooses what happens to a collection, whose text begins with `open`. The collection ignores an edit that it cannot make.
     #[doc(hidden)]
-    fn list(&mut self, length: usize) -> ListEdit;
+    fn list(&mut self, length: usize, open: char) -> ListEdit;
 
     /// Visits the item that [`ListEdit::Visit`] names, or the copy that [`ListEdit::Repeat`] has added.
     #[doc(hidden)]
-    fn item(&mut self, index: usize, item: &mut dyn WireField);
+    fn item(&mut self, _index: usize, _item: &mut dyn WireField) {}
+
+    /// Visits each item after [`ListEdit::Read`]. Keys, and the items of a set, are copies.
+    #[doc(hidden)]
+    fn entry(&mut self, _key: Option<&mut dyn WireField>, _item: &mut dyn WireField) {}
 
     /// Visits a copy of a signed part. Returns the keys with which to sign the copy, if it may have changed.
     #[doc(hidden)]
@@ -92,6 +104,7 @@ impl<T: Wire + 'static> SignedField for T {
 #[derive(Clone, Copy, Debug)]
 pub enum ListEdit {
     Keep,
+    Read,
     Visit(usize),
     Drop(usize),
     Repeat(usize),
