@@ -5,10 +5,10 @@ use quorate::prelude::*;
 use quorate_engine::fault::{Behaviour, Fault};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
-use quorate_engine::setup::{Settings, Setup};
+use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::trace::TraceSelection;
-use quorate_engine::{SharedContent, erased};
+use quorate_engine::{RunDescription, SharedContent, erased};
 use quorate_testkit::script::{FaultFree, Key, ToNode, fault_at, single_node, verdict, write_at};
 use std::collections::BTreeSet;
 
@@ -109,11 +109,11 @@ fn liar(probability: f64) -> Fault {
 
 /// What node 0 sends while it falsifies every message, and the descriptions of its lies.
 fn tell_lies(is_bold: bool) -> (Vec<Received>, BTreeSet<String>) {
-    let mut settings = Settings::default();
-    settings.has_bold_lies = is_bold;
     let plain = Setup::plain(1, 3, 20 * SECOND, Distribution::Constant { ns: MILLISECOND });
-    let setup = Setup { faults: vec![fault_at(0, liar(1.0))], ..plain }.with_settings(settings);
-    let (run, trace) = erased::trace::<Node>(&setup, &(), Vec::new().into(), TraceSelection::default(), &|_| Vec::new()).unwrap();
+    let mut description = RunDescription::from(&Setup { faults: vec![fault_at(0, liar(1.0))], ..plain });
+    description.has_bold_lies = is_bold;
+    let job = erased::ErasedJob::new::<Node>(description, &(), Vec::new().into());
+    let (run, trace) = job.trace::<Node>(TraceSelection::default(), &|_| Vec::new()).unwrap();
     let lies = trace.events.iter().filter_map(|event| trace.lie(event)).map(String::from).collect();
     (run.facts.into_iter().map(|(.., fact)| fact).collect(), lies)
 }
@@ -140,6 +140,18 @@ fn a_liar_changes_each_kind_of_field_and_the_trace_names_the_change() {
         assert!(lies.contains(expected), "{expected} is not among {lies:#?}");
     }
     assert!(lies.iter().any(|lie| lie.contains("signed by liars in place of")));
+}
+
+#[test]
+fn a_trace_has_the_fields_of_a_message_unless_its_text_shows_others() {
+    let setup = Setup::plain(1, 2, MILLISECOND, Distribution::Constant { ns: MILLISECOND });
+    let (_, trace) = erased::trace::<Node>(&setup, &(), Vec::new().into(), TraceSelection::default(), &|_| Vec::new()).unwrap();
+    let fields: Vec<String> = trace.events.iter().filter_map(|event| Some(trace.fields(event)?.to_string())).collect();
+    // The text of `Plain` also has the unsent field.
+    assert_eq!(
+        fields,
+        ["Relay { own: 0 signed by n0, heard: 0 signed by n0 }", "Relay { own: 100 signed by n1, heard: 100 signed by n1 }"]
+    );
 }
 
 #[test]

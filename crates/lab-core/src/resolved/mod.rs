@@ -10,7 +10,7 @@ mod schedule;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
-use crate::plan::{Draws, OperationEntry, Plan, SCHEMA, body_of};
+use crate::plan::{OperationEntry, Plan, SCHEMA, body_of};
 use crate::text::explore::bounds_of;
 use crate::text::latency::random_duration_json;
 use crate::text::network::bandwidth_json;
@@ -24,6 +24,7 @@ use quorate_engine::monitoring::Monitoring;
 use quorate_engine::setup::{HostGroup, OverflowPolicy, Settings};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::{AdminCommand, TextEdit};
+use quorate_harness::draws::Draws;
 use quorate_harness::hosted::{self, BODIES};
 use quorate_harness::options::{self, OptionValue};
 use quorate_harness::registry::ClientOperation;
@@ -102,7 +103,7 @@ impl From<JsonTable> for Value {
 impl Plan {
     /// Serializes the plan as a valid scenario, with all defaults filled in and the keys in a fixed order.
     pub fn to_json(&self) -> Value {
-        let settings = self.links.settings();
+        let settings = self.settings();
         let option_value = |name: &str, value| match self.drawn.iter().find(|(random_name, _)| *random_name == name) {
             Some((_, values)) => {
                 json!({ "any": values.iter().map(|value| option_json(&self.options.candidate(name, value))).collect::<Vec<_>>() })
@@ -234,7 +235,7 @@ fn items_and_nodes_json(mut items: Vec<Value>, set: &NodeSet) -> Value {
 }
 
 fn workload_json(plan: &Plan) -> JsonTable {
-    let (bodies, settings) = (hosted::bodies(&plan.options), plan.links.settings());
+    let (bodies, settings) = (hosted::bodies(&plan.options), plan.settings());
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
         plan.asks.iter().filter(|entry| is_kind(&entry.ask)).map(|entry| operation_json(entry, &bodies)).collect::<Vec<Value>>()
     };

@@ -2,8 +2,8 @@
 //! the reference page and the JSON Schema are generated from them.
 //!
 //! A key that is declared with `required`, `optional` or `defaulted!`, and with its place in a `section!` or `record!`, needs no
-//! other code: its parser and its writer follow. A key that is only listed with `key` depends on other keys. Its section's parser
-//! validates it, and `resolved` writes it.
+//! other code: its parser and its writer follow. A key that is only listed with `key`, as one that depends on other keys is, has a
+//! parser in `text` and a writer in `resolved`.
 //!
 //! The lists of keys are exempt from rustfmt, so that each key takes only one or two lines.
 
