@@ -3,7 +3,7 @@
 use super::codecs::{Codec, POSITIVE_DURATION, RANDOM_DURATION, codec};
 use super::declared::{Declared, optional, required};
 use super::network::{BURSTS_KEY, CORRUPTION_KEY, DUPLICATION_KEY, LOSS_KEY, REORDERING_KEY};
-use super::{Key, key, latency_key, section::Section, types};
+use super::{Key, key, section::Section, types};
 use crate::plan::Flapping;
 use quorate_engine::fault::{Degradation, UnsyncedTail};
 use quorate_engine::latency::RandomDuration;
@@ -103,7 +103,7 @@ pub(super) const BEHAVIOUR_KEY: Key =
 /// The behaviours of byzantine nodes. A behaviour without options can also be written as a plain name.
 pub const BEHAVIOUR: &[Key] = &[
     key("silent", types::table("no options"), "The nodes send nothing, neither to replicas nor to clients.").table(&[]),
-    latency_key("delaying", "The nodes delay every message by this time."),
+    RANDOM_DURATION.key("delaying", "The nodes delay every message by this time."),
     key("equivocating", types::table("no options"), "The nodes send different messages to each half of the other nodes.").table(&[]),
     key("replaying", types::PROBABILITY, "Probability that a node resends an old message after sending a new one."),
     key("forging", types::PROBABILITY, "Probability that a message's content is forged."),

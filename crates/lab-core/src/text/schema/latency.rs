@@ -50,11 +50,6 @@ static TRUNCATED: [Key; 3] = [
     nested_latency(),
 ];
 
-/// Declares an optional key whose value is a latency.
-pub(super) const fn latency_key(name: &'static str, doc: &'static str) -> Key {
-    super::codecs::LATENCY.key(name, doc)
-}
-
 /// Declares the required `latency` key of a distribution that wraps another latency.
 const fn nested_latency() -> Key {
     key("latency", types::LATENCY, "The underlying latency: a duration or a distribution.").required().value_or_table(&DISTRIBUTIONS)

@@ -47,8 +47,6 @@ pub use scenario::SCENARIO;
 pub use table::{BUG, COLUMN, MUSEUM, ROW, TABLE};
 pub use topology::TOPOLOGY;
 
-use latency::latency_key;
-
 /// A key of a table, with its type and description.
 #[derive(Clone, Copy, Debug)]
 pub struct Key {

@@ -3,7 +3,7 @@
 use super::faults::{BEHAVIOUR_KEY, BITS, DELAY_KEY, FACTOR_KEY, TAIL};
 use super::network::{BURSTS_KEY, CORRUPTION_KEY, DUPLICATION_KEY, LOSS_KEY, REORDERING_KEY};
 use super::scenario::{DRIFT as DRIFT_SPREAD, OFFSET};
-use super::{Key, key, latency_key, types};
+use super::{Key, codecs::RANDOM_DURATION, key, types};
 
 /// The keys of `[nemesis]`: its time window, its limits, and one key per pattern of random faults.
 pub const NEMESIS: &[Key] = &[
@@ -55,8 +55,8 @@ const fn pattern(name: &'static str, takes: types::Type, doc: &'static str, keys
 }
 
 const EVERY: Key =
-    latency_key("every", "Time from the end of one fault, or from the start of the nemesis, to the next fault.").required();
-const LASTS: Key = latency_key("lasts", "How long a fault lasts.").required();
+    RANDOM_DURATION.key("every", "Time from the end of one fault, or from the start of the nemesis, to the next fault.").required();
+const LASTS: Key = RANDOM_DURATION.key("lasts", "How long a fault lasts.").required();
 const NODES: Key = key("nodes", types::SET, "Nodes that can be affected. Default: all.");
 const NODES_OR_TARGET: Key = key("nodes", types::SET_OR_TARGET,
     "Nodes that can be affected, or a target that is resolved at each fault, such as \"leader\". Default: all.");
@@ -66,7 +66,7 @@ const COUNT: Key = key("count", types::AFFECTED_COUNT, "How many of the nodes to
 const TEMPORARY: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT];
 const CRASH: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT, TAIL.key];
 const TRIGGERED: &[Key] = &[
-    latency_key("every", "Time from the end of one episode, or from the start of the nemesis, until the pattern waits for its event again.").required(),
+    RANDOM_DURATION.key("every", "Time from the end of one episode, or from the start of the nemesis, until the pattern waits for its event again.").required(),
     LASTS,
     key("facts", types::FACT_NAMES, "Facts to draw the event from. Without `facts`, `sent`, `received`, `sync` and `synced`, every event of the protocol can be drawn."),
     key("sent", types::KIND_NAMES, "Kinds of message whose sending can be drawn."),
@@ -85,8 +85,8 @@ const PARTITION: &[Key] = &[
 ];
 const FLAPPING: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
-    latency_key("down", "How long the link is broken each time.").required(),
-    latency_key("up", "How long the link works between failures.").required(),
+    RANDOM_DURATION.key("down", "How long the link is broken each time.").required(),
+    RANDOM_DURATION.key("up", "How long the link works between failures.").required(),
 ];
 const DEGRADE: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
@@ -96,14 +96,14 @@ const DEGRADE: &[Key] = &[
 ];
 const CRASH_STORM: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
-    latency_key("gap", "Time from one crash to the next.").required(),
-    latency_key("down", "How long each node is down. Several can be down at once.").required(),
+    RANDOM_DURATION.key("gap", "Time from one crash to the next.").required(),
+    RANDOM_DURATION.key("down", "How long each node is down. Several can be down at once.").required(),
     TAIL.key,
 ];
 const ROLLING_RESTART: &[Key] = &[
-    latency_key("every", "Time from the end of one round, or from the start of the nemesis, to the next round.").required(),
-    latency_key("lasts", "How long each node is down.").required(),
-    latency_key("gap", "Time from one node's restart to the next node's crash.").required(),
+    RANDOM_DURATION.key("every", "Time from the end of one round, or from the start of the nemesis, to the next round.").required(),
+    RANDOM_DURATION.key("lasts", "How long each node is down.").required(),
+    RANDOM_DURATION.key("gap", "Time from one node's restart to the next node's crash.").required(),
     key("nodes", types::SET, "Nodes to restart. Default: all."),
     TAIL.key,
 ];
@@ -113,8 +113,8 @@ const OUTAGE: &[Key] = &[
     TAIL.key,
 ];
 const CHURN: &[Key] = &[
-    latency_key("up", "How long a node is up each time.").required(),
-    latency_key("away", "How long a node is away each time.").required(),
+    RANDOM_DURATION.key("up", "How long a node is up each time.").required(),
+    RANDOM_DURATION.key("away", "How long a node is away each time.").required(),
     NODES,
     key("by", types::DEPARTURE,
         "How nodes go away: \"leave\" (losing their disks), \"crash\" or \"pause\". Default: \"leave\"."),
@@ -125,7 +125,7 @@ const CORRUPT: &[Key] = &[EVERY, NODES_OR_TARGET, COUNT, BITS.key];
 const WIPE: &[Key] = &[EVERY, NODES_OR_TARGET, COUNT];
 const CLOCK_JUMP: &[Key] = &[
     EVERY,
-    latency_key("lasts", "Time after which the clocks jump back. Default: never."),
+    RANDOM_DURATION.key("lasts", "Time after which the clocks jump back. Default: never."),
     NODES_OR_TARGET, COUNT,
     OFFSET.key("by", "Size of a jump.").required(),
 ];

@@ -2,7 +2,7 @@
 
 use super::codecs::{self, Codec, FLAG, PROBABILITY, RANDOM_DURATION, bytes_json, codec};
 use super::declared::{Declared, optional, required};
-use super::{Key, LATENCY, TOPOLOGY, ValueShape, key, latency_key, section::Section, types};
+use super::{Key, LATENCY, TOPOLOGY, ValueShape, key, section::Section, types};
 use crate::plan::{LinkOptions, NetworkPlan};
 use crate::text::network::{bandwidth_json, check_bursts, parse_bandwidth, parse_packet_bytes};
 use quorate_engine::fault::{BurstLoss, Corruption};
@@ -142,7 +142,7 @@ const OVERFLOW_CRASH: &[Key] = &[key("restart-after", types::DURATION, "Time aft
 /// The keys of `[hosts]`, or of an entry of `[[hosts]]`.
 pub const HOSTS: &[Key] = &[
     key("nodes", types::SET, "Nodes that this entry applies to. Default: all."),
-    latency_key("service", "Time to process a message or request. A host processes one at a time. Default: 0."),
+    RANDOM_DURATION.key("service", "Time to process a message or request. A host processes one at a time. Default: 0."),
     key("service-by-kind", types::table("{ append = \"1ms\", heartbeat = \"immediate\" }"),
         "Exceptions from `service`: a latency for a kind of message or for client-request, or \"immediate\" to bypass the inbox.")
     .with_shape(super::ValueShape::Names),

@@ -1,8 +1,8 @@
 //! Declares the keys of `[workload]`. Each constant lists the keys of the subsection that it is named after.
 
-use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, PROBABILITY, bytes_json, codec};
+use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, PROBABILITY, RANDOM_DURATION, bytes_json, codec};
 use super::declared::{Declared, optional, required};
-use super::{Key, ValueShape, key, latency_key, section::Section, types};
+use super::{Key, ValueShape, key, section::Section, types};
 use crate::text::clients::{check_mix, parse_backoff, parse_backoff_factor, parse_transaction_length};
 use crate::text::settings::parse_value_size;
 use quorate_engine::setup::Settings;
@@ -99,8 +99,8 @@ pub(crate) const CLIENTS: Section<Population> = section![
     key("operations", types::INTEGER, "Maximum number of operations per client. Default: unlimited."),
     key("rate", types::FREQUENCY,
         "Open loop: total rate of all clients. Operations arrive as a Poisson process, without waiting for responses."),
-    latency_key("every", "Open loop: time between operations, across all clients. Clients do not wait for responses."),
-    latency_key("think", "Closed loop: time that each client waits after an operation ends, before it sends the next."),
+    RANDOM_DURATION.key("every", "Open loop: time between operations, across all clients. Clients do not wait for responses."),
+    RANDOM_DURATION.key("think", "Closed loop: time that each client waits after an operation ends, before it sends the next."),
     key("one-at-a-time", types::FLAG,
         "With `rate` or `every`: whether each operation goes to a random idle client, and arrivals pause while there is none. Default: no."),
     key("sends", types::table("[{ at = \"1s\", to = 0, update = 1 }]"),
