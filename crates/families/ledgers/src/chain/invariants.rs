@@ -11,6 +11,10 @@ pub(crate) trait StoresChain: ChainActor {
     fn chain_message(message: &Self::Message) -> Option<&Message>;
     /// The height up to which the chain that ends with `tip` is confirmed.
     fn confirmed_height(options: &Self::Options, tip: &Block) -> u32;
+    /// Whether the options make the node fill its blocks by other rules.
+    fn is_attacker(_: &Self::Options, _: NodeId) -> bool {
+        false
+    }
 }
 
 pub(crate) const fn chain_stored<A: StoresChain>() -> ActionCheck<A> {

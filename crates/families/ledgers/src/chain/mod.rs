@@ -3,6 +3,7 @@
 //! A protocol decides who may produce a block, which blocks are valid, and when a block is confirmed. A [`Replica`] does the rest.
 
 mod block;
+pub(crate) mod inclusion;
 pub(crate) mod invariants;
 mod monitor;
 mod options;

@@ -14,7 +14,7 @@ pub(crate) struct Replica {
     /// The stored blocks outside the chain.
     stale: ChunkMap<BlockId, Block>,
     /// The known transactions whose coins the chain has not spent.
-    pub(super) pool: ChunkSet<Transaction>,
+    pub(crate) pool: ChunkSet<Transaction>,
     /// The height at which the chain spends each coin.
     spent: ChunkMap<Transaction, u32>,
     pub(super) waiting: ChunkSet<OpId>,

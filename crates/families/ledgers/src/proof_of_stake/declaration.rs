@@ -54,6 +54,7 @@ impl Declaration for Validator {
                 "chain-quality",
                 "valid-chain",
                 "chain-stored",
+                "transactions-included",
             ],
         ),
         (Cases::Answers, &["confirmed-answers"]),

@@ -15,6 +15,7 @@ mod votes;
 pub use declaration::PROOF_OF_STAKE;
 pub(crate) use options::Mistake;
 
+use crate::chain::inclusion::transactions_included;
 use crate::chain::invariants::{StoresChain, chain_stored};
 use crate::chain::seal::Link;
 use crate::chain::{self, Block, ChainActor, ChainOptions, Fact, Replica};
@@ -99,7 +100,8 @@ impl Actor for Validator {
     type Response = Response;
     type Monitor = checks::StakeMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<checks::VotesOnDisk>(), chain_stored()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] =
+        &[ActionCheck::durable_promises::<checks::VotesOnDisk>(), chain_stored(), transactions_included()];
 
     fn new(_: NodeId, _: u32, _: &Options) -> Validator {
         Validator {

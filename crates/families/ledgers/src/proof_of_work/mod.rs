@@ -10,6 +10,7 @@ pub(crate) use attacks::forge;
 pub use declaration::PROOF_OF_WORK;
 pub(crate) use options::Mistake;
 
+use crate::chain::inclusion::transactions_included;
 use crate::chain::invariants::{StoresChain, chain_stored};
 use crate::chain::seal::{Seal, Work};
 use crate::chain::{Block, ChainActor, ChainMonitor, ChainOptions, Fact, Message, Replica};
@@ -56,6 +57,10 @@ impl StoresChain for Miner {
     fn confirmed_height(options: &Options, tip: &Block) -> u32 {
         (tip.height() + 1).saturating_sub(options.confirmations)
     }
+
+    fn is_attacker(options: &Options, node: NodeId) -> bool {
+        options.attacker == Some(node)
+    }
 }
 
 impl Actor for Miner {
@@ -68,7 +73,7 @@ impl Actor for Miner {
     type Response = Response;
     type Monitor = ChainMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[chain_stored()];
+    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[chain_stored(), transactions_included()];
 
     fn new(_: NodeId, _: u32, _: &Options) -> Miner {
         Miner { replica: Replica::new(), mining_difficulty: None, secret: None, coin: 0 }
@@ -178,7 +183,9 @@ impl Miner {
             Some(Mistake::NeverReorganises) => block.parent() == tip,
             _ => block.rank > tip.rank || (block.rank == tip.rank && !is_attacker(ctx) && ctx.chance(options.tie_switch)),
         };
+        let old_pool = (options.mistake == Some(Mistake::DropsAbandoned)).then(|| self.replica.pool.clone());
         self.replica.store(ctx, block, becomes_tip);
+        old_pool.into_iter().for_each(|old| self.replica.pool.retain(|transaction| old.contains(transaction)));
         self.confirm(ctx);
     }
 

@@ -82,6 +82,10 @@ pub(crate) enum Mistake {
     #[variant(caught_by = CONFIRMED_ANSWERS.name)]
     #[exempt(search = "shows only at the end of a run")]
     ConfirmsEarly,
+    /// The transactions of an abandoned branch do not return to the pool, so their clients wait for ever.
+    #[variant(caught_by = crate::chain::inclusion::NAME)]
+    #[exempt(search = "needs a long fork")]
+    DropsAbandoned,
 }
 
 #[derive(Clone, Debug, Options)]
