@@ -85,6 +85,8 @@ impl Declaration for Node {
         "stores/quorum-store-swarm.toml",
         "stores/quorum-store-eventual-swarm.toml",
         "stores/quorum-store-cas-swarm.toml",
+        "stores/quorum-store-healthy-swarm.toml",
+        "stores/quorum-store-serial-swarm.toml",
         "stores/quorum-store-regions-swarm.toml",
         "operations/alerts.toml",
         "museum/quorum-rw-le-n.toml",

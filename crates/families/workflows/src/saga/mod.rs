@@ -56,6 +56,7 @@ impl Declaration for SagaNode {
         "workflows/saga-refusals.toml",
         "workflows/saga-shop.toml",
         "workflows/saga-swarm.toml",
+        "workflows/saga-healthy-swarm.toml",
         "museum/saga-lost-compensation.toml",
         "museum/saga-credit-first.toml",
     ];
