@@ -20,6 +20,13 @@ pub(super) fn declare(rules: &mut OptionRules) {
             scope.number("grace") >= 10.0 * scope.number("view-timeout").max(scope.number("status-every"))
         }),
     );
+    rules.promise(
+        progress,
+        custom("grace of at least 10 times what all nodes' signatures take to make and verify", |scope| {
+            let signature = scope.number("sign-time") + scope.number("verify-time");
+            scope.number("grace") >= 10.0 * f64::from(scope.job.setup.nodes) * signature
+        }),
+    );
 }
 
 fn liar_count(scope: &Scope<'_>) -> u64 {

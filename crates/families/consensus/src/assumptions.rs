@@ -30,7 +30,9 @@ fn time_at(scope: &Scope<'_>, quantile: f64, round_trips: u32, forced_writes: u3
     });
     let hops = if setup.network.topology == Topology::Mesh { 1 } else { setup.nodes.max(2) - 1 };
     let services = setup.hosts.iter().filter_map(|hosts| Some(hosts.service.as_ref()?.distribution().quantile(quantile)));
-    let round_trip = 2.0 * (f64::from(hops) * link_delays.fold(0.0, f64::max) + services.fold(0.0, f64::max));
+    let kind_delays = setup.settings().delays_by_kind.values().map(|delay| delay.distribution().quantile(quantile));
+    let link_delay = link_delays.fold(0.0, f64::max) + kind_delays.fold(0.0, f64::max);
+    let round_trip = 2.0 * (f64::from(hops) * link_delay + services.fold(0.0, f64::max));
     let syncs = setup.disks.iter().filter_map(|disks| Some(disks.sync.as_ref()?.distribution().quantile(quantile)));
     let writes = if forced_writes == 0 { 0.0 } else { f64::from(forced_writes) * syncs.fold(0.0, f64::max) };
     (f64::from(round_trips) * round_trip + writes) * (1.0 + drift_ppm_max(scope) / 1e6)

@@ -39,7 +39,8 @@ fn has_time_for_rounds(scope: &Scope<'_>) -> bool {
     let growth = sum(&["timeout-propose-delta", "timeout-prevote-delta", "timeout-precommit-delta"]);
     let setup = scope.job.setup;
     let latency = setup.network.links.iter().map(|link| link.latency.mean()).fold(0.0, f64::max);
-    setup.duration as f64 > 5.0 * (timeouts + 2.0 * growth + 10.0 * (latency + sum(&["sign-time", "verify-time"])))
+    let signatures = scope.number("sign-time") + f64::from(setup.nodes) * scope.number("verify-time");
+    setup.duration as f64 > 5.0 * (timeouts + 2.0 * growth + 10.0 * (latency + signatures))
 }
 
 impl Declaration for Validator {

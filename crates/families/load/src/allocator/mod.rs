@@ -22,6 +22,7 @@ pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::objects::job::{Jobs, Request, Response};
 use quorate::options::OptionRules;
+use quorate::options::conditions::Scope;
 use quorate::options::conditions::custom;
 use quorate::prelude::*;
 
@@ -150,7 +151,8 @@ impl Declaration for Node {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
         let has_time = custom("an interval above two round trips", |scope| scope.number("interval") > 2.0 * round_trip(scope));
-        rules.promise(&[checks::ALLOCATES], has_time);
+        let is_unlimited = |scope: &Scope<'_>| scope.job.setup.network.links.iter().all(|link| link.bandwidth.is_none());
+        rules.promise(&[checks::ALLOCATES], has_time.and(custom("links without a limit on bandwidth", is_unlimited)));
         rules.never_draw(&["warm-up-rounds"]);
     }
 

@@ -7,7 +7,7 @@ use super::{Node, chunk_of};
 use crate::verdicts::{WRITES_KEPT, bounded_drift};
 use quorate::measurements::sent_counts_as_json;
 use quorate::options::OptionRules;
-use quorate::options::conditions::{is_not, is_on};
+use quorate::options::conditions::{Scope, custom, is_not, is_on};
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::seconds;
@@ -52,6 +52,8 @@ impl Declaration for Node {
         rules.promise(&["linearizable", "writes-kept"], is_on("fencing"));
         rules.promise(&["loss-approved"], bounded_drift());
         rules.promise(&["redundancy-restored"], is_not("strategy", "restart").and(long_messages()));
+        let is_lossless = |scope: &Scope<'_>| scope.job.setup.network.links.iter().all(|link| link.loss.is_never());
+        rules.promise(&["redundancy-restored"], custom("links that lose no heartbeats after the last fault", is_lossless));
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
