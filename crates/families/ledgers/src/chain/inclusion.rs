@@ -64,7 +64,11 @@ impl<A: StoresChain> Invariant<A> for Inclusion {
         let has_room = |block: &Block| block.transactions.len() < (options.block_bytes / options.transaction_bytes) as usize;
         let own = blocks.last().filter(|block| block.producer == step.node && has_room(block));
         match own.filter(|_| !A::is_attacker(step.options, step.node)).and_then(|block| self.omitted(block)) {
-            Some(operation) => Err(format!("its block has room, and the chain lacks {:?}", Transaction::Client(operation))),
+            Some(operation) => Err(format!(
+                "its block has room, and the chain lacks {:?}, for which the client of operation {} waits at this node",
+                Transaction::Client(operation),
+                operation.0
+            )),
             None => Ok(()),
         }
     }
