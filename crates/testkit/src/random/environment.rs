@@ -108,7 +108,8 @@ impl Environment<'_> {
         let mut hosts = json!({ "service": self.latency(service) });
         if self.tolerance.has(Loss) && self.dice.one_in(4) {
             hosts["inbox"] = self.dice.pick(&[2, 8, 32]).into();
-            if self.tolerance.has(Crashes) && self.dice.one_in(3) {
+            // Such crashes can recur for ever, which no fault model allows.
+            if self.tolerance.has(Crashes) && self.dice.one_in(3) && self.tolerance.is_unlimited {
                 hosts["overflow"] = json!({ "crash": { "restart-after": time(self.duration / 16) } });
             }
         }

@@ -159,6 +159,10 @@ impl Trial<'_> {
         let text = to_toml(&document);
         let Ok(plan) = document::parse(self.registry, &text) else { return };
         let Some(other) = self.run(&plan, &text) else { return };
+        // A further entry may change the choices of a nemesis, and then it is not idle.
+        if plan.nemesis.is_some() && other.outcome.events != report.outcome.events && name.starts_with("untriggered") {
+            return;
+        }
         self.count(IDLE_FAULT);
         // A check may abstain because a fault was applied, as one that needs a calm period does. It may not accuse or acquit.
         let is_applied = name != "untriggered-crash" && name != "untriggered-wipe";
