@@ -12,6 +12,7 @@ mod draw;
 mod errors;
 mod faults;
 mod files;
+mod found;
 mod guide;
 mod json;
 mod latency;

@@ -101,10 +101,3 @@ fn reads_and_writes_are_measured_separately() {
     let text = report.to_text(Style::Plain, "");
     assert!(text.contains(&format!("\n  writes: {} in total: {} ok", count("writes", "total"), count("writes", "ok"))), "{text}");
 }
-
-#[test]
-fn a_stall_behind_one_late_message_on_an_ordered_link_is_no_violation() {
-    let plan = parse_valid(include_str!("data/late-message.toml"));
-    let report = run_seed(&plan, plan.seed, Verify::IfExpected).unwrap();
-    assert_eq!((report.verdict, report.failures()), (VerdictStatus::Undecided, Vec::new()));
-}

@@ -87,7 +87,7 @@ pub(crate) fn measure<A: BroadcastActor<Monitor = DeliveryMonitor>>(
     /// Mean number of message delays from a broadcast until the last process delivers it
     number!("broadcast.delays", mean_of(spans().map(|(start, end)| end.depth.saturating_sub(start.depth))));
     /// Mean time from a broadcast until the last process delivers it
-    latency!("broadcast.latency", mean(spans().map(|(start, end)| seconds(end.time.0 - start.time.0))));
+    latency!("broadcast.latency", mean(spans().map(|(start, end)| seconds(end.time.0.saturating_sub(start.time.0)))));
     /// Forced writes per broadcast
     number!("broadcast.forced_writes", per_broadcast(ledger.forced_writes));
 }

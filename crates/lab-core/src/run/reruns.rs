@@ -39,7 +39,8 @@ const WORK_BUDGET_MIN: u64 = 1_000_000;
 
 /// A violation stands only after a quiet period this many times as long as the longest timer that is armed at the end of the run.
 const TIMERS_AWAITED: u64 = 2;
-/// The same for a timer that is longer than the run. Nothing shows how often it has to fire, such as once at each node of a ring.
+/// The same for a timer that is longer than the run, or on links that lose messages. Nothing shows how often it has to fire, such as
+/// once at each node of a ring.
 const LONG_TIMERS_AWAITED: u64 = 16;
 
 /// Withdraws the checks that a lasting fault leaves undecided, and each violation that the repair of such faults cures.
@@ -96,7 +97,8 @@ fn try_longer_runs(
     let (duration, mut quiet, mut unconfirmed) = (job.setup.duration, job.setup.duration, Vec::new());
     let work_budget = work(outcome).saturating_mul(WORK_FACTOR_MAX).max(WORK_BUDGET_MIN);
     let timer = longest_timer(plan, job, outcome);
-    let is_timer_long = timer > duration;
+    let loses_messages = job.setup.network.links.iter().any(|link| !link.loss.is_never());
+    let timers_awaited = if timer > duration || loses_messages { LONG_TIMERS_AWAITED } else { TIMERS_AWAITED };
     let mut previous = (Progress::of(outcome), suspects.iter().map(verdict_of).collect::<Vec<Verdict>>());
     while suspects.iter().any(Finding::is_refuted) {
         let Some(longer) = run_longer(plan, job, quiet, repairs) else { break };
@@ -117,7 +119,7 @@ fn try_longer_runs(
         let has_waited = quiet >= job.setup.round.saturating_mul(QUIET_ROUNDS_MIN);
         // On an ordered link, one late message holds back all that follow.
         let has_backlog = has_backlog || longer.outcome.ledger.delays().quantile(1.0) > Some(quiet / 2);
-        let has_awaited_timer = quiet >= timer.saturating_mul(if is_timer_long { LONG_TIMERS_AWAITED } else { TIMERS_AWAITED });
+        let has_awaited_timer = quiet >= timer.saturating_mul(timers_awaited);
         if longer.outcome.stopped == StopReason::Quiet || has_waited && has_awaited_timer && !has_backlog && current == previous {
             break;
         }

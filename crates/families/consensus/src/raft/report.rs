@@ -8,12 +8,12 @@ use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::machine::Request;
 use quorate::measurements::{Measurements, ratio};
 use quorate::registry::Report;
-use quorate::run::RunView;
+use quorate::run::{CONVERGES, RunView};
 use quorate_derive::metrics;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
-use quorate_engine::{NodeId, Time};
+use quorate_engine::{Actor, NodeId, Time};
 use serde_json::{Map, Value, json};
 
 /// Maximum number of terms that the JSON summary lists.
@@ -29,6 +29,10 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let object = run.options.object;
     report.judge_all(judge::consistency_findings(object, run, report));
     report.judge(admin_check::ADMIN_COMMANDS_EFFECTIVE, admin_check::check(run, report));
+    if let Some(server) = uninformed_removed_server(run) {
+        let reason = format!("{server} was removed and has not learned of it, but the members agree");
+        report.revise(CONVERGES, |finding| judge::unless_held(finding, Some(&reason)));
+    }
     let to_election = |&(time, leader, ref fact): &(Time, NodeId, Fact)| match *fact {
         Fact::Elected(term) => Some(Election { time, leader, term }),
         _ => None,
@@ -105,10 +109,25 @@ fn messages_and_bytes(report: &Report, kind_name: &str) -> (u64, u64) {
     counts.map_or((0, 0), |(_, counts)| (counts.sent, counts.bytes))
 }
 
+fn last_leader<'r>(run: &'r RunView<'_, Raft>) -> Option<&'r Raft> {
+    run.live()
+        .filter_map(|(_, server)| Some((server.leading_term()?, server)))
+        .max_by_key(|(term, _)| *term)
+        .map(|(_, server)| server)
+}
+
+/// A leader sends nothing to a removed server, which may therefore still count as a replica. `None` if a member differs too.
+fn uninformed_removed_server(run: &RunView<'_, Raft>) -> Option<NodeId> {
+    let leader = last_leader(run)?;
+    let is_member = |server: &Raft| leader.configuration.members().any(|member| member == server.me);
+    let (_, removed) = run.live().find(|(_, server)| server.is_member && !is_member(server))?;
+    let mut members = run.live().filter(|(_, server)| is_member(server));
+    members.all(|(_, server)| server.replica_digest() == leader.replica_digest()).then_some(removed.me.node)
+}
+
 /// Counts the voters in the last leader's configuration that are down or have lost their disks.
 fn count_absent_voters(run: &RunView<'_, Raft>) -> usize {
-    let leaders = run.live().filter_map(|(_, server)| Some((server.leading_term()?, server)));
-    let Some((_, leader)) = leaders.max_by_key(|(term, _)| *term) else { return 0 };
+    let Some(leader) = last_leader(run) else { return 0 };
     leader.configuration.voters.iter().filter(|voter| run.live().all(|(_, server)| server.me != **voter)).count()
 }
 

@@ -7,6 +7,7 @@ use super::options::Mode;
 use super::replica::Replica;
 use quorate::judge;
 use quorate::judge::{Finding, IntoFinding};
+use quorate::machine::Object;
 use quorate::measurements::Measurements;
 use quorate::registry::Report;
 use quorate::run::RunView;
@@ -47,7 +48,6 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
             |end| format!("asynchronous mode guarantees this only until the first failover, at {end}; it held until then");
         report.judge(check, finding.or_else(|| first_failover.map(limit).map(Finding::not_judged).into_finding()));
     }
-    report.judge(judge::READS_WERE_WRITTEN, judge::judge_written(object, &history));
     let writes = judge::possible_writes(run, report);
     let surviving_operations =
         surviving_log(run).map(|log| log.entries().iter().map(|entry| entry.command.operation).collect::<Vec<OpId>>());
@@ -57,6 +57,9 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
     });
     let nothing_lost = judge::check_nothing_lost(&writes, surviving_operations.as_deref().map_err(Clone::clone)).into_finding();
     let reason = first_failover.map(|end| format!("asynchronous mode may lose writes in a failover, and the first was at {end}"));
+    // A counter's lower bound includes every acknowledged addition.
+    let reason_for_counter = reason.as_deref().filter(|_| object == Object::Counter);
+    report.judge(judge::READS_WERE_WRITTEN, judge::unless_held(judge::judge_written(object, &history), reason_for_counter));
     report.judge(judge::NOTHING_LOST, judge::unless_held(nothing_lost, reason.as_deref()));
     report.metrics.extend(measure(lost_count, failovers().count()));
     report.evidence = run.details_if_requested(|| evidence(run, report, &active_views, lost_count));
