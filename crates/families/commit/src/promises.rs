@@ -11,6 +11,11 @@ pub(super) fn declare_two_phase(rules: &mut OptionRules) {
     // With accounts, the report counts wrong guesses instead of judging them.
     rules.promise(&[LINEARIZABLE.name, STRICT_SERIALIZABLE.name], is("heuristic", "none").or(is("object", "bank")));
     rules.promise(&["commit.damaged"], is("heuristic", "none"));
+    // An inquiry that overtakes the chain brings the decision without the values read, so the client gets no answer.
+    let outlasts_chain = custom("commit-timeout above a round trip and two forced writes for each node", |scope| {
+        scope.number("commit-timeout") > usual_time(scope, scope.job.setup.nodes, 2 * scope.job.setup.nodes)
+    });
+    rules.promise(&["commit.unserved"], is_not("form", "linear").or(outlasts_chain));
     rules.never_draw(&["cancel"]);
 }
 
