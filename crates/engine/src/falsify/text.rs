@@ -55,6 +55,7 @@ impl Lie {
             Change::Added => format!("{path} added from another message"),
             Change::Dropped(index) => format!("{path}[{index}] dropped"),
             Change::Repeated(index) => format!("{path}[{index}] repeated"),
+            Change::Cleared(1) => format!("{path} changed from 1 item to none"),
             Change::Cleared(length) => format!("{path} changed from {length} items to none"),
         };
         let change = change.strip_prefix('.').map_or_else(|| format!("content{change}"), str::to_string);
@@ -71,9 +72,10 @@ fn add_differences(path: &str, before: &Value<'_>, after: &Value<'_>, difference
     let keys = |value| Value::fields(value).iter().map(|field| &field.key);
     match (before, after) {
         _ if before == after => {}
-        // The signers of a changed content are no further lie.
+        // A signed value. A change of its signers comes second.
         (Value::Sequence(one), Value::Sequence(other)) if one[0] != other[0] => {
             add_differences(path, &one[0], &other[0], differences);
+            differences.extend((one[1..] != other[1..]).then(|| format!("{path} has other signers")));
         }
         (Value::Group { name, open, fields }, _)
             if *name == after.name() && *name != "NodeId" && keys(before).eq(keys(after)) =>
