@@ -133,6 +133,17 @@ fn cells_match_runs_of_their_scenario() {
 }
 
 #[test]
+fn each_column_may_have_its_own_measure() {
+    let table = |measures: &str| small_table(&format!("\n[[rows]]\nname = \"both\"\nmeasure = {measures}"));
+    let document = run_table_as_json(&table(r#"["messages.total", "2 * messages.total"]"#), &[]);
+    let measured = |row: usize, column: usize| document["rows"][row]["cells"][column]["measured"].as_f64().unwrap();
+    assert_eq!((measured(1, 0), measured(1, 1)), (measured(0, 0), 2.0 * measured(0, 1)));
+    assert_eq!(document["rows"][1]["measure"], "messages.total; 2 * messages.total");
+    check(&run_table(&table(r#"["messages.total"]"#), &[]), 2, &["found 1 values for 2 columns"]);
+    check(&run_table(&table(r#"["messages.total", "nothing"]"#), &[]), 2, &["column \"six\""]);
+}
+
+#[test]
 fn output_does_not_depend_on_the_number_of_threads() {
     let table = small_table("");
     for format in ["text", "json", "csv", "md"] {

@@ -44,6 +44,7 @@ use crate::arithmetic::Quantity;
 use crate::search::Method;
 use crate::table::parse::UnparsedValue;
 use crate::text::{Errors, Override, Source};
+use quorate_engine::collections::ChunkSet;
 
 /// A parsed table file. Its expressions stay unparsed until the scenarios of the cells are known.
 #[derive(Clone, Debug)]
@@ -100,8 +101,8 @@ pub struct Row {
     /// A description of the measured quantity.
     pub name: String,
     pub note: Option<String>,
-    pub(crate) measure: UnparsedValue,
-    /// `claimed`, `closed_forms` and `tolerance` each have one entry per column.
+    /// `measures`, `claimed`, `closed_forms` and `tolerance` each have one entry per column.
+    pub(crate) measures: Vec<UnparsedValue>,
     pub(crate) claimed: Vec<Option<ClaimedValue>>,
     pub(crate) closed_forms: Vec<Option<UnparsedValue>>,
     pub(crate) tolerance: Vec<Option<Tolerance>>,
@@ -194,9 +195,16 @@ impl Tolerance {
 }
 
 impl Row {
-    /// The measure as written in the file.
+    /// The measure as written in the file. If the columns have different measures, that of the first.
     pub fn measure(&self) -> &str {
-        self.measure.text().trim()
+        self.measures[0].text().trim()
+    }
+
+    /// The different measures of the columns, between semicolons.
+    fn describe_measures(&self) -> String {
+        let mut seen = ChunkSet::new();
+        let texts = self.measures.iter().map(|measure| measure.text().trim()).filter(|text| seen.insert(*text));
+        texts.collect::<Vec<_>>().join("; ")
     }
 }
 

@@ -136,8 +136,8 @@ fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Pl
     let row = &table.rows[row];
     let cell_scope = PlanScope::of(plan);
     let scope = cell_scope.scope();
-    let measure =
-        Measure::in_plan(row.measure.text(), plan).map_err(|error| row.measure.expression_problem(&cell_suffix, error))?;
+    let written = &row.measures[column];
+    let measure = Measure::in_plan(written.text(), plan).map_err(|error| written.expression_problem(&cell_suffix, error))?;
     let convert = |quantity: Quantity, noun: &str| {
         let (expected, found) = (dimension_of(measure.unit), quantity.dimension);
         if found != expected {

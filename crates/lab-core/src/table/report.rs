@@ -158,7 +158,7 @@ impl TablePlan {
             let cells: Vec<Cell> = cells.collect();
             let measurement = |(column, cell): (usize, &Cell)| Some((f64::from(self.nodes(row_index, column)?), cell.measured?));
             let growth = row.growth.map(|order| order.fit(&cells.iter().enumerate().filter_map(measurement).collect::<Vec<_>>()));
-            let (name, measure) = (row.name.clone(), row.measure().to_string());
+            let (name, measure) = (row.name.clone(), row.describe_measures());
             RowReport { name, measure, note: row.note.clone(), cells, growth }
         });
         let bugs = table.bugs.iter().zip(&self.bugs).map(|(bug, runs)| self.bug_row(bug, runs, &runs_by_scenario));
@@ -333,7 +333,7 @@ impl RowReport {
     pub(crate) fn error_bar(&self, cell: &Cell) -> Option<(f64, f64)> {
         let (value, unit) = (cell.measured?, cell.unit?);
         let supports =
-            self.measure.split(['(', ')', ' ', '+', '*', '/']).map(|name| metrics::support(name, metrics::Unit::Count));
+            self.measure.split(['(', ')', ' ', '+', '*', '/', ';']).map(|name| metrics::support(name, metrics::Unit::Count));
         let support = match unit {
             _ if value < 0.0 || self.measure.contains('-') || supports.into_iter().any(|one| one == Support::Real) => {
                 Support::Real

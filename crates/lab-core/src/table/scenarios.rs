@@ -86,7 +86,7 @@ impl Table {
                         "column \"{}\" has no scenario; set \"scenario\" in the table, the column or the row",
                         column.name
                     );
-                    problems.push(*row.measure.problem(message));
+                    problems.push(*row.measures[0].problem(message));
                     continue;
                 };
                 row_runs.push(Ok(runs));

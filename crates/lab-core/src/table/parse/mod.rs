@@ -224,7 +224,9 @@ pub(super) fn parse_column(value: &SpannedValue<'_>, problems: &mut Problems) ->
 fn parse_row(value: &SpannedValue<'_>, columns: &[Column], problems: &mut Problems) -> Option<Row> {
     let column_count = columns.len();
     let name = problems.record(value.require("name").and_then(|name| non_empty_text(&name)));
-    let measure = problems.record(value.require("measure").and_then(|measure| UnparsedValue::from_text(&measure)));
+    problems.record(value.require("measure"));
+    let measures =
+        parse_per_column(value, "measure", column_count.max(1), problems, |value| UnparsedValue::from_text(value).map(Some));
     let claimed = parse_per_column(value, "claimed", column_count, problems, parse_claimed_value);
     let closed = parse_per_column(value, "closed", column_count, problems, |value| match value.text()?.trim() {
         "" => Ok(None),
@@ -239,7 +241,7 @@ fn parse_row(value: &SpannedValue<'_>, columns: &[Column], problems: &mut Proble
     let search = problems.optional(value, "search", |search| parse_search(search, value));
     Some(Row {
         name: name?,
-        measure: measure?,
+        measures: measures.into_iter().collect::<Option<_>>()?,
         claimed,
         closed_forms: closed,
         tolerance,
@@ -254,6 +256,9 @@ fn parse_row(value: &SpannedValue<'_>, columns: &[Column], problems: &mut Proble
 fn parse_search(value: &SpannedValue<'_>, row: &SpannedValue<'_>) -> ParseResult<RowSearch> {
     if let Some(other) = ["claimed", "closed", "tolerance", "growth"].into_iter().find_map(|key| row.get(key)) {
         return Err(other.problem("a row with search is compared only with its other columns; remove this key"));
+    }
+    if let Some(measures) = row.get("measure").filter(|measure| measure.list().is_some()) {
+        return Err(measures.problem("a row with search ranks its columns by one measure; write a single text"));
     }
     let vary = value.require("vary")?;
     let ranges: Vec<String> = vary.items().iter().map(non_empty_text).collect::<ParseResult<_>>()?;
@@ -297,8 +302,8 @@ fn parse_per_column<T: Clone>(
     let Some(value) = row.get(key) else { return vec![None; column_count] };
     let Some(list) = value.list() else { return vec![problems.record(parse(&value)).flatten(); column_count] };
     if list.len() != column_count {
-        let message =
-            format!("found {} values for {column_count} columns; write one per column, using \"\" for none", list.len());
+        let for_none = if key == "measure" { "" } else { ", using \"\" for none" };
+        let message = format!("found {} values for {column_count} columns; write one per column{for_none}", list.len());
         problems.add(value.problem(message));
         return vec![None; column_count];
     }

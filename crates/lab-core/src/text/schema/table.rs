@@ -47,7 +47,7 @@ pub const COLUMN: &[Key] = &[key("name", types::TEXT, "Column heading, at most 4
 /// An entry of `[[rows]]`.
 pub const ROW: &[Key] = &[
     key("name", types::TEXT, "Name of the quantity, in words.").required(),
-    key("measure", types::TEXT,
+    key("measure", types::TEXT_PER_COLUMN,
         "A metric, a statistic over the seeds such as \"p99(op.latency)\", an expression over metrics, or \"rate(EXPECTATION)\".")
     .required(),
     key("claimed", types::VALUE_PER_COLUMN,
