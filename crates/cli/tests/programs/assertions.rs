@@ -124,4 +124,8 @@ pub(crate) fn a_program_reports_metrics() {
     assert_says(&folder.line("sweep run.toml --allow-programs --vary nodes=1,2 --seeds 1 --out sweep"), 0, &[]);
     assert_says(&folder.line("plot sweep --x nodes --y program.sum(queue) --out sum.svg --data sum.csv"), 0, &[]);
     assert_contains(&folder.read("sum.csv"), &["21"]);
+    let rows = "[{ name = 'time', measure = 'program.sum(queue) * 1s / (program.max(queue) + program.min(queue))' }]";
+    let table = "schema = 1\nname = 't'\nsummary = 'S'\nsource = 'S'\nscenario = 'run.toml'\ncolumns = [{ name = 'one' }]";
+    folder.write("t.toml", format!("{table}\nrows = {rows}"));
+    assert_eq!(folder.line("table t.toml --allow-programs --format json").json()["rows"][0]["cells"][0]["measured"], 3.0);
 }

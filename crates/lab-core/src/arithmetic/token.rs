@@ -52,7 +52,10 @@ pub(crate) fn tokenize<'a>(text: &'a str, is_known: &dyn Fn(&str) -> bool) -> Re
             position += first_char.len_utf8();
             continue;
         } else if first_char.is_ascii_alphabetic() {
-            (TokenKind::Name, known_prefix_length(&rest[..name_length(rest)], is_known))
+            (
+                TokenKind::Name,
+                known_call_length(rest, is_known).unwrap_or(known_prefix_length(&rest[..name_length(rest)], is_known)),
+            )
         } else if first_char.is_ascii_digit() {
             (TokenKind::Number, number_length(rest))
         } else if let Some(error) = reversed_operator_error(rest, position) {
@@ -98,6 +101,13 @@ fn name_length(rest: &str) -> usize {
         byte => byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'.',
     };
     (0..bytes.len()).find(|&index| !continues_name(index)).unwrap_or(bytes.len())
+}
+
+/// Returns the length of `NAME(NAME)` at the start of `rest`, if that is a known name as a whole, as the metrics of a program are.
+fn known_call_length(rest: &str, is_known: &dyn Fn(&str) -> bool) -> Option<usize> {
+    let argument = rest[name_length(rest)..].strip_prefix('(').filter(|argument| argument.starts_with(char::is_alphabetic))?;
+    let length = rest.len() - argument[name_length(argument)..].strip_prefix(')')?.len();
+    is_known(&rest[..length]).then_some(length)
 }
 
 /// Drops hyphenated parts from the end of `name` until the prefix is a known name, and returns the prefix's length. Returns the

@@ -5,6 +5,7 @@ use crate::expect::{Scope, dimension_of};
 use crate::metrics::{self, Unit};
 use crate::suggest::did_you_mean;
 use crate::units;
+use quorate_harness::hosted::is_hosted;
 
 /// Returns the value of a metric in a run.
 type ValueInRun<'a> = &'a dyn Fn(&str) -> Option<f64>;
@@ -16,23 +17,32 @@ pub(super) struct MetricNames<'a> {
     pub(super) value_in_run: Option<ValueInRun<'a>>,
 }
 
+impl MetricNames<'_> {
+    /// The unit of a metric, and a number that distinguishes it from most others.
+    fn find_metric(&self, name: &str) -> Option<(usize, Unit)> {
+        if is_hosted(self.scope.protocol) && metrics::program_part(name).is_some() {
+            return Some((name.bytes().map(usize::from).sum(), Unit::Count));
+        }
+        let mut metrics = metrics::for_protocol(self.scope.protocol).enumerate();
+        metrics.find(|(_, metric)| metric.name == name).map(|(index, metric)| (index, Unit::of_metric(metric)))
+    }
+}
+
 impl NameResolver for MetricNames<'_> {
     fn value(&self, name: &str) -> Option<Quantity> {
-        let mut metrics = metrics::for_protocol(self.scope.protocol).enumerate();
-        let Some((index, metric)) = metrics.find(|(_, metric)| metric.name == name) else { return self.scope.value(name) };
+        let Some((index, unit)) = self.find_metric(name) else { return self.scope.value(name) };
         let value = match self.value_in_run {
             Some(value_in_run) => value_in_run(name)?,
             // While parsing, use distinct placeholder values, so that dividing by the difference of two metrics does not divide
             // by 0.
             None => (index * index) as f64 + 2.0,
         };
-        let unit = Unit::of_metric(metric);
         let in_base_unit = if unit == Unit::Seconds { value * 1e9 } else { value };
         Some(Quantity { value: to_rational(in_base_unit)?, dimension: dimension_of(unit) })
     }
 
     fn is_known(&self, name: &str) -> bool {
-        self.scope.is_known(name) || metrics::for_protocol(self.scope.protocol).any(|metric| metric.name == name)
+        self.scope.is_known(name) || self.find_metric(name).is_some()
     }
 
     fn unknown_name_error(&self, token: &Token<'_>) -> ExpressionError {

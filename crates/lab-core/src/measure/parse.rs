@@ -16,6 +16,7 @@ use crate::expect::{
 };
 use crate::metrics::{self, Unit};
 use crate::statistics::LatencyScope;
+use quorate_harness::hosted::intern;
 use std::ops::Range;
 
 /// Parses a measure.
@@ -108,7 +109,9 @@ fn parse_value(text: &str, statistic: Statistic, scope: &Scope<'_>) -> Result<Me
         ExpressionError::new(message, 0..text.len())
     })?;
     let is_used = |name: &&str| tokens.iter().any(|token| token.text == *name);
-    let used_metrics: Vec<&str> = metrics::for_protocol(scope.protocol).map(|metric| metric.name).filter(is_used).collect();
+    let mut used_metrics: Vec<&str> = metrics::for_protocol(scope.protocol).map(|metric| metric.name).filter(is_used).collect();
+    used_metrics
+        .extend(tokens.iter().filter(|token| metrics::program_part(token.text).is_some()).map(|token| intern(token.text)));
     if used_metrics.is_empty() {
         Err(ExpressionError::new(NO_METRIC, 0..text.len()))
     } else {
