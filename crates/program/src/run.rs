@@ -255,7 +255,9 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         false => (unjudged_checks(options.workload), Vec::new(), None),
     };
     metrics.extend(state.faults.metrics());
-    let drained_history = (options.workload == "queue").then(|| run.history_with_drains());
+    // No model of histories has leases or watches.
+    let has_history = job.keep >= ReportDetail::History && ![OWN, "lease", "watch"].contains(&options.workload);
+    let drained_history = (has_history && options.workload == "queue").then(|| run.history_with_drains());
     let diagnosis = state.diagnosis.clone().unwrap_or_default();
     let own::Judgement { findings, convergence: probed, evidence } = own::judge(job, shared, &run, &facts)?;
     let convergence = if options.operations.probes.is_empty() { convergence } else { probed };
@@ -274,8 +276,6 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         None if name == YIELDS.name && violation.is_none() => (name, judge_last_spins(shared, &state.lives)),
         None => (name, if name == INITIALISES.name { readiness.clone().into_finding() } else { Finding::default() }),
     };
-    // No model of histories has leases or watches.
-    let has_history = job.keep >= ReportDetail::History && ![OWN, "lease", "watch"].contains(&options.workload);
     let history = has_history.then(|| drained_history.unwrap_or(history));
     let mut report = Report { outcome, checks: Vec::new(), metrics, evidence, history };
     report.judge_all(CONDUCT.map(judge_conduct).map(|(name, finding)| (name, finding.with_cases(job.setup.nodes as usize))));

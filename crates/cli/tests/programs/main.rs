@@ -200,7 +200,12 @@ fn every_workload_holds_on_a_linearizable_store() {
 
 fn every_workload_with_state_fails_on_separate_stores() {
     for (workload, property) in &CHECKS[1..] {
-        assert_says(&test_store(workload, SMALL, "memory"), 1, &[&format!("{property} is violated")]);
+        let output = test_store(workload, SMALL, "memory");
+        assert_says(&output, 1, &[&format!("{property} is violated")]);
+        if *workload == "lin-kv" {
+            assert_says(&output, 1, &[" is c", " at n"]);
+            assert!(!output.stdout.contains("process "), "{}", output.stdout);
+        }
     }
 }
 

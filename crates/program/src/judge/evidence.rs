@@ -5,6 +5,7 @@ use crate::envelope::excerpt;
 use quorate_check::checks::Judgement;
 use quorate_engine::OpId;
 use quorate_engine::Time;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::time::format_duration;
 use quorate_harness::judge::Finding;
 use serde_json::Value;
@@ -41,8 +42,10 @@ impl Run<'_> {
         let mut ids: Vec<usize> =
             judgement.operations().into_iter().map(|id| id as usize).filter(|id| *id < self.calls.len()).collect();
         if !fact("unplaceable").is_null() {
-            // A drawing shows these operations.
-            return evidence;
+            let drawn = fact("minimal").as_array().into_iter().flatten().filter_map(Value::as_u64);
+            let drawn: Vec<usize> = drawn.map(|id| id as usize).filter(|id| *id < self.calls.len()).collect();
+            ids.extend(&drawn);
+            return self.name_clients(evidence, &ids) + &self.name_rows(&drawn);
         }
         if !fact("anomalies").is_null() {
             ids.sort_unstable();
@@ -80,6 +83,20 @@ impl Run<'_> {
             }
             _ => evidence,
         }
+    }
+
+    /// Lines that give the client and the nodes of each row in a drawing of these operations.
+    fn name_rows(&self, ids: &[usize]) -> String {
+        let mut rows: ChunkMap<i64, (u32, ChunkSet<&str>)> = ChunkMap::new();
+        for operation in self.history.operations.iter().filter(|operation| ids.contains(&(operation.id as usize))) {
+            let (_, nodes) = rows.entry(operation.process).or_insert((self.outcome_of(operation).client, ChunkSet::new()));
+            nodes.insert(self.node_of(OpId(operation.id as u32)));
+        }
+        let describe = |(process, (client, nodes)): (&i64, &(u32, ChunkSet<&str>))| {
+            format!("p{process} is c{client} at {}", nodes.iter().copied().collect::<Vec<_>>().join(" and "))
+        };
+        let descriptions: Vec<String> = rows.iter().map(describe).collect();
+        descriptions.chunks(LISTED_MAX).map(|line| format!("\n  {}", line.join(", "))).collect()
     }
 
     /// Replaces the processes of these operations by their clients. A client is several processes if it gave up on operations.

@@ -69,10 +69,10 @@ impl RunReport<'_> {
             let value = self.metric(name).filter(|value| *value > 0.0 && premature_metric_reason(name, self).is_none())?;
             Some(numbers::format_value(value, unit))
         }));
-        // Without any answer, the checks that held are probably not those that the user has in mind.
+        // Without any answer, the checks that held are probably not those that the user has in mind. A program has no others.
         let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
         let idle: Vec<&str> = idle.filter(|check| !is_assertion(check)).collect();
-        if counts.ok == 0 && !idle.is_empty() {
+        if (counts.ok == 0 || self.plan.is_hosted()) && !idle.is_empty() {
             facts.push(("Not judged", format!("for lack of cases: {}", idle.join(", "))));
         }
         facts.extend(assertions::fact(
