@@ -7,7 +7,7 @@ use std::fs;
 const SYSTEM_COUNT: usize = 116;
 
 /// Returns the reason why a row of the page is untrue.
-fn check_row(folder: &TestFolder, command: &str, status: &str, quoted: &str) -> Result<(), String> {
+fn check_row(folder: &TestFolder, command: &str, status: i32, quoted: &str) -> Result<(), String> {
     let arguments: Vec<&str> = words(command).into_iter().map(|word| word.trim_matches('\'')).collect();
     let (found_status, text) = match arguments[..] {
         // `table::every_table_runs_and_fits_80_columns` runs every table, and requires the status 0.
@@ -21,7 +21,7 @@ fn check_row(folder: &TestFolder, command: &str, status: &str, quoted: &str) -> 
             (output.status, collapse_whitespace(&format!("{} {}", output.stdout, output.stderr)))
         }
     };
-    let is_true = found_status.to_string() == status && text.contains(quoted);
+    let is_true = found_status == status && text.contains(quoted);
     if is_true { Ok(()) } else { Err(format!("status {found_status}: {text:.600}")) }
 }
 
@@ -30,10 +30,11 @@ fn every_system_has_a_command_that_shows_it() {
     let (folder, page) = (TestFolder::new(), fs::read_to_string(root().join("docs/systems.md")).unwrap());
     let (mut system_count, mut errors) = (0, Vec::new());
     for row in page.lines().filter(|line| line.starts_with("| ") && !line.starts_with("| system |")) {
-        let [_, system, command, status, quoted, _] = row.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
-            panic!("{row}: a row has four cells");
+        let [_, system, command, shown, _] = row.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
+            panic!("{row}: a row has three cells");
         };
         let command = command.trim_matches('`').strip_prefix("quorate ").unwrap_or_else(|| panic!("{row}: no command"));
+        let (status, quoted) = shown.strip_prefix("fails: ").map_or((0, shown), |quoted| (1, quoted));
         let quoted = quoted.trim_matches('`');
         assert!(!quoted.is_empty(), "{row}: no output");
         system_count += usize::from(system.starts_with("**"));
