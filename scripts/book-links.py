@@ -69,7 +69,7 @@ def resolve_links(book: Any) -> None:
     for source, chapter in pending:
         # SUMMARY.md also lists pages from outside docs/, which mdBook would write outside the site.
         page = source.relative_to(DOCS if source.is_relative_to(DOCS) else ROOT).as_posix()
-        chapter["path"] = chapter["source_path"] = "index.md" if page == "README.md" else page
+        chapter["path"] = chapter["source_path"] = "index.md" if source == ROOT / "README.md" else page
     pages: dict[Path, str] = {source: chapter["path"] for source, chapter in pending}
     files = []
 

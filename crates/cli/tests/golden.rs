@@ -1,7 +1,8 @@
-//! Golden tests of the README's sample report, the schema files, and the digests of the scenarios that belong to no family.
+//! Golden tests of the README, the schema files, and the digests of the scenarios that belong to no family.
 //! `QUORATE_BLESS=1 cargo test -p quorate --test cli golden::` updates the files. Say in the commit message why digests changed.
 
-use crate::common;
+use crate::common::{self, TestFolder};
+use regex_lite::Regex;
 use std::fmt::Write as _;
 use std::path::Path;
 
@@ -17,14 +18,78 @@ fn digests_of_the_scenarios_of_costs_are_unchanged() {
     common::assert_golden(&golden, &digests);
 }
 
+/// Runs a command of the README, which must succeed, and returns its standard output.
+fn run_readme_command(folder: &TestFolder, line: &str) -> String {
+    // Every second part lies between single quotes, and is one argument.
+    let parts = line.split('\'').enumerate();
+    let words: Vec<&str> =
+        parts.flat_map(|(index, part)| if index % 2 == 1 { vec![part] } else { common::words(part) }).collect();
+    let output = match words.as_slice() {
+        // That command runs this test.
+        ["cargo", "test", "--workspace"] => return String::new(),
+        ["cargo", "run", "--", arguments @ ..] => common::run(arguments),
+        // The run needs etcd, so it is left to `scripts/check-servers`.
+        ["quorate", "run", "my-etcd/scenario.toml", ..] => folder.run(&["validate", "my-etcd/scenario.toml", "--allow-programs"]),
+        // A protocol in Python needs `python3` on the path.
+        ["quorate", arguments @ ..] => common::capture(folder.command(arguments).env("PATH", std::env::var_os("PATH").unwrap())),
+        _ => panic!("the test cannot run this command of the README: {line}"),
+    };
+    common::check(&output, 0, &[]);
+    output.stdout
+}
+
+/// The lines of a command's output that a `console` block of the README shows.
+fn excerpt(command: &str, output: &str) -> String {
+    let pattern = match common::words(command)[1] {
+        "table" => r"(?m)^Answer:.*\n(?: .*\n)*",
+        "check" => r".*p99\(convergence\.time\).*\n",
+        _ => return output.to_string(),
+    };
+    let found = Regex::new(pattern).unwrap().find(output);
+    found.unwrap_or_else(|| panic!("{command} prints no {pattern}:\n{output}")).as_str().to_string()
+}
+
+/// Replaces the number that precedes `noun` in a text.
+fn with_count(text: &str, noun: &str, count: usize) -> String {
+    let phrase = Regex::new(&format!(r"\d+ {noun}")).unwrap();
+    let found = phrase.find(text).unwrap_or_else(|| panic!("the README does not count the {noun}"));
+    text.replace(found.as_str(), &format!("{count} {noun}"))
+}
+
+/// An `sh` block has commands, and a `text` block has the output of the preceding `sh` block. A `console` block has one command,
+/// followed by an excerpt of its output.
 #[test]
 fn the_readme_shows_the_actual_output() {
-    let path = common::root().join("README.md");
+    let (folder, path) = (TestFolder::new(), common::root().join("README.md"));
     let readme = std::fs::read_to_string(&path).unwrap();
-    let (before, rest) = readme.split_once("<!-- report -->\n").expect("<!-- report --> in the README");
-    let (_, after) = rest.split_once("<!-- /report -->").expect("<!-- /report --> in the README");
-    let sample = format!("```text\n$ quorate run raft/wan-failover\n{}```\n", common::run(&["run", "raft/wan-failover"]).stdout);
-    common::assert_golden(&path, &format!("{before}<!-- report -->\n{sample}<!-- /report -->{after}"));
+    let code_block = Regex::new(r"(?s)```(\w*)\n(.*?)```").unwrap();
+    let (mut updated, mut printed) = (readme.clone(), String::new());
+    for block in code_block.captures_iter(&readme) {
+        let (language, content) = (&block[1], &block[2]);
+        let actual = match language {
+            "sh" => {
+                printed = content.lines().map(|line| run_readme_command(&folder, line)).collect();
+                continue;
+            }
+            "text" => printed.clone(),
+            "console" => {
+                let command = content.lines().next().and_then(|line| line.strip_prefix("$ ")).expect("a command after $");
+                format!("$ {command}\n{}", excerpt(command, &run_readme_command(&folder, command)))
+            }
+            _ => panic!("the test cannot check a block of the kind {language:?} in the README"),
+        };
+        updated = updated.replace(&block[0], &format!("```{language}\n{actual}```"));
+    }
+    let protocols = quorate_protocols::PROTOCOLS;
+    let mistake_count: usize = protocols.iter().map(|protocol| protocol.variants.len()).sum();
+    updated = with_count(&updated, "built-in protocols", protocols.len());
+    updated = with_count(&updated, "planted mistakes", mistake_count);
+    common::assert_golden(&path, &updated);
+
+    let (pictures, first_scenario) = (common::root().join("docs/pictures"), "scenarios/course/booking.toml");
+    common::assert_contains(&readme, &[&format!("cargo run -- run {first_scenario}\n")]);
+    common::assert_golden(&pictures.join("booking.svg"), &common::run(&["trace", first_scenario]).stdout);
+    common::assert_golden(&pictures.join("gossip.svg"), &folder.read("gossip.svg"));
 }
 
 #[test]
