@@ -13,10 +13,10 @@ fn every_entry_is_valid_and_in_the_manual() {
     let manual = fs::read_to_string(root().join("docs/server-museum.md")).unwrap();
     let (names, entries) = (file_names(&root().join("examples/museum")), json(&["list", "servers", "--format", "json"]));
     assert_eq!(items(&entries).len(), names.len(), "every folder needs a scenario.toml");
-    assert_eq!(manual.matches("\n### ").count(), names.len(), "run scripts/museum-page");
+    assert_eq!(manual.matches(" [Source](").count(), names.len(), "run scripts/museum-page");
     for (name, entry) in names.iter().zip(items(&entries)) {
         let (argument, control) = (format!("servers/{name}"), texts(&entry["control"]));
-        assert!(manual.contains(&format!("\n### {name}\n")), "{name}: run scripts/museum-page");
+        assert!(manual.contains(&format!("\n| [`{name}`](")), "{name}: run scripts/museum-page");
         let small = format!("{argument}/small");
         assert!(run(&["validate", &argument, &small]).success().starts_with(&format!("ok  {name} ")), "{name}");
         let sets = control.iter().flat_map(|set| ["--set", set]);
@@ -27,6 +27,12 @@ fn every_entry_is_valid_and_in_the_manual() {
         let has_control = !control.is_empty() || !texts(&entry["control_install"]).is_empty();
         assert!(entry["holds_with"].is_string() || !has_control, "{name}: a control needs holds-with");
     }
+}
+
+#[test]
+fn the_comparisons_with_models_are_valid() {
+    let tables = ["raft-etcd", "swim-consul", "services-nginx"].map(|name| format!("examples/models/{name}/table.toml"));
+    run(&["validate"].into_iter().chain(tables.iter().map(String::as_str)).collect::<Vec<_>>()).success();
 }
 
 #[test]

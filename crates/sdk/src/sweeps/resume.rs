@@ -151,8 +151,8 @@ impl<'f> Earlier<'f> {
         if let Some(code) = self.outside_code {
             let path = self.folder.path.display();
             return Err(CliError::Input(format!(
-                "cannot continue {path}: a stored run (seed {seed}{settings}) now {change}, so {code} has changed or does not \
-                 repeat; choose another folder with --out"
+                "cannot continue {path}: a stored run (seed {seed}{settings}) now {change}, so {code} has changed, has another \
+                 environment, or does not repeat; choose another folder with --out"
             )));
         }
         let cause = "quorate, the scenario or a file that it refers to has changed";
