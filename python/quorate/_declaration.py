@@ -68,6 +68,7 @@ class Declaration:
         )
         self.kinds = Kinds(messages, remedy)
         self.description = {
+            "name": dashed(actor.__name__),
             "summary": first_line(actor) or f"the class {actor.__name__}",
             "offers": self.offers,
             "guarantees": None if actor.guarantees is None else self.listed("guarantees", str),

@@ -218,6 +218,13 @@ class Slips(unittest.TestCase):
                 self.assertIn("--allow-programs", ended.stderr)
             self.assertFalse(Path(folder, "imported").exists())
 
+    def test_describe_names_a_protocol_after_its_class(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            path = Path(folder, "node.py")
+            path.write_text("import quorate\nclass QuietNode(quorate.Actor):\n    pass\n")
+            command = [quorate.executable(), "describe", str(path), "--allow-programs"]
+            self.assertIn("quiet-node: a protocol", subprocess.run(command, capture_output=True, text=True, check=True).stdout)
+
 
 class Starters(unittest.TestCase):
     def test_a_new_protocol_holds_and_a_new_exercise_fails(self) -> None:

@@ -1,4 +1,4 @@
-//! Tests the commands for scenario authors: `validate`, `show`, `describe`, `new`, `completions` and `man`.
+//! Tests the commands for scenario authors: `validate`, `show`, `describe` and `new`.
 
 use crate::common::{
     self, TestFolder, assert_fits_80_columns, check, collapse_whitespace, items, json, root, run, scenario, scenarios, tables,
@@ -67,8 +67,8 @@ fn validate_prints_one_json_document() {
     assert!(missing["problems"][0]["line"].is_null(), "{missing}");
 }
 
-/// This is also the example in the help of `validate`.
-const VALIDATE_ALL: [&str; 2] = ["validate", "scenarios"];
+/// This is also the first example in the help of `validate`.
+pub(crate) const VALIDATE_ALL: [&str; 2] = ["validate", "scenarios"];
 
 #[test]
 fn every_scenario_and_every_table_validates() {
@@ -172,21 +172,21 @@ fn every_listed_name_can_be_described() {
     assert!(expected.iter().all(|name| names.contains(name)), "{names:?}");
     names.sort_unstable();
     names.dedup();
+    let pages = run(&[&["describe"], &names[..]].concat()).success();
+    assert_fits_80_columns(&pages);
+    let mut headings = pages.lines().filter(|line| !line.starts_with(' ')).filter_map(|line| Some(line.split_once(": ")?.0));
     for name in names {
-        let output = run(&["describe", name]);
-        check(&output, 0, &[]);
         // Describing `faults.NAME` or `nemesis.NAME` may show the page of the fault itself, whose heading has no prefix.
         let fault_name = ["faults.", "nemesis."].into_iter().find_map(|section| name.strip_prefix(section));
-        let heading = fault_name.filter(|short_name| output.stdout.starts_with(&format!("{short_name}: "))).unwrap_or(name);
-        assert!(output.stdout.contains(&format!("{heading}: ")), "{name}: {}", output.stdout);
-        assert_fits_80_columns(&output.stdout);
+        assert!(headings.any(|heading| heading == name || Some(heading) == fault_name), "{name}");
     }
-    // A process for each of the thousands of names is slow, so the command's JSON is compared with the library's for a few.
     let registry = quorate_protocols::registry::builtin();
     for name in expected {
         let topics: Value = find(&registry, name).iter().map(|topic| topic.to_json(&registry)).collect();
         let mut described = json(&["describe", name, "--format", "json"]);
         remove_program(&mut described);
+        // The library does not know the table that is also named `partition`.
+        described.as_array_mut().unwrap().retain(|entry| entry.get("rows").is_none());
         assert_eq!(described, topics);
     }
     for topic in TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(&registry)).map(|topic| topic.to_json(&registry)) {
@@ -377,59 +377,4 @@ fn new_creates_a_crate_without_the_built_in_protocols() {
     assert!(folder.read("my-own/src/protocol.rs").contains("const NAME: &'static str = \"my-own\";"));
     assert!(folder.read("my-own/scenario.toml").contains("[protocol.my-own]"));
     check(&folder.run(&["new", "raft", "--crate"]), 2, &["a protocol named raft already exists"]);
-}
-
-/// Reads the names of all subcommands from `quorate --help`.
-fn subcommand_names() -> Vec<String> {
-    let help = run(&["--help"]).stdout;
-    let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    let first_lines = listed.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
-    first_lines.filter_map(|line| line.split_whitespace().next().map(str::to_string)).collect()
-}
-
-/// Runs the `Example:` line from the help of each subcommand. Some examples write files, so they run in a temporary folder that
-/// holds the scenarios, the docs and two results.
-#[cfg(unix)]
-#[test]
-fn the_example_of_every_command_works() {
-    let folder = TestFolder::new();
-    for name in ["scenarios", "docs"] {
-        std::os::unix::fs::symlink(root().join(name), folder.path(name)).unwrap();
-    }
-    for out in ["baselines/push", "results/push"] {
-        check(&folder.run(&["run", "scenarios/gossip/push.toml", "--seeds", "3", "--out", out]), 0, &[]);
-    }
-    for command in subcommand_names() {
-        let help = run(&[&command, "--help"]);
-        check(&help, 0, &[]);
-        let example = help.stdout.lines().find_map(|line| line.strip_prefix("Example: quorate "));
-        let example = example.unwrap_or_else(|| panic!("{command} has no example"));
-        for part in example.split(" && quorate ") {
-            let words: Vec<&str> = part.split(" > ").next().unwrap().split(' ').collect();
-            if words != VALIDATE_ALL {
-                check(&folder.run(&words), 0, &[]);
-            }
-        }
-    }
-}
-
-#[test]
-fn completions_and_the_manual_page_list_every_subcommand() {
-    for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
-        let script = run(&["completions", shell]);
-        check(&script, 0, &[]);
-        for command in subcommand_names() {
-            assert!(script.stdout.contains(&command), "{shell}: {command}");
-        }
-        // The scripts for the other shells do not list the possible values of arguments.
-        if ["bash", "zsh"].contains(&shell) {
-            assert!(script.stdout.contains("pn-counter") && script.stdout.contains("topologies"), "{shell}");
-        }
-    }
-    let page = run(&["man"]);
-    check(&page, 0, &[]);
-    assert!(page.stdout.contains(".TH quorate 1"), "{}", page.stdout);
-    for command in subcommand_names() {
-        assert!(page.stdout.contains(&format!(".SH \"{}\"\n", command.to_uppercase())), "{command}");
-    }
 }

@@ -14,7 +14,6 @@ fn built_in_scenarios_and_tables_run_in_an_empty_folder() {
     assert!(folder.run(&["run", "gossip/push"]).stdout.contains("quorate run gossip/push --seed"));
     assert!(folder.run(&["table", "split-votes", "--seeds", "1"]).stdout.contains("split"));
     assert!(folder.run(&["list", "tables"]).stdout.contains("raft-elections"));
-    assert!(folder.run(&["list", "scenarios"]).stdout.contains("gossip/push-pull-100"));
     folder.write("mine.toml", folder.run(&["show", "gossip/push"]).stdout);
     assert_eq!(folder.run(&["validate", "mine.toml"]).status, 0);
     common::check(&folder.run(&["run", "gossip/pusch"]), 4, &["did you mean gossip/push?"]);

@@ -311,10 +311,10 @@ fn latex_escapes_text_and_typesets_units_and_intervals() {
         &[
             r"\caption{{[}a] \textbackslash{}input\{x\} 5\% \#1 a\_b \& \$c \textasciitilde{}\textasciicircum{} $<$\textbar{}$>$ -{}- ",
             r"{``}q'' é$\leq$$\mu${[}U+4E2D] {[}U+001B]}\label{tab:table}",
-            r"{*}[x]\_\textbackslash{} & 5 & ",
+            r"{*}[x]\_\textbackslash{} (claim) & 5 & ",
         ],
         &[r"\toprule", r"95~\% interval", r"430\,ms", r"{[}0"],
-        &[r"mechanism &", r"1.2\,ms", "Claim (wrong)"],
+        &[r"mechanism &", r"1.2\,ms", "Common claim (wrong)"],
         &[
             "service & load &",
             "goodput (ops/s)",

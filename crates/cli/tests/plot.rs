@@ -56,7 +56,7 @@ fn every_kind_of_figure_has_its_labels_and_is_reproducible() {
             &["median messages between replicas", "number of nodes", "loss 10 %"],
         ),
         ("coordination-patterns --kind costs --y messages --seeds 1", &["number of nodes n", "closed form", "n^"]),
-        ("split-votes --seeds 3", &["measured", "published"]),
+        ("split-votes --seeds 3", &["measured", "published figure"]),
     ] {
         let args = words(args);
         let (svg, csv) = draw(&folder, &args);

@@ -102,7 +102,7 @@ fn the_json_document_has_all_keys() {
     let document = run_table_as_json(&small_table(row), &[]);
     let keys = |value: &Value| common::keys(value).join(" ");
     assert_eq!(keys(&document), "quorate commit table summary question answer source word note runs columns rows");
-    assert_eq!(keys(&document["rows"][0]), "name measure note cells");
+    assert_eq!(keys(&document["rows"][0]), "name measure note cells basis");
     let cell = &document["rows"][0]["cells"][0];
     assert_eq!(
         keys(cell),
@@ -116,6 +116,42 @@ fn the_json_document_has_all_keys() {
     assert_eq!(other_cell["set"], serde_json::json!(["nodes=6"]));
     assert_ne!(cell["digest"], other_cell["digest"]);
     assert_eq!((&document["columns"], &document["word"]), (&serde_json::json!(["four", "six"]), &"claimed".into()));
+}
+
+#[test]
+fn every_format_says_what_a_row_is_compared_with() {
+    let rows = [
+        ("paper", "claimed = 1", "published", "published figure"),
+        ("rule", "claimed = 1\nclosed = \"nodes\"\nbasis = \"common-claim\"", "common-claim", "common claim"),
+        ("other", "claimed = 1\nbasis = \"simulation\"", "simulation", "separate simulation"),
+        ("closed", "closed = \"nodes\"", "formula", "formula"),
+        ("plain", "", "measurement", "measurement"),
+    ];
+    let entries = rows.map(|(name, keys, ..)| format!("[[rows]]\nname = \"{name}\"\nmeasure = \"messages.total\"\n{keys}\n"));
+    let table = small_table(&format!("claimed = 1\n{}", entries.concat()));
+    let with_keys = |keys: &str| table.replace("seeds = 3\n", &format!("{keys}\n"));
+    let folder = folder_with_table(&with_keys("basis = \"published\""));
+    let print = |format| folder.run(&["table", "small.toml", "--format", format]).success();
+    let [text, latex, markdown, csv] = ["text", "latex", "md", "csv"].map(print);
+    check(&folder.run(&["report", "small.toml", "--out", "page.html"]), 0, &[]);
+    let (html, figure) = (folder.read("page.html"), folder.run(&["plot", "small.toml"]).stdout);
+    let document = folder.json(&["table", "small.toml"]);
+    for (index, (name, _, word, label)) in rows.into_iter().enumerate() {
+        for page in [&text, &latex, &html, &figure] {
+            common::assert_contains(page, &[&format!("{name} ({label})")]);
+        }
+        let has_line =
+            |text: &str, start: String, end: String| text.lines().any(|line| line.starts_with(&start) && line.ends_with(&end));
+        assert!(has_line(&markdown, format!("| {name} |"), format!("| {label} |")), "{markdown}");
+        assert!(has_line(&csv, format!("small,{name},"), format!(",{word}")), "{csv}");
+        assert_eq!(document["rows"][index + 1]["basis"], word);
+    }
+    for (keys, word, basis) in [("claimed = \"published\"", "published", "published"), ("", "claimed", "claim")] {
+        let document = run_table_as_json(&with_keys(keys), &[]);
+        assert_eq!((&document["word"], &document["rows"][0]["basis"]), (&word.into(), &basis.into()));
+    }
+    check(&run_table(&with_keys("basis = \"formula\"\nclaimed = \"published\""), &[]), 2, &["basis already says"]);
+    check(&run_table(&small_table("basis = \"published\""), &[]), 2, &["this row has neither"]);
 }
 
 #[test]
@@ -241,12 +277,12 @@ fn verdicts_compare_with_the_claim_or_else_the_closed_form() {
         (
             format!("claimed = {measured}\nclosed = \"nodes\""),
             "agrees".into(),
-            "the closed form differs from both the source and the measured value".into(),
+            "the closed form differs from both the claimed and the measured value".into(),
         ),
         (
             format!("claimed = 3\nclosed = \"{measured}\""),
             "differs".into(),
-            "the closed form differs from the source and agrees with the measured value".into(),
+            "the closed form differs from the claimed value and agrees with the measured value".into(),
         ),
         ("claimed = 3\nclosed = \"3\"".to_string(), "differs".into(), "the measured value differs from the closed form".into()),
     ] {

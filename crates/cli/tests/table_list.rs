@@ -4,8 +4,9 @@
 use crate::common::{self, assert_golden, root, scenario};
 use quorate_lab::metrics::Unit;
 use quorate_lab::report::escape::markdown;
-use quorate_lab::table::{Cell, parse};
+use quorate_lab::table::{Basis, Cell, Table, parse};
 use quorate_lab::text::Source;
+use std::collections::BTreeMap;
 use std::fs;
 
 const START: &str = "<!-- tables -->\n";
@@ -47,9 +48,7 @@ fn committed_cell(table: &str, row: &str, column: &str) -> Option<Cell> {
     Some(Cell { measured: line[index("measured")].parse().ok(), unit: Some(unit), ..Cell::default() })
 }
 
-fn markdown_row(file: &str) -> String {
-    let bytes = fs::read(scenario(file)).unwrap();
-    let table = parse(&Source { name: file.to_string(), bytes: &bytes }).unwrap_or_else(|errors| panic!("{errors:?}"));
+fn list_item(file: &str, table: &Table) -> String {
     let name = &table.name;
     let (Some(question), Some(answer)) = (&table.question, &table.answer) else {
         panic!("{file} needs a question and an answer");
@@ -57,15 +56,22 @@ fn markdown_row(file: &str) -> String {
     let Some(answer) = answer.fill(|row, column| committed_cell(name, row, column)) else {
         panic!("results/tables/{name}.csv lacks a value that the answer needs; run scripts/tables");
     };
-    format!("| [`{name}`](../scenarios/{file}) | {} | {} |\n", markdown(question), markdown(&answer))
+    format!("- [`{name}`](../scenarios/{file}): *{}* {}\n", markdown(question), markdown(&answer))
 }
 
 #[test]
-fn the_manual_lists_every_table_with_its_answer() {
+fn the_manual_lists_every_table_with_its_basis_and_its_answer() {
+    let mut groups: BTreeMap<(Basis, String), String> = BTreeMap::new();
+    for file in common::tables() {
+        let bytes = fs::read(scenario(&file)).unwrap();
+        let table = parse(&Source { name: file.clone(), bytes: &bytes }).unwrap_or_else(|errors| panic!("{errors:?}"));
+        assert!(!table.bases().contains(&Basis::Claim), "{file} needs the key basis");
+        *groups.entry((table.bases()[0], table.describe_bases())).or_default() += &list_item(&file, &table);
+    }
+    let list: String = groups.iter().map(|((_, bases), items)| format!("\n### Tables of {bases}\n\n{items}")).collect();
     let path = root().join("docs/tables.md");
     let manual = fs::read_to_string(&path).unwrap();
     let (before, rest) = manual.split_once(START).unwrap();
     let (_, after) = rest.split_once(END).unwrap();
-    let list: String = common::tables().iter().map(|file| markdown_row(file)).collect();
-    assert_golden(&path, &format!("{before}{START}| table | question | answer |\n|---|---|---|\n{list}{END}{after}"));
+    assert_golden(&path, &format!("{before}{START}{list}\n{END}{after}"));
 }

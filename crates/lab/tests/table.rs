@@ -46,6 +46,7 @@ note = "Of a row."
 name = "time"
 measure = "convergence.time"
 claimed = ["430ms", ""]
+basis = "simulation"
 closed = ["", "3*interval"]
 tolerance = ["3 sigma", "10ms"]
 seeds = 1

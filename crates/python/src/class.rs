@@ -57,11 +57,22 @@ struct Source {
 /// # Errors
 /// If Python does not start, the file raises an exception, or the class declares something invalid.
 pub fn load(name: &str, folder: &Path, class: &str) -> Result<(&'static Protocol, &'static [PathBuf]), LoadError> {
+    load_as(Some(name), folder, class)
+}
+
+/// Like [`load`]. Without a name, the protocol is named after its class.
+///
+/// # Errors
+/// Like [`load`].
+#[doc(hidden)]
+pub fn load_as(name: Option<&str>, folder: &Path, class: &str) -> Result<(&'static Protocol, &'static [PathBuf]), LoadError> {
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     let folder = folder.canonicalize().map_err(|error| LoadError::Class(format!("cannot read {}: {error}", folder.display())))?;
     let source = Source { folder, class: class.to_string() };
     let mut classes = lock(&CLASSES);
-    if let Some(known) = classes.iter().find(|known| known.protocol.name == name && known.source == source) {
+    if let Some(known) =
+        classes.iter().find(|known| known.protocol.name == name.unwrap_or(&known.description.name) && known.source == source)
+    {
         return Ok((&known.protocol, &known.description.files));
     }
     let (worker, reply) = source.import(false)?;
@@ -96,13 +107,13 @@ impl Source {
 }
 
 impl Class {
-    fn new(name: &str, source: Source, first_reply: String) -> Result<Class, String> {
+    fn new(name: Option<&str>, source: Source, first_reply: String) -> Result<Class, String> {
         let description =
             serde_json::from_str(&first_reply).map_err(|error| format!("the class declares an invalid value: {error}"))?;
         let description: &'static Description = Box::leak(Box::new(description));
         let observed = description.observed_metrics();
         let protocol = Protocol {
-            name: intern(name),
+            name: intern(name.unwrap_or(&description.name)),
             family: "own",
             summary: &description.summary,
             source: intern(&format!("code with the checksum {:08x}", description.checksum)),

@@ -13,6 +13,8 @@ use serde::Deserialize;
 
 #[derive(Deserialize)]
 pub(crate) struct Description {
+    /// The name of the class, as in `push-gossip` for `PushGossip`.
+    pub(crate) name: String,
     pub(crate) summary: String,
     pub(crate) offers: Offer,
     /// `None` for those of the object.

@@ -20,4 +20,6 @@ mod session;
 mod value;
 mod worker;
 
+#[doc(hidden)]
+pub use class::load_as;
 pub use class::{LoadError, load};

@@ -36,6 +36,8 @@ mod testing;
 
 #[doc(hidden)]
 pub use built_in::bundle::install_bundle;
+#[doc(hidden)]
+pub use flags::check_command_line;
 pub use quorate_harness::registry::{Footprint, Registry};
 pub use quorate_harness::{derived, objects, prelude};
 use terminal::CliError;

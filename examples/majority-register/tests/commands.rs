@@ -41,8 +41,13 @@ fn every_subcommand_knows_the_protocol() {
         (&["sweep", "scenario.toml", "--vary", "nodes=3,5", "--seeds", "3", "--out", &result_path("sweep")], "6 held"),
         (&["merge", &result_path("sweep")], "6 held"),
         (&["plot", &result_path("sweep")], "<svg"),
+        (&["completions", "fish"], "complete -c majority-register "),
         (&["completions", "bash"], "majority-register"),
-        (&["man"], ".TH"),
+        (&["man"], ".TH majority-register 1"),
+        (&["--help"], "Common commands:"),
+        (&["run", "--help"], " run scenario.toml --seed 7"),
+        (&["list", "protocols", "majority"], "majority-register"),
+        (&["describe", "scenario.toml"], "scenario.toml: a scenario"),
     ] {
         assert_output_contains(arguments, expected);
     }

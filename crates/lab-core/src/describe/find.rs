@@ -17,18 +17,39 @@ fn matches(known: &str, path: &str) -> bool {
 
 /// Returns all topics with this name. Falls back to the keys and options whose dotted path ends with the name.
 pub fn find(registry: &Registry, name: &str) -> Vec<Topic> {
-    let name = &without_list_indices(name);
-    let topics: Vec<Topic> = TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(registry)).collect();
-    let exact_matches: Vec<Topic> =
-        topics.iter().filter(|topic| topic.names().iter().any(|known| matches(known, name))).cloned().collect();
-    if !exact_matches.is_empty() {
-        return exact_matches;
+    TopicIndex::new(registry).find(name)
+}
+
+/// All topics with their names, for a caller that looks up several.
+#[doc(hidden)]
+pub struct TopicIndex(Vec<(Topic, Vec<String>)>);
+
+impl TopicIndex {
+    pub fn new(registry: &Registry) -> TopicIndex {
+        let with_names = |topic: Topic| {
+            let names = topic.names();
+            (topic, names)
+        };
+        TopicIndex(TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(registry)).map(with_names).collect())
     }
-    if let Some(entry) = keys::find_key(name) {
-        return vec![Topic::Key(entry)];
+
+    /// See [`find`].
+    pub fn find(&self, name: &str) -> Vec<Topic> {
+        let name = &without_list_indices(name);
+        let exact_matches = self.with_name(|known| matches(known, name));
+        if !exact_matches.is_empty() {
+            return exact_matches;
+        }
+        if let Some(entry) = keys::find_key(name) {
+            return vec![Topic::Key(entry)];
+        }
+        let suffix = format!(".{name}");
+        self.with_name(|known| known.ends_with(&suffix))
     }
-    let suffix = format!(".{name}");
-    topics.into_iter().filter(|topic| topic.names().iter().any(|path_name| path_name.ends_with(&suffix))).collect()
+
+    fn with_name(&self, is_match: impl Fn(&str) -> bool) -> Vec<Topic> {
+        self.0.iter().filter(|(_, names)| names.iter().any(|name| is_match(name))).map(|(topic, _)| topic.clone()).collect()
+    }
 }
 
 /// Turns `faults[0].at`, as in `--set`, into `faults.at`, and the header `[[faults]]` into `faults`.

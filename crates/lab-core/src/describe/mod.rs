@@ -17,6 +17,8 @@ mod topic;
 pub use crate::resolved::layout::{option_text, plan_to_toml};
 pub use crate::text::schema::help::{child_keys, meaning_and_default, option_takes};
 pub use example::{fault_example, latency_example, nemesis_example, topology_example};
+#[doc(hidden)]
+pub use find::TopicIndex;
 pub use find::{find, nearest};
 pub use glossary::explain_types;
 pub use json_schema::{json_schema, table_schema};

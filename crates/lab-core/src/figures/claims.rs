@@ -4,7 +4,7 @@ use super::{Figure, figure, labels, latency, legend_entry, scale_for};
 use crate::metrics::Unit;
 use crate::numbers::format_count;
 use crate::run::Unanswered;
-use crate::table::{Cell, CellVerdict, RowReport, TableReport};
+use crate::table::{Basis, Cell, CellVerdict, LabelledReport, RowReport, TableReport};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
 
 const ROWS_MAX: usize = 60;
@@ -17,7 +17,15 @@ type CellValue = fn(&RowReport, &Cell) -> Option<(f64, Option<(f64, f64)>)>;
 /// # Errors
 /// Fails if no row matches, or if more rows match than fit in one figure.
 pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Figure, String> {
-    let source_label = report.source_kind.name();
+    labelled_claims_figure(report.into(), name_filter)
+}
+
+/// Like [`claims_figure`], with the basis of each row.
+///
+/// # Errors
+/// Like [`claims_figure`].
+#[doc(hidden)]
+pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> Result<Figure, String> {
     let unit_of = |cells: &[Cell]| cells.iter().find(|cell| cell.measured.is_some()).and_then(|cell| cell.unit);
     let rows: Vec<_> = report.rows.iter().filter(|row| row.name.contains(name_filter) && unit_of(&row.cells).is_some()).collect();
     if rows.is_empty() {
@@ -26,6 +34,8 @@ pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Figure, 
     if rows.len() > ROWS_MAX {
         return Err(format!("{} rows are too many for one figure; filter them by name with --y TEXT", rows.len()));
     }
+    let shared_basis = report.shared_basis(rows.iter().copied());
+    let source_label = shared_basis.map_or("expected", Basis::label);
     let has_several_columns = report.columns.len() > 1;
     let cells = || rows.iter().flat_map(|row| &row.cells);
     let has_closed_form = cells().any(|cell| cell.closed_form.is_some() && cell.measured.is_some());
@@ -69,7 +79,9 @@ pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Figure, 
         if x.scale == Scale::Linear {
             x = x.including([0.0]);
         }
-        let names = rows.iter().map(|row| row.name.clone()).collect();
+        // The legend can name only a basis that all rows share.
+        let names =
+            rows.iter().map(|row| if shared_basis.is_some() { row.name.clone() } else { report.row_title(row) }).collect();
         panels.push(Panel { x, y: Axis::new("", Unit::Count.into(), Scale::Names(names)), series, lanes: Vec::new() });
     }
     let [agree, differ, undecided] =

@@ -17,6 +17,8 @@ mod sweep;
 
 pub use appearance::{Appearance, AxisAppearance, AxisRange, BoundRequest};
 pub use claims::claims_figure;
+#[doc(hidden)]
+pub use claims::labelled_claims_figure;
 pub use comparison::comparison_figure;
 pub use cost::costs_figure;
 pub use over_time::{MetricsFigure, MetricsRun};

@@ -1,4 +1,4 @@
-//! A table compares published values with *closed forms* (formulas that predict a value) and with measurements, cell by cell.
+//! A table compares published figures and common claims with *closed forms* (formulas that predict a value) and with measurements, cell by cell.
 //! Each row has a *measure*, the statistic to compute from the runs, such as `p99(op.latency)`.
 //!
 //! [`parse`] parses a table file. [`Table::scenarios`] lists the scenarios that its cells need; cells share them where possible.
@@ -9,6 +9,7 @@
 //! per protocol and runs the same experiments on each.
 
 mod answer;
+mod basis;
 mod cell;
 mod closed_form;
 mod comparison;
@@ -24,6 +25,8 @@ mod searches;
 
 pub use answer::Answer;
 pub(crate) use answer::AnswerPart;
+#[doc(hidden)]
+pub use basis::{Basis, LabelledReport};
 #[doc(hidden)]
 pub use cell::SelectedCell;
 pub(crate) use comparison::{Claim, ClaimTest, Guarantee, Mechanism, Network, QuantityColumn, QuantityKind, Tier};
@@ -58,7 +61,7 @@ pub struct Table {
     pub answer: Option<Answer>,
     /// The origin of the claimed numbers.
     pub source: String,
-    /// Whether reports call the source's numbers "claimed" or "published".
+    /// Whether the claimed values are published figures, in rows that do not say otherwise.
     pub source_kind: SourceKind,
     pub note: Option<String>,
     /// Empty only for a museum or a comparison.
@@ -77,7 +80,7 @@ pub struct Table {
     pub(crate) definitions: Vec<(String, UnparsedValue)>,
 }
 
-/// How reports refer to the numbers of the source.
+/// Whether the claimed values of a table are published figures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SourceKind {
     Claimed,
@@ -105,6 +108,8 @@ pub struct Row {
     pub(crate) claimed: Vec<Option<ClaimedValue>>,
     pub(crate) closed_forms: Vec<Option<UnparsedValue>>,
     pub(crate) tolerance: Vec<Option<Tolerance>>,
+    /// Where `claimed` and `growth` come from.
+    pub(crate) claimed_basis: Basis,
     /// The claimed order of growth with the number of nodes.
     pub growth: Option<GrowthOrder>,
     /// The names of the columns that this row skips.
@@ -128,7 +133,7 @@ pub struct Bug {
     pub(crate) search: Option<RunSettings>,
 }
 
-/// The value that the source claims for a cell.
+/// The value that a cell is claimed to have.
 #[derive(Clone, Debug)]
 pub(crate) struct ClaimedValue {
     pub(crate) quantity: Quantity,

@@ -1,5 +1,5 @@
 //! Turns the results of a table's runs into a report, with a verdict and notes for each cell. The verdict compares the measured
-//! value with the value that the table's source claims, or with a *closed form* (a formula that predicts the value).
+//! value with the claimed value, or with a *closed form* (a formula that predicts the value).
 
 use super::museum;
 use super::plan::{Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
@@ -50,7 +50,7 @@ pub struct RowReport {
 pub struct Cell {
     /// `None` if there is nothing to compare with.
     pub verdict: Option<CellVerdict>,
-    /// The value that the source claims, and its text in the file.
+    /// The claimed value, and its text in the file.
     pub claimed: Option<(f64, String)>,
     pub closed_form: Option<f64>,
     /// The result of the runs; `None` if nothing ran or no run has a value.
@@ -288,8 +288,8 @@ fn describe_disagreement(cell: &MeasuredCell, estimate: &Estimate) -> Option<Str
     match (agree(closed_form, claimed), estimate.value.is_some_and(|value| agree(value, closed_form))) {
         (true, true) => None,
         (true, false) => Some("the measured value differs from the closed form".to_string()),
-        (false, true) => Some("the closed form differs from the source and agrees with the measured value".to_string()),
-        (false, false) => Some("the closed form differs from both the source and the measured value".to_string()),
+        (false, true) => Some("the closed form differs from the claimed value and agrees with the measured value".to_string()),
+        (false, false) => Some("the closed form differs from both the claimed and the measured value".to_string()),
     }
 }
 

@@ -3,21 +3,34 @@
 use crate::built_in::library;
 use crate::built_in::museum::{self, Entry};
 use crate::flags::{ListFlags, ListTopic};
+use crate::loading::table_plan::runs_family;
 use crate::loading::{Loader, ScenarioInput, tables};
-use crate::terminal::{CliError, Format, Status, append_rows, append_wrapped, print_as, program, sentence, unit_in_words};
+use crate::terminal::{CliError, ListRequest, ListRow, Status, append_wrapped, program, sentence, unit_in_words};
+use clap::ValueEnum;
+use quorate_engine::collections::ChunkSet;
+use quorate_harness::registry::Registry;
 use quorate_lab::describe::{Topic, TopicKind};
 use quorate_lab::plan::Plan;
 use quorate_lab::text::BuiltInMatrix;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::path::PathBuf;
+
+const LISTS_WITH_FAMILIES: [ListTopic; 5] =
+    [ListTopic::Protocols, ListTopic::Scenarios, ListTopic::Tables, ListTopic::Checks, ListTopic::Metrics];
 
 /// Lists the entries of one kind, each with a summary.
 pub(crate) fn print_list(loader: &Loader, flags: &ListFlags) -> Result<Status, CliError> {
+    let list = flags.topic.to_possible_value().expect("every list has a name");
+    let protocols = loader.registry.iter().filter(|_| LISTS_WITH_FAMILIES.contains(&flags.topic));
+    let families: Vec<&str> = protocols.map(|protocol| protocol.family).collect::<ChunkSet<_>>().into_iter().collect();
+    let (family, is_whole, format) = (flags.family.as_deref(), flags.all, flags.format);
+    let request = &ListRequest { list: list.get_name(), words: &flags.words, family, families: &families, is_whole, format };
+    check_family(&loader.registry, request)?;
     let kind = match flags.topic {
-        ListTopic::Tables => return tables::list(flags.format),
-        ListTopic::Scenarios => return list_scenarios(loader, flags.format),
-        ListTopic::Servers => return list_servers(flags.format),
-        ListTopic::Matrices => return list_matrices(flags.format),
+        ListTopic::Tables => return list_tables(loader, request),
+        ListTopic::Scenarios => return list_scenarios(loader, request),
+        ListTopic::Servers => return list_servers(request),
+        ListTopic::Matrices => return list_matrices(request),
         ListTopic::Protocols => TopicKind::Protocol,
         ListTopic::Faults => TopicKind::Fault,
         ListTopic::Nemeses => TopicKind::Nemesis,
@@ -29,69 +42,100 @@ pub(crate) fn print_list(loader: &Loader, flags: &ListFlags) -> Result<Status, C
         ListTopic::HistoryChecks => TopicKind::HistoryCheck,
         ListTopic::Keys => TopicKind::Key,
     };
-    let topics = kind.topics(&loader.registry);
-    let document = || topics.iter().map(|topic| topic.to_json(&loader.registry)).collect::<Vec<Value>>().into();
-    print_as(flags.format, || text(&topics), document)
+    list_topics(&loader.registry, kind, request)
+}
+
+fn check_family(registry: &Registry, request: &ListRequest<'_>) -> Result<(), CliError> {
+    let Some(family) = request.family.filter(|family| !request.families.contains(family)) else { return Ok(()) };
+    Err(CliError::Input(match registry.iter().find(|protocol| protocol.name == family) {
+        _ if request.families.is_empty() => {
+            format!("--family: {0} belong to no family; filter them by a word: {1} list {0} WORD", request.list, program())
+        }
+        Some(protocol) => {
+            format!("--family: {family} is a protocol; write --family {}, or only the word {family}", protocol.family)
+        }
+        None => format!("--family: there is no family {family:?}; write one of {}", request.families.join(", ")),
+    }))
+}
+
+fn list_topics(registry: &Registry, kind: TopicKind, request: &ListRequest<'_>) -> Result<Status, CliError> {
+    let mut topics = kind.topics(registry);
+    if let Some(family) = request.family {
+        let members = registry.iter().filter(|protocol| protocol.family == family);
+        let members: Vec<&str> = members.map(|protocol| protocol.name).collect();
+        topics.retain(|topic| protocols_of(topic).iter().any(|protocol| members.contains(protocol)));
+    }
+    let row = |topic: &Topic| {
+        let keyword = if let Topic::Protocol(protocol) = topic { protocol.family } else { "" };
+        ListRow { keyword, ..ListRow::new(topic.name(), describe_topic(topic)) }
+    };
+    let footer =
+        |rows: &[ListRow]| wrapped(&format!("For details: {0} describe NAME, such as {0} describe {1}", program(), rows[0].name));
+    request.print(&topics, row, |topic| topic.to_json(registry), footer)
+}
+
+/// The protocols that declare a topic. A metric that every run has belongs to none.
+fn protocols_of(topic: &Topic) -> Vec<&'static str> {
+    match topic {
+        Topic::Protocol(protocol) => vec![protocol.name],
+        Topic::Check(_, meanings) => meanings.iter().flat_map(|meaning| meaning.protocols.iter().copied()).collect(),
+        Topic::Metric(_, protocols) => protocols.clone(),
+        _ => Vec::new(),
+    }
+}
+
+fn list_tables(loader: &Loader, request: &ListRequest<'_>) -> Result<Status, CliError> {
+    let mut chosen = Vec::new();
+    for table in tables::load_all()? {
+        if request.family.map_or(Ok(true), |family| runs_family(loader, &table.path, family))? {
+            chosen.push(table);
+        }
+    }
+    tables::list(&chosen, request)
 }
 
 /// Lists the built-in scenarios, with the names that other commands accept.
-fn list_scenarios(loader: &Loader, format: Format) -> Result<Status, CliError> {
+fn list_scenarios(loader: &Loader, request: &ListRequest<'_>) -> Result<Status, CliError> {
+    const FIRST_TO_TRY: &str = "gossip/push-pull-100";
     let load = |path: PathBuf| ScenarioInput::new(loader, &path, &[]).load().map(|plan| (library::display_name(&path), plan));
-    let plans = library::scenarios().map(load).collect::<Result<Vec<_>, CliError>>()?;
+    let mut plans = library::scenarios().map(load).collect::<Result<Vec<_>, CliError>>()?;
     if plans.is_empty() {
         crate::terminal::print_to_stderr(&format!("no scenarios{}\n", crate::built_in::features::missing_library_note()));
     }
-    let text = || {
-        let mut text = String::new();
-        append_rows(&mut text, 0, &plans.iter().map(|(name, plan)| (name, &plan.summary)).collect::<Vec<_>>());
-        match plans.is_empty() {
-            true => text,
-            false => text + &format!("\nTo run one: {0} run NAME, such as {0} run gossip/push-pull-100\n", program()),
-        }
+    plans.retain(|(_, plan)| request.family.is_none_or(|family| plan.protocol.family == family));
+    let row = |(name, plan): &(String, Plan)| ListRow { keyword: plan.protocol.name, ..ListRow::new(name, &plan.summary) };
+    let document =
+        |(name, plan): &(String, Plan)| json!({ "name": name, "protocol": plan.protocol.name, "summary": plan.summary });
+    let footer = |rows: &[ListRow]| {
+        let first = rows.iter().find(|row| row.name == FIRST_TO_TRY).unwrap_or(&rows[0]);
+        format!("To run one: {0} run NAME, such as {0} run {1}\n", program(), first.name)
     };
-    let entry = |(name, plan): &(String, Plan)| json!({ "name": name, "protocol": plan.protocol.name, "summary": plan.summary });
-    print_as(format, text, || plans.iter().map(entry).collect::<Vec<Value>>().into())
+    request.print(&plans, row, document, footer)
 }
 
 /// Lists the entries of the museum of servers.
-fn list_servers(format: Format) -> Result<Status, CliError> {
-    let (entries, name, program) = (museum::select(museum::NAME), museum::NAME, program());
-    let text = || {
-        let mut text = String::new();
-        append_rows(&mut text, 0, &entries.iter().map(|entry| (entry.argument(), &entry.finding)).collect::<Vec<_>>());
-        text + &format!("\nFor details: {program} describe {name}/NAME\nTo run all: {program} table {name} --allow-programs\n")
-    };
-    print_as(format, text, || entries.iter().map(Entry::to_json).collect())
+fn list_servers(request: &ListRequest<'_>) -> Result<Status, CliError> {
+    let (name, program) = (museum::NAME, program());
+    let footer = format!("For details: {program} describe {name}/NAME\nTo run all: {program} table {name} --allow-programs\n");
+    let row = |entry: &Entry| ListRow::new(entry.argument(), &entry.finding);
+    request.print(&museum::select(name), row, Entry::to_json, |_| footer.clone())
 }
 
 /// Lists the built-in latency matrices, with their regions and their credit.
-fn list_matrices(format: Format) -> Result<Status, CliError> {
-    let text = || {
-        let describe = |matrix: &BuiltInMatrix| {
-            format!("{} Regions: {}. From {}.", sentence(matrix.summary), matrix.regions().join(", "), matrix.credit)
-        };
-        let mut text = String::new();
-        append_rows(&mut text, 0, &BuiltInMatrix::ALL.iter().map(|matrix| (matrix.name, describe(matrix))).collect::<Vec<_>>());
-        text + "\nTo use one, write name = \"NAME\" under [network.matrix]. To choose among its\n\
-                regions, write regions = [\"ireland\", \"canada\"] at the top level.\n"
+fn list_matrices(request: &ListRequest<'_>) -> Result<Status, CliError> {
+    const FOOTER: &str = "To use one, write name = \"NAME\" under [network.matrix]. To choose among its\n\
+        regions, write regions = [\"ireland\", \"canada\"] at the top level.\n";
+    let row = |matrix: &BuiltInMatrix| {
+        let regions = matrix.regions().join(", ");
+        ListRow::new(matrix.name, format!("{} Regions: {regions}. From {}.", sentence(matrix.summary), matrix.credit))
     };
-    let entry = |matrix: &BuiltInMatrix| json!({ "name": matrix.name, "summary": matrix.summary, "regions": matrix.regions(), "credit": matrix.credit });
-    print_as(format, text, || BuiltInMatrix::ALL.iter().map(entry).collect::<Vec<Value>>().into())
+    let document = |matrix: &BuiltInMatrix| json!({ "name": matrix.name, "summary": matrix.summary, "regions": matrix.regions(), "credit": matrix.credit });
+    request.print(BuiltInMatrix::ALL, row, document, |_| FOOTER.to_string())
 }
 
-/// Formats one row per entry, followed by a pointer to `describe`.
-fn text(topics: &[Topic]) -> String {
-    let rows: Vec<(&str, String)> = topics.iter().map(|topic| (topic.name(), describe_topic(topic))).collect();
+fn wrapped(content: &str) -> String {
     let mut text = String::new();
-    append_rows(&mut text, 0, &rows);
-    if let Some(first) = topics.first() {
-        text.push('\n');
-        append_wrapped(
-            &mut text,
-            "",
-            &format!("For details: {0} describe NAME, such as {0} describe {1}", program(), first.name()),
-        );
-    }
+    append_wrapped(&mut text, "", content);
     text
 }
 

@@ -50,7 +50,9 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
     let permission = match &command {
         // The commands that a summary prints then have the flag.
         Command::Merge(_) if allow_programs => Permission::Granted,
-        Command::Validate(_) | Command::Show(_) | Command::Merge(_) | Command::Diff(_) => Permission::Unneeded,
+        Command::Validate(_) | Command::Show(_) | Command::Describe(_) | Command::Merge(_) | Command::Diff(_) => {
+            Permission::Unneeded
+        }
         Command::Test(test) if test.show => Permission::Unneeded,
         Command::Test(_) => Permission::Granted,
         _ if allow_programs || quorate_program::are_programs_allowed() => Permission::Granted,
@@ -83,7 +85,7 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
         Command::Validate(flags) => validate::validate_files(loader, flags),
         Command::Show(flags) => show::print_scenario(loader, flags),
         Command::New(flags) => new::write_template(registry, flags),
-        Command::Describe(flags) => describe::describe_name(registry, flags),
+        Command::Describe(flags) => describe::describe_names(loader, flags),
         Command::List(flags) => list::print_list(loader, flags),
         Command::History { command: HistoryCommand::Check(flags) } => history::check_histories(flags),
         Command::History { command: HistoryCommand::Convert(flags) } => history::convert::convert_history(flags),

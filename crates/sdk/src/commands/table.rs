@@ -10,7 +10,7 @@ use crate::flags::{TableFlags, TableFormat};
 use crate::loading::table_plan::{LoadedTable, plan_table, select_cell};
 use crate::loading::{Loader, tables};
 use crate::running::table::{default_figure, run_plan};
-use crate::terminal::{CliError, Format, SourceTexts, Status, print, print_json, program};
+use crate::terminal::{CliError, Format, ListRequest, SourceTexts, Status, print, print_json, program};
 use quorate_check::visible::one_line;
 use quorate_figure::wrap;
 use quorate_lab::figures::{Figure, Width};
@@ -26,7 +26,9 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
         return run_all(loader, flags);
     }
     let Some(name_or_path) = &flags.table else {
-        return tables::list(if flags.format == TableFormat::Json { Format::Json } else { Format::Text });
+        let format = if flags.format == TableFormat::Json { Format::Json } else { Format::Text };
+        let request = ListRequest { list: "tables", words: &[], family: None, families: &[], is_whole: false, format };
+        return tables::list(&tables::load_all()?, &request);
     };
     let entries = tables::museum_entries(&name_or_path.to_string_lossy())?;
     if !entries.is_empty() {
@@ -38,6 +40,7 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
     }
     flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
     let report = run_plan(&plan, flags.threads, "runs")?;
+    let report = plan.label(&report);
     match flags.format {
         TableFormat::Text => print(&format!("{}\n{CELL_HINT}", report.to_text()))?,
         TableFormat::Md => print(&report.to_markdown())?,
@@ -76,6 +79,7 @@ fn run_all(loader: &Loader, flags: &TableFlags) -> Result<Status, CliError> {
     for (index, plan) in plans.iter().enumerate() {
         let label = format!("runs of {} ({}/{})", plan.name(), index + 1, plans.len());
         let report = run_plan(plan, flags.threads, &label)?;
+        let report = plan.label(&report);
         let separator = if index == 0 { "" } else { "\n" };
         match flags.format {
             TableFormat::Text => print(&format!("{separator}{}", report.to_text()))?,

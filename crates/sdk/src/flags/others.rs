@@ -106,11 +106,11 @@ pub(crate) enum Exercise {
 
 #[derive(Args)]
 pub(crate) struct DescribeFlags {
-    /// Name to explain, such as gossip, partition, convergence.time or network.loss; or a protocol in Python, as FILE.py:CLASS. Default: list all names.
+    /// Names to explain, such as gossip, raft/leader-crash, convergence.time or network.loss; or a protocol in Python, as FILE.py:CLASS. Default: list all names.
     #[arg(value_name = "NAME")]
-    pub(crate) name: Option<String>,
+    pub(crate) names: Vec<String>,
     /// For a replicated data type: test the algebraic laws that let it converge without coordination.
-    #[arg(long, requires = "name")]
+    #[arg(long, requires = "names")]
     pub(crate) laws: bool,
     /// With --laws: test this faulty variant (planted mistake) instead of the correct data type.
     #[arg(long, value_name = "V", requires = "laws")]
@@ -122,8 +122,18 @@ pub(crate) struct DescribeFlags {
 
 #[derive(Args)]
 pub(crate) struct ListFlags {
+    /// What to list.
     #[arg(value_enum, value_name = "WHAT")]
     pub(crate) topic: ListTopic,
+    /// List only the entries that have all these words in their name or description, in upper or lower case.
+    #[arg(value_name = "WORD")]
+    pub(crate) words: Vec<String>,
+    /// List only what belongs to this family of protocols. For protocols, scenarios, tables, checks and metrics.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) family: Option<String>,
+    /// Print the whole list on a terminal too.
+    #[arg(long)]
+    pub(crate) all: bool,
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
@@ -153,7 +163,7 @@ pub(crate) enum ListTopic {
     Keys,
     /// Published findings about real servers.
     Servers,
-    /// Tables that compare published claims with measurements.
+    /// Tables that compare published figures and common claims with measurements.
     Tables,
     /// Built-in scenarios.
     Scenarios,
@@ -162,12 +172,8 @@ pub(crate) enum ListTopic {
 #[derive(Subcommand)]
 pub(crate) enum HistoryCommand {
     /// Check history files for violations of a consistency model.
-    #[command(after_help = "Example: quorate history check docs/histories/register.jsonl --check linearizable --budget 30s\n\n\
-        Models and checks: quorate list models, quorate list history-checks. File formats: docs/histories.md")]
     Check(HistoryFlags),
     /// Convert a history between the quorate/1 format and the event logs of Jepsen, Maelstrom, Elle and Porcupine.
-    #[command(after_help = "Example: quorate history convert store/latest --out history.jsonl\n\n\
-        Formats: docs/histories.md")]
     Convert(ConvertFlags),
 }
 

@@ -59,7 +59,7 @@ fn import_table(
     overrides: &[Override],
     bases: Bases<'_>,
 ) -> Result<&'static Protocol, CliError> {
-    import(&table.name, &bases.of(table).join(&table.folder), &table.class).map_err(|error| match error {
+    import(Some(&table.name), &bases.of(table).join(&table.folder), &table.class).map_err(|error| match error {
         CliError::Input(problem) if !problem.contains('\n') => {
             match locate_error(&texts.source(), overrides, &format!("protocol.{}.{PYTHON}", table.name), &problem) {
                 Some(errors) => CliError::InvalidFile(errors, Box::new(texts.clone())),
@@ -71,13 +71,13 @@ fn import_table(
     })
 }
 
-/// `class` is `FILE:CLASS`, relative to `folder`.
-pub(crate) fn import(name: &str, folder: &Path, class: &str) -> Result<&'static Protocol, CliError> {
+/// `class` is `FILE:CLASS`, relative to `folder`. Without a name, the protocol is named after its class.
+pub(crate) fn import(name: Option<&str>, folder: &Path, class: &str) -> Result<&'static Protocol, CliError> {
     // Only the class knows its options, so even a command that runs no scenario must import it.
     if !quorate_program::are_programs_allowed() {
         return Err(CliError::Input(NEEDS_PERMISSION.to_string()));
     }
-    let (protocol, files) = quorate_python::load(name, folder, class).map_err(|error| match error {
+    let (protocol, files) = quorate_python::load_as(name, folder, class).map_err(|error| match error {
         LoadError::Class(problem) => CliError::Input(escape::log(&problem).into_owned()),
         LoadError::Machine(problem) => CliError::System(problem),
     })?;

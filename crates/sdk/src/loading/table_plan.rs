@@ -58,6 +58,27 @@ pub(crate) fn plan_table(
     Ok(LoadedTable { plan: scenarios.plan(plans).map_err(invalid_table)?, loader: loader.clone(), folder: folder.to_path_buf() })
 }
 
+/// Whether a cell of the table runs a protocol of the family.
+pub(crate) fn runs_family(loader: &Loader, path: &Path, family: &str) -> Result<bool, CliError> {
+    let (mut table, texts) = tables::load(path)?;
+    let folder = path.parent().unwrap_or(Path::new(""));
+    comparison::read_files(&mut table, &texts, folder, &[])?;
+    let invalid_table = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
+    let registry = with_classes(&loader.registry, &table, folder)?;
+    let scenarios = table.scenarios(&registry, &[], None).map_err(&invalid_table)?;
+    // Loading every cell takes seconds, and most cells differ only in keys that do not choose the protocol.
+    let mut seen = ChunkSet::new();
+    for scenario in scenarios.as_slice() {
+        let protocol = scenario.overrides.iter().rfind(|change| change.key == "protocol").map(|change| &change.value);
+        if seen.insert((&scenario.path, protocol))
+            && load_scenario(loader, scenario, folder, &invalid_table)?.protocol.family == family
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Adds the protocols in Python of the table's scenarios, so that its cells can choose them.
 fn with_classes(registry: &Registry, table: &Table, folder: &Path) -> Result<Registry, CliError> {
     let paths = table.scenario_paths().map(|path| library::join(folder, path)).filter(|path| path.is_file());

@@ -4,9 +4,9 @@
 use super::scenario_file::did_you_mean;
 use crate::built_in::features::missing_library_note;
 use crate::built_in::{library, museum};
-use crate::terminal::{CliError, Format, SourceTexts, Status, append_rows, append_wrapped, print_as, program};
+use crate::terminal::{CliError, ListRequest, ListRow, SourceTexts, Status, append_rows, append_wrapped, program};
 use quorate_engine::collections::ChunkMap;
-use quorate_lab::table::{Comparison, Table, parse};
+use quorate_lab::table::{Basis, Comparison, Row, Table, parse};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -36,14 +36,7 @@ pub(crate) fn files_by_name() -> Result<ChunkMap<String, PathBuf>, CliError> {
 
 /// Loads all tables, sorted by name. Fails if any of them is invalid.
 pub(crate) fn load_all() -> Result<Vec<TableFile>, CliError> {
-    let load = |path: PathBuf| load(&path).map(|(table, _)| TableFile { path, table });
-    files_by_name()?.into_values().map(load).collect()
-}
-
-/// The table of this name, if it exists and is valid.
-pub(crate) fn find_by_name(name: &str) -> Option<TableFile> {
-    let path = files_by_name().ok()?.remove(name)?;
-    load(&path).ok().map(|(table, _)| TableFile { path, table })
+    files_by_name()?.into_values().map(TableFile::load).collect()
 }
 
 /// Resolves a name or path from the command line.
@@ -84,6 +77,10 @@ pub(crate) fn load(path: &Path) -> Result<(Table, SourceTexts), CliError> {
 }
 
 impl TableFile {
+    pub(crate) fn load(path: PathBuf) -> Result<TableFile, CliError> {
+        load(&path).map(|(table, _)| TableFile { path, table })
+    }
+
     pub(crate) fn to_json(&self) -> Value {
         let rows = self.table.rows.iter().map(|row| row.name.as_str());
         let bugs = self.table.bugs.iter().map(|bug| bug.name.as_str());
@@ -94,6 +91,7 @@ impl TableFile {
             "summary": self.table.summary,
             "question": self.table.question,
             "source": self.table.source,
+            "bases": self.table.bases().into_iter().map(Basis::name).collect::<Vec<_>>(),
             "file": self.path.display().to_string(),
             "columns": self.table.columns.iter().map(|column| column.name.as_str()).chain(quantities).collect::<Vec<_>>(),
             "rows": rows.chain(bugs).chain(comparison.flat_map(Comparison::row_names)).collect::<Vec<_>>(),
@@ -101,26 +99,21 @@ impl TableFile {
     }
 }
 
-pub(crate) fn list(format: Format) -> Result<Status, CliError> {
-    let tables = load_all()?;
-    if tables.is_empty() {
+/// Lists the tables that the caller has chosen from [`load_all`].
+pub(crate) fn list(tables: &[TableFile], request: &ListRequest<'_>) -> Result<Status, CliError> {
+    let row = |TableFile { table, .. }: &TableFile| {
+        ListRow::new(&table.name, format!("[{}] {}", table.describe_bases(), table.summary))
+    };
+    let footer = |rows: &[ListRow]| {
+        let first = rows.iter().find(|row| row.name == "costs").unwrap_or(&rows[0]);
+        let mut text = String::new();
+        append_wrapped(&mut text, "", &format!("To run one: {0} table NAME. Start with: {0} table {1}", program(), first.name));
+        text + &format!("For real servers: {} table {} --allow-programs\n", program(), museum::NAME)
+    };
+    if files_by_name()?.is_empty() {
         crate::terminal::print_to_stderr(&format!("no tables{}\n", missing_library_note()));
     }
-    let text = || {
-        let mut text = String::new();
-        append_rows(&mut text, 0, &tables.iter().map(|entry| (&entry.table.name, &entry.table.summary)).collect::<Vec<_>>());
-        if let Some(first) = tables.iter().find(|entry| entry.table.name == "costs").or(tables.first()) {
-            text.push('\n');
-            append_wrapped(
-                &mut text,
-                "",
-                &format!("To run one: {0} table NAME. Start with: {0} table {1}", program(), first.table.name),
-            );
-            text += &format!("For real servers: {} table {} --allow-programs\n", program(), museum::NAME);
-        }
-        text
-    };
-    print_as(format, text, || tables.iter().map(TableFile::to_json).collect::<Vec<Value>>().into())
+    request.print(tables, row, TableFile::to_json, footer)
 }
 
 /// Formats the description of a table for `quorate describe`.
@@ -140,7 +133,8 @@ pub(crate) fn page(entry: &TableFile) -> String {
         append_rows(&mut text, 2, &comparison.columns().collect::<Vec<_>>());
     } else if table.bugs.is_empty() {
         text.push_str("\nRows\n");
-        append_rows(&mut text, 2, &table.rows.iter().map(|row| (row.measure(), &row.name)).collect::<Vec<_>>());
+        let title = |row: &Row| format!("{} ({})", row.name, row.basis().label());
+        append_rows(&mut text, 2, &table.rows.iter().map(|row| (row.measure(), title(row))).collect::<Vec<_>>());
         text.push_str("\nColumns\n");
         table.columns.iter().for_each(|column| append_wrapped(&mut text, "  ", &column.name));
     } else {

@@ -7,7 +7,7 @@ use crate::loading::table_plan::LoadedTable;
 use crate::resources::parallel::{check_job_count, run_jobs};
 use crate::terminal::{CliError, SourceTexts, classify_failure, hide_caught_panics};
 use indicatif::ProgressBar;
-use quorate_lab::figures::{Figure, claims_figure, comparison_figure, costs_figure};
+use quorate_lab::figures::{Figure, comparison_figure, costs_figure, labelled_claims_figure};
 use quorate_lab::run::{RunFailure, SeedResult};
 use quorate_lab::search::{SearchError, Tuning, tune};
 use quorate_lab::table::{Job, TablePlan, TableReport, TableSearch};
@@ -75,6 +75,6 @@ pub(crate) fn default_figure(plan: &TablePlan, report: &TableReport, name_filter
     match &report.comparison {
         Some(comparison) => comparison_figure(report, comparison, name_filter),
         None if report.has_growth() => costs_figure(plan, report, name_filter),
-        None => claims_figure(report, name_filter),
+        None => labelled_claims_figure(plan.label(report), name_filter),
     }
 }

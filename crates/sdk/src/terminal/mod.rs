@@ -2,12 +2,14 @@
 
 mod error_text;
 mod layout;
+mod listing;
 mod output;
 mod panics;
 mod shell;
 
 pub(crate) use error_text::SourceTexts;
 pub(crate) use layout::*;
+pub(crate) use listing::{ListRequest, ListRow};
 pub(crate) use output::*;
 pub(crate) use panics::hide_caught_panics;
 pub(crate) use shell::*;

@@ -17,6 +17,12 @@ pub(crate) fn program() -> String {
     }
 }
 
+/// The name of this program's file, by which a shell finds its completions and `man` its page.
+pub(crate) fn program_name() -> String {
+    let invoked_as = std::env::args_os().next().unwrap_or_default();
+    Path::new(&invoked_as).file_stem().map_or("quorate".to_string(), |name| name.to_string_lossy().into_owned())
+}
+
 /// Quotes a word for the shell. `##[` is split by quotes, because printing would escape it as a workflow command.
 pub(crate) fn shell_quoted(word: &str) -> String {
     let quoted = escape::shell_quoted(word);

@@ -7,7 +7,7 @@ use crate::escape::{markdown, one_line};
 use crate::numbers::count_with_noun;
 use crate::report::html::escape_markup;
 use crate::report::text::layout::{WIDTH, paragraph};
-use crate::table::TableReport;
+use crate::table::{Basis, TableReport};
 use serde_json::{Value, json};
 
 const GAP: &str = "  ";
@@ -72,7 +72,7 @@ impl ComparisonReport {
         }
         text.push('\n');
         for claim in &self.claims {
-            text += &format!("- **{}**: {}\n", claim.outcome.name(), markdown(&claim_text(claim)));
+            text += &format!("- Common claim, **{}**: {}\n", claim.outcome.name(), markdown(&claim_text(claim)));
         }
         for note in report.answer.iter().cloned().chain(notes(report)).chain([self.describe_runs(report)]) {
             text += &format!("- {}\n", markdown(&note.split_whitespace().collect::<Vec<_>>().join(" ")));
@@ -101,7 +101,11 @@ impl ComparisonReport {
         }
         text += "<ul>";
         for claim in &self.claims {
-            text += &format!("<li><strong>{}</strong>: {}</li>\n", claim.outcome.name(), escape_markup(&claim_text(claim)));
+            text += &format!(
+                "<li>Common claim, <strong>{}</strong>: {}</li>\n",
+                claim.outcome.name(),
+                escape_markup(&claim_text(claim))
+            );
         }
         for note in notes(report).into_iter().chain([self.describe_runs(report)]) {
             text += &format!("<li>{}</li>\n", escape_markup(&note));
@@ -110,7 +114,7 @@ impl ComparisonReport {
     }
 
     pub(in crate::table) fn extend_json(&self, report: &TableReport, document: &mut Value) {
-        let claim = |ClaimVerdict { statement, outcome, evidence }: &ClaimVerdict| json!({ "says": statement, "verdict": outcome.name(), "evidence": evidence });
+        let claim = |ClaimVerdict { statement, outcome, evidence }: &ClaimVerdict| json!({ "says": statement, "verdict": outcome.name(), "evidence": evidence, "basis": Basis::CommonClaim.name() });
         document["nodes"] = json!(self.nodes);
         document["shows"] = self.quantities.iter().map(|QuantityReport { kind, .. }| kind.name()).collect();
         document["claims"] = self.claims.iter().map(claim).collect();

@@ -11,7 +11,7 @@ pub(crate) use prices::parse_price_file;
 use crate::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
 use crate::search::{self, Goal, Method};
 use crate::table::{
-    Bug, ClaimedValue, Column, EXPONENT_COLUMN, GrowthOrder, MUSEUM_COLUMNS, RANK_ROW, Row, RowSearch, RunSettings,
+    Basis, Bug, ClaimedValue, Column, EXPONENT_COLUMN, GrowthOrder, MUSEUM_COLUMNS, RANK_ROW, Row, RowSearch, RunSettings,
     ScenarioChange, SourceKind, Table, Tolerance,
 };
 use crate::text::error::{Errors, ParseResult, Problem, Problems};
@@ -120,12 +120,13 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
     let name = problems.record(parse_name(root, "a table"));
     let summary = problems.record(root.require("summary").and_then(|value| non_empty_text(&value)));
     let source = problems.record(root.require("source").and_then(|value| non_empty_text(&value)));
-    let source_kind = problems.optional(root, "claimed", |kind| kind.choice(SOURCE_KINDS)).unwrap_or(SourceKind::Claimed);
+    let basis = parse_table_basis(root, problems);
+    let source_kind = if basis == Basis::Published { SourceKind::Published } else { SourceKind::Claimed };
     let note = problems.optional(root, "note", SpannedValue::text).map(str::to_string);
     let settings = parse_run_settings(root, problems);
     let names = root.get("where").map_or_else(Vec::new, |section| parse_named_expressions(&section, problems));
     let columns = parse_entries(root, "columns", problems, parse_column);
-    let rows = parse_entries(root, "rows", problems, |value, problems| parse_row(value, &columns, problems));
+    let rows = parse_entries(root, "rows", problems, |value, problems| parse_row(value, &columns, basis, problems));
     let bugs = parse_entries(root, "bugs", problems, parse_bug);
     let question = problems.optional(root, "question", non_empty_text);
     let mut cell_names = CellNames {
@@ -173,8 +174,15 @@ pub(super) fn non_empty_text(value: &SpannedValue<'_>) -> ParseResult<String> {
     if text.is_empty() { Err(value.problem("the text is empty; fill it in")) } else { Ok(text.to_string()) }
 }
 
-/// The values of `claimed`, which selects how reports label the source's values.
-const SOURCE_KINDS: &[(&str, SourceKind)] = &[("claimed", SourceKind::Claimed), ("published", SourceKind::Published)];
+/// Reads `basis`, or the older key `claimed`, which has fewer values.
+fn parse_table_basis(root: &SpannedValue<'_>, problems: &mut Problems) -> Basis {
+    const SOURCE_KINDS: &[(&str, SourceKind)] = &[("claimed", SourceKind::Claimed), ("published", SourceKind::Published)];
+    let older = problems.optional(root, "claimed", |kind| match root.get("basis") {
+        Some(_) => Err(kind.problem("basis already says where the values come from; remove this key")),
+        None => kind.choice(SOURCE_KINDS).map(Basis::of_source),
+    });
+    problems.optional(root, "basis", |basis| basis.choice(Basis::DECLARED)).or(older).unwrap_or(Basis::Claim)
+}
 
 /// Maximum number of columns, and of rows.
 const ENTRIES_MAX: usize = 1_000;
@@ -221,7 +229,7 @@ pub(super) fn parse_column(value: &SpannedValue<'_>, problems: &mut Problems) ->
     Some(Column { name: name?, settings, method })
 }
 
-fn parse_row(value: &SpannedValue<'_>, columns: &[Column], problems: &mut Problems) -> Option<Row> {
+fn parse_row(value: &SpannedValue<'_>, columns: &[Column], table_basis: Basis, problems: &mut Problems) -> Option<Row> {
     let column_count = columns.len();
     let name = problems.record(value.require("name").and_then(|name| non_empty_text(&name)));
     let measure = problems.record(value.require("measure").and_then(|measure| UnparsedValue::from_text(&measure)));
@@ -237,12 +245,19 @@ fn parse_row(value: &SpannedValue<'_>, columns: &[Column], problems: &mut Proble
     let column_names: Vec<&str> = columns.iter().map(|column| &*column.name).collect();
     let without = parse_names(value, "without", "column", &column_names, problems);
     let search = problems.optional(value, "search", |search| parse_search(search, value));
+    let basis = problems.optional(value, "basis", |basis| match value.get("claimed").or(value.get("growth")) {
+        Some(_) => basis.choice(Basis::DECLARED),
+        None => {
+            Err(basis.problem("basis describes the values under claimed or growth, and this row has neither; remove this key"))
+        }
+    });
     Some(Row {
         name: name?,
         measure: measure?,
         claimed,
         closed_forms: closed,
         tolerance,
+        claimed_basis: basis.unwrap_or(table_basis),
         growth,
         without,
         note,
@@ -308,7 +323,7 @@ fn parse_per_column<T: Clone>(
 /// Keeps a claimed value short enough to leave room for the other columns on an 80-character line.
 const CLAIMED_LENGTH_MAX: usize = 16;
 
-/// Parses a value that the source claims. An empty string means that there is no claim.
+/// Parses a claimed value. An empty string means that there is no claim.
 fn parse_claimed_value(value: &SpannedValue<'_>) -> ParseResult<Option<ClaimedValue>> {
     if let Content::Text(text) = &value.node.content {
         if text.trim().is_empty() {

@@ -3,18 +3,19 @@
 use super::verdict_name;
 use crate::escape;
 use crate::metrics::unit_name;
-use crate::table::{Cell, TableReport};
+use crate::table::{Cell, LabelledReport};
 
-const HEADER: &str = "table,row,column,claimed,closed_form,measured,low,high,unit,tolerance,verdict,seeds,first_seed,digest,note";
+const HEADER: &str =
+    "table,row,column,claimed,closed_form,measured,low,high,unit,tolerance,verdict,seeds,first_seed,digest,note,basis";
 
-impl TableReport {
-    /// The report as CSV (RFC 4180, but with `\n` as line ending).
+impl LabelledReport<'_> {
     pub fn to_csv(&self) -> String {
         let mut text = format!("{HEADER}\n");
         for row in &self.rows {
             for (column, cell) in self.named_cells(row) {
                 let names = [&*self.name, &row.name, column].map(escape::csv);
-                let line: Vec<String> = names.into_iter().chain(cell_fields(cell)).collect();
+                let basis = self.cell_basis(row, cell).name().to_string();
+                let line: Vec<String> = names.into_iter().chain(cell_fields(cell)).chain([basis]).collect();
                 text += &format!("{}\n", line.join(","));
             }
         }

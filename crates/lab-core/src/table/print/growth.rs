@@ -4,12 +4,12 @@ use super::verdict_name;
 use crate::escape::one_line;
 use crate::numbers::format_interval;
 use crate::report::text::layout::paragraph;
-use crate::table::{GrowthFit, TableReport};
+use crate::table::{GrowthFit, LabelledReport};
 
 /// Leaves room for the values on an 80-character line. A longer name goes on a line of its own.
 const NAME_WIDTH: usize = 27;
 
-impl TableReport {
+impl LabelledReport<'_> {
     /// Formats one line per fit, followed by an empty line. Returns an empty string if no row claims an order of growth.
     pub(super) fn format_growth(&self) -> String {
         let mut text = String::new();
@@ -25,7 +25,7 @@ impl TableReport {
         if text.is_empty() {
             return text;
         }
-        let headings = format_line("Growth in the node count n", [self.source_kind.name(), "fitted", "95 % interval", ""]);
+        let headings = format_line("Growth in the node count n", [self.claimed_heading(), "fitted", "95 % interval", ""]);
         format!("{headings}{text}\n")
     }
 }

@@ -2,9 +2,9 @@
 
 use super::{CellText, museum, verdict_name};
 use crate::report::html::escape_markup;
-use crate::table::TableReport;
+use crate::table::LabelledReport;
 
-impl TableReport {
+impl LabelledReport<'_> {
     pub fn to_html(&self) -> String {
         if let Some(comparison) = &self.comparison {
             return comparison.to_html(self);
@@ -12,11 +12,12 @@ impl TableReport {
         let mut text = format!(
             "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table class=\"cells\"><thead><tr><th>measure</th><th></th><th>{}</th><th>closed form</th>\
              <th>measured</th><th>95 % interval</th><th>verdict</th></tr></thead>\n",
-            self.source_kind.name()
+            self.claimed_heading()
         );
         for row in &self.rows {
             text += "<tbody>";
-            let (name, span) = (escape_markup(&row.name), self.named_cells(row).count());
+            let title = if self.is_museum { row.name.clone() } else { self.row_title(row) };
+            let (name, span) = (escape_markup(&title), self.named_cells(row).count());
             for (index, (column, cell)) in self.named_cells(row).enumerate() {
                 let name =
                     if index == 0 { format!("<th scope=\"rowgroup\" rowspan=\"{span}\">{name}</th>") } else { String::new() };

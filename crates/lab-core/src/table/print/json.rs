@@ -3,11 +3,10 @@
 use crate::metrics::unit_name;
 use crate::report::json::{interval_json, number_json};
 use crate::table::report::RowReport;
-use crate::table::{Cell, CellVerdict, FailedCheck, TableReport};
+use crate::table::{Cell, CellVerdict, FailedCheck, LabelledReport};
 use serde_json::{Value, json};
 
-impl TableReport {
-    /// Values are in the unit of their metric; missing ones are null.
+impl LabelledReport<'_> {
     pub fn to_json(&self) -> Value {
         let mut document = json!({
             "quorate": env!("CARGO_PKG_VERSION"),
@@ -29,6 +28,7 @@ impl TableReport {
     fn row_json(&self, row: &RowReport) -> Value {
         let cells: Vec<Value> = row.cells.iter().map(cell_json).collect();
         let mut json = json!({ "name": row.name, "measure": row.measure, "note": row.note, "cells": cells });
+        json["basis"] = json!(self.row_basis(row).name());
         if let Some(fit) = &row.growth {
             json["growth"] = json!({ "claimed": fit.claimed.text(), "exponent": cell_json(&fit.cell) });
         }

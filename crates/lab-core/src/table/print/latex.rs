@@ -3,10 +3,9 @@
 use super::{CellText, DisplayUnit, text, verdict_name};
 use crate::numbers::count_with_noun;
 use crate::report::latex::{Column, Document, Tabular, Text};
-use crate::table::{Cell, GrowthFit, GrowthOrder, RowReport, TableReport};
+use crate::table::{Cell, GrowthFit, GrowthOrder, LabelledReport, RowReport};
 
-impl TableReport {
-    /// The report as floats for LaTeX, which need the package `booktabs`.
+impl LabelledReport<'_> {
     pub fn to_latex(&self) -> String {
         let (tabulars, mut notes) = match &self.comparison {
             Some(comparison) => (comparison.tabulars(self), comparison.latex_notes(self)),
@@ -18,13 +17,13 @@ impl TableReport {
     }
 
     fn cells_tabular(&self) -> Tabular {
-        let (mut lines, mut headings): (Vec<(&str, &RowReport, &Cell)>, _) = (Vec::new(), Vec::new());
+        let (mut lines, mut headings): (Vec<(String, &RowReport, &Cell)>, _) = (Vec::new(), Vec::new());
         let has_one_column = self.columns.len() == 1;
         for row in &self.rows {
-            headings.extend((!has_one_column).then(|| (lines.len(), row.name.clone())));
+            headings.extend((!has_one_column).then(|| (lines.len(), self.row_title(row))));
             let first = lines.len();
             for (column, cell) in self.columns.iter().zip(&row.cells).filter(|(_, cell)| **cell != Cell::default()) {
-                lines.push((if has_one_column { &row.name } else { column }, row, cell));
+                lines.push((if has_one_column { self.row_title(row) } else { column.clone() }, row, cell));
             }
             headings.retain(|(start, _)| *start < first || lines.len() > first);
         }
@@ -32,7 +31,7 @@ impl TableReport {
             Column::new(header, true, lines.iter().map(|(.., cell)| Text::quantity(&value(CellText::of(cell)))))
         };
         let mut columns = vec![
-            values(self.source_kind.name(), |text| text.claimed),
+            values(self.claimed_heading(), |text| text.claimed),
             values("closed form", |text| text.closed_form),
             values("measured", |text| text.measured),
             Column::new("95 % interval", true, lines.iter().map(|(_, row, cell)| interval_text(row, cell))),
@@ -53,7 +52,7 @@ impl TableReport {
         let end = |value: f64| value.is_finite().then(|| format!("{value:.3}"));
         let columns = vec![
             Column::new("growth in the number of nodes", false, fits.iter().map(|(row, _)| Text::plain(&row.name))),
-            column(self.source_kind.name(), false, &|fit| Some(order_text(fit.claimed, "O(", ")"))),
+            column(self.claimed_heading(), false, &|fit| Some(order_text(fit.claimed, "O(", ")"))),
             column("fitted", false, &|fit| Some(order_text(fit.fitted()?, "", ""))),
             column("95 % interval", true, &|fit| fit.cell.interval.map(|ends| Text::interval(end(ends.low), end(ends.high)))),
             column("verdict", false, &|fit| Some(Text::plain(verdict_name(&fit.cell)))),
@@ -70,7 +69,7 @@ impl TableReport {
         Tabular { title: None, columns: (0..lines[0].len()).map(column).collect(), key_count: 1, headings: Vec::new() }
     }
 
-    /// Like [`TableReport::notes`], but a note that several cells of a row share appears once.
+    /// Like [`LabelledReport::notes`], but a note that several cells of a row share appears once.
     fn grouped_notes(&self) -> Vec<String> {
         let mut notes: Vec<String> = self.note.iter().cloned().collect();
         for row in &self.rows {

@@ -2,9 +2,9 @@
 
 use super::{CellText, verdict_name};
 use crate::escape;
-use crate::table::TableReport;
+use crate::table::LabelledReport;
 
-impl TableReport {
+impl LabelledReport<'_> {
     pub fn to_markdown(&self) -> String {
         if let Some(comparison) = &self.comparison {
             return comparison.to_markdown(self);
@@ -14,12 +14,16 @@ impl TableReport {
         if self.is_museum {
             return text + &self.bugs_to_markdown();
         }
-        text += &format!("| row | column | {} | closed form | measured | 95 % interval | verdict |\n", self.source_kind.name());
-        text += "|---|---|---:|---:|---:|---:|---|\n";
+        text += &format!(
+            "| row | column | {} | closed form | measured | 95 % interval | verdict | basis |\n",
+            self.claimed_heading()
+        );
+        text += "|---|---|---:|---:|---:|---:|---|---|\n";
         for row in &self.rows {
             for (column, cell) in self.named_cells(row) {
                 let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
-                let line = [&*row.name, column, &claimed, &closed_form, &measured, &interval, verdict_name(cell)];
+                let basis = self.cell_basis(row, cell).label();
+                let line = [&*row.name, column, &claimed, &closed_form, &measured, &interval, verdict_name(cell), basis];
                 text += &format!("| {} |\n", line.map(escape::markdown).join(" | "));
             }
         }

@@ -9,11 +9,41 @@ mod markdown;
 mod museum;
 mod text;
 
-use super::Cell;
+use super::{Cell, LabelledReport, TableReport};
 use crate::metrics::Unit;
 use crate::numbers::{format_interval, time_unit};
 use crate::statistics::Interval;
 use crate::units;
+
+/// A report does not know the `basis` of single rows, so these formats call all its claimed values published or claimed.
+impl TableReport {
+    pub fn to_text(&self) -> String {
+        LabelledReport::from(self).to_text()
+    }
+
+    pub fn to_markdown(&self) -> String {
+        LabelledReport::from(self).to_markdown()
+    }
+
+    pub fn to_html(&self) -> String {
+        LabelledReport::from(self).to_html()
+    }
+
+    /// The report as floats for LaTeX, which need the package `booktabs`.
+    pub fn to_latex(&self) -> String {
+        LabelledReport::from(self).to_latex()
+    }
+
+    /// The report as CSV (RFC 4180, but with `\n` as line ending).
+    pub fn to_csv(&self) -> String {
+        LabelledReport::from(self).to_csv()
+    }
+
+    /// Values are in the unit of their metric; missing ones are null.
+    pub fn to_json(&self) -> serde_json::Value {
+        LabelledReport::from(self).to_json()
+    }
+}
 
 /// The values of a cell as text, in the same unit as the claimed value.
 struct CellText {
@@ -138,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_shown_in_the_unit_of_the_source() {
+    fn values_are_shown_in_the_unit_of_the_claim() {
         for (unit, measured, claimed, shown) in [
             (Unit::Seconds, 0.427_84, Some((0.43, "430ms")), "427.8ms"),
             (Unit::Seconds, 0.43, Some((0.43, "430ms")), "430ms"),

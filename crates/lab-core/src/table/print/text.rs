@@ -5,9 +5,9 @@ use crate::escape::one_line;
 use crate::numbers::{count_with_noun, format_count};
 use crate::report::text::layout::{WIDTH, paragraph};
 use crate::table::report::RowReport;
-use crate::table::{Cell, CellVerdict, TableReport};
+use crate::table::{Cell, CellVerdict, LabelledReport};
 
-impl TableReport {
+impl LabelledReport<'_> {
     pub fn to_text(&self) -> String {
         if let Some(comparison) = &self.comparison {
             return comparison.to_text(self);
@@ -38,7 +38,7 @@ impl TableReport {
 
     /// Formats a row: its name, its measure, a line for each cell, and the notes.
     fn format_row(&self, row: &RowReport) -> String {
-        let mut text = paragraph("", &row.name);
+        let mut text = paragraph("", &self.row_title(row));
         let seeds = join_distinct(row, |cell| cell.provenance.as_ref().map(|runs| count_with_noun(runs.seeds.into(), "seed")));
         let tolerance = join_distinct(row, |cell| cell.tolerance.clone().filter(|tolerance| tolerance != "exact"));
         let has_exact_cells = row.cells.iter().any(|cell| cell.tolerance.as_deref() == Some("exact"));
@@ -85,8 +85,9 @@ fn join_distinct(row: &RowReport, field: impl Fn(&Cell) -> Option<String>) -> St
 }
 
 /// Formats one line per cell of the row, omitting fields that are empty in all cells.
-fn format_cells(table: &TableReport, row: &RowReport) -> String {
-    let mut lines = vec![["", table.source_kind.name(), "closed form", "measured", "95 % interval", ""].map(str::to_string)];
+fn format_cells(table: &LabelledReport<'_>, row: &RowReport) -> String {
+    let mut lines =
+        vec![["", table.row_basis(row).heading(), "closed form", "measured", "95 % interval", ""].map(str::to_string)];
     let is_left_out = |cell: &Cell| *cell == Cell::default();
     for (column, cell) in table.columns.iter().zip(&row.cells).filter(|(_, cell)| !is_left_out(cell)) {
         let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
@@ -118,7 +119,7 @@ fn format_cells(table: &TableReport, row: &RowReport) -> String {
 }
 
 /// The distinct notes of a row's cells, each with the columns that it applies to.
-pub(super) fn notes(table: &TableReport, row: &RowReport) -> Vec<(String, String)> {
+pub(super) fn notes(table: &LabelledReport<'_>, row: &RowReport) -> Vec<(String, String)> {
     let mut columns_by_note: Vec<(&String, Vec<&str>)> = Vec::new();
     for (column, cell) in table.columns.iter().zip(&row.cells) {
         for note in &cell.notes {

@@ -186,6 +186,7 @@ types! {
     MATRIX_FIGURES = word!("rtt ms");
     OUTAGE_EXTENT = words!["region", "everything"];
     DEPARTURE = words!["leave", "crash", "pause"];
+    BASIS = words!["published", "common-claim", "formula", "simulation"];
     SOURCE_LABEL = words!["claimed", "published"];
     EXTRA_COLUMN = words!["closed", "claimed"];
     OPERATION_KIND = words!["updates", "transactions", "edits", "moves"];

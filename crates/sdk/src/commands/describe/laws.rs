@@ -1,7 +1,7 @@
 //! `quorate describe NAME --laws`: tests the algebraic laws of a data type, and shows on which kinds of network it converges
 //! without coordination.
 
-use super::unknown_name;
+use super::subject::unknown_name;
 use crate::terminal::{CliError, Format, Status, append_lines, append_rows, append_wrapped, print_as, sentence};
 use quorate_harness::registry::{Law, Laws, Protocol, Registry, Variant, Way};
 use quorate_lab::describe::find;

@@ -2,71 +2,55 @@
 //! registries and from the schema of scenario files.
 
 mod laws;
+mod library;
 mod museum;
+mod subject;
 
 use crate::built_in::planted;
 use crate::flags::DescribeFlags;
-use crate::loading::{python, tables};
-use crate::terminal::{
-    CliError, SourceTexts, Status, append_lines, append_rows, append_wrapped, print_as, program, sentence, unit_in_words,
-};
+use crate::loading::{Loader, tables};
+use crate::terminal::{CliError, Status, append_lines, append_rows, append_wrapped, print_as, program, sentence, unit_in_words};
 use quorate_check::checks::CHECKS;
 use quorate_harness::options::{Field, FieldKind, Promise, fields_of_table, table_keys};
 use quorate_harness::registry::{MetricInfo, Protocol, Registry, Variant};
 use quorate_lab::describe::{
-    CheckMeaning, Topic, TopicKind, child_keys, explain_types, fault_example, find, latency_example, meaning_and_default,
-    nearest, nemesis_example, option_default, option_needs, option_takes, topology_example,
+    CheckMeaning, Topic, TopicKind, child_keys, explain_types, fault_example, latency_example, meaning_and_default,
+    nemesis_example, option_default, option_needs, option_takes, topology_example,
 };
 use quorate_lab::text::schema::{FAULT, Key, ValueShape};
 use serde_json::{Value, json};
-use std::path::Path;
+use subject::{Subject, Subjects};
 
-/// Prints the description of a name, or an overview of all names if none is given.
-pub(crate) fn describe_name(registry: &Registry, flags: &DescribeFlags) -> Result<Status, CliError> {
-    let Some(name) = &flags.name else {
-        return print_as(flags.format, || overview(registry), || overview_json(registry));
+/// Prints the descriptions of the names, or an overview of all names if none is given.
+pub(crate) fn describe_names(loader: &Loader, flags: &DescribeFlags) -> Result<Status, CliError> {
+    let registry = &loader.registry;
+    match &flags.names[..] {
+        [] => return print_as(flags.format, || overview(registry), || overview_json(registry)),
+        [name] if flags.laws => return laws::print_laws(registry, name, flags.variant.as_deref(), flags.format),
+        _ if flags.laws => return Err(CliError::Input("--laws tests one data type; write only one name".to_string())),
+        _ => {}
+    }
+    let known = Subjects::new(loader);
+    let mut subjects = Vec::new();
+    for name in &flags.names {
+        subjects.extend(known.find(name)?);
+    }
+    let page = |subject: &Subject| match subject {
+        Subject::Topic(topic) => topic_page(registry, topic),
+        Subject::Table(table) => tables::page(table),
+        Subject::Matrix(matrix) => library::matrix_page(matrix),
+        Subject::Scenario(path, plan) => library::scenario_page(path, plan),
+        Subject::Finding(entry) => museum::page(entry),
     };
-    if flags.laws {
-        return laws::print_laws(registry, name, flags.variant.as_deref(), flags.format);
-    }
-    // Without a slash, the name of the museum is that of an option.
-    if name.contains('/')
-        && let [entry] = &tables::museum_entries(name)?[..]
-    {
-        return print_as(flags.format, || museum::page(entry), || vec![entry.to_json()].into());
-    }
-    let classes = classes_named(registry, name)?;
-    let registry = &classes.iter().copied().fold(registry.clone(), Registry::replacing);
-    let topics = if classes.is_empty() { find(registry, name) } else { classes.into_iter().map(Topic::Protocol).collect() };
-    if topics.is_empty() {
-        let table = tables::find_by_name(name).ok_or_else(|| unknown_name(registry, name))?;
-        return print_as(flags.format, || tables::page(&table), || vec![table.to_json()].into());
-    }
-    let text = || {
-        // A table may share its name with a topic, as `partition` does.
-        let table_page = tables::find_by_name(name).map(|table| tables::page(&table));
-        topics.iter().map(|topic| topic_page(registry, topic)).chain(table_page).collect::<Vec<_>>().join("\n")
+    let document = |subject: &Subject| match subject {
+        Subject::Topic(topic) => topic.to_json(registry),
+        Subject::Table(table) => table.to_json(),
+        Subject::Matrix(matrix) => library::matrix_json(matrix),
+        Subject::Scenario(path, plan) => library::scenario_json(path, plan),
+        Subject::Finding(entry) => entry.to_json(),
     };
-    print_as(flags.format, text, || topics.iter().map(|topic| topic.to_json(registry)).collect::<Vec<Value>>().into())
-}
-
-/// The protocols in Python that `FILE.py`, `FILE.py:CLASS` or the path of a scenario stands for.
-fn classes_named(registry: &Registry, name: &str) -> Result<Vec<&'static Protocol>, CliError> {
-    let file = Path::new(name.rsplit_once(':').filter(|(file, _)| file.ends_with(".py")).map_or(name, |(file, _)| file));
-    if file.extension().is_some_and(|extension| extension == "py") {
-        let protocol = file.file_stem().unwrap_or_default().to_string_lossy().to_lowercase().replace('_', "-");
-        return Ok(vec![python::import(&protocol, Path::new(""), name)?]);
-    }
-    let is_scenario = file.extension().is_some_and(|extension| extension == "toml" || extension == "json") && file.is_file();
-    if is_scenario { python::all_classes(registry, &SourceTexts::read(file)?, file) } else { Ok(Vec::new()) }
-}
-
-/// The error for a name that does not exist, with suggestions.
-fn unknown_name(registry: &Registry, name: &str) -> CliError {
-    let suggestions = nearest(registry, name);
-    let suggestion_text =
-        if suggestions.is_empty() { String::new() } else { format!("; did you mean {}?", suggestions.join(", ")) };
-    CliError::Input(format!("{name:?} is unknown{suggestion_text}\n{} describe lists all names", program()))
+    let text = || subjects.iter().map(page).collect::<Vec<_>>().join("\n");
+    print_as(flags.format, text, || subjects.iter().map(document).collect())
 }
 
 /// Lists every name that can be described, grouped by kind.
@@ -92,6 +76,8 @@ fn overview(registry: &Registry) -> String {
         text.push_str(&format!("\n{heading}\n"));
         append_wrapped(&mut text, "  ", &names.join(" "));
     }
+    text.push_str("\nscenarios, tables, matrices and servers\n");
+    append_wrapped(&mut text, "  ", &format!("Each has its own list, such as: {} list scenarios", program()));
     text
 }
 

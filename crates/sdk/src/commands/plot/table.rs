@@ -7,7 +7,7 @@ use crate::loading::table_plan::load_plan;
 use crate::running::table::{default_figure, run_plan};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
-use quorate_lab::figures::{Chart, claims_figure, combined_digest, costs_figure};
+use quorate_lab::figures::{Chart, combined_digest, costs_figure, labelled_claims_figure};
 use std::path::Path;
 
 /// Runs a table and draws its claims or costs.
@@ -24,7 +24,7 @@ pub(super) fn draw_table(loader: &Loader, flags: &PlotFlags, path: &Path) -> Res
     let figure = match flags.kind {
         None => default_figure(&plan, &report, name_filter),
         Some(_) if report.comparison.is_some() => Err(format!("{} has only one kind of figure; remove --kind", report.name)),
-        Some(PlotKind::Claims) => claims_figure(&report, name_filter),
+        Some(PlotKind::Claims) => labelled_claims_figure(plan.label(&report), name_filter),
         Some(PlotKind::Costs) => costs_figure(&plan, &report, name_filter),
         Some(_) => Err("a table supports only --kind claims and --kind costs".to_string()),
     };

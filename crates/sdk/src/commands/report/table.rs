@@ -30,14 +30,14 @@ pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> R
     let counts = labels.map(|(verdict, label)| (report.count(verdict), label)).into_iter().filter(|(count, _)| *count > 0);
     let counts: Vec<String> = counts.map(|(count, label)| format!("{count} {label}")).collect();
     let summary = match &counts[..] {
-        [] => "No published values to compare with".to_string(),
+        [] => "No cell has a value to compare with".to_string(),
         counts => format!("Of the cells, {}", counts.join(", ")),
     };
     let mut above = format!(
         "<section id=\"verdicts\"><p>{}; {} runs.</p>\n{}</section>\n",
         escape_markup(&summary),
         report.runs,
-        report.to_html()
+        plan.label(&report).to_html()
     );
     // If the table fits growth exponents, the default figure already shows the costs.
     let costs = costs_figure(&plan, &report, "").ok().filter(|_| !report.has_growth());
