@@ -1,0 +1,1 @@
+../../servers/etcd/client.py
