@@ -460,6 +460,10 @@ impl Handler<'_, '_> {
             }
             Next::Ended(how) => {
                 let remedy = match self.life.awaited {
+                    Some(("init", _)) if self.ctx.restarts() > 0 => {
+                        " after a restart, before it answered init; it must also start while other nodes are unreachable, and from \
+                         what a crash has left of its files"
+                    }
                     Some(("init", _)) => {
                         " before it answered init; it starts in an empty folder, so it needs full paths to its files"
                     }

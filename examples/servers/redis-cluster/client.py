@@ -1,5 +1,6 @@
 """Answers the workload g-set from Redis Cluster. usage: client.py ADDRESS,ADDRESS,..."""
 
+import functools
 import sys
 
 import redis
@@ -12,11 +13,16 @@ from redis.retry import Retry
 REPLICAS = 1  # A write counts once this many replicas have it.
 KEYS = ["a", "b", "c"]  # Each belongs to another primary.
 
-nodes = [ClusterNode(address, 6379) for address in sys.argv[1].split(",")]
-cluster = redis.RedisCluster(startup_nodes=nodes, socket_timeout=0.3, socket_connect_timeout=0.3, retry=Retry(NoBackoff(), 1))
+
+@functools.cache
+def connect() -> redis.RedisCluster:
+    """This fails while no node is reachable, so it must not run when the client starts."""
+    nodes = [ClusterNode(address, 6379) for address in sys.argv[1].split(",")]
+    return redis.RedisCluster(startup_nodes=nodes, socket_timeout=0.3, socket_connect_timeout=0.3, retry=Retry(NoBackoff(), 1))
 
 
 def answer(request: Body) -> Body:
+    cluster = connect()
     if request["type"] == "read":
         return {"value": sorted(int(element) for key in KEYS for element in cluster.smembers(key))}
     key = KEYS[request["element"] % len(KEYS)]

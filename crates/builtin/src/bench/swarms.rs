@@ -57,10 +57,11 @@ fn measure_swarm(file: &'static str, seed_count: u64) -> Result<Swarm, String> {
     })
 }
 
-/// The geometric means, so that each swarm has the same weight.
+/// The geometric means, so that each swarm has the same weight. A single node may have no events, and is then left out of their mean.
 fn summarise(name: &str, swarms: &[&Swarm]) -> Value {
     let mean = |value: fn(&Swarm) -> f64| {
-        libm::exp(swarms.iter().map(|swarm| libm::log(value(swarm))).sum::<f64>() / swarms.len() as f64)
+        let logarithms: Vec<f64> = swarms.iter().map(|swarm| value(swarm)).filter(|value| *value > 0.0).map(libm::log).collect();
+        if logarithms.is_empty() { 0.0 } else { libm::exp(logarithms.iter().sum::<f64>() / logarithms.len() as f64) }
     };
     let slowest = swarms.iter().max_by(|one, other| one.seconds_per_seed.total_cmp(&other.seconds_per_seed));
     json!({
@@ -85,4 +86,15 @@ const COLUMNS: [Column<'_>; 6] = [
 pub(super) fn append_text(output: &mut String, report: &Value) {
     let families = report["families"].as_array().into_iter().flatten();
     append_table(output, &COLUMNS, &families.chain([&report["all"]]).cloned().collect::<Vec<_>>());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_swarm_without_events_does_not_erase_the_mean() {
+        let swarms = [0.0, 4.0, 9.0].map(|events_per_second| Swarm { name: "", family: "", seconds_per_seed: 1.0, events_per_second, digest: 0 });
+        assert_eq!(summarise("all", &swarms.each_ref())["events_per_second"], 6.0);
+    }
 }

@@ -177,7 +177,10 @@ pub(crate) fn commands_are_counted_awaited_and_shrunk() {
 
 pub(crate) fn common_mistakes_get_their_remedy() {
     let rewrite = "server = ['/bin/sh', '-c', 'echo >> $0; exec sleep 999', 'run.toml']";
+    let once = r#"[ -e started ] && exit 1; : > started; sync; read -r init; id=${init#*msg_id?:}; src=${init#*src?:}
+        echo "{\"src\":\"n0\",\"dest\":${src%%,*},\"body\":{\"type\":\"init_ok\",\"in_reply_to\":${id%%[!0-9]*}}}"; cat > /dev/null"#;
     let cases = [
+        ("faults = [{ at = '1s', for = '1s', crash = 0 }]", vec![IDLE, ("command", once)], "", 1, "status 1 after a restart"),
         ("", vec![], rewrite, 0, "name them in files, which gives each node a copy"),
         ("", vec![("server", "sleep 999 &")], "", 1, "it must stay in the foreground"),
         ("", vec![IDLE, ("setup", "echo cannot be run as root; exit 1")], "", 2, "write user = \"nobody\""),
