@@ -48,6 +48,7 @@ fn committed_cell(table: &str, row: &str, column: &str) -> Option<Cell> {
     Some(Cell { measured: line[index("measured")].parse().ok(), unit: Some(unit), ..Cell::default() })
 }
 
+/// Every answer must have its values in the committed results, but the list quotes only those of tables with published figures.
 fn list_item(file: &str, table: &Table) -> String {
     let name = &table.name;
     let (Some(question), Some(answer)) = (&table.question, &table.answer) else {
@@ -56,11 +57,12 @@ fn list_item(file: &str, table: &Table) -> String {
     let Some(answer) = answer.fill(|row, column| committed_cell(name, row, column)) else {
         panic!("results/tables/{name}.csv lacks a value that the answer needs; run scripts/tables");
     };
-    format!("- [`{name}`](../scenarios/{file}): *{}* {}\n", markdown(question), markdown(&answer))
+    let item = format!("- [`{name}`](../scenarios/{file}): *{}*", markdown(question));
+    if table.bases().contains(&Basis::Published) { format!("{item} {}\n", markdown(&answer)) } else { format!("{item}\n") }
 }
 
 #[test]
-fn the_manual_lists_every_table_with_its_basis_and_its_answer() {
+fn the_manual_lists_every_table_with_its_basis_and_its_question() {
     let mut groups: BTreeMap<(Basis, String), String> = BTreeMap::new();
     for file in common::tables() {
         let bytes = fs::read(scenario(&file)).unwrap();
