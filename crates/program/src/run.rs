@@ -244,6 +244,7 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         outcome: &outcome,
         calls: &calls,
         history: &history,
+        drained_history: Default::default(),
         is_up: &is_up,
         state,
         setup: job.setup,
@@ -257,7 +258,7 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
     metrics.extend(state.faults.metrics());
     // No model of histories has leases or watches.
     let has_history = job.keep >= ReportDetail::History && ![OWN, "lease", "watch"].contains(&options.workload);
-    let drained_history = (has_history && options.workload == "queue").then(|| run.history_with_drains());
+    let drained_history = (has_history && options.workload == "queue").then(|| run.history_with_drains().clone());
     let diagnosis = state.diagnosis.clone().unwrap_or_default();
     let own::Judgement { findings, convergence: probed, evidence } = own::judge(job, shared, &run, &facts)?;
     let convergence = if options.operations.probes.is_empty() { convergence } else { probed };

@@ -31,7 +31,7 @@ pub(crate) fn describe_operations(workload: &str, calls: &[(Request, Option<Resp
         if let (true, Some(Response::Body(body))) = (request.is_own, response) {
             return (describe_body(&request.body), Some(describe_body(&serde_json::from_str(body).unwrap_or_default())));
         }
-        (describe_request(request).unwrap_or(request_text), response.as_ref().and_then(describe_response).or(answer_text))
+        (describe_request(request).unwrap_or(request_text), response.as_ref().and_then(|response| describe_response(request, response)).or(answer_text))
     };
     history::describe_operations(&history_adapter(workload), calls).into_iter().zip(calls).map(describe).collect()
 }
@@ -59,9 +59,11 @@ fn describe_request(request: &Request) -> Option<String> {
 }
 
 /// An empty text stands for a reply without a value.
-fn describe_response(response: &Response) -> Option<String> {
+fn describe_response(request: &Request, response: &Response) -> Option<String> {
     let list = |field: &str| response.field(field).as_array().map(|items| format!("[{}]", list_briefly(items)));
     match (response, response.field("type").as_str()) {
+        (Response::Mismatch, _) if request.kind() == "acquire" => Some("error 22 (taken)".to_string()),
+        (_, Some("error")) if request.kind() == "release" => Some(format!("error {} (not held)", response.field("code"))),
         (Response::Absent | Response::Mismatch, _) => Some(format!("{response:?}")),
         (Response::Polled(messages), _) => {
             Some(format!("[{}]", list_briefly(messages.iter().map(|polled| format!("{polled:?}")))))

@@ -1,6 +1,6 @@
 //! Tests the workloads for queues, locks, leases and watches.
 
-use crate::common::{TestFolder, check};
+use crate::common::{TestFolder, assert_contains, check};
 use crate::{RunsLines, assert_says, folder};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -8,7 +8,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 pub(crate) const WORKLOADS: [&str; 5] = ["queue", "lock", "fenced-lock", "lease", "watch"];
 
-pub(crate) const TESTS: [(&str, fn()); 4] = [
+pub(crate) const TESTS: [(&str, fn()); 5] = [
+    ("coordination::refusals_of_locks_are_told", refusals_of_locks_are_told),
     ("coordination::right_services_hold_under_faults", right_services_hold_under_faults),
     ("coordination::mistakes_are_named", mistakes_are_named),
     ("coordination::a_queue_needs_a_drain_and_shrinks", a_queue_needs_a_drain_and_shrinks),
@@ -29,11 +30,17 @@ pub(crate) fn apply(state: &mut Value, body: &Value) -> Value {
             items.push(if is("invent") { json!("x") } else { body["element"].clone() });
             json!({})
         }
+        "dequeue" if is("fumble") && items.first() == Some(&json!(3)) => {
+            items.remove(0);
+            json!({ "type": "error", "code": 0 })
+        }
         "dequeue" => json!({ "element": (!items.is_empty()).then(|| items.remove(0)) }),
         "acquire" if is_taken && state[&key]["owner"] != body["owner"] => json!({ "type": "error", "code": 22 }),
         "acquire" => {
             let token = if is("same-token") {
                 1
+            } else if is("own-token") {
+                body["owner"].as_str().unwrap()[1..].parse::<u64>().unwrap() + 1
             } else if is("falling-token") {
                 1000 - next_number
             } else {
@@ -112,6 +119,7 @@ fn mistakes_are_named() {
         ("queue", "invent", "dequeued x at"),
         ("lock", "expire", "and had not released it when c"),
         ("fenced-lock", "same-token", "two clients must not get the same token"),
+        ("fenced-lock", "own-token", "it had released the lock in between"),
         ("fenced-lock", "falling-token", "a later token must be higher"),
         ("lease", "expire", "of key 0 for 200ms at"),
         ("watch", "rewind", "got 0 as revision 1"),
@@ -124,6 +132,13 @@ fn mistakes_are_named() {
     }
 }
 
+fn refusals_of_locks_are_told() {
+    let folder = scenario("fenced-lock", "expire");
+    check(&folder.line("trace x.toml --allow-programs --out run.html"), 0, &[]);
+    assert_contains(&folder.read("run.html"), &["error 22 (taken)", "error 22 (not held)"]);
+    assert_says(&folder.line("describe fenced-lock"), 0, &["fencing tokens"]);
+}
+
 fn a_queue_needs_a_drain_and_shrinks() {
     let folder = scenario("queue", "drop");
     let run = |flags: &str| folder.line(&format!("run x.toml --allow-programs --set faults=[] {flags}"));
@@ -134,6 +149,8 @@ fn a_queue_needs_a_drain_and_shrinks() {
     let found = report["checks"].as_array().unwrap().iter().find(|found| found["name"] == "total-queue");
     assert_eq!(found.unwrap()["status"], "nothing-seen");
     assert_says(&run("--set workload.clients=[{mix={reads=1},count=1,until=\"1s\"}]"), 0, &["for lack of cases: total-queue"]);
+    let fumbling = scenario("queue", "fumble").line("run x.toml --allow-programs --set faults=[]");
+    assert_says(&fumbling, 0, &["Tolerated 1 acknowledged element missing"]);
     let shrunk = folder.line("shrink x.toml --allow-programs --set faults=[] --runs 40 --out small.toml");
     assert_says(&shrunk, 0, &["enqueue 3", "dequeue until empty"]);
     let mended = "--set protocol.program.environment=[\"NODE_WORKLOAD=queue\"]";

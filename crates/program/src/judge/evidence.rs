@@ -28,6 +28,12 @@ impl Run<'_> {
         format!("at {} (operation {})", format_time(invoked), operation.0)
     }
 
+    /// Like [`Run::when`], but with the time of the answer, if there was one.
+    pub(super) fn when_answered(&self, operation: OpId) -> String {
+        let completed = self.outcome.operations[operation.index()].completed();
+        completed.map_or_else(|| self.when(operation), |at| format!("at {} (operation {})", format_time(at), operation.0))
+    }
+
     pub(super) fn blame(&self, evidence: String, operations: &[OpId]) -> Finding {
         let mut finding = Finding::violated(evidence);
         finding.operations = operations.to_vec();
@@ -57,7 +63,7 @@ impl Run<'_> {
                 format!(
                     "{} acknowledged {element} {}, but the final read of {} {} lacks it",
                     node(update),
-                    when(update),
+                    self.when_answered(OpId(update as u32)),
                     node(read),
                     when(read)
                 )

@@ -53,6 +53,9 @@ impl Run<'_> {
             let problem = match &self.state.lives[node.index()] {
                 _ if !is_among(node, &failed) => "got no final read; read from = \"all\"",
                 Some(life) if life.waits_for_server() => "had not got ready again, and so answered no final read",
+                _ if failed.iter().any(|read| self.outcome_of(read).to == node && self.outcome_of(read).completed().is_some()) => {
+                    "answered each final read with an error; a further read (count = 2) may find a new connection"
+                }
                 _ => "answered no final read",
             };
             format!("{} is up, but {problem}", self.options.node_names[node.index()])

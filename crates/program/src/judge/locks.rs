@@ -31,7 +31,20 @@ impl Run<'_> {
         self.blame(format!("{earlier}, and had not released it when {later}"), &[first, second])
     }
 
-    /// A resource that refuses all but the highest token is safe if tokens grow, and if no two clients share one.
+    /// Whether the client of two grants released the lock with success, after the first and before it asked for the second.
+    fn has_released_between(&self, first: &Operation, second: &Operation) -> bool {
+        // Operations are in the order of their invocations.
+        let later = self.history.operations.iter().skip_while(|other| Some(other.invoke) < first.response);
+        later.take_while(|other| other.invoke <= second.invoke).any(|other| {
+            let response = self.calls[other.id as usize].1.as_ref();
+            (other.key, self.outcome_of(other).client) == (first.key, self.outcome_of(first).client)
+                && response.is_some_and(|response| response.field("type") == "release_ok")
+                && other.response.is_some_and(|at| at <= second.invoke)
+        })
+    }
+
+    /// A resource that refuses all but the highest token is safe if tokens grow, and if no two clients share one. Only
+    /// a client that has not released its lock may get its token again.
     pub(super) fn judge_fencing(&self) -> Finding {
         let token = |grant: &Operation| if let Some(Answer::Number(token)) = grant.answer() { *token } else { 0 };
         let client = |grant: &Operation| self.outcome_of(grant).client;
@@ -47,6 +60,9 @@ impl Run<'_> {
             let first = *holders.entry((grant.key, token(grant))).or_insert(grant);
             if client(first) != client(grant) {
                 return violated(first, grant, "two clients must not get the same token");
+            }
+            if first.id != grant.id && self.has_released_between(first, grant) {
+                return violated(first, grant, "it had released the lock in between, so it must get a higher token");
             }
         }
         let (mut completed, mut highest) = (by_response.iter().peekable(), ChunkMap::<Value, &Operation>::new());

@@ -26,6 +26,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::judge::{Cases, CasesOfChecks, Finding, IntoFinding, Status};
 use quorate_harness::registry::{CheckInfo, MetricInfo, concat_arrays};
+use std::cell::OnceCell;
 
 const SUCCEEDS: CheckInfo = CheckInfo::new("succeeds", "each kind of request succeeds at least once");
 const ECHO: CheckInfo = CheckInfo::new("echo", "for echo: each reply repeats its request");
@@ -62,7 +63,8 @@ const SERVER_MESSAGES: MetricInfo = MetricInfo::count(
 const ALL_MESSAGES: MetricInfo =
     MetricInfo::count("per_op.all_messages", "The same with the messages of clients: Maelstrom's msgs-per-op of all");
 
-pub(crate) const METRICS: [MetricInfo; 9] = concat_arrays(METRICS_OF_MAELSTROM, crate::operator::METRICS);
+pub(crate) const METRICS: [MetricInfo; 11] = concat_arrays(METRICS_OF_MAELSTROM, FURTHER_METRICS);
+const FURTHER_METRICS: [MetricInfo; 5] = concat_arrays(crate::operator::METRICS, queue::METRICS);
 const METRICS_OF_MAELSTROM: [MetricInfo; 6] = concat_arrays([SERVER_MESSAGES, ALL_MESSAGES], stability::METRICS);
 
 /// After a restart, a server has at least this long to get ready, and twice the time of the start-up.
@@ -79,6 +81,8 @@ pub(crate) struct Run<'a> {
     pub(crate) outcome: &'a Outcome,
     pub(crate) calls: &'a [(Request, Option<Response>)],
     pub(crate) history: &'a History,
+    /// Starts empty; see [`Run::history_with_drains`].
+    pub(crate) drained_history: OnceCell<History>,
     /// Whether each node is up at the end, and can answer requests.
     pub(crate) is_up: &'a [bool],
     pub(crate) state: &'a State,
@@ -161,6 +165,7 @@ impl Run<'_> {
         per_operation
             .map(|(name, count)| (name, count as f64 / operations as f64))
             .chain(stability::metrics(self.history))
+            .chain(self.queue_metrics())
             .collect()
     }
 

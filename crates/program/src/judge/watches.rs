@@ -104,7 +104,7 @@ impl Run<'_> {
 
     fn describe_write(&self, revision: i64, write: OpId) -> String {
         let value = &self.calls[write.index()].0.body["value"];
-        format!("{} acknowledged {value} as revision {revision} {}", self.node_of(write), self.when(write))
+        format!("{} acknowledged {value} as revision {revision} {}", self.node_of(write), self.when_answered(write))
     }
 
     fn describe_event(&self, node: NodeId, event: &Event) -> String {

@@ -360,17 +360,24 @@ impl Disk {
             lost_count += page_count;
             paths.extend((page_count > 0).then_some(unwritten.path));
         }
+        let mut removed = ChunkSet::new();
         for Pending { undo: (_, change), .. } in self.names.split_off(surviving(self.names.len(), random)).into_iter().rev() {
             lost_count += 1;
             paths.extend(change.to.clone().or(change.from.clone()));
+            match &change.to {
+                None => removed.extend(change.from.clone()),
+                Some(created) => drop(removed.remove(created)),
+            }
             change.undo()?;
         }
         self.layout.erase_memory()?;
-        let names = paths.iter().map(|path| self.layout.shown(path).display().to_string());
-        let names = names.take(NAMED_FILES_MAX).collect::<Vec<_>>().join(", ");
-        let (plural, rest) =
-            (if lost_count == 1 { "" } else { "s" }, if paths.len() > NAMED_FILES_MAX { " and others" } else { "" });
-        Ok((lost_count > 0).then(|| format!("has lost {lost_count} unsynced change{plural} of {names}{rest}")))
+        let list = |paths: &ChunkSet<PathBuf>| {
+            let names = paths.iter().take(NAMED_FILES_MAX).map(|path| self.layout.shown(path).display().to_string());
+            names.collect::<Vec<_>>().join(", ") + if paths.len() > NAMED_FILES_MAX { " and others" } else { "" }
+        };
+        let plural = if lost_count == 1 { "" } else { "s" };
+        let removal = if removed.is_empty() { String::new() } else { format!("; this undoes the removal of {}", list(&removed)) };
+        Ok((lost_count > 0).then(|| format!("has lost {lost_count} unsynced change{plural} of {}{removal}", list(&paths))))
     }
 }
 

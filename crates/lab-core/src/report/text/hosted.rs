@@ -2,7 +2,7 @@
 
 use crate::escape::one_line;
 use crate::metrics::Unit;
-use crate::numbers::{format_number, format_value};
+use crate::numbers::{count_with_noun, format_number, format_value};
 use crate::plan::Plan;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::{LoadModel, Population};
@@ -58,7 +58,15 @@ pub(super) fn facts(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Vec<
         Some(format!("{} {result}", format_number(count)))
     });
     let commands = Some(("Commands", commands.collect::<Vec<_>>().join(", "))).filter(|(_, counts)| !counts.is_empty());
-    commands.into_iter().chain(shortfall).chain(messages).chain(latencies).collect()
+    let tolerated = [
+        ("queue.excused", "acknowledged element", "missing, which dequeues without an answer may have taken"),
+        ("queue.duplicates", "element", "dequeued again"),
+    ];
+    let tolerated = tolerated.into_iter().filter_map(|(metric, noun, rest)| {
+        Some(format!("{} {rest}", count_with_noun(value_of(metric).filter(|count| *count > 0.0)? as u64, noun)))
+    });
+    let tolerated = Some(("Tolerated", tolerated.collect::<Vec<_>>().join("; "))).filter(|(_, counts)| !counts.is_empty());
+    commands.into_iter().chain(tolerated).chain(shortfall).chain(messages).chain(latencies).collect()
 }
 
 /// Fewer requests could be half as many by chance.

@@ -72,7 +72,7 @@ pub const ROW: &[Key] = &[
 ];
 
 pub(super) const QUESTION: Key = key("question", types::TEXT, "The question that the table answers.");
-pub(super) const ANSWER: Key = key("answer", types::TEXT, "One-sentence answer to the question. {ROW | COLUMN} is replaced by that cell's value.");
+pub(super) const ANSWER: Key = key("answer", types::TEXT, "Short answer to the question. {ROW | COLUMN} is replaced by that cell's value.");
 pub(super) const QUICK: Key = key("quick", types::table("{ seeds = 5 }"), "Reduced settings that --quick uses.").table(&[
     key("seeds", types::INTEGER, "Maximum number of seeds per cell. Default: 20."),
     key("runs", types::INTEGER, "Maximum number of runs of each search, in rows with `search`."),

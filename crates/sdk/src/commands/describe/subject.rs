@@ -6,6 +6,8 @@ use crate::loading::tables::{self, TableFile};
 use crate::loading::{Loader, ScenarioInput, python};
 use crate::terminal::{CliError, SourceTexts, program};
 use quorate_engine::collections::ChunkMap;
+use quorate_harness::hosted::{WORKLOAD, is_hosted};
+use quorate_harness::options::FieldKind;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_lab::describe::{Topic, TopicIndex, nearest};
 use quorate_lab::plan::Plan;
@@ -50,6 +52,9 @@ impl<'a> Subjects<'a> {
             return Ok(vec![Subject::Scenario(path, Box::new(plan))]);
         }
         let mut subjects: Vec<Subject> = self.topics.find(name).into_iter().map(Subject::Topic).collect();
+        if is_workload(&self.loader.registry, name) && !subjects.iter().any(|one| matches!(one, Subject::Topic(Topic::Protocol(_)))) {
+            subjects.extend(self.topics.find("protocol.program.workload").into_iter().map(Subject::Topic));
+        }
         let table = self.tables.get(name).and_then(|path| TableFile::load(path.clone()).ok());
         subjects.extend(table.map(|table| Subject::Table(Box::new(table))));
         subjects.extend(BuiltInMatrix::ALL.iter().filter(|matrix| matrix.name == name).map(Subject::Matrix));
@@ -67,6 +72,14 @@ pub(super) fn unknown_name(registry: &Registry, name: &str) -> CliError {
         .extend(others.filter(|known| known.len().abs_diff(name.len()) <= 1 && strsim::damerau_levenshtein(name, known) == 1));
     let advice = if suggestions.is_empty() { String::new() } else { format!("; did you mean {}?", suggestions.join(", ")) };
     CliError::Input(format!("{name:?} is unknown{advice}\n{} describe lists all names", program()))
+}
+
+/// Whether programs have a workload with this name.
+fn is_workload(registry: &Registry, name: &str) -> bool {
+    let options = registry.protocols().filter(|protocol| is_hosted(protocol)).flat_map(|protocol| protocol.options);
+    options.filter(|option| option.name == WORKLOAD).any(|option| {
+        matches!(option.kind, FieldKind::Choice(choices) if choices.iter().any(|choice| choice.name == name))
+    })
 }
 
 fn is_scenario_file(path: &Path) -> bool {

@@ -23,9 +23,10 @@ pub(crate) const GROUPS: &[Group] = &[
             example("Show what a protocol in Python declares", "describe protocol.py --allow-programs"),
             built_in("Test whether a data type needs coordination", "describe or-set --laws --variant orset-no-tombstone"),
         ]),
-        page("new", "Start a scenario, a program or a protocol of your own", &[
+        page("new", "Start a scenario, a program, a protocol or a test of a server", &[
             built_in("Write a commented scenario", "new my-first --protocol gossip > my-first.toml"),
             example("Start a program to test", "new my-node --language python"),
+            example("Start a test of a real server", "new my-etcd --server etcd"),
             example("Start a protocol in Python", "new my-protocol --protocol-in python"),
             example("Start a protocol in Rust", "new my-protocol --crate"),
         ]).with_notes("More: docs/scenarios.md, docs/programs.md, docs/python.md and docs/protocols.md"),
@@ -92,7 +93,7 @@ pub(crate) const GROUPS: &[Group] = &[
         ]).with_notes("More: docs/histories.md").with_subcommands(HISTORY),
     ] },
     Group { heading: "Run experiments", pages: &[
-        page("sweep", "Run a grid of parameter values, and store every run", &[
+        page("sweep", "Run many seeds or parameter values, and store every run", &[
             built_in("Run two sizes with nine seeds each", "sweep gossip/push --vary nodes=10,20 --seeds 9 --out sweeps/push"),
             example("Vary a key over a range",
                 "sweep scenario.toml --vary 'network.loss=0..0.4 step 0.1' --seeds 100 --out sweeps/loss"),
