@@ -31,7 +31,10 @@ pub(crate) fn describe_operations(workload: &str, calls: &[(Request, Option<Resp
         if let (true, Some(Response::Body(body))) = (request.is_own, response) {
             return (describe_body(&request.body), Some(describe_body(&serde_json::from_str(body).unwrap_or_default())));
         }
-        (describe_request(request).unwrap_or(request_text), response.as_ref().and_then(|response| describe_response(request, response)).or(answer_text))
+        (
+            describe_request(request).unwrap_or(request_text),
+            response.as_ref().and_then(|response| describe_response(request, response)).or(answer_text),
+        )
     };
     history::describe_operations(&history_adapter(workload), calls).into_iter().zip(calls).map(describe).collect()
 }

@@ -94,7 +94,13 @@ mod tests {
 
     #[test]
     fn a_swarm_without_events_does_not_erase_the_mean() {
-        let swarms = [0.0, 4.0, 9.0].map(|events_per_second| Swarm { name: "", family: "", seconds_per_seed: 1.0, events_per_second, digest: 0 });
+        let swarms = [0.0, 4.0, 9.0].map(|events_per_second| Swarm {
+            name: "",
+            family: "",
+            seconds_per_seed: 1.0,
+            events_per_second,
+            digest: 0,
+        });
         assert_eq!(summarise("all", &swarms.each_ref())["events_per_second"], 6.0);
     }
 }

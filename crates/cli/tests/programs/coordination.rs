@@ -148,7 +148,7 @@ fn a_queue_needs_a_drain_and_shrinks() {
     let report = run("--set workload.clients=[] --format json").json();
     let found = report["checks"].as_array().unwrap().iter().find(|found| found["name"] == "total-queue");
     assert_eq!(found.unwrap()["status"], "nothing-seen");
-    assert_says(&run("--set workload.clients=[{mix={reads=1},count=1,until=\"1s\"}]"), 0, &["for lack of cases: total-queue"]);
+    assert_says(&run("--set workload.clients=[{mix={reads=1},count=1,think=\"50ms\"}]"), 0, &["for lack of cases: total-queue"]);
     let fumbling = scenario("queue", "fumble").line("run x.toml --allow-programs --set faults=[]");
     assert_says(&fumbling, 0, &["Tolerated 1 acknowledged element missing"]);
     let shrunk = folder.line("shrink x.toml --allow-programs --set faults=[] --runs 40 --out small.toml");

@@ -175,6 +175,12 @@ pub(crate) fn commands_are_counted_awaited_and_shrunk() {
     assert!(!small.stdout.contains("1 failed") && !small.stdout.contains("skipped"), "{}", small.stdout);
 }
 
+pub(crate) fn a_removal_that_a_crash_undoes_is_named() {
+    let scripts = [("setup", ": > journal"), ("server", "rm -f journal; exec sleep 999")];
+    let folder = scenario(8, "faults = [{ at = '1s', for = '1s', crash = 'all' }]", &scripts, "");
+    assert_contains(&logs(&folder, ""), &["1 unsynced change of journal; this undoes the removal of journal"]);
+}
+
 pub(crate) fn common_mistakes_get_their_remedy() {
     let rewrite = "server = ['/bin/sh', '-c', 'echo >> $0; exec sleep 999', 'run.toml']";
     let once = r#"[ -e started ] && exit 1; : > started; sync; read -r init; id=${init#*msg_id?:}; src=${init#*src?:}

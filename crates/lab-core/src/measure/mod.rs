@@ -71,8 +71,16 @@ impl Measure {
     /// Parses a measure for a scenario, and makes its runs measure what it needs.
     pub(crate) fn for_plan(text: &str, plan: &mut Plan) -> Result<Measure, ExpressionError> {
         let measure = Measure::in_plan(text, plan)?;
-        measure.metric().into_iter().for_each(|metric| plan.add_message_count(metric));
+        measure.add_to(plan);
         Ok(measure)
+    }
+
+    /// Makes the runs of a scenario measure what this needs.
+    pub(crate) fn add_to(&self, plan: &mut Plan) {
+        self.metric().into_iter().for_each(|metric| plan.add_message_count(metric));
+        for name in self.metric_names().into_iter().filter(|name| metrics::program_part(name).is_some()) {
+            plan.add_message_count(&MetricRef::metric(name, Unit::Count));
+        }
     }
 
     pub(crate) fn in_plan(text: &str, plan: &Plan) -> Result<Measure, ExpressionError> {

@@ -108,7 +108,7 @@ impl TableScenarios {
                         metrics.extend(cell.measure.metric_names());
                         metrics.extend(cell.measure.latency_scope().into_iter().flat_map(Unanswered::metrics_of));
                         metrics.insert(Overloaded::METRIC);
-                        cell.measure.metric().into_iter().for_each(|metric| plan.add_message_count(metric));
+                        cell.measure.add_to(plan);
                         planned.push(PlannedCell::Measured(Box::new(cell)));
                     }
                     // The same mistake usually occurs in every column of a row. Report it once.

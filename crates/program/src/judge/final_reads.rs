@@ -47,14 +47,16 @@ impl Run<'_> {
         let (answered, failed): (Vec<&Operation>, Vec<&Operation>) =
             self.history.operations.iter().filter(is_final).partition(|read| read.is_ok());
         let is_among = |node: NodeId, reads: &[&Operation]| reads.iter().any(|read| self.outcome_of(read).to == node);
+        let has_reply =
+            |read: &Operation| self.calls[read.id as usize].1.is_some() || self.outcome_of(read).completed().is_some();
         let contacts = self.setup.settings().contacts.clone().unwrap_or_else(|| NodeSet::range(0, self.setup.nodes));
         let unread = contacts.iter().filter(|node| self.is_up[node.index()] && !is_among(*node, &answered));
         let doubt = unread.max_by_key(|node| (is_among(*node, &failed), Reverse(*node))).map(|node| {
             let problem = match &self.state.lives[node.index()] {
                 _ if !is_among(node, &failed) => "got no final read; read from = \"all\"",
                 Some(life) if life.waits_for_server() => "had not got ready again, and so answered no final read",
-                _ if failed.iter().any(|read| self.outcome_of(read).to == node && self.outcome_of(read).completed().is_some()) => {
-                    "answered each final read with an error; a further read (count = 2) may find a new connection"
+                _ if failed.iter().any(|read| self.outcome_of(read).to == node && has_reply(read)) => {
+                    "answered no final read, except with an error; if a connection may be stale, read again, with count = 2"
                 }
                 _ => "answered no final read",
             };

@@ -12,7 +12,10 @@ use quorate_harness::judge::{Finding, IntoFinding};
 use quorate_harness::registry::MetricInfo;
 
 pub(super) const METRICS: [MetricInfo; 2] = [
-    MetricInfo::count("queue.excused", "For queue: acknowledged elements that are missing, but that unanswered dequeues may have taken"),
+    MetricInfo::count(
+        "queue.excused",
+        "For queue: acknowledged elements that are missing, but that unanswered dequeues may have taken",
+    ),
     MetricInfo::count("queue.duplicates", "For queue: dequeues of an element that had been dequeued before"),
 ];
 
@@ -80,7 +83,9 @@ impl Run<'_> {
         // Sweeps group failures by their first line.
         let totals = match (judgement.facts["lost"].as_u64(), history.operations.iter().filter(is_unknown).count()) {
             (Some(lost @ 2..), 0) => format!("\n{lost} elements are lost"),
-            (Some(lost @ 2..), unknown) => format!("\n{lost} elements are missing, and dequeues without an answer explain only {unknown}"),
+            (Some(lost @ 2..), unknown) => {
+                format!("\n{lost} elements are missing, and dequeues without an answer explain only {unknown}")
+            }
             _ => String::new(),
         };
         let drain = OpId(reads[0].id as u32);

@@ -52,7 +52,9 @@ impl<'a> Subjects<'a> {
             return Ok(vec![Subject::Scenario(path, Box::new(plan))]);
         }
         let mut subjects: Vec<Subject> = self.topics.find(name).into_iter().map(Subject::Topic).collect();
-        if is_workload(&self.loader.registry, name) && !subjects.iter().any(|one| matches!(one, Subject::Topic(Topic::Protocol(_)))) {
+        if is_workload(&self.loader.registry, name)
+            && !subjects.iter().any(|one| matches!(one, Subject::Topic(Topic::Protocol(_))))
+        {
             subjects.extend(self.topics.find("protocol.program.workload").into_iter().map(Subject::Topic));
         }
         let table = self.tables.get(name).and_then(|path| TableFile::load(path.clone()).ok());
@@ -76,10 +78,10 @@ pub(super) fn unknown_name(registry: &Registry, name: &str) -> CliError {
 
 /// Whether programs have a workload with this name.
 fn is_workload(registry: &Registry, name: &str) -> bool {
-    let options = registry.protocols().filter(|protocol| is_hosted(protocol)).flat_map(|protocol| protocol.options);
-    options.filter(|option| option.name == WORKLOAD).any(|option| {
-        matches!(option.kind, FieldKind::Choice(choices) if choices.iter().any(|choice| choice.name == name))
-    })
+    let options = registry.iter().filter(|protocol| is_hosted(protocol)).flat_map(|protocol| protocol.options);
+    options
+        .filter(|option| option.name == WORKLOAD)
+        .any(|option| matches!(option.kind, FieldKind::Choice(choices) if choices.iter().any(|choice| choice.name == name)))
 }
 
 fn is_scenario_file(path: &Path) -> bool {
