@@ -114,6 +114,7 @@ fn main() {
         operator::logs_are_selected_by_node_and_time,
         operator::the_report_says_why_a_server_ends_or_is_not_ready,
         operator::common_mistakes_get_their_remedy,
+        operator::the_folder_of_a_node_is_found_from_within_an_own_path,
         operator::a_removal_that_a_crash_undoes_is_named,
         operator::wrong_steps_are_refused,
         operator::what_is_missing_is_an_error_with_advice,

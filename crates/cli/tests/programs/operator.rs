@@ -181,6 +181,12 @@ pub(crate) fn a_removal_that_a_crash_undoes_is_named() {
     assert_contains(&logs(&folder, ""), &["1 unsynced change of journal; this undoes the removal of journal"]);
 }
 
+/// `mkdir -p` enters one folder after the other.
+pub(crate) fn the_folder_of_a_node_is_found_from_within_an_own_path() {
+    let server = "mkdir -p $(pwd -P)/data/db; [ -d data/db ] && exec sleep 999";
+    assert_says(&run(&scenario(1, "", &[("server", server)], "paths = ['/tmp']"), ""), 0, &["HELD"]);
+}
+
 pub(crate) fn common_mistakes_get_their_remedy() {
     let rewrite = "server = ['/bin/sh', '-c', 'echo >> $0; exec sleep 999', 'run.toml']";
     let once = r#"[ -e started ] && exit 1; : > started; sync; read -r init; id=${init#*msg_id?:}; src=${init#*src?:}

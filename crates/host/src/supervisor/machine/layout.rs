@@ -147,8 +147,8 @@ impl Layout {
     pub(in crate::supervisor) fn resolve(&self, start: &Path, path: &[u8], follows_last: bool) -> Option<PathBuf> {
         let parts = |path: &[u8]| path.rsplit(|byte| *byte == b'/').map(<[u8]>::to_vec).collect::<Vec<_>>();
         let mut current = self.to_virtual(start).unwrap_or_else(|| start.to_path_buf());
-        // Whether the way has left an own path, by a link or by "..".
-        let mut has_left = false;
+        // Whether the way has left an own path, by a link, by "..", or from its start into an entry that stays visible.
+        let mut has_left = start.starts_with(&self.root);
         // The parts are in reverse order, and without the slashes at the end.
         let size = path.iter().rposition(|byte| *byte != b'/').map_or(0, |last| last + 1);
         let (mut pending, mut link_count) = (parts(&path[..size]), 0);
