@@ -1,5 +1,5 @@
 //! Derive macros for protocols. A single declaration yields the wire encoding, the names used in reports and scenarios, and the
-//! help text.
+//! help text. The documentation of the package `quorate` has examples on its first page.
 //!
 //! Generated code refers to the crate `quorate`. A crate that does not depend on it can alias another crate that exports the same
 //! items: `extern crate quorate_harness as quorate;`.

@@ -72,6 +72,10 @@ pub enum Effect<A: Actor> {
 }
 
 /// A handler's interface to the simulator: provides its inputs and collects its effects.
+///
+/// The examples of the methods show handlers of an [`Actor`], and then what happens in a simulation of that actor. In them,
+/// `run` is the finished [`Run`](crate::simulate::Run), and `Message` and `Fact` are the protocol's own enums. Records, requests
+/// and responses are `u64`s. Units such as `MILLISECOND` are in [`crate::time`].
 pub struct Context<'a, A: Actor> {
     pub(crate) node: NodeId,
     pub(crate) run: &'a RunDescription,
@@ -116,6 +120,32 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// The protocol's parameters.
+    ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # use samples::Fact;
+    /// #[derive(Clone)]
+    /// struct Settings {
+    ///     timeout: Nanos,
+    /// }
+    ///
+    /// # impl Handlers for Node {
+    /// fn recover(&mut self, ctx: &mut Context<'_, Self>, _: &[u64]) {
+    ///     ctx.set_timer(SingleTimer, ctx.options().timeout);
+    /// }
+    ///
+    /// fn timer(&mut self, ctx: &mut Context<'_, Self>, _: SingleTimer) {
+    ///     ctx.fact(Fact::TimedOut);
+    /// }
+    /// # }
+    /// # fn main() {
+    ///
+    /// let settings = Settings { timeout: 150 * MILLISECOND };
+    /// # let run = Cluster::new(1).run(&settings);
+    /// // In a run with these settings:
+    /// assert_eq!(run.facts, [(Time(150 * MILLISECOND), NodeId(0), Fact::TimedOut)]);
+    /// # }
+    /// ```
     pub fn options(&self) -> &'a A::Options {
         self.options
     }
@@ -224,6 +254,31 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// Reads the node's monotonic clock, in ns. It drifts, but never jumps or goes backwards, even across restarts.
+    ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # #[derive(Clone, PartialEq, Eq, Hash, Default)]
+    /// struct Node {
+    ///     monotonic: u64,
+    ///     wall: i64,
+    /// }
+    ///
+    /// # impl Handlers for Node {
+    /// fn request(&mut self, ctx: &mut Context<'_, Self>, _: OpId, _: u64) {
+    ///     self.monotonic = ctx.monotonic_clock();
+    ///     self.wall = ctx.wall_clock();
+    /// }
+    /// # }
+    /// # fn main() {
+    ///
+    /// // At 50 ms, a fault sets the node's clock back by one second. At 100 ms, a request arrives.
+    /// # let jump = Fault::ClockJump(NodeSet::one(NodeId(0)), -1_000_000_000);
+    /// # let run = Cluster::new(1).fault(50, jump).request(100, NodeId(0), 0).run(&());
+    /// let node = run.replicas[0].as_ref().unwrap();
+    /// assert_eq!(node.monotonic, 100_000_000);
+    /// assert_eq!(node.wall, -900_000_000);
+    /// # }
+    /// ```
     pub fn monotonic_clock(&mut self) -> u64 {
         *self.clock_reads += 1;
         self.clock.unwrap_or(&Clock::TRUE).elapsed(self.now)
@@ -262,6 +317,28 @@ impl<'a, A: Actor> Context<'a, A> {
     /// Returns a uniform random number below `bound`. Exploration tries every answer. See [`Context::draw`] and
     /// [`Context::chance`] for other distributions.
     ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # impl Handlers for Node {
+    /// fn request(&mut self, ctx: &mut Context<'_, Self>, operation: OpId, _: u64) {
+    ///     let roll = 1 + ctx.choose(6);
+    ///     ctx.reply(operation, roll);
+    /// }
+    /// # }
+    /// # fn main() {
+    ///
+    /// // `rolls(seed)` returns the responses to 100 requests. The same seed gives the same numbers.
+    /// # let rolls = |seed| -> Vec<u64> {
+    /// #     let mut cluster = (0..100).fold(Cluster::new(1), |cluster, at_ms| cluster.request(at_ms, NodeId(0), 0));
+    /// #     cluster.setup.seed = seed;
+    /// #     cluster.run(&()).answers.iter().map(|(_, roll)| roll.unwrap()).collect()
+    /// # };
+    /// assert!(rolls(1).iter().all(|roll| (1..=6).contains(roll)));
+    /// assert_eq!(rolls(1), rolls(1));
+    /// assert_ne!(rolls(1), rolls(2));
+    /// # }
+    /// ```
+    ///
     /// # Panics
     /// If `bound` is 0.
     #[inline]
@@ -271,6 +348,32 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// Sends a message to one replica. A node's messages to itself are free, immediate and never lost. If the recipient is not a
     /// neighbour, other replicas relay the message, and each hop counts as a message. Without a path, the message is lost.
+    ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # use samples::{Fact, Message};
+    /// # impl Handlers for Node {
+    /// fn recover(&mut self, ctx: &mut Context<'_, Self>, _: &[u64]) {
+    ///     ctx.send(NodeId(0), Message::Ping);
+    /// }
+    ///
+    /// fn message(&mut self, ctx: &mut Context<'_, Self>, from: NodeId, message: Message) {
+    ///     match message {
+    ///         Message::Ping => ctx.send(from, Message::Pong),
+    ///         Message::Pong => ctx.fact(Fact::Answered { by: from }),
+    /// #       _ => unreachable!(),
+    ///     }
+    /// }
+    /// # }
+    /// # fn main() {
+    ///
+    /// // With two nodes and a latency of 10 ms, only the round trip of node 1 takes time and counts as messages.
+    /// # let run = Cluster::new(2).run(&());
+    /// assert_eq!(run.facts[0], (Time::ZERO, NodeId(0), Fact::Answered { by: NodeId(0) }));
+    /// assert_eq!(run.facts[1], (Time(20 * MILLISECOND), NodeId(1), Fact::Answered { by: NodeId(0) }));
+    /// assert_eq!(run.outcome.ledger.between_replicas().sent, 2);
+    /// # }
+    /// ```
     #[inline]
     pub fn send(&mut self, to: NodeId, message: A::Message) {
         self.push(Effect::Send(to, message));
@@ -284,11 +387,57 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// Sends a message to every other replica. It is routed like a [`Context::multicast`].
+    ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # use samples::Message;
+    /// # #[derive(Clone, PartialEq, Eq, Hash, Default)]
+    /// struct Node {
+    ///     received_count: u32,
+    /// }
+    ///
+    /// # impl Handlers for Node {
+    /// fn request(&mut self, ctx: &mut Context<'_, Self>, _: OpId, value: u64) {
+    ///     ctx.broadcast(Message::Update(value));
+    /// }
+    ///
+    /// fn message(&mut self, _: &mut Context<'_, Self>, _: NodeId, _: Message) {
+    ///     self.received_count += 1;
+    /// }
+    /// # }
+    /// # fn main() {
+    ///
+    /// // Node 0 of four gets a request. It does not receive its own broadcast.
+    /// # let run = Cluster::new(4).request(1, NodeId(0), 7).run(&());
+    /// let counts: Vec<u32> = run.replicas.iter().flatten().map(|node| node.received_count).collect();
+    /// assert_eq!(counts, [0, 1, 1, 1]);
+    /// # }
+    /// ```
     pub fn broadcast(&mut self, message: A::Message) {
         self.push(Effect::Broadcast(message));
     }
 
     /// Arms `timer` to fire `delay` ns from now on the monotonic clock. If it is armed, its deadline moves.
+    ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # use samples::Fact;
+    /// # impl Handlers for Node {
+    /// fn request(&mut self, ctx: &mut Context<'_, Self>, _: OpId, _: u64) {
+    ///     ctx.set_timer(SingleTimer, 100 * MILLISECOND);
+    /// }
+    ///
+    /// fn timer(&mut self, ctx: &mut Context<'_, Self>, _: SingleTimer) {
+    ///     ctx.fact(Fact::TimedOut);
+    /// }
+    /// # }
+    /// # fn main() {
+    ///
+    /// // Requests arrive at 10 ms and at 60 ms. The timer fires once, 100 ms after the second.
+    /// # let run = Cluster::new(1).request(10, NodeId(0), 0).request(60, NodeId(0), 0).run(&());
+    /// assert_eq!(run.facts, [(Time(160 * MILLISECOND), NodeId(0), Fact::TimedOut)]);
+    /// # }
+    /// ```
     #[inline]
     pub fn set_timer(&mut self, timer: A::Timer, delay: Nanos) {
         self.push(Effect::SetTimer(timer, delay, delay));
@@ -315,11 +464,61 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// Forces all appended records to disk, like `fsync`. [`Actor::synced`] is called on completion.
+    ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # #[derive(Clone, PartialEq, Eq, Hash, Default)]
+    /// struct Node {
+    ///     recovered: Vec<u64>,
+    /// }
+    ///
+    /// # impl Handlers for Node {
+    /// fn request(&mut self, ctx: &mut Context<'_, Self>, _: OpId, value: u64) {
+    ///     ctx.append(value);
+    ///     ctx.sync();
+    /// }
+    ///
+    /// fn recover(&mut self, _: &mut Context<'_, Self>, records: &[u64]) {
+    ///     self.recovered = records.to_vec();
+    /// }
+    /// # }
+    /// # fn main() {
+    ///
+    /// // A forced write takes 2 ms. The value 7 arrives at 10 ms, and 8 at 20 ms. The node crashes at 21 ms, and restarts.
+    /// # let cluster = Cluster::new(1).request(10, NodeId(0), 7).request(20, NodeId(0), 8);
+    /// # let run = cluster.crash(21, NodeId(0)).restart(30, NodeId(0)).run(&());
+    /// assert_eq!(run.replicas[0].as_ref().unwrap().recovered, [7]);
+    /// # }
+    /// ```
     pub fn sync(&mut self) {
         self.push(Effect::Sync);
     }
 
     /// Responds to an operation. The response causally depends on both this handler and the operation's request.
+    ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # impl Handlers for Node {
+    /// fn request(&mut self, ctx: &mut Context<'_, Self>, operation: OpId, value: u64) {
+    ///     let leader = NodeId(0);
+    ///     if ctx.node() != leader {
+    ///         return ctx.redirect(operation, leader);
+    ///     }
+    ///     match value.checked_mul(2) {
+    ///         Some(double) => ctx.reply(operation, double),
+    ///         None => ctx.refuse(operation),
+    ///     }
+    /// }
+    /// # }
+    /// # fn main() {
+    ///
+    /// // One client sends 21 to node 1, and another sends `u64::MAX` to node 0.
+    /// # let run = Cluster::new(2).request(1, NodeId(1), 21).request(2, NodeId(0), u64::MAX).run(&());
+    /// assert_eq!(run.answers, [(21, Some(42)), (u64::MAX, None)]);
+    /// assert_eq!(run.outcome.operations[0].redirects, 1);
+    /// assert_eq!(run.outcome.operations[1].status, OperationStatus::Refused);
+    /// # }
+    /// ```
     pub fn reply(&mut self, operation: OpId, response: A::Response) {
         self.push(Effect::Reply(operation, response));
     }
@@ -342,6 +541,41 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// Reports a digest (hash) of this replica's state to the convergence check; no message is sent. Call this whenever the
     /// replicated state changes. Replicas agree if their latest digests are equal.
+    ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # use samples::Message;
+    /// # use quorate_engine::Wire;
+    /// # #[derive(Clone, PartialEq, Eq, Hash, Default)]
+    /// struct Node {
+    ///     largest: u64,
+    /// }
+    ///
+    /// impl Node {
+    ///     fn merge(&mut self, ctx: &mut Context<'_, Self>, value: u64) {
+    ///         self.largest = self.largest.max(value);
+    ///         ctx.report_digest(self.largest.wire_digest());
+    ///     }
+    /// }
+    ///
+    /// # impl Handlers for Node {
+    /// fn request(&mut self, ctx: &mut Context<'_, Self>, _: OpId, value: u64) {
+    ///     self.merge(ctx, value);
+    ///     ctx.broadcast(Message::Update(value));
+    /// }
+    ///
+    /// fn message(&mut self, ctx: &mut Context<'_, Self>, _: NodeId, message: Message) {
+    ///     let Message::Update(value) = message else { return };
+    ///     self.merge(ctx, value);
+    /// }
+    /// # }
+    /// # fn main() {
+    ///
+    /// // One of three nodes gets a request at 100 ms. The latency is 10 ms.
+    /// # let run = Cluster::new(3).request(100, NodeId(0), 7).run(&());
+    /// assert_eq!(run.outcome.convergence.since, Some(Time(110 * MILLISECOND)));
+    /// # }
+    /// ```
     #[inline]
     pub fn report_digest(&mut self, digest: u64) {
         self.push(Effect::Publish(digest));
@@ -379,6 +613,44 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// Announces an event of the protocol, such as "elected in term 4"; no message is sent. The [monitor](Actor::Monitor) checks
     /// the fact at once, faults can be triggered by it, and reports and traces show it.
+    ///
+    /// ```
+    /// # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/doctests/node.rs"));
+    /// # use samples::Fact;
+    /// # use quorate_engine::{Monitor, PropertyViolation};
+    /// # type NodeMonitor = Leaders;
+    /// # impl Handlers for Node {
+    /// fn request(&mut self, ctx: &mut Context<'_, Self>, _: OpId, _: u64) {
+    ///     // The bug: a node makes itself the leader without asking for votes.
+    ///     ctx.fact(Fact::Elected { term: 1 });
+    /// }
+    /// # }
+    ///
+    /// #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+    /// struct Leaders {
+    ///     terms: Vec<u64>,
+    /// }
+    ///
+    /// impl Monitor<Node> for Leaders {
+    ///     const PROPERTIES: &'static [&'static str] = &["one-leader"];
+    ///
+    ///     fn fact(&mut self, _: &Settings, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
+    ///         let Fact::Elected { term } = *fact else { return Ok(()) };
+    ///         if self.terms.contains(&term) {
+    ///             let evidence = format!("{node} is the second leader of term {term}");
+    ///             return Err(PropertyViolation { property: "one-leader", evidence });
+    ///         }
+    ///         self.terms.push(term);
+    ///         Ok(())
+    ///     }
+    /// }
+    /// # fn main() {
+    ///
+    /// // `Leaders` is the actor's monitor. Node 0 gets a request, and then node 1.
+    /// # let run = Cluster::new(2).request(1, NodeId(0), 0).request(2, NodeId(1), 0).run(&());
+    /// assert_eq!(run.outcome.violations[0].broken.evidence, "n1 is the second leader of term 1");
+    /// # }
+    /// ```
     pub fn fact(&mut self, fact: A::Fact) {
         self.push(Effect::Fact(fact));
     }

@@ -112,6 +112,16 @@ impl Finding {
     }
 
     /// Makes a violation unpromised if the run broke an assumption of the protocol. It then fails only a run that expects the check.
+    ///
+    /// ```
+    /// # use quorate_engine::finding::{Finding, Status};
+    /// let judge = |has_lost_disk: bool| {
+    ///     Finding::violated("an acknowledged write is missing").unless(has_lost_disk.then_some("a disk was wiped"))
+    /// };
+    /// assert_eq!(judge(false).status, Status::Violated);
+    /// assert_eq!(judge(true).status, Status::Unpromised);
+    /// assert_eq!(judge(true).reason, "a disk was wiped");
+    /// ```
     #[must_use]
     pub fn unless(self, broken_assumption: Option<impl ToString>) -> Finding {
         match broken_assumption {
@@ -133,6 +143,17 @@ impl Finding {
     }
 
     /// If this check held, the result of a further test of the same property.
+    ///
+    /// ```
+    /// # use quorate_engine::finding::Finding;
+    /// let judge = |has_conflict: bool| {
+    ///     let agreement = if has_conflict { Finding::violated("two values are decided") } else { Finding::default() };
+    ///     agreement.or_else(|| Finding::stalled("n2 has not decided"))
+    /// };
+    /// // The first failure is the result.
+    /// assert_eq!(judge(true).evidence, "two values are decided");
+    /// assert_eq!(judge(false).evidence, "n2 has not decided");
+    /// ```
     #[must_use]
     pub fn or_else(self, further_test: impl FnOnce() -> Finding) -> Finding {
         if self.status == Status::Held { further_test() } else { self }

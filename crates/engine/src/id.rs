@@ -78,6 +78,14 @@ impl fmt::Display for UpdateId {
 }
 
 /// A set of nodes, stored as sorted, disjoint, non-empty half-open ranges. A million consecutive nodes need only one range.
+///
+/// ```
+/// # use quorate_engine::{NodeId, NodeSet};
+/// let followers = NodeSet::range(0, 5).without(&NodeSet::one(NodeId(2)));
+/// assert_eq!(followers.len(), 4);
+/// assert_eq!(followers.ranges(), [(0, 2), (3, 5)]);
+/// assert_eq!(followers.nth(2), Some(NodeId(3)));
+/// ```
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct NodeSet {
     ranges: Vec<(u32, u32)>,

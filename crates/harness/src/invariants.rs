@@ -103,6 +103,17 @@ impl<K: Ord, V: PartialEq + Debug> Unique<K, V> {
 
     /// Judges the value that `node` states, and notes it.
     ///
+    /// ```
+    /// # use quorate_engine::{NodeId, Time};
+    /// # use quorate_harness::invariants::Unique;
+    /// let mut decided = Unique::default();
+    /// let slot = 3;
+    /// assert_eq!(decided.check(slot, 'a', NodeId(0), Time(1_000_000), "slot 3"), Ok(()));
+    /// assert_eq!(decided.check(slot, 'a', NodeId(1), Time(2_000_000), "slot 3"), Ok(()));
+    /// let conflict = decided.check(slot, 'b', NodeId(2), Time(3_000_000), "slot 3");
+    /// assert_eq!(conflict.unwrap_err(), "slot 3 is 'b', and n0 gave 'a' at 1ms");
+    /// ```
+    ///
     /// # Errors
     /// If any node has stated another one.
     pub fn check(&mut self, key: K, value: V, node: NodeId, at: Time, what: impl Display) -> Result<(), String> {
@@ -126,6 +137,19 @@ shape! {
 
 impl<K: Ord> Support<K> {
     /// Notes that a node has said it.
+    ///
+    /// ```
+    /// # use quorate_engine::NodeId;
+    /// # use quorate_harness::invariants::Support;
+    /// let mut votes = Support::default();
+    /// let term = 4;
+    /// votes.add(term, NodeId(1));
+    /// // A duplicated vote counts once.
+    /// votes.add(term, NodeId(1));
+    /// assert_eq!(votes.check(&term, 2, "a vote").unwrap_err(), "only 1 of the 2 nodes that it needs have given a vote");
+    /// votes.add(term, NodeId(2));
+    /// assert_eq!(votes.check(&term, 2, "a vote"), Ok(()));
+    /// ```
     pub fn add(&mut self, key: K, node: NodeId) {
         let nodes = self.0.entry(key).or_default();
         if let Err(position) = nodes.binary_search(&node) {
@@ -156,6 +180,16 @@ shape! {
 
 impl<K: Ord> Age<K> {
     /// Notes that it has happened.
+    ///
+    /// ```
+    /// # use quorate_engine::time::{MILLISECOND, Time};
+    /// # use quorate_harness::invariants::Age;
+    /// let mut renewals = Age::default();
+    /// renewals.renew("lease", Time(100 * MILLISECOND));
+    /// let check_read = |now| renewals.check_at_most(&"lease", now, 50 * MILLISECOND, "the renewal");
+    /// assert_eq!(check_read(Time(150 * MILLISECOND)), Ok(()));
+    /// assert_eq!(check_read(Time(170 * MILLISECOND)).unwrap_err(), "the renewal was 70ms ago, and the limit is 50ms");
+    /// ```
     pub fn renew(&mut self, key: K, at: Time) {
         let last = self.0.entry(key).or_insert(at);
         *last = at.max(*last);

@@ -86,6 +86,18 @@ impl Journal {
 }
 
 /// A FIFO queue of actions that are deferred until the records appended before them are durable.
+///
+/// ```
+/// # use quorate_harness::journal::{Journal, SyncQueue};
+/// let journal = Journal::recovered(1);
+/// let mut waiting = SyncQueue::default();
+/// waiting.push_after(1, "acknowledge entry 1");
+/// waiting.push_after(2, "acknowledge entry 2");
+///
+/// // Only the recovered record is on disk.
+/// assert_eq!(waiting.pop_durable(&journal), Some("acknowledge entry 1"));
+/// assert_eq!(waiting.pop_durable(&journal), None);
+/// ```
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct SyncQueue<T> {
     /// Entries are (number of the awaited record, action). Invariant: record numbers never decrease.

@@ -48,6 +48,14 @@ pub const fn join_metrics<const COUNT: usize>(lists: &[&[MetricInfo]]) -> [Metri
 }
 
 /// The mean of numbers or flags, or `None` without any.
+///
+/// ```
+/// # use quorate_harness::measurements::mean_of;
+/// assert_eq!(mean_of([1_u32, 2, 6]), Some(3.0));
+/// // The mean of flags is the share that is set.
+/// assert_eq!(mean_of([true, false, false, false]), Some(0.25));
+/// assert_eq!(mean_of(Vec::<u32>::new()), None);
+/// ```
 pub fn mean_of(values: impl IntoIterator<Item = impl Observable>) -> Option<f64> {
     mean(values.into_iter().map(Observable::to_f64))
 }
@@ -67,6 +75,13 @@ pub fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
 }
 
 /// The nearest-rank percentile, or `None` if there are no durations. `percent` must be in `1..=100`.
+///
+/// ```
+/// # use quorate_harness::measurements::percentile;
+/// // The result is always one of the durations, never a value between two.
+/// assert_eq!(percentile(&[40, 10, 30, 20], 50), Some(20));
+/// assert_eq!(percentile(&[40, 10, 30, 20], 99), Some(40));
+/// ```
 pub fn percentile(durations: &[Nanos], percent: usize) -> Option<Nanos> {
     let mut sorted = durations.to_vec();
     sorted.sort_unstable();

@@ -59,6 +59,13 @@ pub fn is_resend_due(ticks: u64, gap_ticks_max: u64) -> bool {
 }
 
 /// The wait between the copies of one message, which doubles up to `DOUBLINGS_MAX` times.
+///
+/// ```
+/// # use quorate_harness::retransmission::Backoff;
+/// let mut backoff = Backoff::<2>::default();
+/// let waits: Vec<u64> = (0..5).map(|_| backoff.next_wait(100)).collect();
+/// assert_eq!(waits, [100, 200, 400, 400, 400]);
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Backoff<const DOUBLINGS_MAX: u32 = 3> {
     doublings: u32,

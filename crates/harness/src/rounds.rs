@@ -5,6 +5,12 @@ use quorate_engine::{Actor, Context, NodeId};
 use std::collections::BTreeMap;
 
 /// The number of nodes in the smallest majority.
+///
+/// ```
+/// # use quorate_harness::rounds::majority;
+/// // Half of the nodes are not a majority, so four nodes tolerate no more crashes than three.
+/// assert_eq!([3, 4, 5].map(majority), [2, 3, 3]);
+/// ```
 pub const fn majority(nodes: u32) -> u32 {
     nodes / 2 + 1
 }

@@ -10,6 +10,15 @@ pub type PromiseResult = Result<(), String>;
 
 /// Fails with `record` as the missing part, unless it `is_durable`. Pass `format_args!`, which costs nothing if the check holds.
 ///
+/// ```
+/// # use quorate_engine::actions::require_durable;
+/// let durable_index = 5;
+/// let check_ack = |index: u64| require_durable(index <= durable_index, format_args!("the entry at index {index}"));
+/// assert_eq!(check_ack(5), Ok(()));
+/// // The error completes the sentence "n1 sends MESSAGE to n2, but its disk lacks …".
+/// assert_eq!(check_ack(6).unwrap_err(), "the entry at index 6");
+/// ```
+///
 /// # Errors
 /// If `is_durable` is false.
 #[inline]

@@ -125,7 +125,7 @@ pub(crate) type VisitShared<P, T> = for<'x> fn(&mut P, &mut dyn FieldVisitor, Is
 pub(crate) type IsStatic<'x, T> = PhantomData<&'static &'x T>;
 
 /// Lets the derives write one [`Wire::wire_copy`] for all types: unless `T` is `Clone`, `Copier(value).copy()` falls back to the
-/// method of [`NoCopier`].
+/// method of `NoCopier`.
 pub struct Copier<'a, T: ?Sized>(pub &'a T);
 
 impl<T: Clone> Copier<'_, T> {

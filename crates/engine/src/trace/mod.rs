@@ -1,6 +1,6 @@
 //! Traces: the events of a run with their causes, for diagrams and other tools.
 //!
-//! [`recorder`] stores the events during the run, and [`causes`] links each event to its cause.
+//! `recorder` stores the events during the run, and `causes` links each event to its cause.
 
 mod added_causes;
 mod causes;
@@ -48,6 +48,21 @@ impl Default for TraceSelection {
 pub const EVENTS_MAX: usize = 200_000;
 
 /// The part of an actor's state that traces show.
+///
+/// ```
+/// # use quorate_engine::StateSummary;
+/// # struct Node { is_leader: bool, term: u64 }
+/// # impl Node {
+/// fn summary(&self) -> StateSummary {
+///     let role = if self.is_leader { "leader" } else { "follower" };
+///     StateSummary::new(role, [("term", self.term)]).highlighted_if(self.is_leader)
+/// }
+/// # }
+///
+/// let summary = Node { is_leader: true, term: 4 }.summary();
+/// assert_eq!((summary.role, summary.is_highlighted), ("leader", true));
+/// assert_eq!(summary.values, [("term", 4), StateSummary::NO_VALUE, StateSummary::NO_VALUE]);
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct StateSummary {
     /// The actor's role, such as `leader` or `in doubt`; may be empty.

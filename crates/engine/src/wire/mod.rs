@@ -32,6 +32,13 @@ pub trait Wire {
     fn encode(&self, sink: &mut impl Sink);
 
     /// The length of the encoding in bytes.
+    ///
+    /// ```
+    /// # use quorate_engine::Wire;
+    /// assert_eq!((4_u32, 7_u64).wire_len(), 4 + 8);
+    /// // An option begins with a tag byte.
+    /// assert_eq!((None::<u64>.wire_len(), Some(7_u64).wire_len()), (1, 1 + 8));
+    /// ```
     fn wire_len(&self) -> u64 {
         let mut length = ByteCounter(0);
         self.encode(&mut length);
@@ -39,6 +46,14 @@ pub trait Wire {
     }
 
     /// A 64-bit digest of the encoding, the same on every platform. It detects accidental differences; it is not cryptographic.
+    ///
+    /// ```
+    /// # use quorate_engine::Wire;
+    /// # use std::collections::BTreeSet;
+    /// // Replicas that have added the same elements in different orders have equal sets, but different lists.
+    /// assert_eq!(BTreeSet::from([1_u64, 2]).wire_digest(), BTreeSet::from([2_u64, 1]).wire_digest());
+    /// assert_ne!(vec![1_u64, 2].wire_digest(), vec![2_u64, 1].wire_digest());
+    /// ```
     fn wire_digest(&self) -> u64 {
         digest_and_value_count(self).0
     }
