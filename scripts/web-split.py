@@ -37,6 +37,10 @@ RARE_FUNCTIONS = [
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",
 ]
+# The parser asks a protocol about its options by calling its `replay`; see crates/harness/src/extension.rs. That call returns before
+# it reaches the functions that really replay.
+INQUIRY_FUNCTIONS = r"quorate_harness\d+run\d+replay"
+REPLAYING_FUNCTIONS = [r"quorate_harness\d+run\d+prepare", r"quorate_engine\d+erased.*ErasedJob(3new|6replay)"]
 # Symbols that the same protocols use get a part of their own if that saves this many bytes of copies. Small parts compress
 # badly and cost a request each.
 SAVED_BYTES_MIN = 120_000
@@ -54,7 +58,7 @@ def reachable(module, roots, excluded):
 
 
 def read_registry(module):
-    """Returns the functions that run and trace each protocol, by its name, and all functions in the fields of the registry."""
+    """Returns two tables by the name of a protocol: the functions that run and trace it, and all functions in its entry."""
 
     def slice_at(address):
         return struct.unpack("<II", module.content(module.span_at(address, 8)))
@@ -68,35 +72,40 @@ def read_registry(module):
     family_addresses = struct.unpack(f"<{family_count}I", module.content(module.span_at(first_family, 4 * family_count)))
     lists = [slice_at(family + protocols) for family in family_addresses]
     entries = [first + index * entry_bytes for first, count in lists for index in range(count)]
-    entry_points = {
-        module.content(module.span_at(*slice_at(entry + name))).decode(): functions_at(entry + run, 4) | functions_at(entry + trace, 4)
-        for entry in entries
-    }
+    named = {module.content(module.span_at(*slice_at(entry + name))).decode(): entry for entry in entries}
+    entry_points = {protocol: functions_at(entry + run, 4) | functions_at(entry + trace, 4) for protocol, entry in named.items()}
     assert all(len(functions) == 2 for functions in entry_points.values()), "the registry does not have the expected layout"
-    return entry_points, set().union(*(functions_at(entry, entry_bytes) for entry in entries))
+    return entry_points, {protocol: functions_at(entry, entry_bytes) for protocol, entry in named.items()}
 
 
-def rare_functions(module: Module) -> set[Span]:
-    found = [{span for name, span in module.spans.items() if span and re.search(pattern, name)} for pattern in RARE_FUNCTIONS]
-    assert all(found), "one of RARE_FUNCTIONS is not in the module"
+def functions_named(module: Module, patterns: list[str]) -> set[Span]:
+    found = [{span for name, span in module.spans.items() if span and re.search(pattern, name)} for pattern in patterns]
+    assert all(found), f"one of {patterns} is not in the module"
     return {span for spans in found for span in spans if span.section == CODE_SECTION}
 
 
 def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[str]]]:
     """Returns the functions and data of each part, and the parts of each protocol."""
-    entry_points, registered = read_registry(module)
-    # The page runs and traces a protocol only once it has its parts. It never calls the registry's other functions: the
-    # exhaustive search, the stepwise replay and the tests of laws.
-    rare = rare_functions(module)
+    entry_points, functions_of = read_registry(module)
+    registered = set().union(*functions_of.values())
+    # The page runs and traces a protocol only once it has its parts. It never runs the exhaustive search, the stepwise replay or
+    # the tests of laws.
+    rare = functions_named(module, RARE_FUNCTIONS)
     in_core = reachable(module, filter(None, map(module.spans.get, module.exported_names())), excluded=registered | rare)
-    needs = {protocol: reachable(module, functions, excluded=in_core) for protocol, functions in entry_points.items()}
+    asked, unasked = functions_named(module, [INQUIRY_FUNCTIONS]), in_core | functions_named(module, REPLAYING_FUNCTIONS)
+    assert all(functions & asked for functions in functions_of.values()), "a protocol has none of INQUIRY_FUNCTIONS"
+    inquiries = {protocol: reachable(module, functions & asked, excluded=unasked) for protocol, functions in functions_of.items()}
+    needs = {
+        protocol: reachable(module, functions, excluded=in_core) | inquiries[protocol] for protocol, functions in entry_points.items()
+    }
     spans_by_users = defaultdict(set)
     for span in sorted(set().union(*needs.values())):
         spans_by_users[tuple(protocol for protocol in needs if span in needs[protocol])].add(span)
 
     parts = {f"protocol-{protocol}": set() for protocol in needs}
     parts["core"] = in_core | spans_by_users.pop(tuple(needs), set()) | module.segment_headers()
-    parts["rare"] = reachable(module, rare, excluded=in_core | registered) - parts["core"]
+    # If the page has guessed the wrong protocol, the parser asks one that is not loaded.
+    parts["rare"] = reachable(module, rare, excluded=in_core | registered).union(*inquiries.values()) - parts["core"]
     parts_of = {protocol: [f"protocol-{protocol}"] for protocol in needs}
     for number, (users, spans) in enumerate(spans_by_users.items()):
         if (len(users) - 1) * sum(span.end - span.start for span in spans) >= SAVED_BYTES_MIN:
