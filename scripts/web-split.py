@@ -33,6 +33,11 @@ RARE_FUNCTIONS = [
     r"quorate_web\d+scenario.*Problems2of",
     r"quorate_web\d+scenario.*Scenario6locate",
     r"jsonc_parser\d+parse_to_ast\d+parse_to_ast",
+    # Parsers of what few scenarios have, and the explanations of violated checks.
+    r"quorate_lab_core\d+text\d+request_trace\d+(rows|values)",
+    r"quorate_lab_core\d+text\d+topology\d+edge_list\d+parse_graph",
+    r"quorate_lab_core\d+monitoring\d+parse.*SignalParser",
+    r"quorate_check\d+(linearizable|isolation)\d+(explain|shrink|timeline)",
     # Checks that mainly judge the histories of programs.
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",

@@ -36,7 +36,7 @@ export class Simulator {
     };
     worker.onerror = () => failToLoad('worker.js did not start');
     const handle = (message) => {
-      if (message.kind === 'scenario' && message.protocol !== this.#protocol) {
+      if (message.kind === 'needs') {
         this.#load(message.protocol);
         this.ask(request, receive);
       } else if (message.kind === 'panic') {
@@ -54,7 +54,8 @@ export class Simulator {
       }
     };
     worker.onmessage = ({ data: messages }) => messages.forEach(handle);
-    this.#module.then((module) => worker.postMessage({ module, request }), (error) => failToLoad(error.message));
+    const loaded = this.#protocol ?? '';
+    this.#module.then((module) => worker.postMessage({ module, request: { ...request, loaded } }), (error) => failToLoad(error.message));
   }
 
   cancel() {

@@ -5,6 +5,7 @@
 //! | `kind` of message | when | content |
 //! |---|---|---|
 //! | `problems` | instead of all further messages | the command's error messages, with their lines |
+//! | `needs` | instead of all further messages, if the request's `loaded` names another protocol | the scenario's protocol |
 //! | `scenario` | after parsing | name, summary, warnings and controls |
 //! | `run` | for one seed | verdict, metrics, figures, costs, full report and command |
 //! | `diagram` | after `run` | the space-time diagram |
@@ -41,6 +42,11 @@ pub fn answer(request: &[u8], emit: &mut dyn FnMut(Value)) {
 fn run(request: &Request, emit: &mut dyn FnMut(Value)) -> Result<(), Problems> {
     let scenario = Scenario::load(request)?;
     let plan = &scenario.plan;
+    // Even the warnings may call the protocol's code, which the page has only for one protocol.
+    if request.loaded_protocol().is_some_and(|loaded| loaded != plan.protocol.name) {
+        emit(json!({ "kind": "needs", "protocol": plan.protocol.name }));
+        return Ok(());
+    }
     let seed = request.seed()?.unwrap_or(plan.seed);
     emit(json!({
         "kind": "scenario",

@@ -33,6 +33,11 @@ impl Request {
         self.field("scenario")
     }
 
+    /// The only protocol whose code the module has. `None` for a whole module.
+    pub(crate) fn loaded_protocol(&self) -> Option<&str> {
+        self.0["loaded"].as_str()
+    }
+
     pub(crate) fn text(&self) -> &str {
         self.field("text").unwrap_or_default()
     }

@@ -56,6 +56,11 @@ fn a_run_has_the_golden_digest() {
 }
 
 #[test]
+fn a_page_with_another_protocol_is_told_which_to_load() {
+    assert_eq!(ask("gossip/push", json!({ "loaded": "" })), [json!({ "kind": "needs", "protocol": "gossip" })]);
+}
+
+#[test]
 fn wrong_input_is_reported_at_its_line() {
     let check = |text: &str, fields: Value, line: Option<u64>, expected: &str| {
         let messages = ask_edited(text, fields);
