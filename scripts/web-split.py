@@ -36,7 +36,6 @@ RARE_FUNCTIONS = [
     # Parsers of what few scenarios have, and the explanations of violated checks.
     r"quorate_lab_core\d+text\d+request_trace\d+(rows|values)",
     r"quorate_lab_core\d+text\d+topology\d+edge_list\d+parse_graph",
-    r"quorate_lab_core\d+monitoring\d+parse.*SignalParser",
     r"quorate_check\d+(linearizable|isolation)\d+(explain|shrink|timeline)",
     # Checks that mainly judge the histories of programs.
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
@@ -96,6 +95,8 @@ def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[s
     # The page runs and traces a protocol only once it has its parts. It never runs the exhaustive search, the stepwise replay or
     # the tests of laws.
     rare = functions_named(module, RARE_FUNCTIONS)
+    # The compiler merges equal functions, so one of these may also be a common function under another name.
+    rare -= {span for name, span in module.spans.items() if span in rare and not re.search("|".join(RARE_FUNCTIONS), name)}
     in_core = reachable(module, filter(None, map(module.spans.get, module.exported_names())), excluded=registered | rare)
     asked, unasked = functions_named(module, [INQUIRY_FUNCTIONS]), in_core | functions_named(module, REPLAYING_FUNCTIONS)
     assert all(functions & asked for functions in functions_of.values()), "a protocol has none of INQUIRY_FUNCTIONS"
