@@ -16,7 +16,11 @@ texts = dict(argument.split("=", 1) for argument in sys.argv[1:separator])
 
 # Real machines do not start in the same millisecond, so their periodic timers are not in step.
 time.sleep(random.random())
-server = subprocess.Popen(sys.argv[separator + 1 :], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+try:
+    server = subprocess.Popen(sys.argv[separator + 1 :], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+except FileNotFoundError:
+    # After a shell's words for this, quorate says what to install.
+    sys.exit(f"{sys.argv[separator + 1]}: command not found")
 with open(os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"], "a") as records:
     for line in server.stdout or []:
         print(line, end="", flush=True)
