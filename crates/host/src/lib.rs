@@ -17,6 +17,7 @@ pub mod storage;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_pointer_width = "64")), path = "unsupported.rs")]
 mod supervisor;
 
+use std::cell::Cell;
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -219,6 +220,16 @@ pub trait Process {
 pub fn check_supervisor() -> Result<(), String> {
     static ANSWER: OnceLock<Result<(), String>> = OnceLock::new();
     ANSWER.get_or_init(supervisor::check).clone()
+}
+
+thread_local! {
+    static STOP_COUNT: Cell<u64> = const { Cell::new(0) };
+}
+
+/// How often the programs that this thread supervises have stopped so far. Each stop costs two switches of the processor.
+#[doc(hidden)]
+pub fn stop_count() -> u64 {
+    STOP_COUNT.get()
 }
 
 /// Starts a program in virtual time. It runs only within [`Process::run`].

@@ -1,46 +1,17 @@
 //! Finds out what a program's descriptor refers to, through `/proc`.
 
+use std::fs::Metadata;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 
 use libc::{EBADF, O_NONBLOCK, makedev};
 
 use super::Errno;
+use super::channels::{Channels, OwnChannels, Source};
 use super::files::FileId;
 use super::machine::network::SocketId;
 use super::node::Node;
 use super::streams::Stream;
 use super::tracee::numbers;
-
-/// A set of things that threads wait for. Things share bits, so a thread may try its call again in vain, which takes no virtual time.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct Channels(u64);
-
-impl Channels {
-    pub(super) const NONE: Channels = Channels(0);
-    pub(super) const ALL: Channels = Channels(!0);
-    pub(super) const INPUT: Channels = Channels(1 << 0);
-    pub(super) const SOCKETS: Channels = Channels(1 << 1);
-    pub(super) const CHILDREN: Channels = Channels(1 << 2);
-    pub(super) const LOCKS: Channels = Channels(1 << 3);
-    pub(super) const SIGNALS: Channels = Channels(1 << 4);
-    pub(super) const FIFOS: Channels = Channels(1 << 5);
-    const EVENTFDS: Channels = Channels(1 << 6);
-    const FIRST_PIPE_BIT: u32 = 7;
-
-    fn of_pipe(virtual_inode: u64) -> Channels {
-        Channels(1 << Self::FIRST_PIPE_BIT << (virtual_inode % u64::from(u64::BITS - Self::FIRST_PIPE_BIT)))
-    }
-
-    pub(super) fn meets(self, other: Channels) -> bool {
-        self.0 & other.0 != 0
-    }
-}
-
-impl std::ops::BitOrAssign for Channels {
-    fn bitor_assign(&mut self, other: Channels) {
-        self.0 |= other.0;
-    }
-}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
@@ -64,6 +35,8 @@ pub(super) struct Descriptor {
     pub(super) flags: i32,
     /// What its readiness depends on.
     pub(super) channels: Channels,
+    /// The real one.
+    inode: u64,
 }
 
 impl Descriptor {
@@ -87,56 +60,119 @@ impl Node {
         let tracee = self.threads[thread].tracee;
         let metadata = std::fs::metadata(format!("/proc/{}/fd/{number}", tracee.0)).map_err(|_| Errno(EBADF))?;
         let (file_type, inode) = (metadata.file_type(), metadata.ino());
-        let never_waits = |kind| Ok(Descriptor { kind, flags: 0, channels: Channels::NONE });
+        let never_waits = |kind| Ok(Descriptor { kind, flags: 0, channels: Channels::NONE, inode });
         // random(4): these are the numbers of /dev/random and /dev/urandom.
         if file_type.is_char_device() && [makedev(1, 8), makedev(1, 9)].contains(&metadata.rdev()) {
             return never_waits(Kind::Random);
         }
-        if file_type.is_dir() || file_type.is_char_device() || file_type.is_file() && Some(metadata.dev()) != anonymous_device() {
+        if is_file(&metadata) {
             return never_waits(Kind::File((metadata.dev(), inode)));
         }
         let info = tracee.describe(&format!("fdinfo/{number}"));
         let (kind, channels) = if file_type.is_socket() {
-            (self.sockets.by_inode.get(&inode).map_or(Kind::Socket, |&socket| Kind::Network(socket)), Channels::SOCKETS)
+            match self.sockets.by_inode.get(&inode) {
+                Some(&socket) => (Kind::Network(socket), Channels::NETWORK),
+                None => (Kind::Socket, Channels::UNIX),
+            }
         } else if file_type.is_fifo() {
             match self.streams.identify(inode) {
                 Some(Stream::Input) => (Kind::Standard(Stream::Input), Channels::INPUT),
                 Some(stream) => (Kind::Standard(stream), Channels::NONE),
-                None => (Kind::Channel, Channels::of_pipe(self.files.virtual_inode((metadata.dev(), inode)))),
+                None => {
+                    self.files.virtual_inode((metadata.dev(), inode));
+                    let named = if metadata.dev() == self.streams.device { Channels::NONE } else { Channels::FIFOS };
+                    (Kind::Channel, self.own_channels.of(Source::Pipe((metadata.dev(), inode))).with(named))
+                }
             }
-        } else if info.contains("eventfd-count:") {
-            (Kind::Channel, Channels::EVENTFDS)
+        } else if let Some(eventfd) = eventfd_in(&info) {
+            (Kind::Channel, self.own_channels.of(eventfd))
         } else if info.contains("sigmask:") {
             (Kind::Signals, Channels::SIGNALS)
         } else {
             (Kind::Channel, self.epoll_channels(thread, number, &info))
         };
-        Ok(Descriptor { kind, flags: numbers(&info, "flags:", 8).next().unwrap_or(0) as i32, channels })
+        Ok(Descriptor { kind, flags: numbers(&info, "flags:", 8).next().unwrap_or(0) as i32, channels, inode })
     }
 
+    /// epoll(7): a member stays after its descriptor is closed, if a duplicate is open. Its number may then mean something else.
     fn epoll_channels(&mut self, thread: usize, number: i32, info: &str) -> Channels {
         // The provisional entry ends the recursion if a member's number has been reused for a set that contains this one.
-        self.task(thread).descriptors.insert(number, Descriptor { kind: Kind::Channel, flags: 0, channels: Channels::ALL });
-        let mut channels = Channels::NONE;
-        for member in numbers(info, "tfd:", 10) {
-            channels |= self.descriptor(thread, member).map_or(Channels::ALL, |member| member.channels);
+        let provisional = Descriptor { kind: Kind::Channel, flags: 0, channels: Channels::ALL, inode: 0 };
+        self.task(thread).descriptors.insert(number, provisional);
+        let mut channels = Channels::MEMBERS;
+        for line in info.lines() {
+            let Some(member) = numbers(line, "tfd:", 10).next() else { continue };
+            let found =
+                self.descriptor(thread, member).ok().filter(|found| Some(found.inode) == hexadecimal_field(line, " ino:"));
+            channels |= found.map_or(Channels::ALL, |found| found.channels);
+            // All eventfds have the same inode.
+            for &(_, eventfd) in self.watched_eventfds.iter().filter(|&&(number, _)| number == member as i32) {
+                channels |= self.own_channels.of(eventfd);
+            }
         }
         channels
     }
 
-    /// Empties the cache, and lets all waiting threads look again. Descriptors share their flags, also across processes.
+    /// Empties the cache, and lets all waiting threads look again.
     pub(super) fn forget_descriptors(&mut self) {
         self.tasks.values_mut().for_each(|task| task.descriptors.clear());
         self.sockets.sets.clear();
+        self.own_channels = OwnChannels::default();
         self.changed = Channels::ALL;
     }
 
-    /// Like [`Node::forget_descriptors`], but only for what depends on the members of epoll sets.
-    pub(super) fn forget_epoll_sets(&mut self) {
-        self.tasks.values_mut().for_each(|task| task.descriptors.retain(|_, known| known.kind != Kind::Channel));
-        self.sockets.sets.clear();
-        self.changed = Channels::ALL;
+    /// Call this before the flags of a descriptor change. Its duplicates share them, also in other processes.
+    pub(super) fn forget_flags(&mut self, thread: usize, number: i32) {
+        let tracee = self.threads[thread].tracee;
+        let Ok(metadata) = std::fs::metadata(format!("/proc/{}/fd/{number}", tracee.0)) else { return self.forget_descriptors() };
+        if metadata.file_type().is_socket() && self.sockets.by_inode.contains_key(&metadata.ino()) {
+            self.forget_where(|known| known.inode == metadata.ino());
+        } else if !is_file(&metadata) {
+            self.forget_descriptors();
+        }
+        self.changed |= Channels::NETWORK;
     }
+
+    /// Call this before `epoll_ctl` adds, changes or removes a real descriptor.
+    pub(super) fn forget_members(&mut self, thread: usize, member: i32, is_added: bool) {
+        let info = if is_added { self.threads[thread].tracee.describe(&format!("fdinfo/{member}")) } else { String::new() };
+        self.watched_eventfds.extend(eventfd_in(&info).map(|eventfd| (member, eventfd)));
+        self.forget_where(|known| known.channels.meets(Channels::MEMBERS));
+        self.sockets.sets.clear();
+        self.changed |= Channels::MEMBERS.with(Channels::NETWORK);
+    }
+
+    /// A simulated socket has joined an epoll set. That changes nothing for the sets that are known to have one.
+    pub(super) fn note_simulated_member(&mut self) {
+        let is_outdated =
+            |known: &Descriptor| known.channels.meets(Channels::MEMBERS) && !known.channels.meets(Channels::NETWORK);
+        if self.tasks.values().flat_map(|task| task.descriptors.values()).any(is_outdated) {
+            self.forget_where(is_outdated);
+            self.changed |= Channels::MEMBERS;
+        }
+        self.sockets.sets.clear();
+        self.changed |= Channels::NETWORK;
+    }
+
+    fn forget_where(&mut self, is_outdated: impl Fn(&Descriptor) -> bool) {
+        self.tasks.values_mut().for_each(|task| task.descriptors.retain(|_, known| !is_outdated(known)));
+    }
+}
+
+/// Whether a descriptor refers to something that never makes a call wait.
+fn is_file(metadata: &Metadata) -> bool {
+    let file_type = metadata.file_type();
+    file_type.is_dir() || file_type.is_char_device() || file_type.is_file() && Some(metadata.dev()) != anonymous_device()
+}
+
+/// Reads the `fdinfo` of a descriptor.
+fn eventfd_in(info: &str) -> Option<Source> {
+    info.contains("eventfd-count:").then(|| Source::Eventfd(numbers(info, "eventfd-id:", 10).next().unwrap_or(0)))
+}
+
+/// Reads a line in the `fdinfo` of an epoll set.
+pub(super) fn hexadecimal_field(line: &str, name: &str) -> Option<u64> {
+    u64::from_str_radix(line.split_once(name)?.1.split_whitespace().next()?, 16).ok()
 }
 
 /// The device of eventfds and epoll sets, which some kernels show as regular files.

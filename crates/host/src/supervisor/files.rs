@@ -2,11 +2,14 @@
 
 use quorate_collections::ChunkMap;
 use std::cell::RefCell;
+use std::ffi::CStr;
+use std::os::fd::{FromRawFd, OwnedFd};
 use std::rc::Rc;
 
-use libc::{S_IFDIR, S_IFMT, stat};
+use libc::{O_CLOEXEC, O_PATH, S_IFDIR, S_IFMT, SYS_openat2, c_int, stat, syscall};
 
 use super::file_times::{BLOCK_SIZE, TimeTable};
+use super::{Errno, checked};
 
 const FOLDER_SIZE: i64 = 4096;
 
@@ -51,5 +54,15 @@ impl Files {
             (status.st_nlink, status.st_size, status.st_blocks) = (1, FOLDER_SIZE, FOLDER_SIZE / BLOCK_SIZE);
         }
         status.st_ino = self.virtual_inode((status.st_dev, status.st_ino));
+    }
+}
+
+/// Finds a file without opening it. `resolve` has the restrictions of openat2(2), which fails before Linux 5.6.
+pub(super) fn open_path(folder: c_int, path: &CStr, flags: c_int, resolve: u64) -> Result<OwnedFd, Errno> {
+    let how = linux_raw_sys::general::open_how { flags: (O_PATH | O_CLOEXEC | flags) as u64, mode: 0, resolve };
+    // SAFETY: the pointers refer to a C string and a local value of the given size, and nothing else owns the new descriptor.
+    unsafe {
+        let number = checked(syscall(SYS_openat2, folder, path.as_ptr(), &raw const how, size_of_val(&how)))?;
+        Ok(OwnedFd::from_raw_fd(number as c_int))
     }
 }

@@ -3,8 +3,10 @@
 use libc::*;
 
 use super::calls::{owners, paths, user};
+use super::vdso;
 
-/// A call with this value as its sixth argument does not stop. The supervisor's own calls carry it.
+/// A call with this value as its sixth argument does not stop. The supervisor's calls carry it until the vDSO is mapped.
+/// Those from the vDSO's stubs need no mark.
 pub(super) const PASS: u64 = 0x7175_6f72_6174_6521;
 
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
@@ -48,12 +50,16 @@ pub(super) fn program(has_devices: bool) -> Vec<sock_filter> {
     let stop = statement(BPF_RET | BPF_K, SECCOMP_RET_TRACE);
     let argument = |index: usize| std::mem::offset_of!(seccomp_data, args) + 8 * index;
 
+    let allow_if =
+        |at: usize, word: u64| [load(at), skip(word as u32, 0, 3), load(at + 4), skip((word >> 32) as u32, 0, 1), allow];
+    let load_number = load(std::mem::offset_of!(seccomp_data, nr));
+
     // seccomp(2): a 32-bit call has other numbers. Here it kills the process with SIGSYS.
     let mut code = vec![
         load(std::mem::offset_of!(seccomp_data, arch)),
         skip(AUDIT_ARCH_X86_64, 1, 0),
         statement(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS),
-        load(std::mem::offset_of!(seccomp_data, nr)),
+        load_number,
     ];
     if has_devices {
         // A shared mapping of a file for writing stops, because the disk must watch that file.
@@ -67,28 +73,47 @@ pub(super) fn program(has_devices: bool) -> Vec<sock_filter> {
             stop,
             allow,
         ];
-        code.push(skip(SYS_mmap as u32, 0, shares_for_writing.len()));
+        let is_vdso = allow_if(argument(0), vdso::ADDRESS);
+        code.push(skip(SYS_mmap as u32, 0, is_vdso.len() + shares_for_writing.len()));
+        code.extend(is_vdso);
         code.extend(shares_for_writing);
     }
-    let stops = |number| has_devices && [OF_DEVICES, paths::LOOKUPS, user::CALLS].iter().any(|calls| calls.contains(number));
+    let exceptions: &[&[c_long]] = if has_devices { &[OF_DEVICES, paths::LOOKUPS, user::CALLS] } else { &[user::CHANGES] };
+    let stops = |number| exceptions.iter().any(|calls| calls.contains(number));
     let harmless: Vec<_> = HARMLESS.iter().filter(|number| !stops(number)).collect();
     for (index, &&number) in harmless.iter().enumerate() {
         let rest = harmless.len() - 1 - index;
         code.push(skip(number as u32, rest, usize::from(rest == 0)));
     }
     code.push(allow);
-    let stop_unless_passed =
-        [load(argument(5)), skip(PASS as u32, 0, 3), load(argument(5) + 4), skip((PASS >> 32) as u32, 0, 1), allow, stop];
+    // The kernel skips the filter for calls that it allows by their number alone, so all other conditions follow those.
+    let place = std::mem::offset_of!(seccomp_data, instruction_pointer);
+    let unless_below = |k: u64, jt, jf| sock_filter { jt, jf, ..statement(BPF_JMP | BPF_JGE | BPF_K, k as u32) };
+    code.extend([
+        skip(vdso::STUB_DONE as u32, 0, 1),
+        stop,
+        load(place + 4),
+        skip((vdso::ADDRESS >> 32) as u32, 0, 4),
+        load(place),
+    ]);
+    code.extend([unless_below(vdso::STUBS.start, 0, 2), unless_below(vdso::STUBS.end, 1, 0), allow]);
+    code.extend(allow_if(argument(5), PASS));
     let without_last_byte = statement(BPF_ALU | BPF_AND | BPF_K, !0xff);
-    code.extend([skip(SYS_ioctl as u32, 0, 5), load(argument(1)), without_last_byte, skip(SOCKET_REQUESTS, 0, 1), stop]);
-    code.push(load(std::mem::offset_of!(seccomp_data, nr)));
+    code.extend([
+        load_number,
+        skip(SYS_ioctl as u32, 0, 4),
+        load(argument(1)),
+        without_last_byte,
+        skip(SOCKET_REQUESTS, 0, 1),
+        stop,
+    ]);
+    code.push(load_number);
     for (number, commands) in COMMANDS {
         let commands = commands.concat();
-        code.extend([skip(number as u32, 0, commands.len() + 2 + stop_unless_passed.len()), load(argument(1))]);
+        code.extend([skip(number as u32, 0, commands.len() + 3), load(argument(1))]);
         code.extend(commands.iter().enumerate().map(|(index, &command)| skip(command, commands.len() - index, 0)));
-        code.push(allow);
-        code.extend(stop_unless_passed);
+        code.extend([allow, stop]);
     }
-    code.extend(stop_unless_passed);
+    code.push(stop);
     code
 }

@@ -60,13 +60,13 @@ impl Node {
         Turn { origin, wait, steps }
     }
 
-    /// Delivers `signal` unless it is 0. `executes` is as for [`Node::wait_for`].
-    pub(super) fn follow(&mut self, thread: usize, turn: &mut Turn, mut signal: c_int, executes: bool) -> io::Result<Look> {
+    /// Delivers `signal` unless it is 0. `ends_others` is as for [`Node::wait_for`].
+    pub(super) fn follow(&mut self, thread: usize, turn: &mut Turn, mut signal: c_int, ends_others: bool) -> io::Result<Look> {
         let (tracee, wait) = (self.threads[thread].tracee, turn.wait.as_mut().expect("only a thread that waits is followed"));
         wait.has_taken_signal |= signal != 0;
         while turn.steps > 0 {
-            tracee.step(std::mem::take(&mut signal));
-            match self.wait_for(thread, executes)? {
+            tracee.step(signal);
+            match self.wait_for(thread, std::mem::take(&mut signal) != 0 || ends_others)? {
                 Stop::Signal(SIGTRAP) if STEP_CODES.contains(&tracee.signal_info().code) => turn.steps -= 1,
                 stop => return Ok(Look::Stopped(stop)),
             }

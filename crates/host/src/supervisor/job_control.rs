@@ -3,7 +3,7 @@
 use libc::*;
 
 use super::abi::SignalInfo;
-use super::descriptors::Channels;
+use super::channels::Channels;
 use super::node::Node;
 use super::signals::{STOPPING, bit};
 use super::task::{Id, State, Thread, Wait};

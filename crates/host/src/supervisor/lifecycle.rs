@@ -7,8 +7,8 @@ use std::process::ExitStatus;
 
 use libc::*;
 
+use super::channels::Channels;
 use super::credentials::Credentials;
-use super::descriptors::Channels;
 use super::node::Node;
 use super::task::{Id, State, Task, Thread, Wait};
 use super::tracee::{self, Stop, Tracee};

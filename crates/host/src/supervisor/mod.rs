@@ -9,7 +9,9 @@
 mod abi;
 mod affinity;
 mod calls;
+mod channels;
 mod clock;
+mod counter;
 mod credentials;
 mod descriptors;
 mod exec;
@@ -23,6 +25,7 @@ mod machine;
 mod mappings;
 mod node;
 mod probe;
+mod quiet;
 mod random;
 mod rdrand;
 mod relocate;

@@ -10,11 +10,13 @@ use libc::*;
 
 use super::affinity::Binding;
 use super::calls;
+use super::channels::{Channels, OwnChannels, Source};
 use super::clock::Clock;
-use super::descriptors::Channels;
+use super::counter::Trap;
 use super::file_times::TimeTable;
 use super::files::Files;
 use super::machine::Devices;
+use super::quiet::Quiet;
 use super::random::Random;
 use super::scheduler::Scheduler;
 use super::sockets::Sockets;
@@ -61,6 +63,12 @@ pub(super) struct Node {
     pub(super) core: Option<usize>,
     /// What may have changed since the waiting threads last tried their calls.
     pub(super) changed: Channels,
+    pub(super) own_channels: OwnChannels,
+    /// The eventfds that have ever joined an epoll set, each with the descriptor that it had then.
+    pub(super) watched_eventfds: ChunkSet<(c_int, Source)>,
+    pub(super) quiet: Vec<Quiet>,
+    /// Whether a thread may have other real ids or capabilities than the supervisor.
+    pub(super) has_changed_rights: bool,
     /// Whether the supervisor has to undo address space randomization.
     pub(super) relocates: bool,
     /// Orders the waiters of a futex, and the sockets of an epoll set.
@@ -76,6 +84,7 @@ pub(super) struct Node {
     reaped: bool,
     /// Whether to mix a line for each system call into standard error.
     logs_calls: bool,
+    can_trap_counter: bool,
 }
 
 impl Node {
@@ -124,6 +133,10 @@ impl Node {
             watch,
             core: binding.core,
             changed: Channels::NONE,
+            own_channels: OwnChannels::default(),
+            watched_eventfds: ChunkSet::new(),
+            quiet: Vec::new(),
+            has_changed_rights: false,
             relocates: randomized,
             tickets: 0,
             newborn: None,
@@ -132,6 +145,7 @@ impl Node {
             has_succeeded: false,
             reaped: false,
             logs_calls: std::env::var_os("QUORATE_LOG_CALLS").is_some(),
+            can_trap_counter: Trap::is_safe(),
         };
         node.watch.register(pid);
         let (first, stop) = tracee::wait(pid, 0)?;
@@ -231,9 +245,13 @@ impl Node {
         loop {
             self.streams.show_readiness();
             let changed = std::mem::take(&mut self.changed);
+            if changed == Channels::NONE {
+                break;
+            }
+            self.quiet.retain(|quiet| !changed.concerns(quiet.channels));
             for thread in 0..self.threads.len() {
                 if let State::Blocked(Wait::Change(channels), deadline) = self.threads[thread].state
-                    && (channels.meets(changed) || changed == Channels::ALL)
+                    && changed.concerns(channels)
                     && !self.threads[thread].is_suspended
                 {
                     self.threads[thread].state = match calls::handle(self, thread) {
@@ -243,9 +261,7 @@ impl Node {
                     };
                 }
             }
-            if changed != Channels::NONE {
-                self.expect_io_signals();
-            }
+            self.expect_io_signals();
             self.sockets.has_acted |= self.changed.meets(Channels::SOCKETS);
             if self.changed == Channels::NONE || self.end.is_some() {
                 break;
@@ -322,6 +338,7 @@ impl Process for Node {
         self.clock.set(now);
         let binding = Binding::here();
         self.core = binding.core;
+        let _trap = self.can_trap_counter.then(Trap::set);
         let next = match &self.end {
             Some(end) if self.reaped => end.clone(),
             _ => self.run_until(self.clock.now + SLICE_NS)?,

@@ -38,7 +38,7 @@ impl Node {
         self.enter(thread);
         let (id, can_end_spins) = (self.threads[thread].id, self.can_end_spins());
         let (mut signal, mut has_taken_signal, mut interruption) = (0, false, None);
-        let executes = matches!(executed, Some(SYS_execve | SYS_execveat));
+        let ends_others = matches!(executed, Some(SYS_execve | SYS_execveat | SYS_exit_group));
         let mut turn = self.begin_turn(thread);
         let mut look = self.retry_spin(thread)?;
         let stop = loop {
@@ -46,15 +46,15 @@ impl Node {
                 Look::Paused => break Some(Stop::Signal(SIGSTOP)),
                 Look::Stopped(stop) => stop,
                 Look::RunsOn if turn.is_followed() => {
-                    look = self.follow(thread, &mut turn, std::mem::take(&mut signal), executes)?;
+                    look = self.follow(thread, &mut turn, std::mem::take(&mut signal), ends_others)?;
                     continue;
                 }
                 Look::RunsOn => {
                     if can_end_spins && interruption.is_none() {
                         self.watch.invite_interruption();
                     }
-                    tracee.resume(std::mem::take(&mut signal));
-                    self.wait_for(thread, executes)?
+                    tracee.resume(signal);
+                    self.wait_for(thread, std::mem::take(&mut signal) != 0 || ends_others)?
                 }
             };
             interruption = interruption.or(self.watch.take_interruption());
@@ -138,12 +138,13 @@ impl Node {
         thread.stalled_until = self.clock.now + pause;
     }
 
-    /// `executes` says whether the thread is in `execve`.
-    pub(super) fn wait_for(&mut self, thread: usize, executes: bool) -> io::Result<Stop> {
+    /// `ends_others` says whether the thread is in `execve` or `exit_group`, or takes a signal. Waiting for a whole group is slow, so
+    /// after any other end of a main thread, the watchdog reaps the others.
+    pub(super) fn wait_for(&mut self, thread: usize, ends_others: bool) -> io::Result<Stop> {
         let thread = &self.threads[thread];
         let leads = thread.id == thread.process;
-        let alone = self.threads.iter().all(|other| other.process != thread.process || other.id == thread.id);
-        if alone && leads || !leads && !executes {
+        let is_alone = || self.threads.iter().all(|other| other.process != thread.process || other.id == thread.id);
+        if !ends_others || leads && is_alone() || !leads && !matches!(thread.number(), SYS_execve | SYS_execveat) {
             return Ok(tracee::wait(thread.tracee.0, __WNOTHREAD)?.1);
         }
         // The kernel reports the end of a main thread, or an `execve`, only after we have reaped the other threads.
@@ -184,6 +185,22 @@ impl Node {
     /// Makes a stopped thread execute a system call that cannot block. The program notices nothing.
     pub(super) fn inject(&mut self, thread: usize, number: c_long, arguments: &[u64]) -> Result<i64, Errno> {
         self.inject_at(vdso::STUB, thread, number, arguments)
+    }
+
+    /// Injects the call at which the thread has stopped, with these arguments. If its descriptor blocks, pass the status flags: the
+    /// descriptor then has O_NONBLOCK during the call.
+    pub(super) fn inject_own_call(
+        &mut self,
+        thread: usize,
+        arguments: [u64; 6],
+        blocking_flags: Option<c_int>,
+    ) -> Result<i64, Errno> {
+        let number = self.threads[thread].number();
+        let Some(flags) = blocking_flags else { return self.inject(thread, number, &arguments) };
+        let own = std::mem::replace(&mut self.threads[thread].registers.r12, flags as u64);
+        let result = self.inject_at(vdso::STUB_WITHOUT_BLOCKING, thread, number, &arguments);
+        self.threads[thread].registers.r12 = own;
+        result
     }
 
     pub(super) fn inject_at(&mut self, stub: u64, thread: usize, number: c_long, arguments: &[u64]) -> Result<i64, Errno> {

@@ -5,7 +5,7 @@ use libc::*;
 use linux_raw_sys::general::kernel_sigaction;
 
 use super::abi::{SIGNAL_SET_SIZE, SignalInfo, Unit};
-use super::descriptors::Channels;
+use super::channels::Channels;
 use super::node::Node;
 use super::task::{Id, State, Wait};
 use super::tracee::{self, numbers};

@@ -6,6 +6,7 @@
 
 use quorate_collections::{ChunkMap, ChunkSet};
 
+use super::descriptors::hexadecimal_field;
 use super::machine::network::SocketId;
 use super::node::Node;
 
@@ -48,7 +49,7 @@ impl Node {
     pub(super) fn interests(&mut self, thread: usize, set: i32) -> Vec<u64> {
         let (thread, Sockets { by_inode, interests, sets, .. }) = (&self.threads[thread], &mut self.sockets);
         let key_in = |line: &str| {
-            let field = |name: &str| u64::from_str_radix(line.split_once(name)?.1.split_whitespace().next()?, 16).ok();
+            let field = |name: &str| hexadecimal_field(line, name);
             field(" data:")
                 .filter(|key| interests.get(key).map(|interest| &interest.socket) == by_inode.get(&field(" ino:").unwrap_or(0)))
         };

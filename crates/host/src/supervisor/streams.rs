@@ -25,6 +25,8 @@ pub(super) struct Streams {
     pub(super) errors: Vec<u8>,
     /// Whether input has arrived since the last `show_readiness`.
     pub(super) arrived: bool,
+    /// The device of all pipes without a name.
+    pub(super) device: u64,
     readable: bool,
     readers: [File; 3],
     input_writer: File,
@@ -48,6 +50,7 @@ impl Streams {
             output: Vec::new(),
             errors: Vec::new(),
             arrived: false,
+            device: input.0.metadata()?.dev(),
             readable: false,
             inodes: [input.0.metadata()?.ino(), output.0.metadata()?.ino(), errors.0.metadata()?.ino()],
             readers: [input.0, output.0, errors.0],

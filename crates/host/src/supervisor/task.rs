@@ -6,9 +6,10 @@ use libc::{c_int, c_long, pid_t};
 
 use super::abi::SignalInfo;
 use super::calls::Timer;
+use super::channels::Channels;
 use super::clock::Deadline;
 use super::credentials::Credentials;
-use super::descriptors::{Channels, Descriptor};
+use super::descriptors::Descriptor;
 use super::tracee::{Registers, Tracee};
 
 /// A process id or thread id as the program sees it. It is above every real id, so the kernel rejects it.

@@ -2,6 +2,7 @@
 //!
 //! A ptrace request fails only if something has killed the thread. The next [`wait`] reports that, so requests return no error.
 
+use std::cell::Cell;
 use std::io;
 
 use libc::*;
@@ -11,6 +12,13 @@ use super::abi::{Plain, SIGNAL_SET_SIZE, SignalInfo, Unit, from_bytes, to_bytes,
 use super::clock::SECOND;
 
 pub(super) type Registers = user_regs_struct;
+/// An address in the memory of a thread.
+type Place = (Tracee, u64);
+
+thread_local! {
+    /// The path that was read last, with its place, until any memory may have changed. Several handlers look at a call's path.
+    static LAST_PATH: Cell<Option<(Place, Vec<u8>)>> = const { Cell::new(None) };
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Stop {
@@ -36,6 +44,7 @@ pub(super) fn wait(id: pid_t, flags: c_int) -> io::Result<(Tracee, Stop)> {
             result => break result?,
         }
     };
+    crate::STOP_COUNT.set(crate::STOP_COUNT.get() + u64::from(WIFSTOPPED(status)));
     // ptrace(2): the event is in the bits above the signal.
     let stop = match status >> 16 {
         _ if !WIFSTOPPED(status) => Stop::Gone(status),
@@ -61,6 +70,7 @@ impl Tracee {
     /// # Safety
     /// If the request takes `data` as a pointer, it must refer to a value of the right type.
     unsafe fn request(self, request: c_long, address: u64, data: u64) -> bool {
+        LAST_PATH.set(None);
         // SAFETY: passed on to the caller.
         unsafe { syscall(SYS_ptrace, request, c_long::from(self.0), address, data) == 0 }
     }
@@ -164,6 +174,7 @@ impl Tracee {
     }
 
     pub(super) fn write_all<T: Plain>(self, address: u64, values: &[T]) -> Result<(), Errno> {
+        LAST_PATH.set(None);
         let size = size_of_val(values);
         let local = iovec { iov_base: to_bytes(values).as_ptr().cast_mut().cast(), iov_len: size };
         let remote = iovec { iov_base: address as *mut c_void, iov_len: size };
@@ -196,7 +207,14 @@ impl Tracee {
         self.read_path_bytes(address).map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    pub(super) fn read_path_bytes(self, mut address: u64) -> Result<Vec<u8>, Errno> {
+    pub(super) fn read_path_bytes(self, address: u64) -> Result<Vec<u8>, Errno> {
+        let known = LAST_PATH.take().filter(|(place, _)| *place == (self, address));
+        let path = known.map_or_else(|| self.read_text(address), |(_, path)| Ok(path))?;
+        LAST_PATH.set(Some(((self, address), path.clone())));
+        Ok(path)
+    }
+
+    fn read_text(self, mut address: u64) -> Result<Vec<u8>, Errno> {
         let mut bytes = Vec::new();
         while bytes.len() < PATH_MAX as usize {
             // An aligned piece never crosses into a page that may be unmapped.
@@ -224,6 +242,15 @@ impl Tracee {
     /// A null pointer means no timeout.
     pub(super) fn read_timeout(self, address: u64, unit: Unit) -> Result<Option<i64>, Errno> {
         (address != 0).then(|| self.read_time(address, unit)).transpose()
+    }
+
+    /// For a main thread that has ended. The kernel reports that only after the other threads of its process are reaped.
+    pub(super) fn reap_siblings(self) {
+        let threads = std::fs::read_dir(format!("/proc/{}/task", self.0)).into_iter().flatten().flatten();
+        for id in threads.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(|&id| id != self.0) {
+            // SAFETY: the status pointer may be null.
+            unsafe { waitpid(id, std::ptr::null_mut(), __WALL | WNOHANG) };
+        }
     }
 
     /// The file name of the thread's program.

@@ -21,13 +21,18 @@ pub(super) const ADDRESS: u64 = 0x7e80_0000_0000;
 pub(super) const SIZE: u64 = 3 * PAGE_SIZE;
 /// Room for the arguments of injected calls.
 pub(super) const SCRATCH: u64 = ADDRESS + PAGE_SIZE + 64;
-/// The code that makes an injected call.
-pub(super) const STUB: u64 = ADDRESS + CODE_OFFSET as u64;
+/// The code that makes injected calls.
+pub(super) const STUBS: std::ops::Range<u64> = STUB..ADDRESS + (CODE_OFFSET + CODE_SIZE) as u64;
+pub(super) const STUB: u64 = ADDRESS + (CODE_OFFSET + STUB_OFFSET) as u64;
+/// Sets O_NONBLOCK for the descriptor in the first argument, makes the call, and restores the flags in r12.
+pub(super) const STUB_WITHOUT_BLOCKING: u64 = STUB + STUB_SIZE as u64;
 /// The number of the call with which the stub reports its result.
 pub(super) const STUB_DONE: u64 = 0x7fff;
 
 const CODE_OFFSET: usize = 1024;
 const CODE_SIZE: usize = 512;
+const STUB_OFFSET: usize = 416;
+const STUB_SIZE: usize = 16;
 /// The exported functions, with their offsets in the code.
 const SYMBOLS: [(&str, usize); 4] =
     [("__vdso_gettimeofday", 16), ("__vdso_time", 128), ("__vdso_clock_gettime", 192), ("__vdso_getcpu", 384)];
@@ -49,10 +54,6 @@ std::arch::global_asm!(
     ".globl quorate_vdso_code",
     ".hidden quorate_vdso_code",
     "quorate_vdso_code:",
-    // The stub takes the number in ebx, because the kernel overwrites rax when it leaves the call in which the thread stopped.
-    // The result goes to r9, where it replaces PASS, so that the second call stops.
-    "mov eax, ebx; syscall; mov r9, rax; mov eax, {done}; syscall",
-    //
     // Leaves seconds in rax and ns in rdx, or jumps to `trap`.
     ".macro quorate_read_clock offset, trap",
     "movabs r8, {data}",
@@ -88,9 +89,25 @@ std::arch::global_asm!(
     "6: test rsi, rsi; jz 7f; mov [rsi], eax",
     "7: ret",
     //
+    // A stub takes the number in ebx, because the kernel overwrites rax when it leaves the call in which the thread stopped.
+    // The result goes to r9, where it replaces PASS, so that the last call stops.
+    ".org quorate_vdso_code + {stub}",
+    "mov eax, ebx; syscall; mov r9, rax; mov eax, {done}; syscall",
+    //
+    ".org quorate_vdso_code + {stub} + {stub_size}",
+    "mov r13, rsi; mov r14, rdx",
+    "mov esi, {set_flags}; mov edx, r12d; or edx, {nonblock}; mov eax, {sys_fcntl}; syscall; test rax, rax; jnz 8f",
+    "mov rsi, r13; mov rdx, r14; mov eax, ebx; syscall",
+    "8: mov r9, rax; mov esi, {set_flags}; mov edx, r12d; mov eax, {sys_fcntl}; syscall; mov eax, {done}; syscall",
+    //
     ".org quorate_vdso_code + {size}",
     ".popsection",
+    stub = const STUB_OFFSET,
+    stub_size = const STUB_SIZE,
     done = const STUB_DONE,
+    set_flags = const F_SETFL,
+    nonblock = const O_NONBLOCK,
+    sys_fcntl = const SYS_fcntl,
     data = const ADDRESS + PAGE_SIZE,
     now = const offset_of!(Readings, now),
     tick = const offset_of!(Readings, tick),
@@ -116,7 +133,7 @@ unsafe extern "C" {
 
 /// The machine code of the stub, which runs at any address.
 pub(super) fn stub_words() -> [u64; 2] {
-    from_bytes(&quorate_vdso_code)
+    from_bytes(&quorate_vdso_code[STUB_OFFSET..])
 }
 
 /// A shared object of elf(5), with the least that glibc, musl and Go need to find a symbol.

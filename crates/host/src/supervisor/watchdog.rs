@@ -1,5 +1,5 @@
 //! One thread for the whole command. It interrupts a thread that may be [spinning](super::spinning), and kills a node that computes
-//! without end or sleeps in the kernel.
+//! without end or sleeps in the kernel. It also lets the supervisor see the sudden end of a process.
 
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -186,6 +186,9 @@ impl Watched {
         let tracee = Tracee(running as pid_t);
         let stat = tracee.describe("stat");
         let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
+        if fields[0] == "Z" && tracee.0 == stretch as pid_t {
+            tracee.reap_siblings();
+        }
         let times: [u32; 2] = [fields.get(11)?.parse().ok()?, fields.get(12)?.parse().ok()?];
         let jiffies = times[0] + times[1];
         if self.first_look.0 != stretch {

@@ -5,7 +5,7 @@
 use std::fs::{self, File};
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, BufRead, Read, Write};
-use std::os::fd::{AsRawFd, FromRawFd};
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::Stdio;
@@ -41,6 +41,10 @@ pub(crate) const ALL: &[Named] = named![
     edges,
     lock_and_wait,
     named_pipe,
+    idle_waiters,
+    renumbered_members,
+    file_status,
+    sudden_end,
     file_times,
     job_control,
     signal_descriptor,
@@ -313,6 +317,86 @@ fn signal_descriptor() {
         takes(100, || _ = read(signalfd(-1, &raw const set, 0), (&raw mut record).cast(), size_of_val(&record)));
         assert_eq!((record.ssi_signo.cast_signed(), record.ssi_pid), (SIGUSR1, std::process::id()));
     }
+}
+
+fn new_eventfd() -> File {
+    unsafe { File::from_raw_fd(eventfd(0, 0)) }
+}
+
+fn epoll_set_of(member: &impl AsRawFd) -> c_int {
+    let (set, mut event) = (unsafe { epoll_create1(0) }, epoll_event { events: EPOLLIN as u32, u64: 0 });
+    assert_eq!(unsafe { epoll_ctl(set, EPOLL_CTL_ADD, member.as_raw_fd(), &raw mut event) }, 0);
+    set
+}
+
+fn ready_members(set: c_int, milliseconds: c_int) -> c_int {
+    unsafe { epoll_wait(set, &mut epoll_event { events: 0, u64: 0 }, 1, milliseconds) }
+}
+
+/// Makes three calls in each of 1,000 rounds, while two threads wait for something else.
+fn idle_waiters() {
+    let (mut busy, mut idle, silent) = (new_eventfd(), new_eventfd(), new_eventfd());
+    let set = epoll_set_of(&silent);
+    thread::spawn(move || idle.read(&mut [0; 8]));
+    thread::spawn(move || ready_members(set, -1));
+    for _ in 0..1000 {
+        busy.write_all(&1_u64.to_ne_bytes()).unwrap();
+        busy.read_exact(&mut [0; 8]).unwrap();
+        assert_eq!(ready_members(set, 1), 0);
+    }
+    assert_eq!(unsafe { fcntl(busy.as_raw_fd(), F_GETFL) } & O_NONBLOCK, 0);
+}
+
+/// epoll(7): a member stays in its set while a duplicate is open, whatever has its number by then.
+fn renumbered_members() {
+    let new_pipe = || io::pipe().map(|(reader, writer)| [OwnedFd::from(reader), writer.into()].map(File::from)).unwrap();
+    let both_ends = |file: File| [file.try_clone().unwrap(), file];
+    for ([member, mut writer], [other, _other_writer]) in
+        [(new_pipe(), new_pipe()), (both_ends(new_eventfd()), both_ends(new_eventfd()))]
+    {
+        let (set, _duplicate) = (epoll_set_of(&member), member.try_clone().unwrap());
+        assert_ne!(unsafe { dup2(other.as_raw_fd(), member.as_raw_fd()) }, -1);
+        (0..3).for_each(|_| assert_eq!(ready_members(set, 1), 0));
+        writer.write_all(&1_u64.to_ne_bytes()).unwrap();
+        assert_eq!(ready_members(set, 1), 1);
+    }
+}
+
+/// The supervisor has another working directory and other descriptors, and must not report those.
+fn file_status() {
+    let folder = tempfile::tempdir_in(".").unwrap();
+    std::env::set_current_dir(folder.path()).unwrap();
+    fs::write("file", "text").unwrap();
+    let (file, here) = (File::open("file").unwrap(), File::open(".").unwrap());
+    let by_number = format!("/proc/self/fd/{}", file.as_raw_fd());
+    std::os::unix::fs::symlink(&by_number, "link").unwrap();
+    let size = |folder: c_int, path: &str, flags: c_int| {
+        let (path, mut status) = (std::ffi::CString::new(path).unwrap(), unsafe { std::mem::zeroed::<stat>() });
+        let result = unsafe { fstatat(folder, path.as_ptr(), &raw mut status, flags) };
+        if result == 0 { Ok(status.st_size) } else { Err(io::Error::last_os_error().raw_os_error().unwrap()) }
+    };
+    for folder in [AT_FDCWD, here.as_raw_fd()] {
+        assert_eq!(["file", "link", &by_number, "/proc/self/cwd/file"].map(|path| size(folder, path, 0)), [Ok(4); 4]);
+        assert_eq!(
+            ["missing", "", "file/", "file/x"].map(|path| size(folder, path, 0)),
+            [ENOENT, ENOENT, ENOTDIR, ENOTDIR].map(Err)
+        );
+        assert_eq!(size(folder, "link", AT_SYMLINK_NOFOLLOW), Ok(by_number.len() as i64));
+    }
+    assert_eq!([size(file.as_raw_fd(), "", AT_EMPTY_PATH), size(file.as_raw_fd(), "x", 0)], [Ok(4), Err(ENOTDIR)]);
+    assert_eq!([size(999, "", AT_EMPTY_PATH), size(999, "x", 0), size(AT_FDCWD, "file", 1)], [EBADF, EBADF, EINVAL].map(Err));
+    // Root can give up its rights, and the supervisor can follow if it has CAP_SYS_PTRACE. The folder is open only to its owner.
+    fs::set_permissions(".", std::os::unix::fs::PermissionsExt::from_mode(0o700)).unwrap();
+    if unsafe { prctl(PR_CAPBSET_READ, 19_u64) == 1 && seteuid(65_534) == 0 } {
+        assert_eq!(size(AT_FDCWD, "file", 0), Err(EACCES));
+        assert_eq!(unsafe { seteuid(0) }, 0);
+    }
+}
+
+/// The filter kills the process for a 32-bit call, without a stop before.
+fn sudden_end() {
+    thread::spawn(|| sleep(Duration::MAX));
+    unsafe { std::arch::asm!("int 0x80", inout("eax") 20 => _) };
 }
 
 fn named_pipe() {

@@ -19,6 +19,9 @@ pub(crate) const ALL: &[Named] = named![
     timers_locks_and_signals_wait_in_virtual_time,
     a_jump_of_the_wall_clock_leaves_sleeps_alone,
     spinning_is_cheap,
+    a_call_costs_one_injection_and_waiting_none,
+    shortcuts_give_the_answers_of_linux,
+    a_main_thread_can_end_without_a_stop,
     an_endless_loop_is_stuck,
     a_loop_lets_others_end_it,
     endings_are_described,
@@ -100,6 +103,28 @@ fn a_race_is_found_and_requests_stay_fast() {
         driver.lines(REQUESTS).iter().collect::<BTreeSet<_>>().len() < REQUESTS
     };
     assert!((0..5).any(loses_an_update));
+}
+
+fn a_call_costs_one_injection_and_waiting_none() {
+    let before = quorate_host::stop_count();
+    start("idle_waiters", 1).finish();
+    // Each round has a stop for each of its calls, and one more for each of the two that move bytes. The rest is the program's start.
+    let stops = quorate_host::stop_count() - before;
+    assert!((5_000..5_500).contains(&stops), "{stops}");
+}
+
+fn shortcuts_give_the_answers_of_linux() {
+    for program in ["renumbered_members", "file_status"] {
+        run_alone(program);
+        start(program, 1).finish();
+    }
+}
+
+fn a_main_thread_can_end_without_a_stop() {
+    // A kernel without 32-bit calls sends SIGSEGV.
+    let endings = ["SIGSYS", "SIGSEGV"].map(|signal| Next::Ended(format!("was killed by {signal}")));
+    let end = start("sudden_end", 1).run_for(SECOND);
+    assert!(endings.contains(&end), "{end:?}");
 }
 
 fn timers_locks_and_signals_wait_in_virtual_time() {

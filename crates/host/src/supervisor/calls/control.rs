@@ -3,7 +3,8 @@
 use libc::*;
 
 use super::{Answer, SUCCESS, lacking, wait_for_change};
-use crate::supervisor::descriptors::{Channels, Kind};
+use crate::supervisor::channels::Channels;
+use crate::supervisor::descriptors::Kind;
 use crate::supervisor::node::Node;
 use crate::supervisor::streams::{PIPE_CAPACITY, Stream};
 use crate::supervisor::task::Outcome;
@@ -47,7 +48,7 @@ pub(super) fn command(node: &mut Node, thread: usize) -> Answer {
         (SYS_fcntl, F_SETLKW) => return try_lock(node, thread, &[number, F_SETLK as u64, argument]),
         (SYS_fcntl, F_OFD_SETLKW) => return try_lock(node, thread, &[number, F_OFD_SETLK as u64, argument]),
         (SYS_fcntl, F_SETLK | F_OFD_SETLK) => node.changed |= Channels::LOCKS,
-        _ => node.forget_descriptors(),
+        _ => node.forget_flags(thread, number as c_int),
     }
     Ok(Outcome::Execute)
 }

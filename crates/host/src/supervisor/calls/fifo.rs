@@ -4,7 +4,7 @@ use libc::*;
 
 use super::{Answer, wait_for_change};
 use crate::supervisor::Errno;
-use crate::supervisor::descriptors::Channels;
+use crate::supervisor::channels::Channels;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::Outcome;
 use crate::supervisor::vdso::SCRATCH;

@@ -1,15 +1,15 @@
-//! Calls that open, make or describe files.
+//! Calls that open or make files, or describe their file system.
 
 use libc::*;
 
 use super::machine::{self, View};
 use super::metadata::{self, HERE, Place};
+use super::status::look_up;
 use super::{Answer, SUCCESS, fifo};
 use crate::supervisor::clock::Base;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::Outcome;
 use crate::supervisor::tracee::Tracee;
-use crate::supervisor::vdso::SCRATCH;
 use crate::supervisor::{Errno, rdrand};
 
 /// Java and .NET make files for their tools in a top-level folder that all nodes and runs share. They do well without.
@@ -32,12 +32,6 @@ pub(super) fn make(node: &mut Node, thread: usize) -> Answer {
     node.files.has_fifos |= matches!(call, SYS_mknod | SYS_mknodat);
     node.inject(thread, call, &arguments[..4])?;
     note_creation(node, thread, place).and(SUCCESS)
-}
-
-/// The real status of the file at a place.
-fn look_up(node: &mut Node, thread: usize, [folder, path]: Place) -> Result<stat, Errno> {
-    node.inject(thread, SYS_newfstatat, &[folder, path, SCRATCH, 0])?;
-    node.threads[thread].tracee.read(SCRATCH)
 }
 
 fn note_creation(node: &mut Node, thread: usize, place: Place) -> Result<(), Errno> {
@@ -93,20 +87,6 @@ pub(super) fn open(node: &mut Node, thread: usize) -> Answer {
             Ok(Outcome::Return(number))
         }
     }
-}
-
-pub(super) fn status(node: &mut Node, thread: usize) -> Answer {
-    let (tracee, arguments) = node.call(thread);
-    let call = node.threads[thread].number();
-    let [path, address] = if call == SYS_newfstatat { [arguments[1], arguments[2]] } else { [arguments[0], arguments[1]] };
-    if call != SYS_fstat && path != 0 {
-        visible_path(tracee, path)?;
-    }
-    node.inject(thread, call, &arguments[..4])?;
-    let mut status = tracee.read(address)?;
-    node.files.disguise(&mut status);
-    [status.st_uid, status.st_gid] = super::user::shown_owner(node, Some(thread), [status.st_uid, status.st_gid]);
-    tracee.write(address, status).and(SUCCESS)
 }
 
 /// Every file system has 64 GiB, half of them free.

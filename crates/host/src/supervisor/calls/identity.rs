@@ -4,7 +4,7 @@ use libc::*;
 
 use super::{Answer, SUCCESS, wait_for_change};
 use crate::supervisor::abi::{LAST_SIGNAL, SignalInfo, from_bytes, to_bytes, zeroed};
-use crate::supervisor::descriptors::Channels;
+use crate::supervisor::channels::Channels;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{Id, Outcome, Task, Thread, Wait};
 use crate::supervisor::vdso::SCRATCH;

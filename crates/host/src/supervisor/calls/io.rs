@@ -8,11 +8,12 @@ use super::devices::unix;
 use super::{Answer, SUCCESS, wait_for_change};
 use crate::supervisor::Errno;
 use crate::supervisor::abi::Unit;
+use crate::supervisor::channels::Channels;
 use crate::supervisor::clock::Base;
-use crate::supervisor::descriptors::{Channels, Descriptor, Kind};
+use crate::supervisor::descriptors::{Descriptor, Kind};
 use crate::supervisor::node::Node;
 use crate::supervisor::streams::{PIPE_CAPACITY, Stream};
-use crate::supervisor::task::{Outcome, Thread, Wait};
+use crate::supervisor::task::{Outcome, State, Thread, Wait};
 use crate::supervisor::tracee::Tracee;
 use crate::supervisor::vdso::SCRATCH;
 
@@ -187,11 +188,12 @@ pub(super) fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, t
     if has_address && devices.is_none() && matches!(call, SYS_sendto | SYS_sendmsg) {
         return Err(Errno(EACCES));
     }
+    let blocking_flags = (descriptor.blocks() && flags & MSG_DONTWAIT == 0).then_some(descriptor.flags);
     let inject = |node: &mut Node, arguments: [u64; 6]| match &devices {
-        Some(devices) => unix::inject(node, devices, thread, arguments),
-        None => node.inject(thread, call, &arguments),
+        Some(devices) => unix::inject(node, devices, thread, arguments, blocking_flags),
+        None => node.inject_own_call(thread, arguments, blocking_flags),
     };
-    if !descriptor.blocks() || flags & MSG_DONTWAIT != 0 {
+    if blocking_flags.is_none() {
         node.changed |= descriptor.channels;
         return if devices.is_some() { inject(node, arguments).map(Outcome::Return) } else { Ok(Outcome::Execute) };
     }
@@ -200,10 +202,7 @@ pub(super) fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, t
     if completes {
         (arguments[1], arguments[2]) = (arguments[1] + done, arguments[2] - done);
     }
-    node.inject(thread, SYS_fcntl, &[number, F_SETFL as u64, (descriptor.flags | O_NONBLOCK) as u64])?;
-    let result = inject(node, arguments);
-    node.inject(thread, SYS_fcntl, &[number, F_SETFL as u64, descriptor.flags as u64])?;
-    match result {
+    match inject(node, arguments) {
         Ok(size) => {
             node.changed |= descriptor.channels;
             node.note_progress(thread);
@@ -217,7 +216,8 @@ pub(super) fn transfer(node: &mut Node, thread: usize, descriptor: Descriptor, t
         Err(error) => return Err(error),
     }
     let mut timeout = 0;
-    if descriptor.kind == Kind::Socket {
+    // A call that is tried again keeps its deadline.
+    if descriptor.kind == Kind::Socket && matches!(node.threads[thread].state, State::Calling) {
         let size_address = SCRATCH + size_of::<timeval>() as u64;
         tracee.write(size_address, size_of::<timeval>() as socklen_t)?;
         node.inject(thread, SYS_getsockopt, &[number, SOL_SOCKET as u64, timeout_option as u64, SCRATCH, size_address])?;

@@ -19,6 +19,7 @@ mod poll;
 mod private_paths;
 mod processes;
 mod records;
+mod status;
 mod time;
 mod timers;
 pub(super) mod user;
@@ -29,7 +30,7 @@ pub(super) use self::devices::{Segment, UnixNames};
 pub(super) use self::records::RecordFiles;
 pub(super) use self::timers::Timer;
 use super::Errno;
-use super::descriptors::Channels;
+use super::channels::Channels;
 use super::node::Node;
 use super::task::{Outcome, Wait};
 
@@ -49,7 +50,9 @@ pub(super) fn handle(node: &mut Node, thread: usize) -> Outcome {
 pub(super) fn handle_at_once(node: &mut Node, thread: usize) -> Option<Outcome> {
     let number = node.threads[thread].number();
     if user::CALLS.contains(&number) {
-        return Some(user::answer(node, thread).map_or(Outcome::Execute, |result| to_outcome(result.map(Outcome::Return))));
+        let answer = user::answer(node, thread);
+        node.has_changed_rights |= number == SYS_capset || answer.is_none() && user::CHANGES.contains(&number);
+        return Some(answer.map_or(Outcome::Execute, |result| to_outcome(result.map(Outcome::Return))));
     }
     if metadata::is_instant(number, node.devices.is_some()) {
         return Some(to_outcome(paths::with_real_paths(node, thread, |node| {
@@ -85,7 +88,8 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
         SYS_select | SYS_pselect6 => poll::select(node, thread),
         SYS_epoll_wait | SYS_epoll_pwait | SYS_epoll_pwait2 => poll::epoll_wait(node, thread),
         SYS_epoll_ctl => {
-            node.forget_descriptors();
+            let (_, [_, operation, member, ..]) = node.call(thread);
+            node.forget_members(thread, member as c_int, operation as c_int == EPOLL_CTL_ADD);
             Ok(Outcome::Execute)
         }
         // Only a poll with a timeout of zero can get here, after a signal that is ignored.
@@ -105,7 +109,7 @@ fn dispatch(node: &mut Node, thread: usize, number: c_long) -> Answer {
         SYS_timer_gettime | SYS_timerfd_gettime | SYS_timer_getoverrun | SYS_timer_delete => timers::query(node, thread),
 
         SYS_open | SYS_openat | SYS_creat => files::open(node, thread),
-        SYS_stat | SYS_lstat | SYS_fstat | SYS_newfstatat => files::status(node, thread),
+        SYS_stat | SYS_lstat | SYS_fstat | SYS_newfstatat => status::status(node, thread),
         SYS_mkdir | SYS_mkdirat | SYS_mknod | SYS_mknodat => files::make(node, thread),
         SYS_statfs | SYS_fstatfs => files::file_system(node, thread),
 

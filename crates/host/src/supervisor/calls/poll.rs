@@ -1,4 +1,5 @@
-//! Calls that wait for one of several descriptors, or for a signal. The thread itself makes the call with a timeout of zero.
+//! Calls that wait for one of several descriptors, or for a signal. The thread itself makes the call with a timeout of zero,
+//! unless the descriptors are known to be quiet.
 
 use libc::*;
 
@@ -6,7 +7,7 @@ use super::Answer;
 use super::devices::readiness;
 use crate::supervisor::Errno;
 use crate::supervisor::abi::{SignalInfo, Unit};
-use crate::supervisor::descriptors::Channels;
+use crate::supervisor::channels::Channels;
 use crate::supervisor::node::Node;
 use crate::supervisor::spawn::DESCRIPTORS_MAX;
 use crate::supervisor::task::{Outcome, State, Wait};
@@ -89,7 +90,7 @@ pub(super) fn time_out_select(node: &Node, thread: usize) -> i64 {
 }
 
 pub(super) fn epoll_wait(node: &mut Node, thread: usize) -> Answer {
-    let (tracee, [set, events, count, time, ..]) = node.call(thread);
+    let (tracee, [set, _, _, time, ..]) = node.call(thread);
     let precise = node.threads[thread].number() == SYS_epoll_pwait2;
     let timeout = if precise { tracee.read_timeout(time, Unit::Nanos)? } else { milliseconds(time) };
     if let Some(ready) = readiness::epoll(node, thread)? {
@@ -98,7 +99,7 @@ pub(super) fn epoll_wait(node: &mut Node, thread: usize) -> Answer {
     if timeout == Some(0) && !precise {
         return Ok(Outcome::Execute);
     }
-    match node.inject(thread, SYS_epoll_wait, &[set, events, count, 0])? {
+    match readiness::real_epoll(node, thread)? {
         0 => {
             let wait = channels(node, thread, [set].into_iter());
             block(node, thread, wait, timeout)

@@ -6,7 +6,7 @@ use libc::*;
 
 use super::devices::unix;
 use super::paths::{LOOKUPS, SLOTS, put_path, set_arguments};
-use super::{Answer, files, metadata, processes};
+use super::{Answer, files, metadata, processes, status};
 use crate::supervisor::Errno;
 use crate::supervisor::machine::Devices;
 use crate::supervisor::node::Node;
@@ -56,7 +56,7 @@ pub(super) fn dispatch(node: &mut Node, thread: usize, call: c_long) -> Option<A
             let (place, flags) = files::open_arguments(node, thread);
             files::open_real(node, thread, place, flags)
         }
-        SYS_stat | SYS_lstat | SYS_newfstatat => files::status(node, thread),
+        SYS_stat | SYS_lstat | SYS_newfstatat => status::status(node, thread),
         SYS_mknod | SYS_mknodat => files::make(node, thread),
         _ if LOOKUPS.contains(&call) => Ok(Outcome::Execute),
         _ => metadata::change(node, thread).map(Outcome::Return),

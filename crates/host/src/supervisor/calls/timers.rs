@@ -7,8 +7,8 @@ use libc::*;
 use super::{Answer, SUCCESS};
 use crate::supervisor::Errno;
 use crate::supervisor::abi::{LAST_SIGNAL, SignalInfo, Unit};
+use crate::supervisor::channels::Channels;
 use crate::supervisor::clock::{Base, Deadline, SECOND};
-use crate::supervisor::descriptors::Channels;
 use crate::supervisor::node::Node;
 use crate::supervisor::task::{Id, Outcome, State, Wait};
 use crate::supervisor::tracee::Tracee;
@@ -28,6 +28,8 @@ pub(in crate::supervisor) struct Timer {
     pub(in crate::supervisor) deadline: Option<Deadline>,
     interval: i64,
     overruns: i64,
+    /// Whether it has expired since a call last set it.
+    has_expired: bool,
     /// 0 for none.
     signal: c_int,
     value: u64,
@@ -36,7 +38,7 @@ pub(in crate::supervisor) struct Timer {
 
 impl Timer {
     fn new(name: Name, base: Base, signal: c_int) -> Timer {
-        Timer { name, base, deadline: None, interval: 0, overruns: 0, signal, value: 0, thread: None }
+        Timer { name, base, deadline: None, interval: 0, overruns: 0, has_expired: false, signal, value: 0, thread: None }
     }
 
     pub(in crate::supervisor) fn survives_exec(&self) -> bool {
@@ -145,7 +147,9 @@ pub(super) fn set(node: &mut Node, thread: usize) -> Answer {
     let (tracee, [_, flags, new, old, ..]) = node.call(thread);
     let name = named_by_call(node, thread);
     let previous = arm(node, thread, name, read_setting(tracee, new, Unit::Nanos)?, flags as c_int & TIMER_ABSTIME != 0)?;
-    if let Name::Descriptor(number) = name {
+    if let Name::Descriptor(number) = name
+        && std::mem::take(&mut find(node, thread, name)?.has_expired)
+    {
         // timerfd_create(2): setting the timer discards the expirations that nobody has read.
         tracee.write(SCRATCH, pollfd { fd: number as c_int, events: POLLIN, revents: 0 })?;
         if node.inject(thread, SYS_poll, &[SCRATCH, 1, 0])? == 1 {
@@ -178,6 +182,7 @@ impl Node {
                 timer.overruns = (-self.clock.left(deadline)).checked_div(timer.interval).unwrap_or(0);
                 let at = deadline.at.saturating_add(timer.interval.saturating_mul(timer.overruns + 1));
                 timer.deadline = (timer.interval > 0).then_some(Deadline { at, ..deadline });
+                timer.has_expired = true;
                 fired.push((process, *timer));
             }
         }

@@ -23,6 +23,10 @@ pub(in crate::supervisor) const CALLS: &[c_long] = &[
     SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid, SYS_setgroups,
 ];
 
+/// Those of [`CALLS`] that can change the rights to files. They also stop without a machine.
+pub(in crate::supervisor) const CHANGES: &[c_long] =
+    &[SYS_capset, SYS_setuid, SYS_setgid, SYS_setreuid, SYS_setregid, SYS_setresuid, SYS_setresgid, SYS_setgroups];
+
 const ROOT: uid_t = 0;
 const CAP_SYS_PTRACE: u32 = 19;
 const GROUPS_MAX: u32 = 65_536;

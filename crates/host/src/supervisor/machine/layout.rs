@@ -4,7 +4,7 @@
 //! The real files lie within the machine's folder, so whatever copies or erases that folder covers them.
 
 use quorate_collections::{ChunkMap, ChunkSet};
-use std::ffi::OsStr;
+use std::ffi::{CString, OsStr};
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
@@ -13,6 +13,8 @@ use std::path::{Component, Path, PathBuf, absolute};
 
 use crate::Launch;
 use crate::storage::DiskSettings;
+use crate::supervisor::Errno;
+use crate::supervisor::files::open_path;
 
 /// The folder within the machine's that stands for `/`.
 const ROOT: &str = ".root";
@@ -125,7 +127,8 @@ impl Layout {
 
     /// The innermost mount that contains a path, and the rest of the path.
     fn mount_of<'p>(&self, path: &'p Path) -> Option<(Option<&PathBuf>, &'p Path)> {
-        path.ancestors().find_map(|mount| Some((self.mounts.get(mount)?.as_ref(), path.strip_prefix(mount).ok()?)))
+        // A path comes after its ancestors.
+        self.mounts.iter().rev().find_map(|(mount, real)| Some((real.as_ref(), path.strip_prefix(mount).ok()?)))
     }
 
     pub(in crate::supervisor) fn has_own_paths(&self) -> bool {
@@ -143,8 +146,23 @@ impl Layout {
         Some(Path::new("/").join(real.strip_prefix(&self.root).ok()?))
     }
 
+    /// Whether a path goes straight to a file that is not an own one, as most do. The kernel tells that faster than a walk.
+    fn is_plainly_foreign(&self, bytes: &[u8]) -> bool {
+        let path = Path::new(OsStr::from_bytes(bytes));
+        let has_no_link = |text: CString| {
+            matches!(open_path(libc::AT_FDCWD, &text, 0, libc::RESOLVE_NO_SYMLINKS), Ok(_) | Err(Errno(libc::ENOENT)))
+        };
+        path.is_absolute()
+            && !bytes.split(|byte| *byte == b'/').any(|part| part == b"..")
+            && self.mount_of(path).is_none_or(|(real, _)| real.is_none())
+            && CString::new(bytes).is_ok_and(has_no_link)
+    }
+
     /// The real path for one that a program names, from the real folder `start`. `None` if the kernel would find the same file.
     pub(in crate::supervisor) fn resolve(&self, start: &Path, path: &[u8], follows_last: bool) -> Option<PathBuf> {
+        if self.is_plainly_foreign(path) {
+            return None;
+        }
         let parts = |path: &[u8]| path.rsplit(|byte| *byte == b'/').map(<[u8]>::to_vec).collect::<Vec<_>>();
         let mut current = self.to_virtual(start).unwrap_or_else(|| start.to_path_buf());
         // Whether the way has left an own path, by a link, by "..", or from its start into an entry that stays visible.

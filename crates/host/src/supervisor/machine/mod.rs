@@ -25,7 +25,7 @@ use self::network::Network;
 use self::private::PrivateFolder;
 use super::calls::user::User;
 use super::calls::{Segment, UnixNames};
-use super::descriptors::Channels;
+use super::channels::Channels;
 use super::file_times::TimeTable;
 use super::node::Node;
 use super::random::Random;
@@ -147,7 +147,7 @@ impl Machine {
         let woken = std::mem::take(&mut self.devices.network.borrow_mut().woken);
         for Program { node, due, .. } in &mut self.programs {
             if let Some(node) = node.as_mut().filter(|node| node.sockets.owns_any(&woken)) {
-                node.note_input(Channels::SOCKETS);
+                node.note_input(Channels::NETWORK);
                 *due = 0;
             }
         }

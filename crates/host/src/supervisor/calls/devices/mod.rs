@@ -68,7 +68,7 @@ pub(super) fn dispatch(node: &mut Node, devices: &Devices, thread: usize, call: 
             match node.descriptor(thread, first) {
                 Ok(Descriptor { kind: Kind::Network(socket), .. }) => sockets::handle(node, devices, thread, socket, false),
                 Ok(Descriptor { kind: Kind::Socket, .. }) if matches!(call, SYS_getsockname | SYS_getpeername) => {
-                    unix::inject(node, devices, thread, node.threads[thread].arguments()).map(Outcome::Return)
+                    unix::inject(node, devices, thread, node.threads[thread].arguments(), None).map(Outcome::Return)
                 }
                 Ok(_) if (call, second as c_int, third as c_int) == (SYS_getsockopt, SOL_SOCKET, SO_PEERCRED) => {
                     unix::peer_credentials(node, thread)

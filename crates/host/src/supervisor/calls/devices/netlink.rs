@@ -8,7 +8,7 @@ use crate::supervisor::Errno;
 use crate::supervisor::abi::{from_bytes, to_bytes};
 use crate::supervisor::calls::io::Transfer;
 use crate::supervisor::calls::{Answer, SUCCESS, lacking};
-use crate::supervisor::descriptors::Channels;
+use crate::supervisor::channels::Channels;
 use crate::supervisor::machine::BUFFER_SIZE;
 use crate::supervisor::machine::network::{Family, Network, SocketId};
 use crate::supervisor::node::Node;
@@ -96,7 +96,7 @@ fn send(node: &mut Node, network: &mut Network, thread: usize, socket: SocketId,
         }
         rest = rest.get((size as usize).next_multiple_of(4)..).unwrap_or_default();
     }
-    node.changed |= Channels::SOCKETS;
+    node.changed |= Channels::NETWORK;
     node.note_progress(thread);
     Ok(Outcome::Return(bytes.len() as i64))
 }

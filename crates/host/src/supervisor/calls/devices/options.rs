@@ -4,7 +4,7 @@ use libc::*;
 
 use crate::supervisor::Errno;
 use crate::supervisor::calls::{Answer, SUCCESS, lacking};
-use crate::supervisor::descriptors::Channels;
+use crate::supervisor::channels::Channels;
 use crate::supervisor::machine::BUFFER_SIZE;
 use crate::supervisor::machine::network::{
     Family, KEEP_ALIVE_COUNT, KEEP_ALIVE_IDLE_S, KEEP_ALIVE_INTERVAL_S, Network, SocketId,
@@ -63,7 +63,7 @@ pub(super) fn set(
     }
     network.set_option(id, key, value);
     if key == (SOL_SOCKET, SO_RCVLOWAT) {
-        node.changed |= Channels::SOCKETS;
+        node.changed |= Channels::NETWORK;
     }
     SUCCESS
 }

@@ -9,7 +9,7 @@ use super::{netlink, options, transfer};
 use crate::supervisor::Errno;
 use crate::supervisor::abi::Unit;
 use crate::supervisor::calls::{Answer, SUCCESS, lacking};
-use crate::supervisor::descriptors::Channels;
+use crate::supervisor::channels::Channels;
 use crate::supervisor::machine::Devices;
 use crate::supervisor::machine::network::{Family, Network, SocketId};
 use crate::supervisor::node::Node;
@@ -47,7 +47,7 @@ pub(super) fn open(node: &mut Node, devices: &Devices, thread: usize) -> Answer 
 pub(super) fn wait(node: &Node, network: &mut Network, socket: SocketId, option: c_int) -> Answer {
     let to_ns = |time: timeval| Unit::Micros.to_ns(time.tv_sec, (time.tv_usec as u32).into());
     let timeout = network.socket(socket).option(SOL_SOCKET, option).map(to_ns).filter(|&timeout| timeout > 0);
-    Ok(Outcome::Block(Wait::Change(Channels::SOCKETS), timeout.map(|timeout| node.clock.after(timeout))))
+    Ok(Outcome::Block(Wait::Change(Channels::NETWORK), timeout.map(|timeout| node.clock.after(timeout))))
 }
 
 pub(super) fn handle(node: &mut Node, devices: &Devices, thread: usize, socket: SocketId, blocks: bool) -> Answer {
@@ -92,7 +92,7 @@ pub(super) fn handle(node: &mut Node, devices: &Devices, thread: usize, socket: 
             })
         }
         SYS_shutdown => {
-            node.changed |= Channels::SOCKETS;
+            node.changed |= Channels::NETWORK;
             network.shut_down(socket, second as c_int).and(SUCCESS)
         }
         SYS_getsockname => write_address(tracee, family, [second, third], Some(network.socket(socket).local)).and(SUCCESS),

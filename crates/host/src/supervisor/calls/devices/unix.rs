@@ -183,29 +183,31 @@ fn put_destination(node: &mut Node, devices: &Devices, thread: usize, [address, 
     }
 }
 
-/// Makes a call that cannot block, and whose arguments may have an address.
+/// Like [`Node::inject_own_call`], for a call whose arguments may have an address.
 pub(in crate::supervisor::calls) fn inject(
     node: &mut Node,
     devices: &Devices,
     thread: usize,
     given: [u64; 6],
+    blocking_flags: Option<c_int>,
 ) -> Result<i64, Errno> {
     let (tracee, call, mut arguments) = (node.threads[thread].tracee, node.threads[thread].number(), given);
     let index = if matches!(call, SYS_sendto | SYS_recvfrom) { 4 } else { 1 };
     let place = [given[index], given[index + 1]];
     let room = size_of::<sockaddr_un>() as u32;
+    let inject = |node: &mut Node, arguments| node.inject_own_call(thread, arguments, blocking_flags);
     match call {
         SYS_sendmsg | SYS_recvmsg => {
             // The header begins with the address and its size.
             let (header, size_field) = (given[1], given[1] + offset_of!(msghdr, msg_namelen) as u64);
             let (address, size) = (tracee.read::<u64>(header)?, tracee.read::<u32>(size_field)?);
             if address == 0 {
-                return node.inject(thread, call, &given);
+                return inject(node, given);
             }
             let real_size =
                 if call == SYS_sendmsg { put_destination(node, devices, thread, [address, size.into()])? } else { room.into() };
             tracee.write(header, ADDRESS).and(tracee.write(size_field, real_size as u32))?;
-            let result = node.inject(thread, call, &given);
+            let result = inject(node, given);
             let real_size = tracee.read(size_field)?;
             tracee.write(header, address).and(tracee.write(size_field, size))?;
             if call == SYS_recvmsg && result.is_ok() {
@@ -213,20 +215,20 @@ pub(in crate::supervisor::calls) fn inject(
             }
             result
         }
-        _ if place[0] == 0 => node.inject(thread, call, &given),
+        _ if place[0] == 0 => inject(node, given),
         // connect(2): AF_UNSPEC dissolves the association of a datagram socket.
-        SYS_connect if tracee.read::<sa_family_t>(place[0])? == AF_UNSPEC as sa_family_t => node.inject(thread, call, &given),
+        SYS_connect if tracee.read::<sa_family_t>(place[0])? == AF_UNSPEC as sa_family_t => inject(node, given),
         SYS_connect | SYS_sendto => {
             (arguments[index], arguments[index + 1]) = (ADDRESS, put_destination(node, devices, thread, place)?);
-            node.inject(thread, call, &arguments)
+            inject(node, arguments)
         }
         SYS_accept | SYS_accept4 | SYS_recvfrom | SYS_getsockname | SYS_getpeername => {
             (arguments[index], arguments[index + 1]) = (ADDRESS, SIZE);
             tracee.write(SIZE, room)?;
-            let result = node.inject(thread, call, &arguments)?;
+            let result = inject(node, arguments)?;
             pass_address(devices, tracee, tracee.read(SIZE)?, place).map(|()| result)
         }
-        _ => node.inject(thread, call, &given),
+        _ => inject(node, given),
     }
 }
 
