@@ -53,6 +53,8 @@ pub use operator::cache_folder;
 pub use options::{TOPOLOGIES, WORKLOADS};
 pub use own::HISTORY;
 pub use quorate_host::check_supervisor;
+#[doc(hidden)]
+pub use quorate_host::stop_count;
 pub use run::{PROTOCOLS, allow_programs, are_programs_allowed};
 #[doc(hidden)]
 pub use unpacked::set_unpacked_folder;

@@ -75,6 +75,7 @@ fn main() {
         verdicts_reach_junit_and_result_folders,
         real_time_runs_but_does_not_repeat,
         every_challenge_and_starter_is_a_valid_scenario,
+        the_benchmark_measures_a_run_or_says_why_not,
         wrong_input_is_refused,
         a_failed_assertion_has_a_place_and_shrinks,
         some_seed_must_reach_an_assertion,
@@ -465,6 +466,27 @@ fn every_challenge_and_starter_is_a_valid_scenario() {
         folder.line(&format!("validate my-{language}/scenario.toml")).success();
         check(&folder.line(&format!("new my-{language} --language {language}")), 4, &["exists"]);
     }
+}
+
+fn the_benchmark_measures_a_run_or_says_why_not() {
+    let (folder, flags) = (folder(), "-w echo --env NODE_WORKLOAD=echo --node-count 1 --time-limit 2 --show");
+    folder.write("echo.toml", test(&folder, flags, "store memory").success());
+    folder.write(
+        "missing.toml",
+        folder
+            .read("echo.toml")
+            .replace("./node", "absent")
+            .replace("[protocol.program]", "[protocol.program]\ninstall = ['get it']"),
+    );
+    let report = folder.line("bench programs echo.toml missing.toml --allow-programs --format json").json();
+    let (measured, run) = (&report["programs"][0]["run"], folder.line("run echo.toml --allow-programs --format json").json());
+    assert_eq!((&measured["digest"], measured["simulated_seconds"].as_f64()), (&run["digest"], run["ended"]["at"].as_f64()));
+    assert!(measured["stops"].as_u64() > Some(20) && measured["own_share"].as_f64() <= Some(1.0), "{measured}");
+    assert_contains(report["programs"][1]["missing"].as_str().unwrap(), &["absent is not installed", "get it"]);
+    check(&folder.line("bench programs echo.toml"), 2, &["--allow-programs"]);
+    check(&folder.line("bench programs etc --allow-programs"), 2, &["3e, ", "etcd"]);
+    check(&folder.line("bench programs gossip/push --allow-programs"), 2, &["starts no program"]);
+    check(&folder.line("bench swarms echo.toml"), 2, &["only after programs"]);
 }
 
 fn wrong_input_is_refused() {

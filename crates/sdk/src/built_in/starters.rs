@@ -5,6 +5,9 @@ pub(crate) type Files = &'static [(&'static str, &'static str)];
 
 pub(crate) const SCENARIO_FILE: &str = "scenario.toml";
 
+/// The node of `quorate new --language python`.
+pub(crate) const PYTHON_NODE: &str = include_str!("../../template/programs/node.py");
+
 const STARTERS: &[(&str, Files)] = include!(concat!(env!("OUT_DIR"), "/servers.rs"));
 
 pub(crate) fn servers() -> impl Iterator<Item = &'static str> {

@@ -89,7 +89,7 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
         Command::List(flags) => list::print_list(loader, flags),
         Command::History { command: HistoryCommand::Check(flags) } => history::check_histories(flags),
         Command::History { command: HistoryCommand::Convert(flags) } => history::convert::convert_history(flags),
-        Command::Bench(flags) => bench::run_benchmarks(flags),
+        Command::Bench(flags) => bench::run_benchmarks(loader, flags),
         Command::Schema(flags) => schema::print_schema(registry, flags),
         Command::Completions { shell } => manual::print_completions(registry, *shell),
         Command::Man => manual::print_manual(registry),

@@ -1,8 +1,7 @@
 //! `quorate test`: writes its flags as a scenario of the protocol `program`, and runs that as `quorate run` would.
 
-mod scenario;
-
 use crate::flags::{ProgramTest, RunFlags, TestFlags};
+use crate::loading::program_test::scenario_text;
 use crate::loading::{Generated, Loader, ScenarioInput, scenario_file};
 use crate::running::run::run_scenario;
 use crate::terminal::{CliError, Status, print, warn_once};
@@ -27,7 +26,7 @@ fn with_listed_nodes(test: &ProgramTest) -> Result<ProgramTest, CliError> {
 }
 
 pub(crate) fn test_program(loader: &Loader, flags: &TestFlags) -> Result<Status, CliError> {
-    let (text, mut warnings) = scenario::scenario_text(&with_listed_nodes(&flags.test)?, flags.seed.filter(|_| flags.show));
+    let (text, mut warnings) = scenario_text(&with_listed_nodes(&flags.test)?, flags.seed.filter(|_| flags.show));
     warnings.extend(flags.ignored.warnings());
     warn_once(&warnings);
     let (sets, generated) = (&flags.test.set, Generated { text: &text, words: &flags.words });

@@ -1,7 +1,8 @@
 //! The Gossip Glomers of Fly.io and Kyle Kingsbury, as flags of `quorate test` and limits.
 
-use super::{Concurrency, NemesisKind, ProgramTest};
+use super::{Concurrency, NemesisKind, ProgramTest, TestFlags};
 use clap::builder::{PossibleValue, PossibleValuesParser};
+use clap::{Args, FromArgMatches};
 use quorate_engine::time::{MILLISECOND, SECOND};
 
 #[derive(Clone, Copy)]
@@ -81,6 +82,13 @@ const CHALLENGES: [Challenge; 14] = [
 
 pub(super) fn challenge_names() -> PossibleValuesParser {
     PossibleValuesParser::new(CHALLENGES.map(|challenge| PossibleValue::new(challenge.name).help(challenge.title)))
+}
+
+/// The test of a known challenge with a program, and the flags that ask for it.
+pub(crate) fn challenge_test(name: &str, command: &[&str]) -> (ProgramTest, Vec<String>) {
+    let words: Vec<String> = ["--challenge", name, "--bin"].iter().chain(command).map(ToString::to_string).collect();
+    let matches = TestFlags::augment_args(clap::Command::new("test").no_binary_name(true)).get_matches_from(&words);
+    (ProgramTest::from_arg_matches(&matches).expect("the flags were just parsed"), words)
 }
 
 /// Fills in the flags of the test's challenge, if it has one, and returns the limits that apply.

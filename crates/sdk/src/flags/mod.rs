@@ -14,7 +14,7 @@ mod test;
 use crate::terminal::{Colour, program, set_colour_mode, shell_quoted};
 pub(crate) use advise::*;
 pub(crate) use certificate::*;
-pub(crate) use challenges::apply_challenge;
+pub(crate) use challenges::{apply_challenge, challenge_test};
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, value_parser};

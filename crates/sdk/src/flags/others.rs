@@ -274,8 +274,13 @@ pub(crate) struct HistoryFlags {
 
 #[derive(Args)]
 pub(crate) struct BenchFlags {
-    /// Benchmark to run: swarms, W1, W2-1e5, W2-1e6, W3, queue, gossip, check, raft, commit, crdt, coverage or sweep. Default: all.
+    /// Benchmark to run: swarms, W1, W2-1e5, W2-1e6, W3, queue, gossip, check, raft, commit, crdt, coverage, sweep or programs.
+    /// Default: all but programs.
     pub(crate) name: Option<String>,
+    /// For the programs benchmark: a scenario's file, a server of `new --server`, or the challenge 3a, 3b, 3c or 3e with the node of
+    /// `new --language python`. Default: 3e etcd nats zookeeper rabbitmq.
+    #[arg(value_name = "SCENARIO")]
+    pub(crate) subjects: Vec<String>,
     /// Use tiny sizes, to test that the benchmarks work. The results are not meaningful.
     #[arg(long)]
     pub(crate) quick: bool,

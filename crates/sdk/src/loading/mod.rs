@@ -2,6 +2,7 @@
 
 mod comparison;
 mod input;
+pub(crate) mod program_test;
 pub(crate) mod programs;
 pub(crate) mod python;
 pub(crate) mod scenario_file;
@@ -9,7 +10,7 @@ mod stored_run;
 pub(crate) mod subject;
 pub(crate) mod table_plan;
 pub(crate) mod tables;
-mod unpack;
+pub(crate) mod unpack;
 
 pub(crate) use input::{Generated, ScenarioInput};
 pub(crate) use programs::Permission;

@@ -51,7 +51,7 @@ struct Test {
 }
 
 /// Returns the scenario as TOML, and warnings about flags without effect.
-pub(super) fn scenario_text(flags: &ProgramTest, seed: Option<u64>) -> (String, Vec<String>) {
+pub(crate) fn scenario_text(flags: &ProgramTest, seed: Option<u64>) -> (String, Vec<String>) {
     let mut flags = flags.clone();
     let limits = apply_challenge(&mut flags);
     if flags.node_count.is_some() {

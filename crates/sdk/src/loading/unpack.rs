@@ -1,4 +1,4 @@
-//! Unpacks an entry of the museum of servers into the user's cache, because programs need real files.
+//! Unpacks an entry of the museum of servers, or a starter, into the user's cache, because programs need real files.
 
 use crate::built_in::museum;
 use crate::files::{create_folder, write_embedded_file};
@@ -8,8 +8,7 @@ use sha2::{Digest, Sha256};
 use std::fs;
 use std::path::PathBuf;
 
-/// Returns the real folder for `built-in:servers/ENTRY`. Its name depends on its content, so versions of quorate can share the
-/// cache, and no file is ever replaced.
+/// Returns the real folder for `built-in:servers/ENTRY`.
 pub(super) fn unpack(built_in: &str) -> Result<PathBuf, CliError> {
     let name = built_in.strip_prefix(BUILT_IN_PREFIX).and_then(museum::without_folder).unwrap_or_default();
     let Some(files) = museum::files(name) else {
@@ -19,7 +18,13 @@ pub(super) fn unpack(built_in: &str) -> Result<PathBuf, CliError> {
             museum::NAME
         )));
     };
-    let copy_command = format!("{} new NAME --server {name}", program());
+    unpack_files(name, files, &format!("NAME --server {name}"))
+}
+
+/// Returns a folder with the files. Its name depends on its content, so versions of quorate can share the cache, and no file is ever
+/// replaced. `new_arguments` make `quorate new` write a copy.
+pub(crate) fn unpack_files(name: &str, files: &[(&str, &str)], new_arguments: &str) -> Result<PathBuf, CliError> {
+    let copy_command = format!("{} new {new_arguments}", program());
     let Some(cache) = quorate_program::cache_folder() else {
         let remedy = format!("set HOME or XDG_CACHE_HOME to an absolute path, or run a copy from {copy_command}");
         return Err(CliError::System(format!("there is no cache folder for the files of {name}; {remedy}")));

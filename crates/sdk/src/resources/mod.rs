@@ -2,5 +2,6 @@
 
 pub(crate) mod memory;
 pub(crate) mod parallel;
+pub(crate) mod processor;
 pub(crate) mod slow_build;
 pub(crate) mod spill;

@@ -4,6 +4,7 @@ use crate::built_in::library;
 use crate::built_in::museum::Entry;
 use crate::loading::{Loader, ScenarioInput};
 use crate::resources::parallel::progress_bar;
+use crate::resources::processor::ProcessorTime;
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::VerdictStatus;
@@ -12,7 +13,6 @@ use quorate_lab::run::{RunFailure, Verify, run_seed};
 use quorate_program::INSTALL;
 use rayon::prelude::*;
 use serde::Serialize;
-use std::path::Path;
 
 /// Runs end at the first of these limits.
 #[derive(Clone, Copy)]
@@ -66,7 +66,7 @@ pub(crate) fn measure(
     let control_size = |tally: &Tally| seeds_left(tally).min(pool.current_num_threads() as u64);
     let progress = progress_bar(budget.seeds, &format!("seeds of {}", entry.name));
     let tally_of = |scenario, plan: &Plan, batch_size: &dyn Fn(&Tally) -> u64| {
-        let (mut tally, start) = (Tally::default(), processor_ticks().map_err(Stop::Error)?);
+        let (mut tally, start) = (Tally::default(), ProcessorTime::now().map_err(Stop::Error)?);
         while let size @ 1.. = batch_size(&tally) {
             progress.set_position(tally.seeds);
             let seeds = (tally.seeds..tally.seeds + size).into_par_iter().map(|index| plan.seed.wrapping_add(index));
@@ -74,7 +74,7 @@ pub(crate) fn measure(
             for (seed, run) in runs {
                 tally.add(seed, run.map_err(|failure| Stop::of(scenario, seed, failure))?);
             }
-            tally.processor_seconds = (processor_ticks().map_err(Stop::Error)? - start) as f64 / TICKS_PER_SECOND;
+            tally.processor_seconds = start.elapsed().map_err(Stop::Error)?.seconds();
         }
         Ok(tally)
     };
@@ -123,19 +123,4 @@ impl Tally {
             (self.found_in_seed, self.digest) = (Some(seed), Some(digest.to_string()));
         }
     }
-}
-
-/// `USER_HZ` on x86-64, the only platform with servers.
-const TICKS_PER_SECOND: f64 = 100.0;
-
-/// The processor time of this process, and of the programs that have ended.
-fn processor_ticks() -> Result<u64, CliError> {
-    if !cfg!(target_os = "linux") {
-        return Err(CliError::Input("servers need Linux on x86-64".to_string()));
-    }
-    let path = Path::new("/proc/self/stat");
-    let text = std::fs::read_to_string(path).map_err(|error| CliError::io("read", path, &error))?;
-    // proc(5): field 2 is a name in parentheses, and fields 14 to 17 are utime, stime, cutime and cstime.
-    let fields = text.rsplit(')').next().unwrap_or_default().split_whitespace();
-    Ok(fields.skip(11).take(4).filter_map(|field| field.parse::<u64>().ok()).sum())
 }

@@ -1,13 +1,24 @@
-//! `quorate bench`: runs the benchmarks that come with the built-in protocols.
+//! `quorate bench`: runs the benchmarks that come with the built-in protocols, or that of programs.
 
 mod overhead;
+mod programs;
 
 use crate::built_in::features::needs_protocols;
 use crate::flags::BenchFlags;
+use crate::loading::Loader;
 use crate::terminal::{CliError, Status, print_as};
 use quorate_lab::bundle::BenchmarkRequest;
 
-pub(crate) fn run_benchmarks(flags: &BenchFlags) -> Result<Status, CliError> {
+pub(crate) fn run_benchmarks(loader: &Loader, flags: &BenchFlags) -> Result<Status, CliError> {
+    if flags.name.as_deref() == Some(programs::NAME) {
+        return programs::measure_all(loader, flags);
+    }
+    if let Some(subject) = flags.subjects.first() {
+        return Err(CliError::Input(format!(
+            "unexpected {subject:?}; name one benchmark, and scenarios only after {}",
+            programs::NAME
+        )));
+    }
     let Some(run) = crate::built_in::bundle::get().run_benchmarks else {
         return Err(needs_protocols("bench"));
     };

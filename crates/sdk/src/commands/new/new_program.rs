@@ -1,6 +1,7 @@
 //! `quorate new --language`: creates a folder with a small node and a scenario that tests it.
 
 use super::new_crate::check_name;
+use crate::built_in::starters::PYTHON_NODE;
 use crate::files::{create_folder, write_new_file};
 use crate::flags::Language;
 use crate::terminal::{CliError, print_to_stderr, program};
@@ -16,9 +17,7 @@ pub(crate) fn new_program(name: &str, language: Language) -> Result<(), CliError
         "[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\n[dependencies]\nserde_json = \"1\"\n\n[workspace]\n"
     );
     let (mut files, command, build) = match language {
-        Language::Python => {
-            (vec![file("node.py", include_str!("../../../template/programs/node.py"))], r#""python3", "node.py""#.into(), "")
-        }
+        Language::Python => (vec![file("node.py", PYTHON_NODE)], r#""python3", "node.py""#.into(), ""),
         Language::Javascript => (
             vec![
                 file("node.js", include_str!("../../../template/programs/node.js")),

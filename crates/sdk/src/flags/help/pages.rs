@@ -158,6 +158,7 @@ pub(crate) const GROUPS: &[Group] = &[
         page("bench", "Measure the speed of the simulator and the checkers", &[
             built_in("Test that one benchmark works", "bench W1 --quick"),
             built_in("Measure how long a seed takes with faults, clients and checks", "bench swarms"),
+            example("Measure how fast a server runs, and how much of the time is its own", "bench programs etcd --allow-programs"),
         ]).with_notes("More: docs/performance.md"),
     ] },
 ];
