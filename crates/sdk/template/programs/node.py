@@ -23,12 +23,14 @@ class Node:
         self.unacknowledged: dict[str, set[int]] = {}  # By peer.
 
     def send(self, dest: str, body: dict[str, Any]) -> None:
-        print(json.dumps({"src": self.id, "dest": dest, "body": body}), flush=True)
+        # With PYTHONUNBUFFERED, `print` would make two system calls.
+        sys.stdout.write(json.dumps({"src": self.id, "dest": dest, "body": body}) + "\n")
+        sys.stdout.flush()
 
     def learn(self, value: int, src: str) -> None:
         if value not in self.values:
             self.values.add(value)
-            print(f"learned {value} from {src}", file=sys.stderr)
+            sys.stderr.write(f"learned {value} from {src}\n")
             for pending in self.unacknowledged.values():
                 pending.add(value)
 
