@@ -150,8 +150,9 @@ impl Protocol {
     fn inquire(&self, needs_rules: bool) -> Option<Extension> {
         let slot = Arc::new(OnceLock::new());
         if std::ptr::eq(self.catalogue.as_ptr(), MARK.as_ptr()) {
-            let (setup, mut options) = (Setup::plain(1, 1, 1, Distribution::Constant { ns: 1 }), Values::of(self));
-            options.inquiry = Inquiry { slot: Some(slot.clone()), needs_rules, ..options.inquiry };
+            // An entry answers before it reads any option, so their defaults are left out.
+            let (setup, mut options) = (Setup::plain(1, 1, 1, Distribution::Constant { ns: 1 }), Values::default());
+            options.inquiry = Inquiry { slot: Some(slot.clone()), needs_rules, declaration: self.options };
             let job = Job {
                 setup: &setup,
                 options: &options,
@@ -162,6 +163,6 @@ impl Protocol {
             };
             _ = (self.replay)(&job);
         }
-        slot.get().cloned()
+        Arc::into_inner(slot)?.into_inner()
     }
 }

@@ -87,7 +87,9 @@ pub fn with_own_checks(protocol: &'static Protocol, options: &Values) -> &'stati
 pub fn intern(name: &str) -> &'static str {
     static NAMES: Mutex<ChunkSet<&str>> = Mutex::new(ChunkSet::new());
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
-    let name = names.get(name).copied().unwrap_or_else(|| String::leak(name.to_string()));
-    names.insert(name);
-    name
+    names.get(name).copied().unwrap_or_else(|| {
+        let name = &*String::leak(name.to_string());
+        names.insert(name);
+        name
+    })
 }

@@ -166,7 +166,10 @@ impl Values {
 
     /// Sets an option of any type. The caller has validated the value.
     pub fn set_value(&mut self, name: &'static str, value: OptionValue) {
-        self.set_candidates(name, vec![value]);
+        match value {
+            OptionValue::Basic(value) => drop(self.by_name.insert(name, value)),
+            value => drop(self.others.insert(name, Candidates { values: vec![value], selected: 0 })),
+        }
     }
 
     /// Sets an option to the first of several values of one type. Returns a [`Value`] for each, with which [`Values::set`] selects
@@ -201,6 +204,10 @@ impl Values {
             Some(candidates) => Some(candidates.values[candidates.selected].clone()),
             None => self.by_name.get(name).cloned().map(OptionValue::Basic),
         }
+    }
+
+    fn contains(&self, name: &str) -> bool {
+        self.by_name.contains_key(name) || self.others.contains_key(name)
     }
 
     /// The options of all types, ordered by name.

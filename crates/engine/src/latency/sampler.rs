@@ -4,7 +4,9 @@
 use super::Distribution;
 use super::parts::{Part, Shape};
 use super::table::Table;
+use super::truncated::TruncatedDistribution;
 use crate::random::{TWO_POW_64, lane, wide_multiply};
+use std::cell::RefCell;
 use std::sync::Arc;
 
 /// A sampler for a valid distribution.
@@ -40,6 +42,9 @@ struct Mixture {
 /// itself, and the network uses the lanes from 1 up.
 const COMPONENT_LANE: u32 = 1 << 16;
 
+/// Each thread keeps so many tables, which take 1.5 MB.
+const RECENT_TABLES_MAX: usize = 64;
+
 impl Sampler {
     /// Builds a sampler. This takes up to a millisecond per component, so share the result.
     ///
@@ -57,10 +62,27 @@ impl Sampler {
         match shape {
             Shape::Uniform { low_ns, high_ns } => Sampler { low_ns: *low_ns, span_ns: high_ns - low_ns, kind: None },
             Shape::Samples(samples_ns) => Sampler::with_kind(SamplerKind::Samples(samples_ns.clone())),
-            Shape::Continuous(truncated) => {
-                Sampler::with_kind(SamplerKind::Table(Table::new(|tail, p| truncated.tail_quantile_ns(tail, p))))
-            }
+            Shape::Continuous(truncated) => Sampler::with_table(truncated),
         }
+    }
+
+    /// A table depends only on its distribution, and the seeds of a scenario mostly use the same ones.
+    fn with_table(distribution: &TruncatedDistribution) -> Sampler {
+        thread_local! {
+            /// The most recently used comes last.
+            static RECENT: RefCell<Vec<(TruncatedDistribution, Sampler)>> = const { RefCell::new(Vec::new()) };
+        }
+        RECENT.with_borrow_mut(|recent| {
+            let sampler = match recent.iter().rposition(|(known, _)| known == distribution) {
+                Some(index) => recent.remove(index).1,
+                None => Sampler::with_kind(SamplerKind::Table(Table::new(|tail, p| distribution.tail_quantile_ns(tail, p)))),
+            };
+            if recent.len() == RECENT_TABLES_MAX {
+                recent.remove(0);
+            }
+            recent.push((*distribution, sampler.clone()));
+            sampler
+        })
     }
 
     fn with_kind(kind: SamplerKind) -> Sampler {
@@ -143,6 +165,16 @@ mod tests {
             assert_eq!(constant.constant(), Some(ns));
         }
         assert_eq!(sampler(Distribution::Uniform { low_ns: 1, high_ns: 2 }).constant(), None);
+    }
+
+    #[test]
+    fn a_table_is_built_again_only_after_many_others() {
+        let table = |mean_ns| sampler(Distribution::Exponential { mean_ns }).kind.unwrap();
+        let first = table(1_000);
+        assert!(Arc::ptr_eq(&first, &table(1_000)));
+        assert!((1..=RECENT_TABLES_MAX as u64).all(|more| table(1_000 + more) != first));
+        let again = table(1_000);
+        assert!(again == first && !Arc::ptr_eq(&again, &first));
     }
 
     #[test]

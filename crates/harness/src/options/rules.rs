@@ -152,7 +152,7 @@ impl OptionRules {
     fn with_effective_values(&self, fields: &[Field], given: &Values) -> Values {
         let mut values = given.clone();
         if !given.table_paths().is_empty() || !self.presets.is_empty() {
-            let omitted = self.effective_options(fields, given).into_iter().filter(|(path, ..)| given.get(path).is_none());
+            let omitted = self.effective_options(fields, given).into_iter().filter(|(path, ..)| !given.contains(path));
             omitted.for_each(|(path, _, value)| values.set_value(path, value));
         }
         values
@@ -194,7 +194,7 @@ fn path_in(prefix: &str, field: &Field) -> &'static str {
     if prefix.is_empty() {
         return field.name;
     }
-    intern(&format!("{prefix}{}", field.name.rsplit('.').next().unwrap_or(field.name)))
+    intern(&[prefix, field.name.rsplit('.').next().unwrap_or(field.name)].concat())
 }
 
 /// The fields of the table that has the option, named relative to it.

@@ -6,6 +6,7 @@
 use super::{Field, OptionError, OptionRules, Options, Values};
 use crate::hosted::intern;
 use crate::registry::Job;
+use std::ops::Bound;
 
 /// Stands for the name of a table in [`Field::name`].
 const PLACEHOLDER: &str = ".NAME.";
@@ -39,7 +40,8 @@ impl<T: Options> Options for Tables<T> {
 impl Field {
     /// For an option of named tables, the key of the outermost ones: `service` for `service.NAME.workers`.
     pub fn table_key(&self) -> Option<&'static str> {
-        self.name.split_once(PLACEHOLDER).map(|(key, _)| key)
+        // Few names have a capital, and the search for a text takes long to prepare.
+        self.name.as_bytes().contains(&b'N').then(|| self.name.split_once(PLACEHOLDER)).flatten().map(|(key, _)| key)
     }
 }
 
@@ -101,13 +103,19 @@ impl Values {
     /// The values of one table, named relative to it, with the defaults of `fields`.
     pub(super) fn below(&self, prefix: &str, fields: &[Field]) -> Values {
         let mut values = Values::default();
-        for path in self.by_name.keys().chain(self.others.keys()) {
-            if let Some((name, value)) = path.strip_prefix(prefix).and_then(|name| Some((name, self.get(path)?))) {
-                values.set_value(name, value);
-            }
+        let onwards = (Bound::Included(prefix), Bound::Unbounded);
+        for (name, value) in
+            self.by_name.range::<str, _>(onwards).map_while(|(path, value)| Some((path.strip_prefix(prefix)?, value)))
+        {
+            values.by_name.insert(name, value.clone());
+        }
+        for (name, candidates) in
+            self.others.range::<str, _>(onwards).map_while(|(path, all)| Some((path.strip_prefix(prefix)?, all)))
+        {
+            values.set_value(name, candidates.values[candidates.selected].clone());
         }
         for field in fields {
-            if field.table_key().is_none() && values.get(field.name).is_none() {
+            if field.table_key().is_none() && !values.contains(field.name) {
                 values.set_value(field.name, field.default_value());
                 values.omitted.push(field.name);
             }

@@ -10,6 +10,7 @@ use quorate_harness::registry::Job;
 pub(super) struct Admission<'p> {
     written: &'p Plan,
     pub(super) seed: u64,
+    pub(super) setup: Setup,
     rules: OptionRules,
     /// For each promise and then for each caution, whether a drawn scenario has to satisfy it.
     required: Vec<bool>,
@@ -18,27 +19,29 @@ pub(super) struct Admission<'p> {
 impl<'p> Admission<'p> {
     pub(super) fn new(written: &'p Plan, seed: u64) -> Admission<'p> {
         let rules = written.protocol.extension().options;
-        let mut required = with_job(written, seed, |job| satisfied(&rules, written, job));
+        let setup = written.setup(seed);
+        let mut required = satisfied(&rules, written, &written.job(&setup, &written.options_of(seed)));
         for (is_required, promise) in required.iter_mut().zip(rules.promises()) {
             *is_required &= concerns(promise, written);
         }
-        Admission { written, seed, rules, required }
+        Admission { written, seed, setup, rules, required }
     }
 
-    pub(super) fn admits(&self, drawn: &Plan) -> bool {
+    /// Returns the scenario with its setup, whose faults take long to draw, or `None` if it is refused.
+    pub(super) fn admit(&self, drawn: Plan) -> Option<(Plan, Setup)> {
         // All seeds are judged by the same bounds, so a key that a bound uses must keep its value.
-        drawn.expectations == self.written.expectations && self.trial(drawn).admits(&drawn.options)
+        let setup = (drawn.expectations == self.written.expectations).then(|| drawn.setup(self.seed))?;
+        self.trial(&drawn, &setup).admits(&drawn.options).then_some((drawn, setup))
     }
 
-    pub(super) fn trial<'a>(&'a self, plan: &'a Plan) -> Trial<'a> {
-        let setup = plan.setup(self.seed);
+    /// `setup` is that of the plan for the seed.
+    pub(super) fn trial<'a>(&'a self, plan: &'a Plan, setup: &'a Setup) -> Trial<'a> {
         Trial { admission: self, plan, validation: validation_setup(plan, setup.clone()), setup }
     }
 
     /// Undoes those of the drawn options that have no effect, so that a recorded run gets no warning of them. Returns their paths.
-    pub(super) fn undo_idle_options(&self, drawn: &mut Plan, mut paths: Vec<&'static str>) -> Vec<&'static str> {
-        let trial = self.trial(drawn);
-        let idle = self.rules.idle_options(drawn.protocol.options, &drawn.job(&trial.setup, &drawn.options));
+    pub(super) fn undo_idle_options(&self, drawn: &mut Plan, setup: &Setup, mut paths: Vec<&'static str>) -> Vec<&'static str> {
+        let idle = self.rules.idle_options(drawn.protocol.options, &drawn.job(setup, &drawn.options));
         paths.retain(|path| idle.iter().any(|option| option.path == *path));
         let mut options = drawn.options.clone();
         for path in &paths {
@@ -47,7 +50,7 @@ impl<'p> Admission<'p> {
                 None => options.remove(path),
             }
         }
-        if paths.is_empty() || !trial.admits(&options) {
+        if paths.is_empty() || !self.trial(drawn, setup).admits(&options) {
             return Vec::new();
         }
         drawn.options = options;
@@ -59,7 +62,7 @@ impl<'p> Admission<'p> {
 pub(super) struct Trial<'a> {
     admission: &'a Admission<'a>,
     plan: &'a Plan,
-    setup: Setup,
+    setup: &'a Setup,
     validation: Setup,
 }
 
@@ -86,16 +89,12 @@ pub fn broken_promises(plan: &Plan, seed: u64) -> Vec<Promise> {
 
 /// For each promise of the protocol, whether the run with this seed meets its condition.
 pub(crate) fn kept_promises(plan: &Plan, seed: u64) -> Vec<bool> {
-    with_job(plan, seed, |job| plan.protocol.extension().options.kept_promises(plan.protocol.options, job))
+    plan.protocol.extension().options.kept_promises(plan.protocol.options, &plan.job(&plan.setup(seed), &plan.options_of(seed)))
 }
 
 fn satisfied(rules: &OptionRules, plan: &Plan, job: &Job<'_>) -> Vec<bool> {
     let cautions = rules.cautions().iter().map(|caution| caution(job).is_none());
     rules.kept_promises(plan.protocol.options, job).into_iter().chain(cautions).collect()
-}
-
-fn with_job<T>(plan: &Plan, seed: u64, inspect: impl FnOnce(&Job<'_>) -> T) -> T {
-    inspect(&plan.job(&plan.setup(seed), &plan.options_of(seed)))
 }
 
 /// Whether the scenario judges anything that depends on the promise.

@@ -13,7 +13,7 @@ mod values;
 use crate::document::{self, Step};
 use crate::plan::Plan;
 use crate::resolved::layout::format_inline;
-use crate::text::{Errors, Files, Source, parse_scenario};
+use crate::text::{Errors, Files, parse_value};
 use admission::Admission;
 #[doc(hidden)]
 pub use admission::broken_promises;
@@ -22,6 +22,7 @@ use change::{Change, Selection, with_options};
 use keys::{DrawableKey, drawable_keys};
 pub(crate) use parse::add_draws;
 use quorate_engine::collections::CompactSort;
+use quorate_engine::setup::Setup;
 pub use quorate_harness::draws::DrawnValue;
 use quorate_harness::draws::Draws;
 use quorate_harness::options::Values;
@@ -87,10 +88,10 @@ fn draw(draws: &Draws, written: &Plan, seed: u64) -> Option<Plan> {
         return None;
     }
     let admission = Admission::new(&base, seed);
-    let (mut kept, plan) = select(draws, &changes, &base, &document, &admission)?;
+    let (mut kept, (plan, setup)) = select(draws, &changes, &base, &document, &admission)?;
     let mut plan = Plan { slices: written.slices.clone(), ..plan };
-    let undone =
-        admission.undo_idle_options(&mut plan, kept.iter().filter_map(|change| Some(change.option.as_ref()?.0)).collect());
+    let drawn_options = kept.iter().filter_map(|change| Some(change.option.as_ref()?.0)).collect();
+    let undone = admission.undo_idle_options(&mut plan, &setup, drawn_options);
     kept.retain(|change| change.option.as_ref().is_none_or(|(path, _)| !undone.contains(path)));
     plan.set_branches(written.branches().to_vec());
     let is_kept = |drawn: &&DrawnValue| kept.iter().any(|change| change.drawn.key == drawn.key);
@@ -98,14 +99,14 @@ fn draw(draws: &Draws, written: &Plan, seed: u64) -> Option<Plan> {
     Some(plan)
 }
 
-/// Keeps as many changes as go together. Returns them with their scenario, or `None` if each is refused.
+/// Keeps as many changes as go together. Returns them with their scenario and its setup, or `None` if each is refused.
 fn select<'c>(
     draws: &Draws,
     changes: &'c [Change],
     base: &Plan,
     document: &Value,
     admission: &Admission<'_>,
-) -> Option<(Vec<&'c Change>, Plan)> {
+) -> Option<(Vec<&'c Change>, (Plan, Setup))> {
     let layout = |options: &Values| draws.registry.layout(base.protocol.0, options);
     let base_layout = layout(&base.options);
     let is_plain_option = |change: &&Change| {
@@ -115,12 +116,12 @@ fn select<'c>(
     // In a random order, so that no key always loses against another.
     ranked.compact_sort_by_key(|change| Dice::new(admission.seed, &change.drawn.key).rank());
     let (options, others): (Vec<&Change>, Vec<&Change>) = ranked.into_iter().partition(is_plain_option);
-    let parse = |changes: &[&Change]| apply(&draws.registry, base, document, changes).ok().filter(|plan| admission.admits(plan));
+    let parse = |changes: &[&Change]| admission.admit(apply(&draws.registry, base, document, changes).ok()?);
     let mut selection = Selection::default();
     selection.extend(&others, &parse);
     // Options are many, and the protocol can judge them without a new parse.
-    let (stage, mut admitted) = (selection.result.as_ref().unwrap_or(base), Selection::default());
-    let trial = admission.trial(stage);
+    let (stage, setup) = selection.result.as_ref().map_or((base, &admission.setup), |(plan, setup)| (plan, setup));
+    let (trial, mut admitted) = (admission.trial(stage, setup), Selection::default());
     admitted.extend(&options, &|changes| trial.admits(&with_options(&stage.options, changes)).then_some(()));
     selection.extend(&admitted.kept, &parse);
     // A size that the written options refuse may suit the drawn ones.
@@ -168,9 +169,7 @@ fn apply(registry: &Registry, base: &Plan, document: &Value, changes: &[&Change]
         };
         *place = value.clone();
     }
-    let text = document.to_string();
-    let source = Source { name: base.name.clone(), bytes: text.as_bytes() };
-    let (mut plan, _) = parse_scenario(registry, &source, &[], &Files::of_plan(base), &|_, plan| Ok(plan))?;
+    let mut plan = parse_value(registry, &base.name, document, &Files::of_plan(base))?;
     plan.share_sampling_tables(base);
     Ok(plan)
 }

@@ -17,6 +17,8 @@ use quorate_engine::collections::ChunkSet;
 /// Some programs write a byte order mark at the start of a file. The parser skips it.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
+const NO_NULL: &str = "null is not allowed; remove the key";
+
 /// Detects JSON by its opening brace, with which a TOML document can never start. Comments before the brace are skipped, so that
 /// the error for them speaks of JSON.
 pub(super) fn is_json(text: &str) -> bool {
@@ -42,6 +44,29 @@ pub(super) fn parse_document(text: &str) -> ParseResult<SyntaxNode> {
             _ => Err(Problem::without_position("invalid JSON: expected an object")),
         },
     }
+}
+
+/// The tree that the text of a value would give. Its positions are counted from `offset`, and only have that text's order.
+pub(super) fn tree_of(value: serde_json::Value, offset: &mut usize) -> ParseResult<SyntaxNode> {
+    use serde_json::Value::*;
+    let start = std::mem::replace(offset, *offset + 1);
+    let content = match value {
+        Null => return Err(Problem::without_position(NO_NULL)),
+        Bool(flag) => Content::Boolean(flag),
+        Number(number) if number.is_f64() => Content::Float(number.as_f64().unwrap_or(f64::NAN)),
+        Number(number) => Content::Integer(number.as_i128()),
+        String(text) => Content::Text(text),
+        Array(items) => Content::List(items.into_iter().map(|item| tree_of(item, offset)).collect::<Result<_, _>>()?),
+        Object(object) => {
+            let mut entries = Vec::with_capacity(object.len());
+            for (key, value) in object {
+                *offset += 1;
+                entries.push(Entry { key, key_position: Position::File(*offset - 1..*offset), node: tree_of(value, offset)? });
+            }
+            Content::Table(entries)
+        }
+    };
+    Ok(SyntaxNode { content, position: Position::File(start..*offset) })
 }
 
 /// Returns the offset used to decide which error came first. A missing closing bracket counts as the last error.
@@ -156,7 +181,7 @@ impl TreeBuilder<'_> {
                 Content::List(array.elements.iter().map(|item| self.build_node(item, depth + 1)).collect::<Result<_, _>>()?)
             }
             Value::Object(object) => return self.build_table(object, depth),
-            Value::NullKeyword(_) => return Err(self.problem(range, "null is not allowed; remove the key")),
+            Value::NullKeyword(_) => return Err(self.problem(range, NO_NULL)),
         };
         Ok(SyntaxNode { content, position: self.position(range) })
     }
@@ -192,7 +217,7 @@ fn parse_number(digits: &str) -> Content {
 
 #[cfg(test)]
 mod tests {
-    use super::{BYTE_ORDER_MARK, Content, Entry, Position, SyntaxNode, is_json, parse_document};
+    use super::{BYTE_ORDER_MARK, Content, Entry, Position, SyntaxNode, is_json, parse_document, tree_of};
     use serde_json::Value;
 
     #[rustfmt::skip]
@@ -234,6 +259,7 @@ mod tests {
                 match (&our_result, &serde_result) {
                     (Ok(node), Ok(value)) => {
                         assert!(is_equal(node, value), "{text}: {node:?} is not {value}");
+                        assert!(is_equal(&tree_of(value.clone(), &mut 0).unwrap(), value), "{text}");
                         accepted += 1;
                     }
                     (Err(problem), Ok(_)) => {

@@ -139,13 +139,28 @@ pub(crate) fn parse_scenario(
     files: &Files,
     finish: &dyn Fn(&SpannedValue<'_>, Plan) -> ParseResult<Plan>,
 ) -> Result<(Plan, Vec<String>), Errors> {
-    let root = parse_tree(source, overrides)?;
+    parse_root(registry, &source.name, parse_tree(source, overrides)?, files, finish)
+}
+
+/// Parses a scenario that has no text. The places of its problems mean nothing.
+pub(crate) fn parse_value(registry: &Registry, name: &str, document: serde_json::Value, files: &Files) -> Result<Plan, Errors> {
+    let root = json::tree_of(document, &mut 0).map_err(|problem| Errors::new(name, vec![*problem]))?;
+    parse_root(registry, name, root, files, &|_, plan| Ok(plan)).map(|(plan, _)| plan)
+}
+
+fn parse_root(
+    registry: &Registry,
+    name: &str,
+    root: SyntaxNode,
+    files: &Files,
+    finish: &dyn Fn(&SpannedValue<'_>, Plan) -> ParseResult<Plan>,
+) -> Result<(Plan, Vec<String>), Errors> {
     let context =
         ValueContext { parameters: &Parameters::default(), files, registry, warnings: &RefCell::default(), bodies: &[] };
     let mut problems = Problems::default();
     check_keys::check_keys(&SpannedValue::root(&root, context), schema::SCENARIO, &mut problems);
     if !problems.list.is_empty() {
-        return Err(Errors::new(&source.name, problems.list));
+        return Err(Errors::new(name, problems.list));
     }
     let parameters = parameters::parse_parameters(&SpannedValue::root(&root, context), &mut problems);
     let root = SpannedValue::root(&root, ValueContext { parameters: &parameters, ..context });
@@ -157,8 +172,8 @@ pub(crate) fn parse_scenario(
     match plan {
         Some(plan) if problems.list.is_empty() => Ok((plan, context.warnings.take())),
         _ => {
-            assert!(!problems.list.is_empty(), "{} produced neither a plan nor an error", source.name);
-            Err(Errors::new(&source.name, problems.list))
+            assert!(!problems.list.is_empty(), "{name} produced neither a plan nor an error");
+            Err(Errors::new(name, problems.list))
         }
     }
 }

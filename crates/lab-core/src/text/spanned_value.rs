@@ -74,7 +74,7 @@ impl<'a> SpannedValue<'a> {
 
     /// Returns the path that `key` has, or would have, in this table.
     pub(crate) fn child_path(&self, key: &str) -> String {
-        if self.path.is_empty() { key.to_string() } else { format!("{}.{key}", self.path) }
+        if self.path.is_empty() { key.to_string() } else { [&self.path, ".", key].concat() }
     }
 
     /// Returns the items of a list, or `None` for any other value.
