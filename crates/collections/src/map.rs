@@ -13,6 +13,9 @@ use std::ops::{Bound, Index, RangeBounds};
 /// Most maps have an entry for each node of a small cluster, or none. Up to this length, a scan is faster than a binary search.
 const SCANNED_LEN_MAX: usize = 10;
 
+/// The last entries of a chunk, which a search for a small key tries first.
+const RECENT_LEN: usize = 8;
+
 /// A map in the order of its keys. See `BTreeMap` for the methods.
 #[derive(Clone)]
 pub struct ChunkMap<K, V> {
@@ -123,8 +126,20 @@ impl<K: Ord, V> ChunkMap<K, V> {
         K: Borrow<Q>,
     {
         let (chunk, entries) = self.entries.last_chunk_where(|first| first.0.borrow().cmp(key).is_le());
+        // Keys are often times or sequence numbers, and one of the newest is wanted. So the search begins at the end.
+        if const { size_of::<K>() <= size_of::<u64>() } {
+            // Comparing such keys costs less than a mispredicted branch, and the search of slices has no branches.
+            let recent = entries.len().saturating_sub(RECENT_LEN);
+            let (skipped, rest) = match entries.get(recent) {
+                Some(oldest) if oldest.0.borrow() > key => (0, &entries[..recent]),
+                _ => (recent, &entries[recent..]),
+            };
+            return match rest.binary_search_by(|entry| entry.0.borrow().cmp(key)) {
+                Ok(index) => (Position { chunk, index: skipped + index }, Some(&rest[index])),
+                Err(index) => (Position { chunk, index: skipped + index }, None),
+            };
+        }
         let (mut skipped, mut rest) = (0, entries);
-        // Keys are often times or sequence numbers, and the newest is wanted. So the first probe is the last entry.
         let mut probe = rest.len().wrapping_sub(1);
         while let Some(entry) = rest.get(probe) {
             match entry.0.borrow().cmp(key) {

@@ -71,7 +71,9 @@ impl Forger<'_> {
     /// recent first within the kind. Their signatures and certificates can be reused in other messages. Empty unless `M` is the
     /// protocol's message type.
     pub fn seen_messages<M: Message>(&self) -> Vec<&M> {
-        self.seen_messages.all().into_iter().filter_map(|message| message.downcast_ref()).collect()
+        let mut messages = Vec::new();
+        self.seen_messages.for_each(&mut |message| messages.extend(message.downcast_ref::<M>()));
+        messages
     }
 
     /// Sends a further message after the forged one, for example a vote for a forged proposal. If `to` is the sender, its own

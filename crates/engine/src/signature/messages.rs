@@ -4,16 +4,17 @@
 use crate::actor::Message;
 use crate::collections::ChunkMap;
 use crate::erased::ErasedMessage;
-use crate::random::{Draw, lane};
+use crate::random::{Draw, StableHasherBuilder, lane};
 use std::any::Any;
 use std::collections::VecDeque;
+use std::hash::BuildHasher;
 
 /// The limit applies to each kind, so that heartbeats do not displace the rare messages of a view change.
 const MESSAGES_PER_KIND_MAX: usize = 32;
 
-/// The latest distinct messages of each kind, most recent first.
+/// The latest distinct messages of each kind, most recent first. Each has its hash, which is quicker to compare.
 #[derive(Clone)]
-pub(crate) struct SeenMessages<M>(ChunkMap<usize, VecDeque<M>>);
+pub(crate) struct SeenMessages<M>(ChunkMap<usize, VecDeque<(u64, M)>>);
 
 impl<M: Message> SeenMessages<M> {
     pub(crate) fn new() -> SeenMessages<M> {
@@ -22,9 +23,10 @@ impl<M: Message> SeenMessages<M> {
 
     pub(crate) fn add(&mut self, message: &M) {
         let of_kind = self.0.entry(message.kind()).or_default();
-        if !of_kind.contains(message) {
+        let hash = StableHasherBuilder.hash_one(message);
+        if !of_kind.iter().any(|seen| seen.0 == hash && seen.1 == *message) {
             of_kind.truncate(MESSAGES_PER_KIND_MAX - 1);
-            of_kind.push_front(message.clone());
+            of_kind.push_front((hash, message.clone()));
         }
     }
 
@@ -36,19 +38,19 @@ impl<M: Message> SeenMessages<M> {
         let below = |number: u32, count: usize| Draw(lane(choice, number)).below(count as u64) as usize;
         let of_kind = kind.map_or_else(|| self.0.values().nth(below(0, self.0.len())), |kind| self.0.get(&kind));
         let of_kind = of_kind.expect("a message of the kind has been seen");
-        &of_kind[below(1, of_kind.len()).min(below(2, 2 * of_kind.len()))]
+        &of_kind[below(1, of_kind.len()).min(below(2, 2 * of_kind.len()))].1
     }
 }
 
 pub(crate) trait AnySeenMessages {
-    /// The messages, as values of the protocol's own type.
-    fn all(&self) -> Vec<&dyn Any>;
+    /// Visits the messages, as values of the protocol's own type.
+    fn for_each<'m>(&'m self, visit: &mut dyn FnMut(&'m dyn Any));
 }
 
 impl<M: Message> AnySeenMessages for SeenMessages<M> {
-    fn all(&self) -> Vec<&dyn Any> {
-        let messages = self.0.values().flatten().map(|message| message as &dyn Any);
-        messages.map(|message| message.downcast_ref().map_or(message, ErasedMessage::as_any)).collect()
+    fn for_each<'m>(&'m self, visit: &mut dyn FnMut(&'m dyn Any)) {
+        let messages = self.0.values().flatten().map(|(_, message)| message as &dyn Any);
+        messages.for_each(|message| visit(message.downcast_ref().map_or(message, ErasedMessage::as_any)));
     }
 }
 

@@ -2,8 +2,9 @@
 //! parts would take time and memory in proportion to the square of a run's length.
 
 use quorate_engine::Wire;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::wire::Sink;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fmt::{Debug, Formatter};
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, OnceLock};
@@ -15,11 +16,10 @@ const PAGE_KEYS: u32 = 128;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct PagedMap<V> {
     /// Keyed by `key / PAGE_KEYS`. No page is empty.
-    pages: BTreeMap<u32, Arc<Page<V>>>,
+    pages: ChunkMap<u32, Arc<Page<V>>>,
     len: u32,
 }
 
-#[derive(Clone)]
 struct Page<V> {
     /// Sorted by key.
     entries: VecDeque<(u32, V)>,
@@ -85,7 +85,7 @@ impl<V> PagedMap<V> {
 
 impl<V> Default for PagedMap<V> {
     fn default() -> PagedMap<V> {
-        PagedMap { pages: BTreeMap::new(), len: 0 }
+        PagedMap { pages: ChunkMap::new(), len: 0 }
     }
 }
 
@@ -137,6 +137,16 @@ impl<V: Clone> Page<V> {
     }
 }
 
+/// A page is copied only to be changed. So the copy has room for one more entry, and no cache.
+impl<V: Clone> Clone for Page<V> {
+    fn clone(&self) -> Page<V> {
+        let (mut entries, (front, back)) = (Vec::with_capacity(self.entries.len() + 1), self.entries.as_slices());
+        entries.extend_from_slice(front);
+        entries.extend_from_slice(back);
+        Page { entries: entries.into(), encoding: OnceLock::new() }
+    }
+}
+
 impl<V: Wire> Wire for Page<V> {
     fn encode(&self, sink: &mut impl Sink) {
         self.entries.iter().for_each(|entry| entry.encode(sink));
@@ -161,6 +171,7 @@ impl<V: Hash> Hash for Page<V> {
 mod tests {
     use super::*;
     use quorate_engine::random::StreamKey;
+    use std::collections::BTreeMap;
 
     #[test]
     fn behaves_like_a_btree_map_and_leaves_its_clones_unchanged() {

@@ -37,11 +37,35 @@ pub(super) struct Leader {
     pub(super) unapplied_operations: ChunkSet<OpId>,
     /// True if no membership change is pending or in progress. Lets `advance_membership` return early.
     pub(super) has_settled_membership: bool,
+    pub(super) awaited: Awaited,
     /// Membership changes that operators have requested, in order. Only the first is in progress.
     pub(super) pending_changes: VecDeque<PendingChange>,
     pub(super) transfer: Option<Transfer>,
     /// True once a transfer has sent TimeoutNow. The target may be elected before the lease expires, so lease reads are unsafe.
     pub(super) is_lease_void: bool,
+}
+
+/// What the membership change in progress was last found to wait for, so that `advance_membership` need not find it again for each
+/// response. As a cache, it plays no part in the comparison of states.
+#[derive(Clone, Copy, Default)]
+pub(super) enum Awaited {
+    #[default]
+    Unknown,
+    /// The first response of a future member.
+    Response,
+    CatchUp(Server),
+}
+
+impl PartialEq for Awaited {
+    fn eq(&self, _: &Awaited) -> bool {
+        true
+    }
+}
+
+impl Eq for Awaited {}
+
+impl std::hash::Hash for Awaited {
+    fn hash<H: std::hash::Hasher>(&self, _: &mut H) {}
 }
 
 /// A membership change that an operator requested.
@@ -98,6 +122,11 @@ pub(super) enum SendState {
 }
 
 impl Leader {
+    /// Makes the next `advance_membership` look at everything again.
+    pub(super) fn reconsider_membership(&mut self) {
+        (self.has_settled_membership, self.awaited) = (false, Awaited::Unknown);
+    }
+
     /// Returns the pending requests that are not in the log. Called when the leader steps down.
     pub(super) fn into_pending_requests(self) -> impl Iterator<Item = (OpId, Request)> {
         let changes = self.pending_changes.into_iter().map(|pending| (pending.operation, Request::Change(pending.change)));

@@ -3,7 +3,7 @@
 //! *generation* number, and joins as a new server.
 
 use super::config::{Configuration, MemberNodes, Server};
-use super::leader::{PendingChange, Progress};
+use super::leader::{Awaited, PendingChange, Progress};
 use super::log::{Entries, Index, Payload};
 use super::message::{AppendReason, Message};
 use super::monitor::Fact;
@@ -32,7 +32,7 @@ impl Raft {
             let last_index_at_request = self.log.last_index();
             let pending = PendingChange { operation, change, last_index_at_request, unanswered_quorum_checks: 0 };
             leader.pending_changes.push_back(pending);
-            leader.has_settled_membership = false;
+            leader.reconsider_membership();
             self.advance_membership(ctx);
         }
     }
@@ -45,6 +45,11 @@ impl Raft {
             // change to the next leader, because the transfer's target would have to catch up with the new entries.
             if leader.has_settled_membership || self.configuration_index > self.commit_index || leader.transfer.is_some() {
                 return;
+            }
+            match leader.awaited {
+                Awaited::Response => return,
+                Awaited::CatchUp(server) if self.is_lagging(ctx.options(), server) => return,
+                _ => self.set_awaited(Awaited::Unknown),
             }
             for node in self.update_followers(ctx) {
                 self.send_entries(ctx, node, AppendReason::Retry);
@@ -64,13 +69,10 @@ impl Raft {
                 continue;
             }
             // Wait until every future member has responded, and every new voter is within one batch of the end of the log.
-            let Some(target) = target else { return };
-            let Role::Leader(leader) = &self.role else { return };
-            let is_lagging = |server: &Server| {
-                leader.match_index_of(self.me, *server) + (ctx.options().batch_max as Index) < self.log.last_index()
-            };
-            if target.voters.difference(&self.configuration.voters).any(is_lagging) {
-                return;
+            let Some(target) = target else { return self.set_awaited(Awaited::Response) };
+            let mut new_voters = target.voters.difference(&self.configuration.voters).copied();
+            if let Some(server) = new_voters.find(|server| self.is_lagging(ctx.options(), *server)) {
+                return self.set_awaited(Awaited::CatchUp(server));
             }
             // Commit an entry of this term first, because an earlier leader may have left a competing uncommitted change (Ongaro,
             // raft-dev, 10 July 2015).
@@ -84,6 +86,17 @@ impl Raft {
                 Membership::SingleServer => next_single_step(&self.configuration, target),
             };
             return self.append_configuration(ctx, next_configuration);
+        }
+    }
+
+    fn is_lagging(&self, options: &Options, server: Server) -> bool {
+        let Role::Leader(leader) = &self.role else { return false };
+        leader.match_index_of(self.me, server) + (options.batch_max as Index) < self.log.last_index()
+    }
+
+    fn set_awaited(&mut self, awaited: Awaited) {
+        if let Role::Leader(leader) = &mut self.role {
+            leader.awaited = awaited;
         }
     }
 
@@ -196,6 +209,7 @@ impl Raft {
         if pending.unanswered_quorum_checks >= UNANSWERED_QUORUM_CHECKS_MAX {
             ctx.refuse(pending.operation);
             leader.pending_changes.pop_front();
+            leader.awaited = Awaited::Unknown;
             self.advance_membership(ctx);
         }
     }
@@ -259,7 +273,7 @@ impl Raft {
             self.adopt_configuration(ctx);
         }
         if let Role::Leader(leader) = &mut self.role {
-            leader.has_settled_membership = false;
+            leader.reconsider_membership();
             ctx.fact(Fact::Reconfigured(index));
         }
     }

@@ -3,7 +3,7 @@
 //! disk write (thesis §10.2.1).
 
 use super::config::Server;
-use super::leader::Progress;
+use super::leader::{Awaited, Progress};
 use super::log::{Entries, Entry, Index, Payload, Position, Term};
 use super::marks;
 use super::message::{Append, AppendReason, AppendResult, Message, Record, Timer};
@@ -123,7 +123,7 @@ impl Raft {
         if follower.generation < Some(from.generation) {
             // The node is new or has a new disk, so its progress starts from scratch.
             *follower = Progress::new(Some(from.generation), self.log.last_index());
-            leader.has_settled_membership = false;
+            (leader.has_settled_membership, leader.awaited) = (false, Awaited::Unknown);
         }
         if !std::mem::replace(&mut follower.is_recently_active, true) {
             leader.heard_from.insert(from);

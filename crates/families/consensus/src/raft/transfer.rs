@@ -70,7 +70,7 @@ impl Raft {
         match leader.transfer.take() {
             Some(Transfer { operation: Some(operation), .. }) => ctx.refuse(operation),
             // The leader is still not a voter, so `advance_membership` must start another transfer.
-            Some(Transfer { operation: None, .. }) => leader.has_settled_membership = false,
+            Some(Transfer { operation: None, .. }) => leader.reconsider_membership(),
             None => {}
         }
         self.advance_membership(ctx);

@@ -4,16 +4,16 @@
 use super::fact::Fact;
 use super::hold_back_queue::Announcement;
 use super::message::{Envelope, Message, Record, Timer};
-use super::node::{AfterSync, Ctx, Process};
+use super::node::{AfterSync, Ctx, Delivery, Process};
 use super::options::{Guarantee, Options};
 use crate::MessageId;
 use crate::request::Response;
 use quorate_engine::{NodeId, OpId, Wire};
 
 /// Adds a delivery to a digest. Only under total order (nonzero timestamps) does the digest depend on the order of deliveries.
-pub(super) fn extend_digest(digest: u64, envelope: &Envelope) -> u64 {
-    let delivery = (envelope.id, (envelope.channel, envelope.value)).wire_digest();
-    if envelope.timestamp > 0 { (digest, delivery).wire_digest() } else { digest.wrapping_add(delivery) }
+pub(super) fn extend_digest(digest: u64, delivery: &Delivery) -> u64 {
+    let own = (delivery.id, (delivery.channel, delivery.value)).wire_digest();
+    if delivery.is_ordered { (digest, own).wire_digest() } else { digest.wrapping_add(own) }
 }
 
 impl Process {
@@ -162,8 +162,10 @@ impl Process {
 
     /// Applies a durable delivery to the in-memory state, and reports that the client's operation has taken effect.
     pub(super) fn record_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: &Envelope) {
-        self.delivered.push(envelope.id);
-        self.digest = extend_digest(self.digest, envelope);
+        let Envelope { id, channel, value, timestamp, .. } = *envelope;
+        let delivery = Delivery { id, channel, value, is_ordered: timestamp > 0 };
+        self.delivered.push(delivery);
+        self.digest = extend_digest(self.digest, &delivery);
         ctx.report_accepted(envelope.operation, envelope.id);
     }
 

@@ -33,7 +33,7 @@ pub struct Process {
     pub(super) hold_back_queue: HoldBackQueue,
     pub(super) ack_tracker: AckTracker,
     /// The delivered messages whose delivery records are durable, in delivery order.
-    pub(super) delivered: Vec<MessageId>,
+    pub(super) delivered: Vec<Delivery>,
     /// The digest of `delivered`.
     pub(super) digest: u64,
     /// The message that this process broadcast for each client operation. Used to recognise client retries.
@@ -54,6 +54,16 @@ pub struct Process {
     pub(super) resend_timer: ResendTimer,
 }
 
+/// What reads and digests need of a delivered message.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Delivery {
+    pub(super) id: MessageId,
+    pub(super) channel: u32,
+    pub(super) value: u64,
+    /// Whether it has a place in a total order.
+    pub(super) is_ordered: bool,
+}
+
 /// An action deferred until its log record is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
@@ -68,6 +78,10 @@ pub(super) enum AfterSync {
 }
 
 impl Process {
+    pub(super) fn delivered_ids(&self) -> Vec<MessageId> {
+        self.delivered.iter().map(|delivery| delivery.id).collect()
+    }
+
     /// Adds a logged message to the in-memory state. Returns how many of its origin's messages have arrived without a gap.
     pub(super) fn add_message(&mut self, envelope: &Envelope) -> u32 {
         self.logged_messages.insert(envelope.id, envelope.clone());
@@ -236,9 +250,8 @@ impl Actor for Process {
             _ if self.has_lost_disk => ctx.refuse(operation),
             Request::Broadcast { channel, value } => self.broadcast(ctx, operation, channel, value),
             Request::Read { channel } => {
-                let envelopes = self.delivered.iter().map(|id| &self.logged_messages[id]);
-                let values = envelopes.filter(|envelope| envelope.channel == channel).map(|envelope| envelope.value).collect();
-                ctx.reply(operation, Response::Values(values));
+                let deliveries = self.delivered.iter().filter(|delivery| delivery.channel == channel);
+                ctx.reply(operation, Response::Values(deliveries.map(|delivery| delivery.value).collect()));
             }
         }
     }
@@ -264,14 +277,13 @@ impl Actor for Process {
 
     fn describe_state(&self, _: &Options) -> Option<String> {
         // The digest covers the order of deliveries only under total order.
-        Some(match self.delivered.iter().any(|id| self.logged_messages[id].timestamp > 0) {
-            true => format!("deliveries [{}]", list_briefly(&self.delivered)),
-            false => format!("deliveries {{{}}}", list_briefly(ChunkSet::from_iter(&self.delivered))),
+        Some(match self.delivered.iter().any(|delivery| delivery.is_ordered) {
+            true => format!("deliveries [{}]", list_briefly(self.delivered_ids())),
+            false => format!("deliveries {{{}}}", list_briefly(ChunkSet::from_iter(self.delivered_ids()))),
         })
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        let envelopes = self.delivered.iter().map(|id| &self.logged_messages[id]);
-        (!self.has_lost_disk).then(|| envelopes.fold(0, extend_digest))
+        (!self.has_lost_disk).then(|| self.delivered.iter().fold(0, extend_digest))
     }
 }

@@ -45,7 +45,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
             "links": options.links.name(),
             "asked_by_clients": crate::request::count_broadcast_requests(run),
             "not_everywhere": timelines.describe_missing_deliveries(run), // messages that a correct process lacks
-            "processes": costs::describe_processes(run, |process: &Process| process.delivered.clone()),
+            "processes": costs::describe_processes(run, Process::delivered_ids),
             "sent": costs::sent_by_kind(report),
             "closed_form": theoretical_cost(options, u64::from(run.job.setup.nodes)),
             "measured": costs::measured_as_json(report),

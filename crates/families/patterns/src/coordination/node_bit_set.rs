@@ -21,7 +21,9 @@ impl NodeBitSet {
     }
 
     pub fn range(start: u32, end: u32) -> NodeBitSet {
-        (start..end).map(NodeId).collect()
+        let below = |bound: u32, word: u32| u64::MAX.checked_shr(64 - bound.saturating_sub(64 * word).min(64)).unwrap_or(0);
+        let word_count = if start < end { end.div_ceil(64) } else { 0 };
+        NodeBitSet { words: (0..word_count).map(|word| below(end, word) & !below(start, word)).collect() }
     }
 
     /// Adds a node. Returns whether it was newly added.
@@ -76,7 +78,10 @@ impl NodeBitSet {
 
     /// The nodes in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = NodeId> + '_ {
-        (0..64 * self.words.len() as u32).map(NodeId).filter(|node| self.contains(*node))
+        (0..).zip(&self.words).flat_map(|(index, &word)| {
+            let remainders = std::iter::successors(Some(word), |rest| Some(rest & rest.wrapping_sub(1)));
+            remainders.take_while(|rest| *rest != 0).map(move |rest| NodeId(64 * index + rest.trailing_zeros()))
+        })
     }
 }
 
@@ -91,6 +96,14 @@ impl FromIterator<NodeId> for NodeBitSet {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_range_has_the_nodes_between_its_bounds() {
+        let bounds = [0, 1, 63, 64, 65, 128, 200];
+        for (start, end) in bounds.into_iter().flat_map(|start| bounds.map(|end| (start, end))) {
+            assert_eq!(NodeBitSet::range(start, end), (start..end).map(NodeId).collect());
+        }
+    }
 
     #[test]
     fn nodes_can_be_added_removed_and_compared() {
