@@ -25,7 +25,7 @@ jobs:
           - { target: x86_64-pc-windows-msvc, runner: windows-2025, image: "" }
     runs-on: ${{ matrix.runner }}
     container: ${{ matrix.image }}
-    timeout-minutes: 60
+    timeout-minutes: 180
     env:
       TARGET: ${{ matrix.target }}
     steps:
@@ -49,6 +49,7 @@ jobs:
         if: matrix.image == ''
         with:
           python-version: "3.12"
+      - run: rustup component add llvm-tools
       - run: python -m pip install 'maturin>=1.9,<2'
       - run: scripts/release --wheel --out target/files "$TARGET"
       - uses: actions/upload-artifact@v6
