@@ -478,11 +478,16 @@ fn the_benchmark_measures_a_run_or_says_why_not() {
             .replace("./node", "absent")
             .replace("[protocol.program]", "[protocol.program]\ninstall = ['get it']"),
     );
-    let report = folder.line("bench programs echo.toml missing.toml --allow-programs --format json").json();
-    let (measured, run) = (&report["programs"][0]["run"], folder.line("run echo.toml --allow-programs --format json").json());
+    folder.write("ends.toml", folder.read("echo.toml").replace("./node", "true"));
+    let output = folder.line("bench programs ends.toml missing.toml echo.toml --allow-programs --format json");
+    check(&output, 2, &[]);
+    let (rows, run) = (&output.json()["programs"], folder.line("run echo.toml --allow-programs --format json").json());
+    assert_contains(rows[0]["problem"].as_str().unwrap(), &["violates keeps-running", "run ends.toml"]);
+    assert_contains(rows[1]["problem"].as_str().unwrap(), &["absent is not installed", "get it"]);
+    let measured = &rows[2]["run"];
     assert_eq!((&measured["digest"], measured["simulated_seconds"].as_f64()), (&run["digest"], run["ended"]["at"].as_f64()));
     assert!(measured["stops"].as_u64() > Some(20) && measured["own_share"].as_f64() <= Some(1.0), "{measured}");
-    assert_contains(report["programs"][1]["missing"].as_str().unwrap(), &["absent is not installed", "get it"]);
+    assert_says(&folder.line("bench programs echo.toml --allow-programs"), 0, &["own share", "echo.toml "]);
     check(&folder.line("bench programs echo.toml"), 2, &["--allow-programs"]);
     check(&folder.line("bench programs etc --allow-programs"), 2, &["3e, ", "etcd"]);
     check(&folder.line("bench programs gossip/push --allow-programs"), 2, &["starts no program"]);

@@ -1,5 +1,6 @@
 //! `quorate bench programs`: how fast real programs run in simulated time, and how much of that time is their own.
 
+use crate::built_in::library;
 use crate::built_in::starters::{self, PYTHON_NODE, SCENARIO_FILE};
 use crate::built_in::version::with_commit;
 use crate::flags::{BenchFlags, challenge_test};
@@ -27,19 +28,30 @@ const DEFAULT_SUBJECTS: &[&str] = &["3e", "etcd", "nats", "zookeeper", "rabbitmq
 const QUICK_SUBJECTS: &[&str] = &["3a"];
 const TITLES: [&str; 6] = ["simulated s", "processor s", "speed", "stops", "own share", "digest"];
 const WIDTHS: [usize; 6] = [11, 12, 7, 9, 10, 17];
-const LEGEND: &str = "\nspeed      simulated seconds per processor second
+const LEGEND: &str = "\nspeed      simulated seconds per processor second; - if the run is too short
 stops      how often a thread stopped for the supervisor
-own share  the time in the programs' own code, which no supervisor can save\n";
+own share  the time in the programs' own code, which no supervisor can save
+This says nothing about checks and expectations; for those, run the scenario.\n";
+/// The kernel counts processor time in hundredths of a second, so a shorter time gives no ratios.
+const PROCESSOR_SECONDS_MIN: f64 = 0.1;
 
 #[derive(Serialize)]
 struct Measurement {
     seed: u64,
     simulated_seconds: f64,
     processor_seconds: f64,
-    speed: f64,
+    speed: Option<f64>,
     stops: u64,
-    own_share: f64,
+    own_share: Option<f64>,
     digest: String,
+}
+
+enum Row {
+    Measured(Measurement),
+    /// Says what to install.
+    Missing(String),
+    /// The run has ended early, or has spent its time at the compute limit.
+    Broken(String),
 }
 
 /// Text is printed as each run ends.
@@ -58,31 +70,33 @@ pub(super) fn measure_all(loader: &Loader, flags: &BenchFlags) -> Result<Status,
         let cells: String = cells.iter().zip(WIDTHS).map(|(cell, width)| format!(" {cell:>width$}")).collect();
         format!("{:width$}{cells}\n", one_line(name))
     };
-    let (mut rows, mut head) = (Vec::new(), line(NAME, TITLES.map(String::from)));
+    let (mut rows, mut head, mut status) = (Vec::new(), line(NAME, TITLES.map(String::from)), Status::Held);
     for subject in subjects {
-        let result = measure_subject(loader, subject)?;
-        let mut text = std::mem::take(&mut head);
-        match &result {
-            Ok(measurement) => text += &line(subject, measurement.cells()),
-            Err(advice) => {
-                text += &format!("{:width$} not run\n", one_line(subject));
-                append_lines(&mut text, 2, advice);
-            }
-        }
+        let (row, mut text) = (measure_subject(loader, subject)?, std::mem::take(&mut head));
+        let (measurement, problem) = match &row {
+            Row::Measured(measurement) => (Some(measurement), None),
+            Row::Missing(problem) | Row::Broken(problem) => (None, Some(problem)),
+        };
+        text +=
+            &measurement.map_or_else(|| format!("{:width$} not measured\n", one_line(subject)), |run| line(subject, run.cells()));
+        problem.into_iter().for_each(|problem| append_lines(&mut text, 2, problem));
         if flags.format == Format::Text {
             print(&text)?;
         }
-        rows.push(json!({ "name": subject, "missing": result.as_ref().err(), "run": result.as_ref().ok() }));
+        // Few machines have all servers of the default list.
+        if matches!(row, Row::Broken(_)) || problem.is_some() && !flags.subjects.is_empty() {
+            status = Status::InvalidInput;
+        }
+        rows.push(json!({ "name": subject, "problem": problem, "run": measurement }));
     }
     match flags.format {
         Format::Text => print(LEGEND)?,
         Format::Json => print_json(&with_commit(json!({ "quorate": env!("CARGO_PKG_VERSION"), NAME: rows })))?,
     }
-    Ok(Status::Held)
+    Ok(status)
 }
 
-/// The inner error says what to install.
-fn measure_subject(loader: &Loader, subject: &str) -> Result<Result<Measurement, String>, CliError> {
+fn measure_subject(loader: &Loader, subject: &str) -> Result<Row, CliError> {
     if CHALLENGES.contains(&subject) {
         let folder = unpack_files("node", &[("node.py", PYTHON_NODE)], "NAME --language python")?;
         let (test, words) = challenge_test(subject, &["python3", "node.py"]);
@@ -102,12 +116,12 @@ fn measure_subject(loader: &Loader, subject: &str) -> Result<Result<Measurement,
                 names.join(", ")
             )));
         }
-        None => subject.into(),
+        None => library::resolve(subject.into()),
     };
     measure(ScenarioInput::new(loader, &path, &[]))
 }
 
-fn measure(scenario: ScenarioInput<'_>) -> Result<Result<Measurement, String>, CliError> {
+fn measure(scenario: ScenarioInput<'_>) -> Result<Row, CliError> {
     let plan = scenario.load()?;
     if !plan.protocol.capabilities().starts_programs {
         return Err(CliError::Input(format!("{} starts no program; time it with run --seeds", scenario.path.display())));
@@ -119,24 +133,24 @@ fn measure(scenario: ScenarioInput<'_>) -> Result<Result<Measurement, String>, C
     let (start, earlier_stops) = (ProcessorTime::now()?, stop_count());
     let outcome = match warmed.and_then(|()| simulate(&plan, seed)) {
         Ok(outcome) => outcome,
-        Err(failure) if failure.path.strip_prefix("protocol.program.") == Some(INSTALL) => return Ok(Err(failure.message)),
+        Err(failure) if failure.path.strip_prefix("protocol.program.") == Some(INSTALL) => {
+            return Ok(Row::Missing(failure.message));
+        }
         Err(failure) => return Err(scenario.run_error(seed, &failure)),
     };
-    // The run has ended early, or has spent its time at the compute limit.
     if let Some(violation) = outcome.violations.first() {
-        let (name, command) = (scenario.path.display(), scenario.command_words("run", seed).join(" "));
-        return Err(CliError::Input(format!("{name} violates {}, so it has no speed; see {command}", violation.broken.property)));
+        let command = scenario.command_words("run", seed).join(" ");
+        return Ok(Row::Broken(format!("the run violates {} and ends early; see\n{command}", violation.broken.property)));
     }
-    let used = start.elapsed()?;
-    // The kernel counts in hundredths of a second.
-    let (simulated_seconds, processor_seconds) = (outcome.ended.0 as f64 / SECOND as f64, used.seconds().max(0.01));
-    Ok(Ok(Measurement {
+    let (used, simulated_seconds) = (start.elapsed()?, outcome.ended.0 as f64 / SECOND as f64);
+    let per_second = |seconds: f64| (used.seconds() >= PROCESSOR_SECONDS_MIN).then(|| seconds / used.seconds());
+    Ok(Row::Measured(Measurement {
         seed,
         simulated_seconds,
-        processor_seconds,
-        speed: simulated_seconds / processor_seconds,
+        processor_seconds: used.seconds(),
+        speed: per_second(simulated_seconds),
         stops: stop_count() - earlier_stops,
-        own_share: used.seconds_in_programs() / processor_seconds,
+        own_share: per_second(used.seconds_in_programs()),
         digest: outcome.digest.to_string(),
     }))
 }
@@ -154,9 +168,9 @@ impl Measurement {
         [
             format!("{:.1}", self.simulated_seconds),
             format!("{:.2}", self.processor_seconds),
-            format!("{:.2}", self.speed),
+            self.speed.map_or("-".to_string(), |speed| format!("{speed:.2}")),
             self.stops.to_string(),
-            format!("{:.0} %", 100.0 * self.own_share),
+            self.own_share.map_or("-".to_string(), |share| format!("{:.0} %", 100.0 * share)),
             self.digest.chars().take(16).collect(),
         ]
     }
