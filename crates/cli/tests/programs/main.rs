@@ -478,7 +478,7 @@ fn the_benchmark_measures_a_run_or_says_why_not() {
             .replace("./node", "absent")
             .replace("[protocol.program]", "[protocol.program]\ninstall = ['get it']"),
     );
-    folder.write("ends.toml", folder.read("echo.toml").replace("./node", "true"));
+    folder.write("ends.toml", folder.read("echo.toml").replace("./node", "/bin/true"));
     let output = folder.line("bench programs ends.toml missing.toml echo.toml --allow-programs --format json");
     check(&output, 2, &[]);
     let (rows, run) = (&output.json()["programs"], folder.line("run echo.toml --allow-programs --format json").json());
