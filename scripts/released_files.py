@@ -2,7 +2,7 @@
 release's command writes for each scenario.
 
 A correction may change a result. Such a scenario must still hold, its recording must still run, and `replay` and `verify` must say
-that the run differs. These scenarios are listed, so that they can be compared with the changelog.
+that the run differs. Each changed status, digest, metric and cell is listed with its files, to be compared with the changelog.
 
 usage: released_files.py COMMIT SCENARIOS OLD_QUORATE NEW_QUORATE
 """
@@ -13,10 +13,12 @@ import re
 import subprocess
 import sys
 import tempfile
-from collections import Counter
+from collections import Counter, defaultdict
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 HELD, FAILED, WRONG_INPUT, UNDECIDED, MACHINE_FAILED = range(5)
 VERDICTS = (HELD, FAILED, UNDECIDED)
@@ -39,7 +41,7 @@ class Broken(Exception):
 @dataclass
 class Result:
     counts: Counter[str] = field(default_factory=Counter)
-    is_changed: bool = False
+    changes: set[str] = field(default_factory=set)
     error: str | None = None
 
 
@@ -58,6 +60,34 @@ def fields(value: object, path: str = "") -> set[str]:
     return {found for key, item in value.items() for found in (f"{path}/{key}", *fields(item, f"{path}/{key}"))}
 
 
+def run_changes(old: Any, new: Any) -> Iterator[str]:
+    """How two reports of a run differ. Another run has other metrics, so they are compared only if the digests are equal."""
+    if old["verdict"] != new["verdict"]:
+        yield f"the verdict, from {old['verdict']} to {new['verdict']}"
+    for part, kind in [("expectations", "expectation"), ("checks", "check")]:
+        verdicts = {each["name"]: each["verdict"] for each in new[part]}
+        for each in old[part]:
+            if (verdict := verdicts.get(each["name"], "missing")) != each["verdict"]:
+                yield f"the {kind} {each['name']}, from {each['verdict']} to {verdict}"
+    if old["digest"] != new["digest"]:
+        yield "the digest"
+    else:
+        yield from (f"the metric {name}" for name, value in old["metrics"].items() if new["metrics"].get(name) != value)
+
+
+def table_changes(old: Any, new: Any) -> Iterator[str]:
+    """How the cells of two reports of a table differ."""
+    for old_row, new_row in zip(old["rows"], new["rows"], strict=True):
+        for column, before, after in zip(old["columns"], old_row["cells"], new_row["cells"], strict=True):
+            for key in ("verdict", "measured", "word", "failed_checks"):
+                if before.get(key) != after.get(key):
+                    yield f"the cell {old_row['name']!r}, {column!r}: {key} from {before.get(key)} to {after.get(key)}"
+            if before["digest"] != after["digest"]:
+                yield "the digest of a cell"
+            elif before["measured"] == after["measured"] and before["interval"] != after["interval"]:
+                yield "the interval of a cell"
+
+
 @dataclass
 class Release:
     scenarios: Path
@@ -70,8 +100,7 @@ class Release:
         result = Result()
         try:
             if file.parent.name == "tables":
-                run((HELD,), self.new, "table", file, "--quick", "--threads", "1")
-                result.counts["tables"] += 1
+                self.check_table(file, result)
             elif re.search(r"^skip = true", file.read_text(), re.MULTILINE):
                 run((HELD,), self.new, "validate", file)
                 result.counts["scenarios too large to run"] += 1
@@ -85,10 +114,18 @@ class Release:
             result.error = str(error)
         return result
 
+    def reports(self, statuses: tuple[int, ...], *arguments: str | Path) -> list[Any]:
+        """The JSON that the old and the new command print."""
+        return [json.loads(run(statuses, quorate, *arguments, "--format", "json").stdout) for quorate in (self.old, self.new)]
+
+    def check_table(self, file: Path, result: Result) -> None:
+        result.changes.update(table_changes(*self.reports((HELD,), "table", file, "--quick", "--threads", "1")))
+        result.counts["tables"] += 1
+
     def check_scenario(self, file: Path, result: Result) -> None:
-        old, new = (json.loads(run(VERDICTS, quorate, "run", file, "--format", "json").stdout) for quorate in (self.old, self.new))
-        result.is_changed = old["digest"] != new["digest"]
-        if not result.is_changed and (missing := fields(old) - fields(new)):
+        old, new = self.reports(VERDICTS, "run", file)
+        result.changes.update(run_changes(old, new))
+        if old["digest"] == new["digest"] and (missing := fields(old) - fields(new)):
             raise Broken(f"{file}: the report lacks the fields {sorted(missing)}")
         upgrade = self.upgrades.get(file.relative_to(self.scenarios).as_posix())
         run((HELD,), self.new, "check", file, "--threads", "1", *(["--set", upgrade] if upgrade else []))
@@ -104,14 +141,16 @@ class Release:
         if replayed.returncode == WRONG_INPUT:
             # Only the digest may be the reason.
             run(VERDICTS, self.new, "run", recording)
-        result.is_changed |= replayed.returncode != expected
+        if replayed.returncode != expected:
+            result.changes.add(f"the status of replay, from {expected} to {replayed.returncode}")
         result.counts["recordings"] += 1
 
     def check_certificate(self, file: Path, certificate: Path, result: Result) -> None:
         if run((*VERDICTS, WRONG_INPUT), self.old, "certify", file, "--out", certificate).returncode == WRONG_INPUT:
             result.counts["runs that the release does not certify"] += 1
             return
-        result.is_changed |= run((HELD, UNDECIDED), self.new, "verify", certificate).returncode == UNDECIDED
+        if run((HELD, UNDECIDED), self.new, "verify", certificate).returncode == UNDECIDED:
+            result.changes.add("verify cannot confirm the certificate")
         result.counts["certificates"] += 1
 
 
@@ -124,8 +163,13 @@ def main(commit: str, scenarios: str, old: str, new: str) -> int:
         results = dict(zip(files, pool.map(release.check, files), strict=True))
     counts = sum((result.counts for result in results.values()), Counter[str]())
     print(", ".join(f"{count} {name}" for name, count in counts.most_common()))
-    changed = [file.relative_to(release.scenarios).as_posix() for file, result in results.items() if result.is_changed]
-    print(f"changed results, which the changelog must explain: {' '.join(changed)}" if changed else "no result has changed")
+    changed = defaultdict[str, list[str]](list)
+    for file, result in results.items():
+        for change in result.changes:
+            changed[change].append(file.relative_to(release.scenarios).as_posix())
+    print("changed results, which the changelog must explain:" if changed else "no result has changed")
+    for change, names in sorted(changed.items()):
+        print(f"- {change}: {' '.join(names)}")
     errors = [result.error for result in results.values() if result.error]
     required = ["scenarios", "recordings", *(["certificates"] if has_certificates else [])]
     errors += [f"no {kind} were checked" for kind in required if not counts[kind]]
