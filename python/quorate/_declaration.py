@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import difflib
+import dis
 import enum
 import functools
 import inspect
@@ -225,6 +226,21 @@ def sees_down(function: Any) -> bool:
     """Whether a property needs a second argument, for the nodes that are down."""
     parameters = inspect.signature(function).parameters.values()
     return [one.default is one.empty and one.kind is one.POSITIONAL_OR_KEYWORD for one in parameters].count(True) == 2
+
+
+@functools.cache
+def is_conjunction(function: Any) -> bool:
+    """Whether a property ends in `return a and b`, and has no path that returns None on purpose. A None is then a false operand.
+
+    This reads the bytecode, because a class from a notebook has no source.
+    """
+    code = list(dis.get_instructions(inspect.unwrap(function)))
+    returns = {one.offset for one in code if one.opname == "RETURN_VALUE"}
+    returns_none = any(
+        one.argval is None and (one.opname == "RETURN_CONST" or (one.opname == "LOAD_CONST" and one.offset + 2 in returns))
+        for one in code
+    )
+    return not returns_none and any("IF_FALSE" in one.opname and one.argval in returns for one in code)
 
 
 def describe_property(function: Any) -> dict[str, Any]:

@@ -20,7 +20,7 @@ from typing import Any
 
 from . import context as effect
 from . import operations
-from ._declaration import Declaration, Invalid, dashed, sees_down
+from ._declaration import Declaration, Invalid, dashed, is_conjunction, sees_down
 from ._guards import Globals, Guards
 from ._loading import checksum, describe_error, files_of, frames_of, is_passed, load
 from ._values import BUILDERS, FORMAT, SHAPES, brief, encode, fingerprint, flatten, rebuild, without_addresses
@@ -215,7 +215,7 @@ class Worker:
             arguments = (dict(self.live), dict(self.down))[: 1 + sees_down(claim)]
             try:
                 result = claim(*arguments)
-                holds = result is None or (not isinstance(result, str) and bool(result))
+                holds = not is_conjunction(claim) if result is None else not isinstance(result, str) and bool(result)
             except Exception:  # noqa: BLE001
                 # Before the end, a property may lack what it needs.
                 holds = False
@@ -298,6 +298,8 @@ class Worker:
         if before is not None and before != fingerprint(nodes, self.globals.parts_of):
             raise Refusal(f"{claim.__name__} changed a node; a property may only look at the nodes")
         result = flatten(result) if type(result).__module__ == "numpy" else result
+        if result is None and is_conjunction(claim):
+            result = f"{claim.__name__} returned `a and b` with an operand that is None, which counts as false"
         if result is None or result is True:
             return None
         if result is not False and not (result and isinstance(result, str)):

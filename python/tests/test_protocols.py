@@ -148,6 +148,20 @@ class Invariants(unittest.TestCase):
             self.assertRegex(failures(quorate.run(scenario(), protocol=protocols.Token))["has-passed"], "^at 0s")
             self.assertEqual(quorate.explore(scenario(), protocol=protocols.Token)["counterexample"]["property"], "has-passed")
 
+    def test_an_operand_that_is_none_makes_a_conjunction_false(self) -> None:
+        def has_leader(nodes: dict[int, protocols.Token]) -> object:
+            leader = getattr(nodes[0], "leader", None)
+            return leader and leader in nodes
+
+        def has_no_objection(nodes: dict[int, protocols.Token]) -> str | None:
+            return "two tokens" if nodes[0].has_token and nodes[1].has_token else None
+
+        with unittest.mock.patch.object(protocols.Token, "eventually", (has_leader, has_no_objection)):
+            report = quorate.run(scenario(), protocol=protocols.Token)
+        self.assertEqual(list(failures(report)), ["has-leader"])
+        self.assertIn("an operand that is None", failures(report)["has-leader"])
+        self.assertEqual((report["metrics"]["has_leader.since"], report["metrics"]["has_no_objection.since"]), (None, 0))
+
     def test_an_invariant_may_see_the_nodes_that_are_down(self) -> None:
         self.assertIn("(down): decision", failures(quorate.run(scenario(), protocol=protocols.Decider))["same-decision"])
         self.assertEqual(quorate.explore(scenario(), protocol=protocols.Decider)["counterexample"]["property"], "same-decision")
