@@ -133,6 +133,11 @@ impl Actor for Node {
             Message::Replicate(_, Some(item)) | Message::Store(item) | Message::Found(item) if !item.is_intact() => {}
             Message::Replicate(reference, _) if reference.revision.restarts < self.storage.fence => {}
             Message::Replicate(reference, item) => {
+                // A rebuild may have brought the reference without its item, which the answer confirms.
+                let is_missing = |id| self.storage.refers_to_own_copy(id) && !self.storage.copies.contains_key(&id);
+                if let Some(item) = item.filter(|item| is_missing(item.id)) {
+                    self.keep(ctx, from, item);
+                }
                 self.adopt(ctx, reference, item);
                 self.outbox.send(ctx, from, Message::Replicated { key: reference.id.key, revision: reference.revision });
             }
