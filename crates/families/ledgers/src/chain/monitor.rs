@@ -40,7 +40,9 @@ pub(crate) struct Observed {
 pub(super) struct NodeView {
     tip: Option<Block>,
     finalised: BlockId,
-    /// When the chain first reached each multiple of the growth that a window demands.
+    /// The chain's height, in multiples of the growth that a window demands. A crash or a heavier branch can lower it.
+    level: u32,
+    /// The times at which the level rose.
     pub(super) milestones: Vec<Time>,
 }
 
@@ -87,14 +89,19 @@ impl ChainMonitor {
         if self.nodes.len() <= node.index() {
             self.nodes.resize_with(node.index() + 1, NodeView::default);
         }
+        let level_of = |tip: &Block| tip.height() / (options.check_window / GROWTH_DIVISOR);
         match fact {
             Fact::Produced { block } => _ = self.entry(now, block),
             _ if self.byzantine.contains(&node) => {}
-            Fact::Started { tip } => self.nodes[node.index()].tip = Some(tip.clone()),
+            Fact::Started { tip } => {
+                let view = &mut self.nodes[node.index()];
+                (view.tip, view.level) = (Some(tip.clone()), level_of(tip));
+            }
             Fact::Stored { block, tip } => {
                 self.note_receipt(now, node, block);
-                let milestones = &mut self.nodes[node.index()].milestones;
-                milestones.resize(milestones.len().max((tip.height() / (options.check_window / GROWTH_DIVISOR)) as usize), now);
+                let view = &mut self.nodes[node.index()];
+                view.milestones.extend((level_of(tip) > view.level).then_some(now));
+                view.level = level_of(tip);
                 return self.check_choice(node, block, tip);
             }
             Fact::Finalised { block } => {
