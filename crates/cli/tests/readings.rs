@@ -216,3 +216,47 @@ fn a_caption_does_not_put_all_nodes_into_the_critical_section() {
     let diagram = text(&TestFolder::new(), "trace order/mutex-ricart-agrawala --to svg");
     assert_contains(&diagram, &["in the critical section for up to"]);
 }
+
+#[test]
+fn a_backup_that_was_rebuilt_without_an_item_stores_it_before_it_confirms_it() {
+    // The primary's copy rots at 1 s, so its snapshot lacks the item. The message that it repeats still has it.
+    let folder = scenario(
+        r#"duration = "5s"
+nodes = 4
+protocol.archive = { replicas = 2, archives = 2, archive-after = "1h", rot-count = 1, rot-every = "1s", scrub-every = "200ms", interval = "100ms" }
+network.latency = "1ms"
+faults = [{ at = "50ms", for = "1080ms", crash = 1 }, { at = "60ms", wipe = 1 }]
+workload.updates = [{ at = "100ms", from = 0, timeout = "3s" }]"#,
+    );
+    let metrics = metrics(&folder, "");
+    assert_eq!([&metrics["ops.ok"], &metrics["archive.lost_keys"]].map(Value::as_f64), [Some(1.0), Some(0.0)]);
+}
+
+#[test]
+fn a_chain_grows_from_what_a_crash_has_left_of_it() {
+    // The crash loses 200 blocks, and about as many follow.
+    let folder = scenario(
+        r#"duration = "400s"
+nodes = 3
+protocol.proof-of-work.interval = "1s"
+disks.sync = "10ms"
+faults = [{ at = "1s", for = "200s", slow-disk = { nodes = "all", factor = 1000000 } }, { at = "200s", for = "2s", crash = "all" }]"#,
+    );
+    check(&folder.run(&words("run s.toml --set expect.grows=chain-growth")), 0, &[]);
+}
+
+#[test]
+fn reports_of_many_runs_name_the_first_undecided_seed() {
+    let folder = scenario(
+        r#"duration = "1s"
+nodes = 30
+seed = 7
+protocol.gossip.interval = "1s"
+workload.updates = [{ at = "900ms", from = 0 }]
+expect.converges = "converges"
+ci.seeds = 3"#,
+    );
+    for command in ["run s.toml --seeds 3", "run s.toml --seeds 3 --full", "check s.toml"] {
+        assert_contains(&text(&folder, command), &["with seed 7, the run is too short"]);
+    }
+}

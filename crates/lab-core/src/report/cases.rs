@@ -45,6 +45,10 @@ impl MultiRunReport<'_> {
         let observed = match &expectation.claim {
             Claim::Check(name) => match self.checks.iter().find(|check| check.name == *name) {
                 Some(check) if verdict.standing == VerdictStatus::Held => describe_check(check, self.seeds),
+                // Only the check's evidence names the seed.
+                Some(check) if verdict.standing == VerdictStatus::Undecided && check.undecided == verdict.undecided => {
+                    describe_check(check, self.seeds)
+                }
                 _ => verdict.observed.clone(),
             },
             Claim::Compare(comparison) => {

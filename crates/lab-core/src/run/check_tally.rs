@@ -23,8 +23,8 @@ pub struct CheckSummary {
     pub not_judged: u64,
     /// The first seed with a violation.
     pub first_failed_seed: Option<u64>,
-    /// The evidence of the first violation. Without violations, the reason given by the first undecided run; or else the first
-    /// violation that the protocol had not promised to avoid; if all runs were skipped, the reason for skipping.
+    /// The evidence of the first violation. Without violations, the seed and the reason of the first undecided run; or else the
+    /// first violation that the protocol had not promised to avoid; if all runs were skipped, the reason for skipping.
     pub evidence: String,
     /// The 95 % upper confidence bound on the failure rate. `None` unless the check was evaluated and always held.
     pub failures_below: Option<f64>,
@@ -131,7 +131,10 @@ impl CheckTally {
             undecided: undecided.count,
             not_judged: runs - judged_runs,
             first_failed_seed: failed.first.as_ref().map(|(seed, _)| *seed),
-            evidence: evidence_run.map_or_else(String::new, |(_, evidence)| evidence.clone()),
+            evidence: evidence_run.map_or_else(String::new, |(seed, evidence)| match standing {
+                VerdictStatus::Undecided if runs > 1 => format!("with seed {seed}, {evidence}"),
+                _ => evidence.clone(),
+            }),
             failures_below: (standing == VerdictStatus::Held && judged_runs > 0)
                 .then(|| failure_rate_bound(if must_be_reached { runs } else { judged_runs })),
         }
@@ -182,5 +185,13 @@ mod tests {
         let summaries = summarise_checks(&runs);
         let summaries: Vec<_> = summaries.iter().map(|check| (check.name, check.failed, check.first_failed_seed)).collect();
         assert_eq!(summaries, [("usual", 0, None), ("rare", 1, Some(4))]);
+    }
+
+    #[test]
+    fn the_first_undecided_run_of_several_is_named() {
+        let undecided = |seed| run(seed, &[("converges", Verdict::Unknown("the run is too short".to_string()))]);
+        let runs = [run(3, &[("converges", Verdict::Ok)]), undecided(4), undecided(5)];
+        assert_eq!(summarise_checks(&runs)[0].evidence, "with seed 4, the run is too short");
+        assert_eq!(summarise_checks(&runs[1..2])[0].evidence, "the run is too short");
     }
 }
