@@ -219,6 +219,13 @@ fn another_version_is_named_and_cannot_be_refuted() {
     check(&verify(), 2, &["has format 2", "use the version that wrote it"]);
 }
 
+/// The root covers the `Debug` text of each fact, so a new field of a released fact would change it.
+#[test]
+fn a_certificate_of_the_release_3397d09d_is_verified() {
+    let folder = TestFolder::with("run.json", include_str!("released-certificate.json"));
+    check_finding(folder.run(&words("verify run.json")), 0, &["VERIFIED"]);
+}
+
 #[test]
 fn checks_and_metrics_that_were_added_since_are_no_difference() {
     let folder = certified();

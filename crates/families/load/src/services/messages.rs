@@ -117,7 +117,7 @@ pub(crate) enum Event {
     /// An attempt got its reply or timed out.
     #[fact(monitor_only)]
     #[story(skip)]
-    AttemptEnded { callee: NodeId, call: u64, is_success: bool, response_time: i64 },
+    AttemptEnded { callee: NodeId, is_success: bool, response_time: i64 },
     /// A call succeeded or failed for good.
     #[fact(monitor_only)]
     #[story(skip)]
@@ -150,4 +150,8 @@ pub(crate) enum Event {
     #[fact(not_stored)]
     #[story("made no further attempt at {service}, because the option {limit} denied it")]
     RetryDenied { edge: usize, service: &'static str, limit: &'static str },
+    /// An attempt failed, and its call is hedged after failures.
+    #[fact(monitor_only)]
+    #[story(skip)]
+    HedgeDue { call: u64 },
 }

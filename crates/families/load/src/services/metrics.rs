@@ -120,7 +120,7 @@ impl Tallies {
             Event::AttemptEnded { callee, is_success: true, response_time, .. } => {
                 return self.record_successful_attempt(settings, Time(now.0.saturating_sub(response_time.max(0) as u64)), callee);
             }
-            Event::Sent | Event::AttemptEnded { .. } => return,
+            Event::Sent | Event::AttemptEnded { .. } | Event::HedgeDue { .. } => return,
             Event::TimedOut { callee } | Event::Ejected { callee } => settings.index_of(callee),
             Event::CallEnded { edge, .. } | Event::BreakerOpened { edge, .. } | Event::RetryDenied { edge, .. } => {
                 settings.service_of(node).edges[edge].callee

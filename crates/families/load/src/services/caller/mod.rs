@@ -264,7 +264,10 @@ impl Replica {
         let (edge, now) = (&own_service(ctx).edges[attempt.edge], self.agenda.now);
         let (options, callee) = (&edge.options, edge.node(attempt.replica));
         let response_time = self.stopwatch(ctx, edge) - attempt.sent;
-        ctx.fact(Event::AttemptEnded { callee, call: attempt.request.call, is_success, response_time });
+        if !is_success && options.hedges_on_failure() {
+            ctx.fact(Event::HedgeDue { call: attempt.request.call });
+        }
+        ctx.fact(Event::AttemptEnded { callee, is_success, response_time });
         let pool = self.caller.pool(attempt.edge);
         let penalty = if is_success || ctx.options().has(Mistake::Sinkhole) { 0 } else { options.error_penalty };
         pool.record_response(attempt, now, response_time, penalty);

@@ -210,16 +210,15 @@ impl Observer {
                 let edge = settings.edge_between(node, callee);
                 return self.traffic(settings, node, edge).judge_ejection(settings, &edges[edge], now, callee);
             }
-            Event::AttemptEnded { callee, call, is_success, response_time } => {
-                let edge = settings.edge_between(node, callee);
-                if !is_success
-                    && edges[edge].options.hedges_on_failure()
-                    && let Some(call) = self.calls.get_mut(&(node, call))
-                {
+            Event::HedgeDue { call } => {
+                if let Some(call) = self.calls.get_mut(&(node, call)) {
                     self.failed_hedged_count += 1;
                     call.failure_count += 1;
                     call.idle_since = (call.failure_count == call.attempt_count).then_some(now);
                 }
+            }
+            Event::AttemptEnded { callee, is_success, response_time } => {
+                let edge = settings.edge_between(node, callee);
                 self.traffic(settings, node, edge).end_attempt(&edges[edge], now, callee, is_success);
                 let evidence = || format!("the response time of {callee} is measured as -{}", Time(response_time.unsigned_abs()));
                 return require(response_time >= 0, NOT_NEGATIVE, evidence);
