@@ -59,8 +59,9 @@ impl<'a> Chains<'a> {
         !self.conditions.dishonest.contains(block.producer)
     }
 
-    /// `honest_interval_ns` is the mean time between two blocks of the live honest nodes.
-    pub(crate) fn check_growth(&self, honest_interval_ns: f64, excuse: Option<&str>) -> Finding {
+    /// `honest_interval_ns` is the mean time between two blocks of the live honest nodes, and `spread_ns` the time that a block
+    /// needs to reach all of them.
+    pub(crate) fn check_growth(&self, honest_interval_ns: f64, spread_ns: f64, excuse: Option<&str>) -> Finding {
         if !honest_interval_ns.is_finite() {
             return Finding::not_judged("no live honest node can produce blocks");
         }
@@ -68,9 +69,11 @@ impl<'a> Chains<'a> {
         let (limit, step) = ((honest_interval_ns * f64::from(window)) as Nanos, window / GROWTH_DIVISOR);
         // Chernoff's bound on a Poisson count, over all the periods that the check tries.
         let is_beyond_chance = |length: Nanos| {
-            let (expected, step) = (length as f64 / honest_interval_ns, f64::from(step));
+            let step = f64::from(step);
+            // Blocks that are found while another spreads may add no height.
+            let expected = (length as f64 - (step + 1.0) * spread_ns) / honest_interval_ns;
             let tries = (self.monitor.blocks.len() + self.tips.len()) as f64;
-            tries * libm::exp(step - expected + step * libm::log(expected / step)) < FALSE_ALARM_RATE
+            expected > step && tries * libm::exp(step - expected + step * libm::log(expected / step)) < FALSE_ALARM_RATE
         };
         let flaw = self.tips.iter().find_map(|(node, _)| {
             let milestones = self.monitor.nodes.get(node.index())?.milestones.iter().filter(|at| **at > conditions.calm_since);

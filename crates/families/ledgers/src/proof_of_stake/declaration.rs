@@ -148,7 +148,7 @@ fn check_liveness(run: &RunView<'_, Validator>, chains: &Chains<'_>) -> [(CheckI
             .then(|| format!("the last final block of n{node} is {block:?}, from {proposed}"))
     });
     [
-        (CHAIN_GROWTH, chains.check_growth(options.slot as f64 * total as f64 / live_stake as f64, excuse)),
+        (CHAIN_GROWTH, chains.check_growth(options.slot as f64 * total as f64 / live_stake as f64, 0.0, excuse)),
         (FINALITY_ADVANCES, conditions.lacks_period(limit).unwrap_or_else(|| Finding::stalled_if(stall).unless(excuse))),
     ]
 }

@@ -84,9 +84,11 @@ impl Declaration for Miner {
             [u64::min, u64::max].map(|pick| difficulties().fold(Work::GENESIS.difficulty, pick));
         let conflict = monitor.conflict.as_ref().map(|conflict| conflict.describe("confirmed"));
         let natural_fork = natural_fork_excuse(run, conditions, options.mining_time(1.0, difficulty_min));
+        let (honest_interval, spread) =
+            (options.mining_time(honest_share, difficulty_max), spread_time(run, conditions.delay_median));
         report.judge_all([
             (COMMON_PREFIX, conflict.into_finding().unless(conditions.excuse_for_chance()).unless(natural_fork)),
-            (CHAIN_GROWTH, chains.check_growth(options.mining_time(honest_share, difficulty_max), conditions.excuse_for_stall())),
+            (CHAIN_GROWTH, chains.check_growth(honest_interval, spread, conditions.excuse_for_stall())),
             (CHAIN_QUALITY, chains.check_quality()),
             (VALID_CHAIN, chains.check_validity(&|block| find_defect(options, block))),
             (CONFIRMED_ANSWERS, check_answers(&fates, &report.outcome, conditions)),
@@ -105,11 +107,17 @@ fn measure(run: &RunView<'_, Miner>, report: &Report, chains: &Chains<'_>, fates
     number!("chain.difficulty", run.options.difficulty_after(&chains.best()) as f64 / Work::GENESIS.difficulty as f64);
 }
 
+/// The nanoseconds until a block has reached every miner, if each message takes `delay`.
+fn spread_time(run: &RunView<'_, Miner>, delay: Nanos) -> f64 {
+    let setup = run.job.setup;
+    let hop_count = if setup.network.topology == Topology::Mesh { 1 } else { setup.nodes };
+    DELAYS_PER_HOP * f64::from(hop_count) * delay as f64
+}
+
 /// Two miners may find a block before either hears of the other. Both branches get confirmed if that happens once per confirmation.
 fn natural_fork_excuse(run: &RunView<'_, Miner>, conditions: &Conditions, interval_ns: f64) -> Option<String> {
-    let (setup, confirmations) = (run.job.setup, run.options.confirmations);
-    let hop_count = if setup.network.topology == Topology::Mesh { 1 } else { setup.nodes };
-    let collision = (DELAYS_PER_HOP * f64::from(hop_count) * conditions.delay_max as f64 / interval_ns).min(1.0);
+    let confirmations = run.options.confirmations;
+    let collision = (spread_time(run, conditions.delay_max) / interval_ns).min(1.0);
     let probability = run.monitor.blocks.len() as f64 * libm::pow(collision, confirmations.into());
     (probability > FALSE_ALARM_RATE).then(|| format!("with confirmations = {confirmations}, a natural fork can undo a block"))
 }
