@@ -246,6 +246,14 @@ faults = [{ at = "1s", for = "200s", slow-disk = { nodes = "all", factor = 10000
 }
 
 #[test]
+fn a_chain_grows_no_faster_than_its_blocks_spread() {
+    // Of the 100 blocks of a second, 20 are found while one spreads.
+    let folder =
+        scenario("duration = \"4s\"\nnodes = 10\nprotocol.proof-of-work.interval = \"10ms\"\nnetwork.latency = \"200ms\"");
+    assert_contains(&text(&folder, "run s.toml --full"), &["ok chain-growth"]);
+}
+
+#[test]
 fn reports_of_many_runs_name_the_first_undecided_seed() {
     let folder = scenario(
         r#"duration = "1s"
@@ -259,4 +267,6 @@ ci.seeds = 3"#,
     for command in ["run s.toml --seeds 3", "run s.toml --seeds 3 --full", "check s.toml"] {
         assert_contains(&text(&folder, command), &["with seed 7, the run is too short"]);
     }
+    let refusal = collapse_whitespace(&folder.run(&words("shrink s.toml --property converges")).stderr);
+    assert_contains(&refusal, &["converges is undecided in this run: the run is too short"]);
 }

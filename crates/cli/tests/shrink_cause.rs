@@ -309,3 +309,39 @@ fn the_report_names_the_control_or_says_that_there_is_none() {
     assert_contains(&planted.stdout, &["  Control      variant=right\n"]);
     check(&folder.run(&words("run small.toml --set variant=right")), 0, &[]);
 }
+
+#[test]
+fn a_guess_that_no_other_seed_confirms_is_not_recommended() {
+    // Fewer than one seed in a hundred splits the vote twice. Another heartbeat changes only which seeds do.
+    let scenario = r#"schema = 1
+name = "failover"
+duration = "4s"
+nodes = 5
+protocol.raft = { election-min = "150ms", election-max = "300ms", heartbeat = "75ms" }
+network.latency = "7.5ms"
+faults = [{ at = "2s", crash = "leader" }]
+expect.back = "leader.recovery <= 400ms"
+"#;
+    let result = TestFolder::with("s.toml", scenario).json(&words("shrink s.toml --seed 197 --runs 100"));
+    assert_eq!((&result["controls_guessed"], &result["holds_with"]), (&json!(true), &json!([])));
+    assert_contains(&result["controls"].to_string(), &["heartbeat"]);
+}
+
+#[test]
+fn a_promised_check_does_not_shrink_to_a_run_that_excuses_it() {
+    // The second version rots before the backup has it. With a single replica, any rot would destroy a version.
+    let scenario = r#"schema = 1
+name = "rot"
+duration = "2s"
+nodes = 4
+protocol.archive = { replicas = 2, archives = 2, archive-after = "1h", rot-count = 1, rot-every = "1s", interval = "100ms" }
+network.latency = "1ms"
+faults = [{ at = "500ms", for = "800ms", crash = 1 }, { at = "1100ms", for = "10ms", crash = 0 }]
+workload.updates = [{ at = "100ms", from = 0 }, { at = "600ms", from = 0 }]
+expect.kept = "writes-kept"
+"#;
+    let folder = TestFolder::with("s.toml", scenario);
+    check(&folder.run(&words("shrink s.toml --out small.toml")), 0, &["still fails"]);
+    let small = collapse_whitespace(&folder.run(&words("run small.toml")).stdout);
+    assert!(small.contains("writes-kept is violated") && !small.contains("not promised"), "{small}");
+}

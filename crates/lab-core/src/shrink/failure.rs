@@ -10,6 +10,7 @@ use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_deta
 use quorate_check::Verdict;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{Nanos, SECOND};
+use quorate_harness::judge::Status;
 
 /// What became of a failure in another run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -67,6 +68,8 @@ pub(crate) struct Failure {
     /// Whether the property is a bound on a metric rather than a check.
     pub(super) is_bound: bool,
     pub(super) symptom: Symptom,
+    /// Whether the check fails only because the scenario expects it: the protocol does not promise it in the original run.
+    is_excused: bool,
     /// Whether the property is judged on the finished run, and so may depend on when the run ends.
     pub(super) depends_on_end: bool,
     /// Whether the property is a bound or a check of liveness.
@@ -89,7 +92,7 @@ impl Failure {
         };
         let first = || first_failure(&report).or_else(|| Some(plan.expectations.iter().find_map(failed_condition)?.name));
         let name = property.map(str::to_string).or_else(first);
-        let name = name.ok_or_else(|| nothing_fails(plan, None))?;
+        let name = name.ok_or_else(|| nothing_fails(&report, None))?;
         // The message of an assertion stands for its check.
         let is_taken =
             report.checks.iter().any(|check| check.name == name) || plan.expectations.iter().any(|other| other.name == name);
@@ -100,7 +103,7 @@ impl Failure {
         } else {
             let index = plan.expectations.iter().position(|expectation| expectation.name == name);
             let found = index.and_then(|index| Some((index, failed_condition(&plan.expectations[index])?)));
-            let (index, condition) = found.ok_or_else(|| nothing_fails(&plan, Some(&name)))?;
+            let (index, condition) = found.ok_or_else(|| nothing_fails(&report, Some(&name)))?;
             let found = match condition.claim {
                 Claim::Check(check) if condition != plan.expectations[index] => (check.to_string(), false),
                 Claim::Check(_) => (name, false),
@@ -115,13 +118,13 @@ impl Failure {
     /// Records how the property fails in this run.
     pub(super) fn observe(plan: &Plan, seed: u64, property: String, is_bound: bool) -> Result<Failure, RunFailure> {
         let report = run(plan, seed)?;
-        let expectation = plan.expectations.iter().find(|expectation| expectation.name == property);
-        let check = expectation.and_then(|expectation| expectation.claim.check()).unwrap_or(&property);
+        let check = check_of(plan, &property);
         let mut violations = report.outcome.violations.iter();
         let is_timed = violations.any(|violation| violation.broken.property == check && violation.at < report.outcome.ended);
         let is_liveness = report.outcome.findings().iter().any(|finding| finding.check == check && finding.is_liveness);
         let mut failure = Failure {
             symptom: symptom(&report, &property, is_bound),
+            is_excused: is_excused(&report, &property),
             property,
             is_bound,
             depends_on_end: is_bound || !is_timed,
@@ -177,6 +180,7 @@ impl Failure {
             Symptom::Holds => Recurrence::Holds,
             Symptom::Undecided => Recurrence::Undecided,
             Symptom::NoValue if self.symptom != Symptom::NoValue => Recurrence::NoValue,
+            Symptom::Violation if !self.is_excused && is_excused(report, &self.property) => Recurrence::Undecided,
             Symptom::Violation | Symptom::Beyond(_) | Symptom::NoValue => Recurrence::Fails,
         }
     }
@@ -184,6 +188,19 @@ impl Failure {
 
 pub(super) fn run(plan: &Plan, seed: u64) -> Result<RunReport<'_>, RunFailure> {
     run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)
+}
+
+/// The check that an expectation names, or else the property itself.
+fn check_of<'a>(plan: &'a Plan, property: &'a str) -> &'a str {
+    let expectation = plan.expectations.iter().find(|expectation| expectation.name == property);
+    expectation.and_then(|expectation| expectation.claim.check()).unwrap_or(property)
+}
+
+/// A violation has a reason only if the check is not promised, or if a lasting fault prevents progress.
+fn is_excused(report: &RunReport<'_>, property: &str) -> bool {
+    let check = check_of(report.plan, property);
+    let mut findings = report.outcome.findings().iter();
+    findings.any(|finding| finding.check == check && finding.status == Status::Violated && !finding.reason.is_empty())
 }
 
 fn symptom(report: &RunReport<'_>, property: &str, is_bound: bool) -> Symptom {
@@ -211,7 +228,17 @@ fn unanswered(report: &RunReport<'_>) -> usize {
 }
 
 /// The error for a run in which `property`, or every property, does not fail.
-fn nothing_fails(plan: &Plan, property: Option<&str>) -> RunFailure {
+fn nothing_fails(report: &RunReport<'_>, property: Option<&str>) -> RunFailure {
+    let plan = report.plan;
+    let undecided = report.checks.iter().find_map(|check| match &check.verdict {
+        Verdict::Unknown(reason) if property.is_none_or(|property| check_of(plan, property) == check.name) => {
+            Some(format!("only a failure can be examined, and {} is undecided in this run: {reason}", check.name))
+        }
+        _ => None,
+    });
+    if let Some(message) = undecided {
+        return RunFailure::new("--seed", message);
+    }
     let Some(property) = property else {
         return RunFailure::new("--seed", "no check and no expectation fails in this run; choose a failing seed");
     };

@@ -61,7 +61,8 @@ impl Reduction {
         }
         let holds = |changed: Plan| run(&changed, plan.seed).is_ok_and(|report| report.verdict == VerdictStatus::Held);
         let controls = cause.cures.iter().map(|cure| &cure.control);
-        let holding = controls.clone().filter(|control| control.apply(plan, &scenario).is_some_and(holds));
+        // An unconfirmed guess may cure this seed by luck, so it is not recommended.
+        let holding = controls.clone().filter(|control| !cause.is_rare && control.apply(plan, &scenario).is_some_and(holds));
         let mut holds_with: Vec<Vec<String>> = holding.filter_map(|control| control.to_overrides(&scenario)).collect();
         let mut controls: Vec<String> = controls.map(|control| control.describe(plan, &scenario)).collect();
         controls.retain(|control| !control.is_empty());
