@@ -328,20 +328,19 @@ expect.back = "leader.recovery <= 400ms"
 }
 
 #[test]
-fn a_promised_check_does_not_shrink_to_a_run_that_excuses_it() {
-    // The second version rots before the backup has it. With a single replica, any rot would destroy a version.
+fn a_run_that_excuses_a_promised_check_does_not_fail_in_the_same_way() {
+    // The second version rots before the backup has it. While the backup is down, no write is promised to be kept.
     let scenario = r#"schema = 1
 name = "rot"
 duration = "2s"
 nodes = 4
-protocol.archive = { replicas = 2, archives = 2, archive-after = "1h", rot-count = 1, rot-every = "1s", interval = "100ms" }
+protocol.archive = { replicas = 2, archives = 2, archive-after = "10s", rot-count = 1, rot-every = "1s", interval = "100ms" }
 network.latency = "1ms"
-faults = [{ at = "500ms", for = "800ms", crash = 1 }, { at = "1100ms", for = "10ms", crash = 0 }]
+faults = [{ at = "500ms", crash = 1 }, { at = "1100ms", for = "10ms", crash = 0 }, { at = "1300ms", restart = 1 }]
 workload.updates = [{ at = "100ms", from = 0 }, { at = "600ms", from = 0 }]
 expect.kept = "writes-kept"
 "#;
-    let folder = TestFolder::with("s.toml", scenario);
-    check(&folder.run(&words("shrink s.toml --out small.toml")), 0, &["still fails"]);
-    let small = collapse_whitespace(&folder.run(&words("run small.toml")).stdout);
-    assert!(small.contains("writes-kept is violated") && !small.contains("not promised"), "{small}");
+    let why = TestFolder::with("s.toml", scenario).json(&words("why s.toml --seeds 2"));
+    assert_eq!(why["with_all"]["result_in_seed"], "fails");
+    assert_eq!(why["faults"][2]["without"]["result_in_seed"], "undecided");
 }
