@@ -66,26 +66,33 @@ impl<'a> Chains<'a> {
             return Finding::not_judged("no live honest node can produce blocks");
         }
         let (conditions, window) = (self.conditions, self.options.check_window);
-        let (limit, step) = ((honest_interval_ns * f64::from(window)) as Nanos, window / GROWTH_DIVISOR);
-        // Chernoff's bound on a Poisson count, over all the periods that the check tries.
-        let is_beyond_chance = |length: Nanos| {
-            let step = f64::from(step);
-            // Blocks that are found while another spreads may add no height.
-            let expected = (length as f64 - (step + 1.0) * spread_ns) / honest_interval_ns;
-            let tries = (self.monitor.blocks.len() + self.tips.len()) as f64;
-            expected > step && tries * libm::exp(step - expected + step * libm::log(expected / step)) < FALSE_ALARM_RATE
-        };
+        let (limit, step) = (self.longest_period(honest_interval_ns, spread_ns), window / GROWTH_DIVISOR);
         let flaw = self.tips.iter().find_map(|(node, _)| {
             let milestones = self.monitor.nodes.get(node.index())?.milestones.iter().filter(|at| **at > conditions.calm_since);
             let mut periods =
                 [&conditions.calm_since].into_iter().chain(milestones.clone()).zip(milestones.chain([&conditions.ended]));
-            let (from, until) =
-                periods.find(|(from, until)| until.since(**from) > limit && is_beyond_chance(until.since(**from)))?;
+            let (from, until) = periods.find(|(from, until)| until.since(**from) > limit)?;
             let evidence = format!("the chain of {node} gained fewer than {step} blocks between {from} and {until}");
             Some(Finding::stalled(evidence).on(*node).at(*from).at(*until))
         });
         let period_count = conditions.ended.since(conditions.calm_since) / limit.max(1);
         conditions.lacks_period(limit).unwrap_or_else(|| flaw.into_finding().with_cases(period_count as usize).unless(excuse))
+    }
+
+    /// How long a chain may take to gain a quarter of the window: the time for the whole window, or else the time that chance and
+    /// delays can explain.
+    fn longest_period(&self, honest_interval_ns: f64, spread_ns: f64) -> Nanos {
+        let window = self.options.check_window;
+        let step = f64::from(window / GROWTH_DIVISOR);
+        // Chernoff's bound on a Poisson count, over all the periods that the check tries.
+        let tries = (self.monitor.blocks.len() + self.tips.len()) as f64;
+        let mut expected = step + 1.0;
+        while tries * libm::exp(step - expected + step * libm::log(expected / step)) >= FALSE_ALARM_RATE {
+            expected += 1.0;
+        }
+        // Blocks that are found while another spreads may add no height.
+        let explained = expected * honest_interval_ns + (step + 1.0) * spread_ns;
+        explained.max(f64::from(window) * honest_interval_ns) as Nanos
     }
 
     pub(crate) fn check_quality(&self) -> Finding {
