@@ -259,6 +259,20 @@ fn a_chain_grows_no_faster_than_its_blocks_spread() {
 }
 
 #[test]
+fn a_no_vote_that_overtakes_the_request_aborts_a_decentralised_transaction() {
+    // Node 1 votes no at 110ms. Node 2 has that vote at 120ms, and is asked for its own at 150ms.
+    let folder = scenario(
+        r#"duration = "1s"
+nodes = 3
+protocol.two-phase-commit = { participants = 3, form = "decentralised", presumption = "remember", commit-timeout = "200ms" }
+network = { latency = "10ms", links = [{ name = "slow", from = 0, to = 2, latency = "50ms" }] }
+workload.transactions = [{ at = "100ms", from = 0, key = 1, updates = 3, amount = 1000 }]"#,
+    );
+    // Only node 0 is ever in doubt, from its own vote until that of node 1 arrives.
+    assert_eq!(metrics(&folder, "")["commit.blocked"], 0.02);
+}
+
+#[test]
 fn reports_of_many_runs_name_the_first_undecided_seed() {
     let folder = scenario(
         r#"duration = "1s"

@@ -58,8 +58,8 @@ impl Node {
     pub(super) fn handle_peer_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, vote: &Vote) {
         match vote {
             _ if self.resource.outcomes.contains_key(&tx) => {}
-            Vote::No(_) if self.participant_states.contains_key(&tx) => self.apply_decision(ctx, tx, false),
-            Vote::No(_) => {}
+            // The vote may overtake `Prepare`. It is sent only once, so the abort must be recorded in that case too.
+            Vote::No(_) => self.apply_decision(ctx, tx, false),
             Vote::Yes(_) | Vote::ReadOnly(_) => {
                 self.peers_voted_yes.entry(tx).or_default().insert(from);
                 self.commit_if_unanimous(ctx, tx);
