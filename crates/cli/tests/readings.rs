@@ -273,6 +273,19 @@ workload.transactions = [{ at = "100ms", from = 0, key = 1, updates = 3, amount 
 }
 
 #[test]
+fn an_overdraft_is_not_retried_whichever_no_vote_arrives_first() {
+    let folder = scenario(
+        r#"duration = "2s"
+nodes = 5
+protocol.two-phase-commit = { participants = 4, form = "decentralised", presumption = "remember" }
+network.latency = { uniform = ["1ms", "50ms"] }
+workload.transactions = [{ at = "100ms", from = 4, key = 1, updates = 4, amount = 1000 }]
+expect = { once = "commit.transactions == 1", refused = "ops.refused == 1" }"#,
+    );
+    assert_contains(&text(&folder, "run s.toml --seeds 300"), &["HELD"]);
+}
+
+#[test]
 fn reports_of_many_runs_name_the_first_undecided_seed() {
     let folder = scenario(
         r#"duration = "1s"

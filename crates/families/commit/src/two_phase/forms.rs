@@ -59,7 +59,12 @@ impl Node {
         match vote {
             _ if self.resource.outcomes.contains_key(&tx) => {}
             // The vote may overtake `Prepare`. It is sent only once, so the abort must be recorded in that case too.
-            Vote::No(_) => self.apply_decision(ctx, tx, false),
+            Vote::No(abort_reason) => {
+                if !self.participant_states.contains_key(&tx) {
+                    self.early_no_votes.insert(tx, *abort_reason);
+                }
+                self.apply_decision(ctx, tx, false);
+            }
             Vote::Yes(_) | Vote::ReadOnly(_) => {
                 self.peers_voted_yes.entry(tx).or_default().insert(from);
                 self.commit_if_unanimous(ctx, tx);

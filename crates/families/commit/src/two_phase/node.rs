@@ -48,6 +48,9 @@ pub struct Node {
     pub(super) heuristic_decisions: ChunkMap<TxId, bool>,
     /// In the decentralised form: the participants that have voted yes. Their votes may arrive before `Prepare` does.
     pub(super) peers_voted_yes: ChunkMap<TxId, ChunkSet<NodeId>>,
+    /// Decentralised form: the reasons of no votes that overtook `Prepare`. The node repeats the reason in its own vote, because
+    /// the coordinator retries or refuses by the first one that it receives.
+    pub(super) early_no_votes: ChunkMap<TxId, AbortReason>,
     /// As a coordinator: transactions that are not finished.
     pub(super) coordinator_states: ChunkMap<TxId, CoordinatorState>,
     /// This node's decisions (`true` for commit) that other nodes may still ask for.

@@ -91,7 +91,10 @@ impl Node {
                     let vote = Task::VoteNo { tx, participants: work.participants, abort_reason: AbortReason::Conflict };
                     self.when_durable(ctx, vote);
                 }
-                (false, _) => self.send_no_vote(ctx, tx, &work.participants, AbortReason::Conflict),
+                (false, _) => {
+                    let abort_reason = self.early_no_votes.get(&tx).copied().unwrap_or(AbortReason::Conflict);
+                    self.send_no_vote(ctx, tx, &work.participants, abort_reason);
+                }
                 (true, Topology::Centralised) => self.send_decision(ctx, options.coordinator(tx), tx, true),
                 (true, _) => {}
             }
