@@ -353,7 +353,7 @@ fn new_writes_a_valid_starter_for_every_server() {
         while let Some(path) = paths.pop() {
             let file = path.strip_prefix(examples.join(&server)).unwrap().display().to_string();
             if path.is_file() {
-                let example = fs::read_to_string(&path).unwrap().replace(&format!("\"my-{server}\""), &format!("\"{name}\""));
+                let example = common::read_through_links(&path).replace(&format!("\"my-{server}\""), &format!("\"{name}\""));
                 assert_eq!(folder.read(&format!("{name}/{file}")), example, "{server}/{file}");
             } else if file != "__pycache__" {
                 paths.extend(fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));

@@ -216,7 +216,9 @@ fn the_json_report_of_many_runs_has_all_keys() {
 
 #[test]
 fn the_first_failing_seed_fails_when_replayed() {
-    let output = run(&["run", &scenario("gossip/clock-skew.toml"), "--seeds", "20", "--set", "variant=wall-clock"]);
+    // An absolute path may have spaces.
+    let file = "scenarios/gossip/clock-skew.toml";
+    let output = run(&["run", file, "--seeds", "20", "--set", "variant=wall-clock"]);
     check(&output, 1, &[]);
     let (_, after_replay_label) = output.stdout.split_once("\n  Replay ").unwrap();
     let (replay, _) = after_replay_label.split_once("\n  Details ").unwrap();
@@ -225,7 +227,7 @@ fn the_first_failing_seed_fails_when_replayed() {
     let replayed = run(&words[1..]);
     check(&replayed, 1, &[]);
     assert!(replayed.stdout.starts_with("FAILED"), "{}", replayed.stdout);
-    let full = run(&["run", &scenario("gossip/clock-skew.toml"), "--seeds", "20", "--set", "variant=wall-clock", "--full"]);
+    let full = run(&["run", file, "--seeds", "20", "--set", "variant=wall-clock", "--full"]);
     assert!(full.stdout.ends_with(&format!("replay: {}\n", words.join(" "))), "{}", full.stdout);
 }
 

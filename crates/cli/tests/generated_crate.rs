@@ -3,7 +3,7 @@
 #[path = "../../builtin/working_tree.rs"]
 mod working_tree;
 
-use crate::common::{TestFolder, check};
+use crate::common::{TestFolder, check, with_slashes};
 use std::path::Path;
 use std::process::Command;
 use working_tree::{WorkingTree, cargo_url};
@@ -26,7 +26,8 @@ fn the_repository_is_a_remote_that_has_the_commit() {
     let folder = TestFolder::with("tree/crates/file", "1");
     let git = |arguments: &[&str]| {
         let settings = ["-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"];
-        let output = Command::new("git").current_dir(folder.path("tree")).args(settings).args(arguments).output().unwrap();
+        let output = Command::new("git").current_dir(folder.path("tree")).args(settings).args(arguments).output();
+        let output = output.expect("this test needs git");
         assert!(output.status.success(), "git {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     };
     git(&["init"]);
@@ -36,7 +37,10 @@ fn the_repository_is_a_remote_that_has_the_commit() {
         git(&["init", "--bare", &format!("../{remote}")]);
         git(&["remote", "add", remote, &format!("../{remote}")]);
     }
-    let url = |remote: &str| Some(format!("file://{}", folder.path(remote).canonicalize().unwrap().display()));
+    let url = |remote: &str| {
+        let path = with_slashes(&dunce::canonicalize(folder.path(remote)).unwrap());
+        Some(format!("file:///{}", path.trim_start_matches('/').replace(' ', "%20")))
+    };
     assert!(WorkingTree::at(&folder.path("tree/crates")).is_none());
     let tree = WorkingTree::at(&folder.path("tree")).unwrap();
     assert_eq!(tree.repository(), None);

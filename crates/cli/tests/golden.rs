@@ -30,8 +30,10 @@ fn run_readme_command(folder: &TestFolder, line: &str) -> String {
         ["cargo", "run", "--", arguments @ ..] => common::run(arguments),
         // The run needs etcd, so it is left to `scripts/check-servers`.
         ["quorate", "run", "my-etcd/scenario.toml", ..] => folder.run(&["validate", "my-etcd/scenario.toml", "--allow-programs"]),
-        // A protocol in Python needs `python3` on the path.
-        ["quorate", arguments @ ..] => common::capture(folder.command(arguments).env("PATH", std::env::var_os("PATH").unwrap())),
+        // A protocol in Python needs an interpreter.
+        ["quorate", arguments @ ..] => {
+            common::capture(folder.command(arguments).envs(common::variables(&["PATH", "QUORATE_PYTHON"])))
+        }
         _ => panic!("the test cannot run this command of the README: {line}"),
     };
     common::check(&output, 0, &[]);

@@ -434,7 +434,7 @@ fn wide_tables_fit_80_columns() {
 /// The TOML blocks of a manual, with their relative scenario paths made absolute.
 fn toml_examples(manual: &str) -> Vec<String> {
     let blocks = manual.split("```toml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
-    blocks.map(|block| block.replace("\"../", &format!("\"{}/scenarios/", root().display()))).collect()
+    blocks.map(|block| block.replace("\"../", &format!("\"{}/scenarios/", common::with_slashes(&root())))).collect()
 }
 
 #[test]

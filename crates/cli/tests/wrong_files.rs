@@ -18,6 +18,12 @@ fn invalid_files(folder: &Path) -> Vec<String> {
     file_names(folder).into_iter().filter(|name| name.ends_with(".toml") || name.ends_with(".json")).collect()
 }
 
+/// Windows has the same code for a missing file, but other words.
+fn with_posix_errors(messages: &str) -> String {
+    let not_found = std::io::Error::from_raw_os_error(2).to_string();
+    messages.replace(&not_found, "No such file or directory (os error 2)")
+}
+
 #[test]
 fn invalid_scenarios_are_rejected_with_the_golden_messages() {
     let files = invalid_files(&invalid_scenarios_folder());
@@ -39,7 +45,7 @@ fn invalid_scenarios_are_rejected_with_the_golden_messages() {
         assert!(output.stderr.starts_with(&format!("{position}: error: ")), "{position}:\n{}", output.stderr);
         messages += &format!("== {file}\n{}\n", output.stderr);
     }
-    assert_golden(&invalid_scenarios_folder().join("golden.txt"), &messages);
+    assert_golden(&invalid_scenarios_folder().join("golden.txt"), &with_posix_errors(&messages));
 }
 
 /// Invalid tables whose error has no line, because it concerns the whole file or another file.
@@ -60,5 +66,5 @@ fn invalid_tables_are_rejected_with_the_golden_messages() {
         assert_eq!(line.is_some(), has_line, "{file}: {}", output.stderr);
         messages += &format!("== {file}\n{}\n", output.stderr);
     }
-    assert_golden(&folder.join("golden.txt"), &messages);
+    assert_golden(&folder.join("golden.txt"), &with_posix_errors(&messages));
 }

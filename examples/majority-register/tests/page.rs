@@ -34,7 +34,9 @@ fn the_page_has_the_code_and_the_output_of_this_program() {
     for block in code_blocks(own_part, "console") {
         let arguments =
             block[0].strip_prefix(COMMAND_PREFIX).expect("a console block must start by running this program").split(' ');
-        let run = Command::new(env!("CARGO_BIN_EXE_majority-register")).args(arguments).current_dir(folder).output().unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_majority-register"));
+        // The page shows suggested commands in the syntax of a POSIX shell.
+        let run = command.env("SHELL", "sh").args(arguments).current_dir(folder).output().unwrap();
         let output = format!("{}\n{}", block[0], String::from_utf8(run.stdout).unwrap().trim_end());
         regenerated = regenerated.replace(&block.join("\n"), &output);
     }

@@ -152,18 +152,41 @@ impl TestFolder {
 
 /// The root folder of the repository.
 pub(crate) fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
+    dunce::canonicalize(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")).unwrap()
+}
+
+/// A path as quorate prints it, and as a TOML string can hold it.
+pub(crate) fn with_slashes(path: &Path) -> String {
+    path.to_str().unwrap().replace(std::path::MAIN_SEPARATOR, "/")
+}
+
+/// Reads a file of the repository. Follows links that git has checked out as plain files, which hold the path of their target.
+pub(crate) fn read_through_links(path: &Path) -> String {
+    let text = fs::read_to_string(path).unwrap();
+    let is_link = text.starts_with("../") && !text.contains('\n');
+    if is_link { read_through_links(&path.with_file_name(text)) } else { text }
+}
+
+/// Those of the named variables that this process has.
+pub(crate) fn variables(names: &[&'static str]) -> Vec<(&'static str, std::ffi::OsString)> {
+    names.iter().filter_map(|name| Some((*name, std::env::var_os(name)?))).collect()
 }
 
 /// Returns the absolute path of a file below `scenarios/`.
 pub(crate) fn scenario(name: &str) -> String {
-    root().join("scenarios").join(name).to_str().unwrap().to_string()
+    with_slashes(&root().join("scenarios").join(name))
 }
 
 /// Prepares a `quorate` command that runs in the repository root with an empty environment.
 pub(crate) fn quorate(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     command.args(args).current_dir(root()).env_clear().stdin(Stdio::null());
+    if cfg!(windows) {
+        // Without these, system libraries fail to load, and the temporary folder is read-only.
+        command.envs(variables(&["SystemRoot", "TMP", "TEMP"]));
+        // The tests expect suggested commands in the syntax of a POSIX shell.
+        command.env("SHELL", "sh");
+    }
     command
 }
 
@@ -234,7 +257,7 @@ fn toml_files() -> Vec<String> {
             if path.is_dir() {
                 pending_folders.push(path);
             } else if path.extension().is_some_and(|extension| extension == "toml") {
-                names.push(path.strip_prefix(&scenarios_folder).unwrap().to_str().unwrap().replace('\\', "/"));
+                names.push(with_slashes(path.strip_prefix(&scenarios_folder).unwrap()));
             }
         }
     }
