@@ -4,7 +4,7 @@ use crate::files::reservation::{release_all, reserve};
 use crate::files::target::Target;
 use crate::files::{beginning, diagram_beside, probe_folder, refuse_foreign, result_folder};
 use crate::flags::{Command, HistoryCommand};
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use quorate_lab::text::SOURCE_BYTES_MAX;
 use serde_json::Value;
 use std::fs::OpenOptions;
@@ -68,7 +68,7 @@ pub(crate) fn reserve_outputs(command: &Command) -> Result<(), CliError> {
     let mut planned_folder = None;
     for (flag, path, kind) in outputs(command) {
         let Some(path) = path else { continue };
-        let label = format!("{flag} {}", path.display());
+        let label = format!("{flag} {}", path.to_text());
         let action = if kind == Kind::Folder { "create the folder" } else { "write" };
         let io_error = |error| CliError::io(action, path, &error);
         match (Target::of(path).map_err(io_error)?, kind) {
@@ -96,7 +96,7 @@ pub(crate) fn reserve_outputs(command: &Command) -> Result<(), CliError> {
 
 /// The user did not name this file, so it may replace only an earlier diagram.
 fn reserve_diagram(path: &Path) -> Result<(), CliError> {
-    reserve(format!("the diagram {}", path.display()), path)?;
+    reserve(format!("the diagram {}", path.to_text()), path)?;
     refuse_foreign(path, 4_096, |text| text.contains(r#"font-family="Inter, "#) && text.contains(r#"<desc id="desc">"#))
 }
 

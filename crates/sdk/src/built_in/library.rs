@@ -3,7 +3,7 @@
 
 use super::museum;
 use super::starters::SCENARIO_FILE;
-use crate::terminal::shell_quoted;
+use crate::terminal::{PathText, shell_quoted};
 use quorate_lab::text::BUILT_IN_PREFIX;
 use std::path::{Component, Path, PathBuf};
 
@@ -44,7 +44,7 @@ pub(crate) fn join(folder: &Path, path: &str) -> PathBuf {
 pub(crate) fn display_name(path: &Path) -> String {
     match built_in_name(path) {
         Some(name) => name.trim_end_matches(".toml").trim_end_matches("/scenario").to_string(),
-        None => path.display().to_string(),
+        None => path.to_text(),
     }
 }
 
@@ -97,7 +97,7 @@ pub(crate) fn file_argument(file: &Path) -> String {
     let name = display_name(file);
     match name.as_str() {
         // A file or folder of the short name would take precedence.
-        _ if is_built_in(file) && Path::new(&name).exists() => shell_quoted(&file.display().to_string()),
+        _ if is_built_in(file) && Path::new(&name).exists() => shell_quoted(&file.to_text()),
         _ if name.starts_with('-') && name != "-" => shell_quoted(&format!("./{name}")),
         _ => shell_quoted(&name),
     }
@@ -105,7 +105,7 @@ pub(crate) fn file_argument(file: &Path) -> String {
 
 /// Spells a path so that a scenario in any folder finds the file.
 pub(crate) fn portable_path(path: &Path) -> String {
-    canonical(path).unwrap_or_else(|| std::path::absolute(path).as_deref().unwrap_or(path).display().to_string())
+    canonical(path).unwrap_or_else(|| std::path::absolute(path).as_deref().unwrap_or(path).to_text())
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use super::scenario::Scenario;
 use crate::built_in::version;
 use crate::files::protect_input;
 use crate::loading::scenario_file::read_up_to;
-use crate::terminal::{CliError, json_text};
+use crate::terminal::{CliError, PathText, json_text};
 use serde::de::{DeserializeOwned, Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -98,7 +98,7 @@ pub(crate) fn to_text(document: &impl Serialize) -> String {
 pub(crate) fn read<T: DeserializeOwned>(path: &Path, kind: &str, source: &str) -> Result<T, CliError> {
     protect_input(path)?;
     let bytes = read_up_to(path, DOCUMENT_BYTES_MAX).map_err(|error| CliError::io("read", path, &error))?;
-    let invalid = |reason: String| CliError::Input(format!("{}: {reason}", path.display()));
+    let invalid = |reason: String| CliError::Input(format!("{}: {reason}", path.to_text()));
     if bytes.len() > DOCUMENT_BYTES_MAX {
         return Err(invalid(format!("the file is larger than {} MiB, the limit for a {kind}", DOCUMENT_BYTES_MAX >> 20)));
     }

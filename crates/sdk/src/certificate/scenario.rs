@@ -2,7 +2,7 @@
 
 use crate::loading::scenario_file::overrides;
 use crate::loading::{Loader, Parser, programs};
-use crate::terminal::{CliError, SourceTexts};
+use crate::terminal::{CliError, PathText, SourceTexts};
 use quorate_harness::hosted::FOLDER;
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Files, PathBase, RequiredFile, required_files};
@@ -57,7 +57,7 @@ impl Scenario {
             let base = if *in_set { PathBase::Working } else { PathBase::Scenario };
             files.add(RequiredFile { path: path.clone(), base }, path, Ok(text.clone().into_bytes()));
         }
-        let texts = SourceTexts::generated(&format!("{} (scenario)", path.display()), self.text.clone()).with_files(files);
+        let texts = SourceTexts::generated(&format!("{} (scenario)", path.to_text()), self.text.clone()).with_files(files);
         Parser { loader, path, overrides: &overrides(&self.set)?, override_folder: &|_| programs::folder_of(path) }.parse(texts)
     }
 }

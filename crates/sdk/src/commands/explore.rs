@@ -10,7 +10,8 @@ use crate::resources::parallel::progress_bar;
 use crate::running::reproduction::property_flag;
 use crate::running::story::{describe_run, format_story};
 use crate::terminal::{
-    CliError, Format, LABEL_WIDTH, Status, append_rows, append_wrapped, classify_failure, labelled_command, print, print_json,
+    CliError, Format, LABEL_WIDTH, PathText, Status, append_rows, append_wrapped, classify_failure, labelled_command, print,
+    print_json,
 };
 use indicatif::ProgressBar;
 use quorate_engine::explore::{Coverage, Hints, SearchStop};
@@ -45,7 +46,7 @@ pub(crate) fn explore_scenario(loader: &Loader, flags: &ExploreFlags) -> Result<
     let seed = flags.seed.unwrap_or(plan.seed);
     // A plain run of the seed would not repeat a panic on some path, so its error names no command.
     let to_cli_error = |failure: RunFailure| match failure.path.is_empty() {
-        true => classify_failure(&failure, format!("{}: {failure}", flags.file.display())),
+        true => classify_failure(&failure, format!("{}: {failure}", flags.file.to_text())),
         false => scenario.run_error(seed, &failure),
     };
     let (explored, interruption) = search(&plan, seed, flags, started).map_err(to_cli_error)?;

@@ -3,14 +3,14 @@
 use crate::flags::{ReplayFlags, RunFlags};
 use crate::loading::{Loader, ScenarioInput};
 use crate::running::run::run_scenario;
-use crate::terminal::{CliError, Status};
+use crate::terminal::{CliError, PathText, Status};
 use quorate_lab::run::simulate;
 
 pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &[]);
     let plan = scenario.load()?;
     crate::loading::programs::require_repetition(&plan, "replay")?;
-    let file = flags.file.display();
+    let file = flags.file.to_text();
     let Some(recorded) = plan.schedule.digest else {
         let hint = "record one with quorate run FILE --seed N --record OUT";
         return Err(CliError::Input(format!("{file}: this scenario has no recorded digest; {hint}")));

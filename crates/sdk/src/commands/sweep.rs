@@ -8,7 +8,7 @@ use crate::sweeps::part_error::PartError;
 use crate::sweeps::resume::Earlier;
 use crate::sweeps::work::{self, WorkError};
 use crate::sweeps::{all_set_args, plan_sweep, replay_command, scenario_copy, summary};
-use crate::terminal::{CliError, Status, print, print_to_stderr, shell_quoted};
+use crate::terminal::{CliError, PathText, Status, print, print_to_stderr, shell_quoted};
 use quorate_lab::run::RunFailure;
 use quorate_lab::sweep::{Manifest, Shard, format_ranges};
 use rayon::prelude::*;
@@ -58,7 +58,7 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
             print(&format!(
                 "shard {number} of {of}: {rows} rows in {part_count} of {total_parts} parts are complete\n\
                  when all shards are complete: quorate merge {}\n",
-                shell_quoted(&flags.out.display().to_string())
+                shell_quoted(&flags.out.to_text())
             ))?;
         }
     }
@@ -101,7 +101,7 @@ fn missing_parts(
     let mut parts_to_run = Vec::new();
     for (part, error) in errors {
         let Some(error) = error else { continue };
-        let message = format!("{}: {}", folder.part_path(part).display(), error.describe());
+        let message = format!("{}: {}", folder.part_path(part).to_text(), error.describe());
         match error {
             PartError::Missing => {}
             PartError::Damaged => print_to_stderr(&format!("{message}; running it again\n")),

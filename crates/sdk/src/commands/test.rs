@@ -4,7 +4,7 @@ use crate::flags::{ProgramTest, RunFlags, TestFlags};
 use crate::loading::program_test::scenario_text;
 use crate::loading::{Generated, Loader, ScenarioInput, scenario_file};
 use crate::running::run::run_scenario;
-use crate::terminal::{CliError, Status, print, warn_once};
+use crate::terminal::{CliError, PathText, Status, print, warn_once};
 use quorate_lab::text::with_defaults;
 use quorate_program::{Logging, locate, log_to_stderr};
 use std::path::Path;
@@ -20,7 +20,7 @@ fn with_listed_nodes(test: &ProgramTest) -> Result<ProgramTest, CliError> {
     let listed = text.lines().map(str::trim).filter(|name| !name.is_empty()).map(String::from);
     let nodes: Vec<String> = listed.chain(test.nodes.iter().cloned()).collect();
     if nodes.is_empty() {
-        return Err(CliError::Input(format!("--nodes-file: {} is empty; write one name of a node per line", path.display())));
+        return Err(CliError::Input(format!("--nodes-file: {} is empty; write one name of a node per line", path.to_text())));
     }
     Ok(ProgramTest { nodes, ..test.clone() })
 }

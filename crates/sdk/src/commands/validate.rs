@@ -3,7 +3,7 @@
 use crate::files::scenario_files;
 use crate::flags::ValidateFlags;
 use crate::loading::{Loader, ScenarioInput};
-use crate::terminal::{CliError, Format, SourceTexts, Status, print, print_json, print_to_stderr};
+use crate::terminal::{CliError, Format, PathText, SourceTexts, Status, print, print_json, print_to_stderr};
 use quorate_lab::report::escape::one_line;
 use quorate_lab::run::{self, RunFailure};
 use quorate_lab::text::{Errors, Problem, is_table, line_column};
@@ -84,10 +84,10 @@ fn print_text(results: Vec<FileResult>) -> Result<(), CliError> {
     for FileResult { path, validity } in results {
         invalid_count += usize::from(!matches!(validity, Validity::Valid(_)));
         match validity {
-            Validity::Valid(name) => print(&format!("ok  {name:width$}  {}\n", one_line(&path.to_string_lossy())))?,
+            Validity::Valid(name) => print(&format!("ok  {name:width$}  {}\n", one_line(&path.to_text())))?,
             Validity::Invalid(errors, texts) => print_to_stderr(&CliError::InvalidFile(errors, texts).text()),
             Validity::RejectedByProtocol(failure) => {
-                print_to_stderr(&(one_line(&format!("{}: error: {failure}", path.display())) + "\n"))
+                print_to_stderr(&(one_line(&format!("{}: error: {failure}", path.to_text())) + "\n"))
             }
             Validity::Unreadable(error) => print_to_stderr(&error.text()),
         }
@@ -118,12 +118,12 @@ impl FileResult {
             Validity::RejectedByProtocol(failure) => (None, vec![self.problem_without_position(&failure.path, &failure.message)]),
             Validity::Unreadable(error) => (None, vec![self.problem_without_position("", &error.reason())]),
         };
-        json!({ "path": self.path.display().to_string(), "name": name, "ok": name.is_some(), "problems": problems })
+        json!({ "path": self.path.to_text(), "name": name, "ok": name.is_some(), "problems": problems })
     }
 
     /// Formats a problem that has no line or column. `path` is the path of the key at fault, or empty.
     fn problem_without_position(&self, path: &str, message: &str) -> Value {
-        json!({ "file": self.path.display().to_string(), "line": null, "column": null, "path": path, "message": message, "help": null })
+        json!({ "file": self.path.to_text(), "line": null, "column": null, "path": path, "message": message, "help": null })
     }
 }
 

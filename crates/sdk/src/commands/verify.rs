@@ -7,7 +7,7 @@ use crate::certificate::tree::Proof;
 use crate::files::write_file;
 use crate::flags::VerifyFlags;
 use crate::loading::Loader;
-use crate::terminal::{CliError, Status, append_rows, append_wrapped, classify_failure, print_as, print_to_stderr};
+use crate::terminal::{CliError, PathText, Status, append_rows, append_wrapped, classify_failure, print_as, print_to_stderr};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::report::escape::one_line;
 use serde_json::{Value, json};
@@ -92,7 +92,7 @@ fn replay(loader: &Loader, flags: &VerifyFlags, certificate: &Certificate) -> Re
         other_version.iter().for_each(|note| append_wrapped(&mut text, "note: ", note));
         print_to_stderr(&text);
     };
-    let run_error = |failure| classify_failure(&failure, format!("{}, seed {seed}: {failure}", flags.file.display()));
+    let run_error = |failure| classify_failure(&failure, format!("{}, seed {seed}: {failure}", flags.file.to_text()));
     let plan = certificate.scenario.plan(loader, &flags.file).inspect_err(mention_version)?;
     let (mut replayed, tree, _) = Results::of_run(&plan, seed, &run_error).inspect_err(mention_version)?;
     let is_same_source = certificate.version.is_same_source(&current);

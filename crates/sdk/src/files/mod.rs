@@ -11,7 +11,7 @@ pub(crate) use write::{
     Overwrite, copy_permissions, probe_folder, write_atomically, write_embedded_file, write_file, write_new_file,
 };
 
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::CompactSort;
 use quorate_lab::text::{Source, belongs_to_other_tool};
 use std::fs::{self, File};
@@ -29,7 +29,7 @@ pub(crate) fn refuse_foreign(path: &Path, bytes: u64, is_own: impl FnOnce(&str) 
 }
 
 pub(crate) fn foreign_file(path: &Path) -> CliError {
-    CliError::Input(format!("{} is in the way, and quorate did not write it; move it, or write elsewhere", path.display()))
+    CliError::Input(format!("{} is in the way, and quorate did not write it; move it, or write elsewhere", path.to_text()))
 }
 
 /// Reads the first `bytes` bytes of a regular file as text. Returns `None` for anything else: reading a pipe would block.
@@ -79,7 +79,7 @@ pub(crate) fn diagram_beside(scenario: &Path) -> Option<PathBuf> {
 pub(crate) fn check_extension(flag: &str, file: &Path) -> Result<(), CliError> {
     let Some(extension) = file.extension().filter(|extension| !extension.eq_ignore_ascii_case("svg")) else { return Ok(()) };
     let (extension, svg) = (extension.to_string_lossy().to_lowercase(), file.with_extension("svg"));
-    let hint = format!("write {flag} {} and convert it, for example with rsvg-convert or Inkscape", svg.display());
+    let hint = format!("write {flag} {} and convert it, for example with rsvg-convert or Inkscape", svg.to_text());
     Err(CliError::Input(format!("{flag}: figures are written as SVG, not as .{extension}; {hint}")))
 }
 

@@ -2,7 +2,7 @@
 //! inputs are known only while they are read, because a scenario or table may name further files.
 
 use super::target::Identity;
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -17,7 +17,7 @@ struct Reservation {
 impl Reservation {
     fn refuse_if_read(&self) -> Result<(), CliError> {
         let Some(input) = &self.read_as else { return Ok(()) };
-        Err(CliError::Input(format!("{} would overwrite the input {}; write to another file", self.label, input.display())))
+        Err(CliError::Input(format!("{} would overwrite the input {}; write to another file", self.label, input.to_text())))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::reservation::refuse_input;
 use super::target::Target;
-use crate::terminal::{CliError, print_raw};
+use crate::terminal::{CliError, PathText, print_raw};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
@@ -59,7 +59,7 @@ fn write(path: &Path, content: &str, overwrite: Overwrite) -> Result<(), CliErro
         // The reader, such as `head`, has read enough.
         ErrorKind::BrokenPipe => Ok(()),
         ErrorKind::AlreadyExists => {
-            Err(CliError::System(format!("{} already exists; existing files are never overwritten", path.display())))
+            Err(CliError::System(format!("{} already exists; existing files are never overwritten", path.to_text())))
         }
         _ => Err(CliError::io("write", path, &error)),
     })

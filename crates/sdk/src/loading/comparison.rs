@@ -2,7 +2,7 @@
 
 use super::tables;
 use crate::built_in::library;
-use crate::terminal::{CliError, SourceTexts, warn_once};
+use crate::terminal::{CliError, PathText, SourceTexts, warn_once};
 use quorate_lab::table::{Comparison, Prices, Table};
 use quorate_lab::text::Override;
 use std::path::{Path, PathBuf};
@@ -46,5 +46,5 @@ fn locate(from: &str, folder: &Path) -> String {
     let built_in = library::tables()
         .find(|path| path.file_name().is_some_and(|name| *name == *file))
         .filter(|_| !folder.join(&file).exists());
-    built_in.map_or(file, |path| path.display().to_string())
+    built_in.map_or(file, |path| path.to_text())
 }

@@ -2,7 +2,7 @@
 
 use super::scenario_file::{Loader, Parser, overrides};
 use crate::built_in::library::file_argument;
-use crate::terminal::{CliError, SourceTexts, classify_failure, print_to_stderr, program, set_flags};
+use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, print_to_stderr, program, set_flags};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::RunFailure;
 use quorate_lab::text::warnings;
@@ -33,7 +33,7 @@ impl<'a> ScenarioInput<'a> {
     /// Reads the scenario's own text.
     pub(crate) fn read(self) -> Result<SourceTexts, CliError> {
         match self.generated {
-            Some(generated) => Ok(SourceTexts::generated(&self.path.to_string_lossy(), generated.text.to_string())),
+            Some(generated) => Ok(SourceTexts::generated(&self.path.to_text(), generated.text.to_string())),
             None => SourceTexts::read(self.path),
         }
     }
@@ -67,13 +67,13 @@ impl<'a> ScenarioInput<'a> {
     pub(crate) fn run_error(self, seed: u64, failure: &RunFailure) -> CliError {
         // The failure concerns a command-line flag, so neither a scenario line nor a replay command would help.
         if failure.path.starts_with("--") {
-            return CliError::Input(format!("{}, seed {seed}: {}", self.path.display(), failure.message));
+            return CliError::Input(format!("{}, seed {seed}: {}", self.path.to_text(), failure.message));
         }
         if let Some(located) = self.locate_failure(failure) {
             return located;
         }
         let command = self.command_words("run", seed).join(" ");
-        classify_failure(failure, format!("{}, seed {seed}: {failure}\nto replay it: {command}", self.path.display()))
+        classify_failure(failure, format!("{}, seed {seed}: {failure}\nto replay it: {command}", self.path.to_text()))
     }
 
     /// Builds the words that apply a subcommand to the scenario.

@@ -4,7 +4,7 @@
 use super::unpack::unpack;
 use crate::built_in::library;
 use crate::files::protect_input;
-use crate::terminal::{CliError, json_text, warn_once};
+use crate::terminal::{CliError, PathText, json_text, warn_once};
 use quorate_engine::Time;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::trace::TraceSelection;
@@ -101,7 +101,7 @@ fn resolve(folder: &Path) -> Option<PathBuf> {
 }
 
 fn folder_text(folder: &Path) -> String {
-    if folder.as_os_str().is_empty() { ".".to_string() } else { folder.to_string_lossy().into_owned() }
+    if folder.as_os_str().is_empty() { ".".to_string() } else { folder.to_text() }
 }
 
 /// The folder from which a stored file finds its program. For a device, that is the working directory.

@@ -5,7 +5,7 @@ use super::python::{Bases, with_chosen_class};
 use crate::built_in::{library, museum};
 use crate::files::protect_input;
 use crate::resources::memory;
-use crate::terminal::{CliError, SourceTexts, classify_failure, program, warn_once};
+use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, program, warn_once};
 use flate2::read::MultiGzDecoder;
 use quorate_harness::hosted;
 use quorate_harness::registry::Registry;
@@ -28,7 +28,7 @@ pub(crate) struct Loader {
 impl SourceTexts {
     /// Reads a scenario or table. `-` is standard input.
     pub(crate) fn read(path: &Path) -> Result<SourceTexts, CliError> {
-        Ok(SourceTexts { name: path.display().to_string(), bytes: read(path)?, files: Files::default() })
+        Ok(SourceTexts { name: path.to_text(), bytes: read(path)?, files: Files::default() })
     }
 
     /// Treats the file like an included one: decompresses it, and converts its encoding and line ends.
@@ -181,7 +181,7 @@ pub(crate) fn read(path: &Path) -> Result<Vec<u8>, CliError> {
             true => describe_unknown_name(&path.to_string_lossy(), &suggestion),
             false => format!("{error}{suggestion}"),
         };
-        CliError::System(format!("cannot read {}: {reason}", path.display()))
+        CliError::System(format!("cannot read {}: {reason}", path.to_text()))
     })
 }
 
@@ -215,7 +215,7 @@ fn read_included_file(files: &mut Files, file: RequiredFile, folder: &Path, byte
         Ok(bytes) => Ok(bytes),
         Err(error) => Err(format!("{error}{}", suggest_name(&error, &path, std::iter::empty()))),
     };
-    files.add(file, path.display().to_string(), bytes);
+    files.add(file, path.to_text(), bytes);
 }
 
 /// The first bytes of a gzip file.
@@ -239,12 +239,12 @@ pub(crate) fn read_up_to(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
     if let Some(built_in) = library::read(path) {
         return built_in.map(<[u8]>::to_vec).map_err(io::Error::other);
     }
-    let file = File::open(path)?;
-    if file.metadata()?.is_dir() {
+    // Windows refuses to open a folder with "access is denied".
+    if path.is_dir() {
         return Err(io::Error::other("it is a directory; name a file instead"));
     }
     let mut bytes = Vec::new();
-    file.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
+    File::open(path)?.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
@@ -258,7 +258,7 @@ fn suggest_name(error: &io::Error, path: &Path, built_in: impl Iterator<Item = P
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let files = entries.map(|entry| {
         let name = entry.file_name().to_string_lossy().into_owned();
-        (strsim::jaro_winkler(&file_name, &name), folder.join(name).display().to_string())
+        (strsim::jaro_winkler(&file_name, &name), folder.join(name).to_text())
     });
     let scenarios = built_in.map(|path| library::display_name(&path));
     let scenarios = scenarios.map(|name| (strsim::jaro_winkler(&path.to_string_lossy(), &name), name));

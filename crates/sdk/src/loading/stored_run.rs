@@ -4,7 +4,7 @@ use super::programs;
 use super::python::{Bases, with_chosen_class};
 use super::scenario_file::Loader;
 use crate::files::protect_input;
-use crate::terminal::{CliError, SourceTexts, warn_once};
+use crate::terminal::{CliError, PathText, SourceTexts, warn_once};
 use quorate_engine::outcome::Digest;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::RunFailure;
@@ -31,7 +31,7 @@ impl RunResult {
     pub(crate) fn read(loader: &Loader, path: &Path) -> Result<RunResult, CliError> {
         protect_input(path)?;
         let bytes = std::fs::read(path).map_err(|error| CliError::io("read", path, &error))?;
-        let input_error = |problem: &str| CliError::Input(format!("{}: {problem}", path.display()));
+        let input_error = |problem: &str| CliError::Input(format!("{}: {problem}", path.to_text()));
         let report: Value =
             serde_json::from_slice(&bytes).map_err(|error| input_error(&format!("the file is damaged: {error}")))?;
         let first_seed = report["seed"].as_u64().or(report["first_seed"].as_u64());
@@ -40,7 +40,7 @@ impl RunResult {
             return Err(input_error("not a report of quorate run: seed, digest or scenario is missing"));
         };
         let text = report["scenario"].to_string();
-        let source = Source { name: path.display().to_string(), bytes: text.as_bytes() };
+        let source = Source { name: path.to_text(), bytes: text.as_bytes() };
         let texts = SourceTexts::generated(&source.name, text.clone());
         let (registry, class_base) = with_chosen_class(&loader.registry, &texts, &[], Bases::beside(path))?;
         let mut plan = parse_with(&registry, &source, &[], &crate::loading::scenario_file::files_of_report(&source))
@@ -53,7 +53,7 @@ impl RunResult {
         }
         if plan.checksum_of_class().is_some_and(|checksum| report[programs::CLASS_FIELD] != checksum) {
             let change = "the class has changed since this result was stored, and its checks and metrics are computed again";
-            warn_once(&[format!("{}: warning: {change}", path.display())]);
+            warn_once(&[format!("{}: warning: {change}", path.to_text())]);
         }
         Ok(RunResult {
             path: path.to_path_buf(),
@@ -67,7 +67,7 @@ impl RunResult {
 
     /// Builds an error about this result, with a hint to run the scenario again.
     fn error(&self, problem: &str) -> CliError {
-        CliError::Input(format!("{}: {problem}; {RERUN_HINT}", self.path.display()))
+        CliError::Input(format!("{}: {problem}; {RERUN_HINT}", self.path.to_text()))
     }
 
     pub(crate) fn run_error(&self, seed: u64, failure: &RunFailure) -> CliError {

@@ -3,7 +3,7 @@
 use super::tables;
 use crate::built_in::features::require_parquet;
 use crate::built_in::library;
-use crate::terminal::{CliError, SourceTexts};
+use crate::terminal::{CliError, PathText, SourceTexts};
 use quorate_lab::text::is_table;
 use std::path::{Path, PathBuf};
 
@@ -29,7 +29,7 @@ impl Subject {
                 return Ok(Subject::Result(report));
             }
             let hint = "create one with quorate run FILE --out DIR or quorate sweep";
-            return Err(CliError::Input(format!("{}: no result found (report.json or sweep.json); {hint}", argument.display())));
+            return Err(CliError::Input(format!("{}: no result found (report.json or sweep.json); {hint}", argument.to_text())));
         }
         if argument.file_name().is_some_and(|name| name == "report.json") && argument.exists() {
             return Ok(Subject::Result(argument.to_path_buf()));
@@ -40,7 +40,7 @@ impl Subject {
         if is_bare_name && argument != Path::new("-") {
             return tables::resolve(argument).map(Subject::Table).map_err(|error| match error {
                 CliError::Input(reason) => {
-                    CliError::Input(format!("there is no file or folder {}; {reason}", argument.display()))
+                    CliError::Input(format!("there is no file or folder {}; {reason}", argument.to_text()))
                 }
                 other => other,
             });
@@ -53,7 +53,7 @@ impl Subject {
 /// Fails if any of `flags`, listed as (name, was given), was given. `reason` explains why they do not apply to `argument`.
 pub(crate) fn reject_flags(argument: &Path, reason: &str, flags: &[(&str, bool)]) -> Result<(), CliError> {
     match flags.iter().find(|(_, is_given)| *is_given) {
-        Some((flag, _)) => Err(CliError::Input(format!("{}: {reason}, so {flag} has no effect", argument.display()))),
+        Some((flag, _)) => Err(CliError::Input(format!("{}: {reason}, so {flag} has no effect", argument.to_text()))),
         None => Ok(()),
     }
 }

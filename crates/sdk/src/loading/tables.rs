@@ -4,7 +4,7 @@
 use super::scenario_file::did_you_mean;
 use crate::built_in::features::missing_library_note;
 use crate::built_in::{library, museum};
-use crate::terminal::{CliError, ListRequest, ListRow, SourceTexts, Status, append_rows, append_wrapped, program};
+use crate::terminal::{CliError, ListRequest, ListRow, PathText, SourceTexts, Status, append_rows, append_wrapped, program};
 use quorate_engine::collections::ChunkMap;
 use quorate_lab::table::{Basis, Comparison, Row, Table, parse};
 use serde_json::{Value, json};
@@ -92,7 +92,7 @@ impl TableFile {
             "question": self.table.question,
             "source": self.table.source,
             "bases": self.table.bases().into_iter().map(Basis::name).collect::<Vec<_>>(),
-            "file": self.path.display().to_string(),
+            "file": self.path.to_text(),
             "columns": self.table.columns.iter().map(|column| column.name.as_str()).chain(quantities).collect::<Vec<_>>(),
             "rows": rows.chain(bugs).chain(comparison.flat_map(Comparison::row_names)).collect::<Vec<_>>(),
         })
@@ -121,7 +121,7 @@ pub(crate) fn page(entry: &TableFile) -> String {
     let table = &entry.table;
     let mut text = format!("{}: a table\n", table.name);
     append_wrapped(&mut text, "  ", &table.summary);
-    let file = entry.path.display().to_string();
+    let file = entry.path.to_text();
     let mut details = vec![("source", table.source.as_str()), ("file", &file)];
     details.extend(table.question.as_deref().map(|question| ("question", question)));
     details.extend(table.note.as_deref().map(|note| ("note", note)));

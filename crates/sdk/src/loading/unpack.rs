@@ -2,7 +2,7 @@
 
 use crate::built_in::museum;
 use crate::files::{create_folder, write_embedded_file};
-use crate::terminal::{CliError, program};
+use crate::terminal::{CliError, PathText, program};
 use quorate_lab::text::BUILT_IN_PREFIX;
 use sha2::{Digest, Sha256};
 use std::fs;
@@ -39,7 +39,7 @@ pub(crate) fn unpack_files(name: &str, files: &[(&str, &str)], new_arguments: &s
         if fs::read(&path).ok().as_deref() != Some(text.as_bytes()) {
             written?;
             let remedy = format!("move it away, and change a copy from {copy_command} instead");
-            return Err(CliError::System(format!("{} differs from the built-in file; {remedy}", path.display())));
+            return Err(CliError::System(format!("{} differs from the built-in file; {remedy}", path.to_text())));
         }
     }
     Ok(folder)

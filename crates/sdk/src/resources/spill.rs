@@ -1,6 +1,6 @@
 //! Bounds the memory of commands that run many seeds: results beyond a fixed budget go to a temporary file.
 
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::RunAccumulator;
 use std::io;
@@ -17,6 +17,6 @@ pub(crate) fn error(error: io::Error) -> CliError {
     let variable = if cfg!(windows) { "TMP" } else { "TMPDIR" };
     CliError::System(format!(
         "cannot keep the results of this many seeds in a temporary file in {}: {error}; set {variable} to another folder",
-        tempfile::env::temp_dir().display()
+        tempfile::env::temp_dir().to_text()
     ))
 }

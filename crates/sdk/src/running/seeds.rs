@@ -2,7 +2,7 @@
 
 use crate::resources::parallel::{run_jobs, run_until_error};
 use crate::resources::spill;
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::plan::Plan;
@@ -38,7 +38,7 @@ pub(crate) fn run_seeds<'p>(
     if plan.seed.checked_add(seed_budget - 1).is_none() {
         return Err(CliError::Input(format!(
             "{}: {seed_budget} seeds starting at {} exceed the largest possible seed",
-            file.display(),
+            file.to_text(),
             plan.seed
         )));
     }

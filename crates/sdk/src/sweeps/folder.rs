@@ -4,7 +4,7 @@
 use super::part::{self, Part, PartError};
 use super::scenario_copy;
 use crate::files::{Overwrite, beginning, create_folder, foreign_file, refuse_foreign, write_atomically};
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::CompactSort;
 use quorate_lab::sweep::{Manifest, ManifestError};
 use std::fs;
@@ -48,8 +48,8 @@ impl Folder {
             Err(error) => return Err(CliError::io("read", &path, &error)),
         };
         let document: serde_json::Value = serde_json::from_slice(&bytes)
-            .map_err(|error| CliError::Input(format!("{}: the file is damaged: {error}; {RERUN_HINT}", path.display())))?;
-        let input_error = |problem: String| CliError::Input(format!("{}: {problem}", path.display()));
+            .map_err(|error| CliError::Input(format!("{}: the file is damaged: {error}; {RERUN_HINT}", path.to_text())))?;
+        let input_error = |problem: String| CliError::Input(format!("{}: {problem}", path.to_text()));
         if !["quorate", "plan", "rows_per_part"].iter().any(|key| document.get(key).is_some()) {
             return Err(input_error("it does not describe a sweep of quorate; choose another folder".to_string()));
         }
@@ -145,7 +145,7 @@ impl Folder {
     }
 
     pub(super) fn another_sweep(&self, differences: &[String]) -> CliError {
-        let (path, differences) = (self.path.display(), differences.join("; "));
+        let (path, differences) = (self.path.to_text(), differences.join("; "));
         CliError::Input(format!("{path} contains another sweep: {differences}\nchoose another folder with --out"))
     }
 

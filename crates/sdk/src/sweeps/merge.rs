@@ -6,7 +6,7 @@ use super::{failures, judge, replay_command, varied_set_args};
 use crate::loading::Loader;
 use crate::resources::parallel::progress_bar;
 use crate::resources::spill;
-use crate::terminal::{CliError, shell_quoted};
+use crate::terminal::{CliError, PathText, shell_quoted};
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::sweep::{
@@ -177,8 +177,8 @@ impl Merged {
         }
         let groups = failures::to_text(&self.results, &self.failures);
         text.extend((!groups.is_empty()).then(|| format!("\n{groups}\n")));
-        let summaries: Vec<String> = self.summary_paths.iter().map(|path| shell_quoted(&path.display().to_string())).collect();
-        let rows = shell_quoted(&folder.join("part-*.parquet").display().to_string());
+        let summaries: Vec<String> = self.summary_paths.iter().map(|path| shell_quoted(&path.to_text())).collect();
+        let rows = shell_quoted(&folder.join("part-*.parquet").to_text());
         text + &format!("summaries: {}\nrows: {rows}\n", summaries.join(", "))
     }
 
@@ -200,7 +200,7 @@ impl Merged {
             "groups": failures::to_json(&self.results, &self.failures),
             "verdict": self.verdicts.iter().map(|point| point.verdict).max().map(VerdictStatus::name),
             "verdicts": self.verdicts.iter().map(|point| point.to_json(manifest)).collect::<Vec<_>>(),
-            "summaries": self.summary_paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
+            "summaries": self.summary_paths.iter().map(|path| path.to_text()).collect::<Vec<_>>(),
         })
     }
 }

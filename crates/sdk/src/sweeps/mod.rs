@@ -25,7 +25,7 @@ pub(crate) mod work;
 use crate::built_in::library;
 use crate::flags::SweepFlags;
 use crate::loading::{Loader, Parser, scenario_file};
-use crate::terminal::{CliError, SourceTexts, print_to_stderr, program, shell_quoted};
+use crate::terminal::{CliError, PathText, SourceTexts, print_to_stderr, program, shell_quoted};
 use folder::Folder;
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Axis, Manifest, Sweep, grid, settings};
@@ -71,7 +71,7 @@ pub(crate) fn plan_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Sweep, C
     let plans = (0..points).map(plan_point).collect::<Result<Vec<Plan>, CliError>>()?;
     warn_about_unused_settings(&texts, &overrides, &axes, &plans);
     let first_seed = flags.seed.unwrap_or(plans[0].seed);
-    Sweep::new(&flags.file.display().to_string(), &flags.set, axes, plans, flags.seeds, first_seed).map_err(CliError::Input)
+    Sweep::new(&flags.file.to_text(), &flags.set, axes, plans, flags.seeds, first_seed).map_err(CliError::Input)
 }
 
 /// Prints each warning once. Which settings take effect depends on the protocol, so the first point of each protocol stands for
@@ -184,5 +184,5 @@ pub(crate) fn resume_command(loader: &Loader, manifest: &Manifest, folder: &Path
     manifest.axes.iter().for_each(|axis| line += &format!(" --vary {}", shell_quoted(&axis.text())));
     line += &format!(" --seeds {} --seed {}", manifest.seeds, manifest.first_seed);
     manifest.set.iter().for_each(|set| line += &format!(" --set {}", shell_quoted(set)));
-    line + &format!(" --out {}", shell_quoted(&folder.display().to_string()))
+    line + &format!(" --out {}", shell_quoted(&folder.to_text()))
 }

@@ -8,7 +8,7 @@ use super::part::{self, Part, PartError};
 use super::part_rows::PartRows;
 use super::resume_command;
 use crate::loading::Loader;
-use crate::terminal::{CliError, print_to_stderr};
+use crate::terminal::{CliError, PathText, print_to_stderr};
 use quorate_engine::outcome::Digest;
 use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, format_ranges};
 use std::fmt::Display;
@@ -33,7 +33,7 @@ impl Results {
         results.check_completeness()?;
         let (stored, own) = (&results.manifest.quorate, env!("CARGO_PKG_VERSION"));
         if stored != own {
-            let path = path.display();
+            let path = path.to_text();
             print_to_stderr(&format!(
                 "note: quorate {stored} computed {path}; its runs may differ if version {own} replays them\n"
             ));
@@ -46,10 +46,10 @@ impl Results {
         let folder = Folder::new(path);
         if !path.is_dir() {
             let error = std::fs::read_dir(path).err().map_or("it is not a folder".to_string(), |error| error.to_string());
-            return Err(CliError::System(format!("cannot read the folder {}: {error}", path.display())));
+            return Err(CliError::System(format!("cannot read the folder {}: {error}", path.to_text())));
         }
         let Some(manifest) = folder.manifest()? else {
-            return Err(CliError::Input(format!("{}: not a sweep: sweep.json is missing", path.display())));
+            return Err(CliError::Input(format!("{}: not a sweep: sweep.json is missing", path.to_text())));
         };
         Ok(Results { manifest, loader: loader.clone(), folder })
     }
@@ -64,7 +64,7 @@ impl Results {
                 Err(error) if error != PartError::Damaged => error.describe(),
                 _ => "the file does not belong to this sweep".to_string(),
             };
-            return Err(CliError::Input(format!("{}: {reason}; move it elsewhere", unrelated_file.display())));
+            return Err(CliError::Input(format!("{}: {reason}; move it elsewhere", unrelated_file.to_text())));
         }
         let missing: Vec<u64> = (0..manifest.partitioning.parts()).filter(|part| !folder.part_path(*part).exists()).collect();
         if missing.is_empty() {
@@ -74,7 +74,7 @@ impl Results {
             (missing.len(), manifest.partitioning.parts(), resume_command(loader, manifest, &folder.path));
         Err(CliError::Input(format!(
             "{}: {count} of {parts} parts are missing: {}\nto run them here: {rerun_command}\nto list the incomplete shards: {rerun_command} --missing N",
-            folder.path.display(),
+            folder.path.to_text(),
             format_ranges(missing),
         )))
     }
@@ -90,12 +90,12 @@ impl Results {
         folder.read_part(manifest, part)?.map_err(|error| {
             let hint = if error == PartError::Missing { "run this again" } else { "delete it and run this again" };
             let (path, command) = (folder.part_path(part), resume_command(loader, manifest, &folder.path));
-            CliError::Input(format!("{}: {}; {hint}: {command}", path.display(), error.describe()))
+            CliError::Input(format!("{}: {}; {hint}: {command}", path.to_text(), error.describe()))
         })
     }
 
     fn unreadable_part(&self, part: u64, error: &impl Display) -> CliError {
-        CliError::Input(format!("{}: cannot read the file: {error}", self.folder.part_path(part).display()))
+        CliError::Input(format!("{}: cannot read the file: {error}", self.folder.part_path(part).to_text()))
     }
 }
 

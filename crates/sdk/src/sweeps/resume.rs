@@ -7,7 +7,7 @@ use super::part::Part;
 use super::scenario_copy;
 use crate::loading::Loader;
 use crate::loading::programs::code_of;
-use crate::terminal::{CliError, print_to_stderr, program, shell_quoted};
+use crate::terminal::{CliError, PathText, print_to_stderr, program, shell_quoted};
 use quorate_engine::collections::ChunkSet;
 use quorate_lab::sweep::{Manifest, Rows, Sweep};
 use rayon::prelude::*;
@@ -87,7 +87,7 @@ impl<'f> Earlier<'f> {
                 "note: quorate {} began {}. This build repeated {} of the stored runs with the same digests, and adds rows with \
                  the same columns.\n",
                 self.build,
-                self.folder.path.display(),
+                self.folder.path.to_text(),
                 samples.len()
             ));
         }
@@ -125,7 +125,7 @@ impl<'f> Earlier<'f> {
             let mut rows = part.read(&self.manifest, first, &columns).ok()?;
             rows.values((row - first) as usize).and_then(|_| rows.next(1)).ok()
         };
-        let unreadable = || CliError::Input(format!("{}: cannot read the file", self.folder.part_path(number).display()));
+        let unreadable = || CliError::Input(format!("{}: cannot read the file", self.folder.part_path(number).to_text()));
         self.part_of(row)?.and_then(read).ok_or_else(unreadable)
     }
 
@@ -149,7 +149,7 @@ impl<'f> Earlier<'f> {
         let settings: String =
             super::varied_set_args(&self.manifest, point).iter().map(|setting| format!(", {setting}")).collect();
         if let Some(code) = self.outside_code {
-            let path = self.folder.path.display();
+            let path = self.folder.path.to_text();
             return Err(CliError::Input(format!(
                 "cannot continue {path}: a stored run (seed {seed}{settings}) now {change}, so {code} has changed, has another \
                  environment, or does not repeat; choose another folder with --out"
@@ -160,7 +160,7 @@ impl<'f> Earlier<'f> {
     }
 
     fn refusal(&self, reason: &str) -> CliError {
-        let path = self.folder.path.display().to_string();
+        let path = self.folder.path.to_text();
         CliError::Input(format!(
             "cannot continue {path}, which quorate {} began: {reason}\n\
              finish it with that build, or choose another folder with --out; to read a complete sweep: {} merge {}",

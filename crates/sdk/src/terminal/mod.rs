@@ -5,6 +5,7 @@ mod layout;
 mod listing;
 mod output;
 mod panics;
+mod paths;
 mod shell;
 
 pub(crate) use error_text::SourceTexts;
@@ -12,4 +13,5 @@ pub(crate) use layout::*;
 pub(crate) use listing::{ListRequest, ListRow};
 pub(crate) use output::*;
 pub(crate) use panics::hide_caught_panics;
+pub(crate) use paths::PathText;
 pub(crate) use shell::*;

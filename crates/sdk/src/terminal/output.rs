@@ -2,6 +2,7 @@
 //! an error, but a full disk is.
 
 use super::error_text::{self, SourceTexts};
+use crate::terminal::PathText;
 use clap::ValueEnum;
 use quorate_engine::collections::ChunkSet;
 use quorate_lab::expect::VerdictStatus;
@@ -87,7 +88,7 @@ impl CliError {
 
     /// Builds an I/O error. `action` completes the sentence "cannot … PATH".
     pub(crate) fn io(action: &str, path: &Path, error: &io::Error) -> CliError {
-        CliError::System(format!("cannot {action} {}: {error}", path.display()))
+        CliError::System(format!("cannot {action} {}: {error}", path.to_text()))
     }
 }
 

@@ -8,7 +8,7 @@ use crate::loading::program_test::scenario_text;
 use crate::loading::unpack::unpack_files;
 use crate::loading::{Generated, Loader, Permission, ScenarioInput, programs};
 use crate::resources::processor::ProcessorTime;
-use crate::terminal::{CliError, Format, Status, append_lines, print, print_json};
+use crate::terminal::{CliError, Format, PathText, Status, append_lines, print, print_json};
 use quorate_engine::time::SECOND;
 use quorate_harness::options::OptionValue;
 use quorate_lab::plan::Plan;
@@ -124,7 +124,7 @@ fn measure_subject(loader: &Loader, subject: &str) -> Result<Row, CliError> {
 fn measure(scenario: ScenarioInput<'_>) -> Result<Row, CliError> {
     let plan = scenario.load()?;
     if !plan.protocol.capabilities().starts_programs {
-        return Err(CliError::Input(format!("{} starts no program; time it with run --seeds", scenario.path.display())));
+        return Err(CliError::Input(format!("{} starts no program; time it with run --seeds", scenario.path.to_text())));
     }
     programs::require_repetition(&plan, "this benchmark")?;
     let (plan, seed) = (plan.for_seed(plan.seed), plan.seed);

@@ -5,7 +5,7 @@ mod stored_result;
 
 use crate::flags::DiffFlags;
 use crate::loading::Loader;
-use crate::terminal::{CliError, Status, print_as};
+use crate::terminal::{CliError, PathText, Status, print_as};
 use quorate_engine::collections::ChunkMap;
 use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
 use quorate_lab::metrics;
@@ -136,7 +136,7 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
     let all_metrics = || points.iter().flat_map(|point| &point.metrics);
     let count = |finding: Finding| all_metrics().filter(|metric| metric.finding == finding).count();
     let counts_by_finding = FINDINGS_BY_SEVERITY.map(|finding| format!("{} {}", count(finding), finding.name())).join(", ");
-    let mut text = format!("{} against {}: {counts_by_finding}\n", flags.after.display(), flags.before.display());
+    let mut text = format!("{} against {}: {counts_by_finding}\n", flags.after.to_text(), flags.before.to_text());
     text += &format!(
         "margin {} %, {} % joint confidence over all {} comparisons\n",
         flags.margin * 100.0,
@@ -190,8 +190,8 @@ fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         })
     };
     json!({
-        "before": flags.before.display().to_string(),
-        "after": flags.after.display().to_string(),
+        "before": flags.before.to_text(),
+        "after": flags.after.to_text(),
         "margin": flags.margin,
         "level": LEVEL,
         "points": points.iter().map(point).collect::<Vec<_>>(),

@@ -3,7 +3,7 @@
 use crate::loading::Loader;
 use crate::sweeps::read::{Reader, Results};
 use crate::sweeps::varied_set_args;
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::ChunkSet;
 use quorate_lab::run::Unanswered;
 use serde_json::Value;
@@ -46,7 +46,7 @@ impl StoredResult {
             return Results::open(loader, path).map(|results| StoredResult::Sweep(Box::new(results)));
         }
         let hint = "create one with quorate run FILE --seeds N --out DIR or quorate sweep";
-        Err(CliError::Input(format!("{}: no result found (runs.jsonl, report.json or sweep.json); {hint}", path.display())))
+        Err(CliError::Input(format!("{}: no result found (runs.jsonl, report.json or sweep.json); {hint}", path.to_text())))
     }
 
     /// Returns the parameter values of each point of a sweep's grid. Plain runs have a single point, the empty string.
@@ -139,7 +139,7 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
     let (mut rows, mut columns, mut values): (_, Vec<String>, Vec<Vec<Option<f64>>>) = (Vec::new(), Vec::new(), Vec::new());
     let mut seeds = ChunkSet::new();
     for (line_number, document) in documents {
-        let input_error = |problem: String| CliError::Input(format!("{}:{line_number}: {problem}", path.display()));
+        let input_error = |problem: String| CliError::Input(format!("{}:{line_number}: {problem}", path.to_text()));
         let document = document.map_err(|error| input_error(format!("invalid JSON: {error}")))?;
         let text = |key: &str| document[key].as_str().map(str::to_string);
         let required_fields = (document["seed"].as_u64(), text("digest"), text("verdict"), document["metrics"].as_object());
@@ -160,7 +160,7 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
         rows.push(Row { seed, digest, verdict });
     }
     if rows.is_empty() {
-        return Err(CliError::Input(format!("{}: the file contains no runs", path.display())));
+        return Err(CliError::Input(format!("{}: the file contains no runs", path.to_text())));
     }
     Ok(StoredResult::Runs { rows, columns, values })
 }

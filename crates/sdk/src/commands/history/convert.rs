@@ -4,7 +4,7 @@ use super::input::{LoadError, history_files, is_jepsen_test_folder, read_history
 use super::path_text;
 use crate::files::{protect_input, write_file};
 use crate::flags::{ConvertFlags, HistoryFormat};
-use crate::terminal::{CliError, Status, print_raw, print_to_stderr};
+use crate::terminal::{CliError, PathText, Status, print_raw, print_to_stderr};
 use quorate_check::history::read::{Malformed, ReadError, Reader};
 use quorate_check::history::{EventFormat, HistoryReader, Recording};
 use quorate_lab::report::escape::{self, one_line};
@@ -41,7 +41,7 @@ pub(crate) fn convert_history(flags: &ConvertFlags) -> Result<Status, CliError> 
         print_to_stderr(&format!("warning: {note}\n"));
     }
     if recording.history.source.is_empty() && path != Path::new("-") {
-        recording.history.source = path.display().to_string();
+        recording.history.source = path.to_text();
     }
     let text = match flags.to {
         HistoryFormat::Quorate => format_as_quorate(&recording),

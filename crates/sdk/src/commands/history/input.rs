@@ -2,7 +2,7 @@
 
 use crate::files::{files_below, protect_input};
 use crate::loading::scenario_file::GZIP_MAGIC;
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use flate2::bufread::MultiGzDecoder;
 use quorate_check::budget::Exhausted;
 use quorate_check::history::read::{Malformed, ReadError};
@@ -81,7 +81,7 @@ pub(crate) fn history_files(path: &Path) -> Result<Vec<PathBuf>, CliError> {
         let extensions = EXTENSIONS.join(", ");
         return Err(CliError::System(format!(
             "cannot read {}: the folder has no file that ends in {extensions}",
-            path.display()
+            path.to_text()
         )));
     }
     files.iter().try_for_each(|file| protect_input(file))?;

@@ -6,7 +6,7 @@ mod input;
 
 use crate::files::write_file;
 use crate::flags::{HistoryFlags, NilReads};
-use crate::terminal::{CliError, Format, Status, append_wrapped, json_text, print, print_to_stderr};
+use crate::terminal::{CliError, Format, PathText, Status, append_wrapped, json_text, print, print_to_stderr};
 use input::{LoadError, history_files, is_jepsen_test_folder, read_history};
 use quorate_check::budget::{Budget, Exhausted};
 use quorate_check::checks::{self, Check, Judgement};
@@ -157,7 +157,7 @@ fn check_file(flags: &HistoryFlags, path: &Path) -> Vec<CheckResult> {
         };
         let html_section = match &outcome {
             CheckOutcome::Judged(judgement) if flags.html.is_some() => {
-                let heading = format!("{}: {} is {}", path.display(), check.name, judgement.verdict.name());
+                let heading = format!("{}: {} is {}", path.to_text(), check.name, judgement.verdict.name());
                 Some(violation::section(history, judgement, &heading))
             }
             _ => None,
@@ -184,7 +184,7 @@ fn find_check(name: &str) -> (&'static Check, Option<&'static str>) {
 
 /// Formats a path for a line of output. A file name may contain line breaks and escape sequences.
 fn path_text(path: &Path) -> String {
-    escape_hidden(&path.to_string_lossy()).replace('\n', r"\u{a}").replace('\t', r"\u{9}")
+    escape_hidden(&path.to_text()).replace('\n', r"\u{a}").replace('\t', r"\u{9}")
 }
 
 fn unsuitable_check_message(check: &Check, model: Model) -> String {
@@ -278,7 +278,7 @@ fn result_text(path: &Path, result: &CheckResult, judgement: &Judgement) -> Stri
 
 fn result_json(path: &Path, result: CheckResult) -> Value {
     let mut document = json!({
-        "file": path.display().to_string(),
+        "file": path.to_text(),
         "model": result.model.map(Model::name),
         "check": result.check,
         "verdict": null,

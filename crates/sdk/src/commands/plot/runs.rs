@@ -5,7 +5,7 @@ use super::{NAMED_BOUND, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::{Loader, RunResult, ScenarioInput, scenario_file};
 use crate::running::seeds::{RunError, extract_from_seeds};
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::RunResults;
 use quorate_lab::figures::{
@@ -159,5 +159,5 @@ fn draw_metrics(flags: &PlotFlags, groups: &mut [Group<'_>], chosen: &[String]) 
 }
 
 fn no_figure(flags: &PlotFlags, reason: &str) -> CliError {
-    CliError::Input(format!("{}: {reason}", flags.input.display()))
+    CliError::Input(format!("{}: {reason}", flags.input.to_text()))
 }

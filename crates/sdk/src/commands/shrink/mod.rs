@@ -12,7 +12,7 @@ use crate::running::overview::{JournalledRun, run_with_journal, warn_unless_pack
 use crate::running::reproduction::property_flag;
 use crate::running::story::{describe_run, format_story};
 use crate::terminal::{
-    CliError, Format, LABEL_WIDTH, Status, append_wrapped, hide_caught_panics, labelled_command, print, print_json,
+    CliError, Format, LABEL_WIDTH, PathText, Status, append_wrapped, hide_caught_panics, labelled_command, print, print_json,
     print_to_stderr, set_flags, shell_quoted, wrap_command,
 };
 use progress::Progress;
@@ -153,7 +153,7 @@ fn next_steps(loader: &Loader, reduction: &Reduction, out: &Path, is_first_failu
     let command = |subcommand: &str| loader.command_start(subcommand, out);
     let mut steps = vec![("Scenario", command("run"))];
     steps.extend(reduction.holds_with.first().map(|sets| ("Holds", [command("run"), set_flags(sets)].concat())));
-    steps.push(("Diagram", vec![one_line(&out.with_extension("svg").display().to_string()).into_owned()]));
+    steps.push(("Diagram", vec![one_line(&out.with_extension("svg").to_text()).into_owned()]));
     let property = &reduction.shrunk.property;
     let mut why = command("why");
     why.extend((!is_first_failure && !property.contains('\0')).then(|| property_flag(property)));

@@ -4,7 +4,7 @@
 mod switch;
 
 use super::{beginning, copy_permissions, create_folder, foreign_file, refuse_foreign};
-use crate::terminal::{CliError, print_to_stderr};
+use crate::terminal::{CliError, PathText, print_to_stderr};
 use serde_json::Value;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
@@ -39,7 +39,7 @@ impl NewResult {
         let io_error = |error| CliError::io("write", folder, &error);
         let lock = File::open(folder).ok();
         if let Some(Err(TryLockError::WouldBlock)) = lock.as_ref().map(File::try_lock) {
-            return Err(CliError::System(format!("another command is writing a result to {}", folder.display())));
+            return Err(CliError::System(format!("another command is writing a result to {}", folder.to_text())));
         }
         Switch::of(folder).settle().map_err(io_error)?;
         refuse_foreign_files(folder)?;
@@ -82,7 +82,7 @@ impl NewResult {
         // The user may have added a file during the runs.
         refuse_foreign_files(&self.folder)?;
         if self.folder.join(REPORT_FILE).exists() {
-            print_to_stderr(&format!("replacing the earlier result in {}\n", self.folder.display()));
+            print_to_stderr(&format!("replacing the earlier result in {}\n", self.folder.to_text()));
         }
         let replaced = Switch::of(&self.folder).replace(|new| {
             // An existing folder of histories stays, because it may hold files of the user.

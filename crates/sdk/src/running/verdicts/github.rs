@@ -1,7 +1,7 @@
 //! Integration with GitHub Actions: writes the job summary and annotates the lines of failed expectations.
 
 use super::{CheckedCase, CheckedFile, VerdictCounts, print};
-use crate::terminal::{CliError, print_workflow_commands};
+use crate::terminal::{CliError, PathText, print_workflow_commands};
 use quorate_lab::expect::VerdictStatus;
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -36,8 +36,7 @@ pub(crate) fn report(checked: &[CheckedFile], counts: &VerdictCounts) -> Result<
 /// Formats the workflow command that annotates the source line of a failed or undecided case.
 fn annotation(file: &CheckedFile, checked_case: &CheckedCase) -> String {
     let line = checked_case.line.map_or_else(String::new, |line| format!(",line={line}"));
-    let path =
-        escape_command_text(&relative_to_repository(&file.file).display().to_string()).replace(':', "%3A").replace(',', "%2C");
+    let path = escape_command_text(&relative_to_repository(&file.file).to_text()).replace(':', "%3A").replace(',', "%2C");
     format!("::error file={path}{line}::{}\n", escape_command_text(&print::line(file, checked_case)))
 }
 

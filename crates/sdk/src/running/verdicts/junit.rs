@@ -3,7 +3,7 @@
 
 use super::print::{culprit, first_line, seeds};
 use super::{CheckedCase, CheckedFile};
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::report::escape::{self, one_line};
@@ -13,7 +13,7 @@ use std::path::{Component, Path};
 pub(crate) fn report(checked: &[CheckedFile]) -> Result<String, CliError> {
     let mut report = Report::new("quorate check");
     for file in checked {
-        let mut suite = TestSuite::new(one_line(&file.file.display().to_string()));
+        let mut suite = TestSuite::new(one_line(&file.file.to_text()));
         suite.add_property(("seeds", &*seeds(file)));
         suite.add_property(("first-seed", &*file.first_seed.to_string()));
         suite.add_property(("digest", &*file.digest));
@@ -56,7 +56,7 @@ fn test_case(file: &CheckedFile, checked_case: &CheckedCase) -> TestCase {
         status = TestCaseStatus::non_success(kind);
         let mut text = format!("observed {}\nseeds {}\n", checked_case.case.observed, seeds(file));
         if let Some(line) = checked_case.line {
-            text += &format!("line {line} of {}\n", file.file.display());
+            text += &format!("line {line} of {}\n", file.file.to_text());
         }
         let mut message = first_line(&checked_case.case.observed);
         if let Some(culprit) = culprit(file, checked_case) {

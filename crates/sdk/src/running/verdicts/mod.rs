@@ -12,7 +12,7 @@ use crate::flags::CheckFlags;
 use crate::loading::programs::confirm_failure;
 use crate::loading::{Loader, ScenarioInput, scenario_file};
 use crate::resources::spill;
-use crate::terminal::{CliError, SourceTexts, Status, classify_failure};
+use crate::terminal::{CliError, PathText, SourceTexts, Status, classify_failure};
 use quorate_engine::outcome::Digest;
 use quorate_harness::judge::Finding;
 use quorate_lab::expect::{Claim, VerdictStatus};
@@ -91,7 +91,7 @@ pub(crate) fn load_plans(loader: &Loader, flags: &CheckFlags) -> Result<Vec<(Pat
 fn load_plan(scenario: ScenarioInput<'_>) -> Result<Plan, CliError> {
     let plan = scenario.load()?;
     let Err(failure) = check_with_protocol(&plan) else { return Ok(plan) };
-    let unlocated = || classify_failure(&failure, format!("{}: {failure}", scenario.path.display()));
+    let unlocated = || classify_failure(&failure, format!("{}: {failure}", scenario.path.to_text()));
     Err(scenario.locate_failure(&failure).unwrap_or_else(unlocated))
 }
 

@@ -2,7 +2,7 @@
 
 use super::{CheckedCase, CheckedFile, VerdictCounts};
 use crate::built_in::version::with_commit;
-use crate::terminal::uses_colour;
+use crate::terminal::{PathText, uses_colour};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::report::escape::{self, one_line};
 use serde_json::{Value, json};
@@ -44,7 +44,7 @@ pub(crate) fn text(checked: &[CheckedFile], counts: &VerdictCounts) -> String {
 /// Returns the file name, and the planted mistake (a deliberate bug) if one is enabled, because a pass then says nothing about
 /// the correct protocol.
 fn file_heading(file: &CheckedFile) -> String {
-    let name = file.file.display().to_string();
+    let name = file.file.to_text();
     let name = one_line(&name);
     if file.variant == "right" { name.into_owned() } else { format!("{name}, planted variant {}", file.variant) }
 }
@@ -182,7 +182,7 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
     };
     let file = |file: &CheckedFile| {
         json!({
-            "file": file.file.display().to_string(),
+            "file": file.file.to_text(),
             "variant": file.variant,
             "verdict": file.verdict.name(),
             "caveat": file.caveat.map(quorate_lab::run::Caveat::label),
