@@ -1,7 +1,7 @@
 //! Example runs that expose each planted mistake (a protocol variant with a deliberate bug). Each family's `planted.tsv` lists
 //! a built-in scenario and a seed for each mistake, and a test runs them all.
 
-use crate::terminal::program;
+use crate::terminal::{continuation, program};
 
 pub(crate) struct ExampleRun {
     pub(crate) scenario: &'static str,
@@ -14,7 +14,7 @@ impl ExampleRun {
     /// Formats the command line, indented, and split over two lines if it exceeds 80 columns.
     pub(crate) fn command(&self) -> String {
         let (run, flags) = (format!("  {} run {}", program(), self.scenario), &self.flags);
-        let separator = if run.len() + 1 + flags.len() <= 80 { " " } else { " \\\n      " };
+        let separator = if run.len() + 1 + flags.len() <= 80 { " ".to_string() } else { continuation(6) };
         format!("{run}{separator}{flags}\n")
     }
 }

@@ -7,6 +7,7 @@ mod output;
 mod panics;
 mod paths;
 mod shell;
+mod shell_syntax;
 
 pub(crate) use error_text::SourceTexts;
 pub(crate) use layout::*;

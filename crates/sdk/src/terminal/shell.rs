@@ -1,5 +1,6 @@
 //! Formats the shell commands that reports suggest to the user.
 
+use super::shell_syntax::{Syntax, windows_quoted};
 use quorate_figure::wrap;
 use quorate_lab::report::escape;
 use std::path::Path;
@@ -25,6 +26,9 @@ pub(crate) fn program_name() -> String {
 
 /// Quotes a word for the shell. `##[` is split by quotes, because printing would escape it as a workflow command.
 pub(crate) fn shell_quoted(word: &str) -> String {
+    if Syntax::current() == Syntax::Windows {
+        return windows_quoted(word, escape::is_hidden);
+    }
     let quoted = escape::shell_quoted(word);
     quoted.replace("##[", if quoted.starts_with('$') { "##'$'[" } else { "##''[" })
 }
@@ -40,10 +44,20 @@ pub(crate) fn labelled_command(label: &str, words: &[String]) -> String {
     format!("  {label:<LABEL_WIDTH$}{}\n", wrap_command(words, 2 + LABEL_WIDTH))
 }
 
-/// Wraps a command at 80 columns with backslash continuations. `label_width` is the column at which the command starts.
+/// Wraps a command at 80 columns, if the shell allows it. `label_width` is the column at which the command starts.
 pub(crate) fn wrap_command(words: &[String], label_width: usize) -> String {
     let indent = label_width + 2;
     // Reserve two columns for the trailing space and backslash.
     let widths = [label_width, indent].map(|start| 78_usize.saturating_sub(start));
-    wrap::lines(words, &widths).join(&format!(" \\\n{:indent$}", ""))
+    wrap::lines(words, &widths).join(&continuation(indent))
+}
+
+/// The text between two parts of a command that is too long for one line.
+pub(crate) fn continuation(indent: usize) -> String {
+    Syntax::current().continuation(indent)
+}
+
+/// Adapts commands that are joined by `&&` to the user's shell. No argument may contain `&&`.
+pub(crate) fn command_sequence(commands: &str) -> String {
+    commands.replace(Syntax::Posix.separator(), Syntax::current().separator())
 }

@@ -3,7 +3,7 @@
 mod dependency;
 
 use crate::files::write_new_file;
-use crate::terminal::{CliError, print_to_stderr};
+use crate::terminal::{CliError, command_sequence, print_to_stderr};
 use dependency::{Dependency, Origin};
 use quorate_harness::registry::Registry;
 use std::fs;
@@ -37,7 +37,8 @@ pub(crate) fn new_crate(registry: &Registry, name: &str) -> Result<(), CliError>
     if !dependency.warning.is_empty() {
         print_to_stderr(&format!("warning: {name}/Cargo.toml: {}\n", dependency.warning.join("\n  ")));
     }
-    print_to_stderr(&format!("wrote {name}/; test it with: cd {name} && cargo test\n"));
+    let commands = command_sequence(&format!("cd {name} && cargo test"));
+    print_to_stderr(&format!("wrote {name}/; test it with: {commands}\n"));
     Ok(())
 }
 

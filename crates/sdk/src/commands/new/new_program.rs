@@ -4,7 +4,7 @@ use super::new_crate::check_name;
 use crate::built_in::starters::PYTHON_NODE;
 use crate::files::{create_folder, write_new_file};
 use crate::flags::Language;
-use crate::terminal::{CliError, print_to_stderr, program};
+use crate::terminal::{CliError, command_sequence, print_to_stderr, program};
 use std::fs;
 use std::path::Path;
 
@@ -32,7 +32,7 @@ pub(crate) fn new_program(name: &str, language: Language) -> Result<(), CliError
                 file("go.mod", &format!("module {name}\n\ngo 1.22\n")),
             ],
             r#""./node""#.into(),
-            "go build -o node && ",
+            if cfg!(windows) { "go build -o node.exe && " } else { "go build -o node && " },
         ),
         Language::Rust => (
             vec![file("src/main.rs", include_str!("../../../template/programs/node.rs")), file("Cargo.toml", &manifest)],
@@ -48,9 +48,7 @@ pub(crate) fn new_program(name: &str, language: Language) -> Result<(), CliError
         create_folder(path.parent().unwrap_or(folder))?;
         write_new_file(&path, &text)?;
     }
-    print_to_stderr(&format!(
-        "wrote {name}/; test it with:\n  cd {name} && {build}{} run scenario.toml --allow-programs\n",
-        program()
-    ));
+    let commands = command_sequence(&format!("cd {name} && {build}{} run scenario.toml --allow-programs", program()));
+    print_to_stderr(&format!("wrote {name}/; test it with:\n  {commands}\n"));
     Ok(())
 }

@@ -4,7 +4,7 @@
 use super::new_crate::check_name;
 use crate::files::write_new_file;
 use crate::flags::Exercise;
-use crate::terminal::{CliError, print_to_stderr, program};
+use crate::terminal::{CliError, command_sequence, print_to_stderr, program};
 use std::fs;
 use std::path::Path;
 
@@ -50,9 +50,7 @@ pub(crate) fn new_python(name: &str, exercise: Option<Exercise>) -> Result<(), C
     }
     let (task, subcommand) =
         if exercise.is_some() { ("complete protocol.py until this passes", "check") } else { ("run it with", "run") };
-    print_to_stderr(&format!(
-        "wrote {name}/; {task}:\n  cd {name} && {} {subcommand} scenario.toml --allow-programs\n",
-        program()
-    ));
+    let commands = command_sequence(&format!("cd {name} && {} {subcommand} scenario.toml --allow-programs", program()));
+    print_to_stderr(&format!("wrote {name}/; {task}:\n  {commands}\n"));
     Ok(())
 }

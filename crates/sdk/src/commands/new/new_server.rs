@@ -5,7 +5,7 @@ use super::new_crate::check_name;
 use crate::built_in::museum;
 use crate::built_in::starters::{self, SCENARIO_FILE};
 use crate::files::{create_folder, write_embedded_file};
-use crate::terminal::{CliError, print_to_stderr, program};
+use crate::terminal::{CliError, command_sequence, print_to_stderr, program};
 use std::fs;
 use std::path::Path;
 
@@ -33,9 +33,10 @@ pub(crate) fn new_server(name: &str, server: &str) -> Result<(), CliError> {
         }
     }
     let (install, program) = (starters::install(files).join("\n  "), program());
+    let commands = command_sequence(&format!("cd {name} && {program} run {SCENARIO_FILE} --allow-programs{seed}"));
     print_to_stderr(&format!(
         "wrote {name}/; install the server from one source, and what the client needs:\n  {install}\n\
-         then test it with:\n  cd {name} && {program} run {SCENARIO_FILE} --allow-programs{seed}\n"
+         then test it with:\n  {commands}\n"
     ));
     Ok(())
 }
