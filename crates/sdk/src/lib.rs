@@ -43,7 +43,7 @@ pub use quorate_harness::{derived, objects, prelude};
 use terminal::CliError;
 pub use testing::{ScenarioRun, ScenarioTest, scenario};
 // The prelude has the types in the signatures of hooks. These crates have the types of their fields.
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::process::ExitCode;
 pub use {quorate_check as checkers, quorate_engine as engine, quorate_harness as harness, serde_json};
 
@@ -54,6 +54,19 @@ pub fn builtin() -> Registry {
 
 /// Runs the command line of this process with the protocols in `registry`, and returns the exit status.
 pub fn command(registry: Registry) -> ExitCode {
+    // The main thread has this much on Linux and macOS, but only 1 MiB on Windows.
+    const STACK_BYTES: usize = 8 << 20;
+    if !cfg!(windows) {
+        return run_on_this_thread(registry);
+    }
+    let builder = std::thread::Builder::new().name("main".to_string()).stack_size(STACK_BYTES);
+    match builder.spawn(move || run_on_this_thread(registry)) {
+        Ok(thread) => thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
+        Err(error) => CliError::System(format!("cannot start a thread: {error}")).report(),
+    }
+}
+
+fn run_on_this_thread(registry: Registry) -> ExitCode {
     let registry = loading::programs::register(registry);
     // A panic is a bug in quorate or in a protocol, not a verdict on the scenario. Its message is already on standard error.
     catch_unwind(AssertUnwindSafe(|| commands::run_command(&registry))).unwrap_or_else(|_| {
