@@ -1,5 +1,6 @@
 //! Turns the option `command` into absolute paths and an environment that does not depend on the user's terminal.
 
+use crate::platform::PLATFORM;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use std::ffi::OsString;
 use std::fs::File;
@@ -19,6 +20,9 @@ const PASSED_VARIABLES: &[&str] = &[
     "PATH", "HOME", "LD_LIBRARY_PATH", "DYLD_", "SYSTEMROOT", "PYTHONPATH", "PYTHONHOME", "PYTHONUNBUFFERED", "VIRTUAL_ENV", "PYENV_",
     "NODE_PATH", "NODE_OPTIONS", "JAVA_HOME", "CLASSPATH", "GEM_HOME", "GEM_PATH", "RUBYLIB", "RBENV_", "ASDF_", "DOTNET_ROOT",
 ];
+
+/// Runtimes on Windows also need these, for example to find the user's packages.
+const PASSED_ON_WINDOWS: &[&str] = &["USERPROFILE", "APPDATA", "LOCALAPPDATA", "SYSTEMDRIVE", "WINDIR", "COMSPEC", "PATHEXT"];
 
 /// These differ between two terminals, and occur in almost every program by chance.
 const SESSION_VARIABLES: &[&str] = &[
@@ -41,6 +45,9 @@ const SESSION_VARIABLES: &[&str] = &[
 const FIXED_VARIABLES: [(&str, &str); 4] =
     [("LANG", "C.UTF-8"), ("TZ", "UTC"), ("TMPDIR", "."), ("PYTHONDONTWRITEBYTECODE", "1")];
 
+/// Windows ignores `TMPDIR` and `LANG`.
+const FIXED_ON_WINDOWS: [(&str, &str); 3] = [("TMP", "."), ("TEMP", "."), ("PYTHONUTF8", "1")];
+
 const CLASS_PATH_FLAGS: [&str; 3] = ["-cp", "-classpath", "--class-path"];
 
 /// As arguments, these would keep the rest of the line from running.
@@ -59,15 +66,20 @@ impl Command {
         let existing = |word: &String| Some(Path::new(folder).join(word)).filter(|path| !word.is_empty() && path.exists());
         // A bare word that happens to name a folder, such as `.` or `data`, more likely means one of the node's own.
         let to_argument = |pair: &[String]| {
-            let is_meant =
-                |path: &PathBuf| path.is_file() || pair[1].contains('/') || CLASS_PATH_FLAGS.contains(&pair[0].as_str());
+            let is_meant = |path: &PathBuf| {
+                path.is_file() || PLATFORM.has_separator(&pair[1]) || CLASS_PATH_FLAGS.contains(&pair[0].as_str())
+            };
             existing(&pair[1])
                 .filter(is_meant)
                 .filter(|_| !own_files.iter().any(|file| Path::new(pair[1].trim_start_matches("./")).starts_with(file)))
                 .and_then(|path| absolute(path).ok())
                 .map_or_else(|| (&pair[1]).into(), OsString::from)
         };
-        let environment = environment(words.iter().filter_map(existing).collect(), variables);
+        let mut files: Vec<PathBuf> = words.iter().filter_map(existing).collect();
+        if cfg!(windows) {
+            files.extend(existing(&format!("{}.exe", words[0])));
+        }
+        let environment = environment(files, variables);
         let arguments = words.windows(2).map(to_argument);
         Ok(match is_bare_shell_script(&program) {
             true => {
@@ -105,16 +117,20 @@ fn is_bare_shell_script(path: &Path) -> bool {
 /// Says what is wrong and what to do.
 pub fn locate(name: &str, folder: &Path) -> Result<PathBuf, String> {
     let local: PathBuf = folder.join(name).components().collect();
-    let search_path = std::env::var_os("PATH").filter(|_| !name.contains('/')).unwrap_or_default();
-    let installed = std::env::split_paths(&search_path).filter(|folder| folder.is_absolute()).map(|folder| folder.join(name));
+    let search_path = std::env::var_os("PATH").filter(|_| !PLATFORM.has_separator(name)).unwrap_or_default();
+    let installed = std::env::split_paths(&search_path).filter(|folder| folder.is_absolute());
+    let folders: Vec<PathBuf> = [folder.to_path_buf()].into_iter().chain(installed).collect();
+    let files = PLATFORM.program_files(name, &folders);
     let shown = local.strip_prefix(".").unwrap_or(&local).display();
-    match [local.clone()].into_iter().chain(installed).find(|path| is_executable(path)) {
+    match files.iter().map(|file| file.components().collect::<PathBuf>()).find(|path| is_executable(path)) {
         Some(path) => absolute(&path).map_err(|error| format!("cannot find {name}: {error}")),
         None if local.is_dir() => Err(format!("{shown} is a folder; name the program in it")),
         None if local.exists() => {
             Err(format!("{shown} is not executable; run chmod +x on it, or name its interpreter before it"))
         }
-        None if name.contains('/') => Err(format!("there is no file {shown}; build the program first, or correct its path")),
+        None if PLATFORM.has_separator(name) => {
+            Err(format!("there is no file {shown}; build the program first, or correct its path"))
+        }
         None => Err(format!("there is no file {shown}, and no program {name:?} on the PATH")),
     }
 }
@@ -129,19 +145,24 @@ fn is_executable(path: &Path) -> bool {
 
 fn environment(files: Vec<PathBuf>, variables: &[String]) -> Vec<(OsString, OsString)> {
     let mentioned = mentioned_variables(files);
-    let is_passed = |name: &str| is_among(name, PASSED_VARIABLES) || mentioned.contains(name);
-    let mut environment: ChunkMap<OsString, OsString> =
-        std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_passed)).collect();
+    let is_passed = |name: &str| {
+        PLATFORM.is_among(name, PASSED_VARIABLES)
+            || cfg!(windows) && PLATFORM.is_among(name, PASSED_ON_WINDOWS)
+            || mentioned.contains(name)
+    };
+    let mut environment: ChunkMap<OsString, OsString> = std::env::vars_os()
+        .filter(|(name, _)| name.to_str().is_some_and(is_passed))
+        .map(|(name, value)| (PLATFORM.variable_key(name), value))
+        .collect();
     environment.extend(FIXED_VARIABLES.map(|(name, value)| (name.into(), value.into())));
+    if cfg!(windows) {
+        environment.extend(FIXED_ON_WINDOWS.map(|(name, value)| (name.into(), value.into())));
+    }
     environment.extend(variables.iter().filter_map(|entry| match entry.split_once('=') {
-        Some((name, value)) => Some((name.into(), value.into())),
-        None => Some((entry.into(), std::env::var_os(entry)?)),
+        Some((name, value)) => Some((PLATFORM.variable_key(name), value.into())),
+        None => Some((PLATFORM.variable_key(entry), std::env::var_os(entry)?)),
     }));
     environment.into_iter().collect()
-}
-
-fn is_among(name: &str, names: &[&str]) -> bool {
-    names.iter().any(|other| name == *other || other.ends_with('_') && name.starts_with(other))
 }
 
 /// The variables of this process whose names occur in the files. Many programs take their settings that way, and would otherwise
@@ -153,7 +174,7 @@ fn mentioned_variables(files: Vec<PathBuf>) -> ChunkSet<String> {
         let contents: Vec<Vec<u8>> = files.iter().filter(is_small).filter_map(|path| std::fs::read(path).ok()).collect();
         let occurs = |name: &String| contents.iter().any(|bytes| memchr::memmem::find(bytes, name.as_bytes()).is_some());
         let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-        names.filter(|name| name.len() > 2 && !is_among(name, SESSION_VARIABLES)).filter(occurs).collect()
+        names.filter(|name| name.len() > 2 && !PLATFORM.is_among(name, SESSION_VARIABLES)).filter(occurs).collect()
     };
     BY_FILES.lock().unwrap_or_else(PoisonError::into_inner).entry(files).or_insert_with_key(search).clone()
 }

@@ -135,6 +135,7 @@ pub fn files_of_nodes(options: &Values, folder: &Path) -> Vec<PathBuf> {
 
 pub(crate) fn start_error(node: NodeId, program: &Words, error: &io::Error) -> Abort {
     const ENOEXEC: i32 = 8;
+    const ERROR_BAD_EXE_FORMAT: i32 = 193;
     let cannot_start = |reason: &str| invalid(program.option, format!("cannot start {}: {reason}", program.words[0])).into();
     match error.kind() {
         ErrorKind::NotFound => {
@@ -143,6 +144,9 @@ pub(crate) fn start_error(node: NodeId, program: &Words, error: &io::Error) -> A
         ErrorKind::PermissionDenied | ErrorKind::InvalidInput => cannot_start(&error.to_string()),
         _ if cfg!(unix) && error.raw_os_error() == Some(ENOEXEC) => {
             cannot_start("it is no program for this machine; a script needs a first line such as #!/usr/bin/env python3")
+        }
+        _ if cfg!(windows) && error.raw_os_error() == Some(ERROR_BAD_EXE_FORMAT) => {
+            cannot_start("it is no program for Windows; name the interpreter of a script before it")
         }
         _ => machine_error(node, error),
     }

@@ -29,6 +29,7 @@ mod operator;
 mod options;
 mod output;
 mod own;
+mod platform;
 mod records;
 mod roles;
 mod run;

@@ -101,6 +101,7 @@ pub(super) fn remove(folder: &Path) -> io::Result<()> {
 }
 
 /// Gives the owner of a folder all permissions, and others none.
+#[cfg_attr(not(unix), expect(unused_variables, reason = "only Unix has modes"))]
 pub(super) fn make_private(folder: &Path) -> io::Result<()> {
     #[cfg(unix)]
     fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
