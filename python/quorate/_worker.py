@@ -26,6 +26,9 @@ from ._loading import checksum, describe_error, files_of, frames_of, is_passed, 
 from ._values import BUILDERS, FORMAT, SHAPES, brief, encode, fingerprint, flatten, rebuild, without_addresses
 from .context import FIRST_DRAW, MONOTONIC_CLOCK, Context, Refusal, SeededRandom, has_form, signed_at
 
+if sys.platform == "win32":
+    import _winapi
+
 MESSAGE, TIMER, REQUEST, SYNCED, START, BEGIN, END, COPY, STATE, SUMMARY, CHECK = range(11)
 DROPPED, CRASHED, BYZANTINE, NEIGHBOURS = range(4)
 HANDLERS = ("on_message", "on_timer", "on_request", "on_synced", "on_start")
@@ -402,9 +405,14 @@ def parts_of_state(value: Any) -> Any:
 
 def end_with_parent() -> None:
     """A handler that never returns would not notice that the command has been killed."""
-    parent, never = os.getppid(), threading.Event()
-    while not never.wait(1) and os.getppid() == parent:
-        pass
+    if sys.platform == "win32":
+        # On Windows, an orphan keeps the id of its parent.
+        command = _winapi.OpenProcess(_winapi.SYNCHRONIZE, False, int(os.environ["QUORATE_PARENT"]))
+        _winapi.WaitForSingleObject(command, _winapi.INFINITE)
+    else:
+        parent, never = os.getppid(), threading.Event()
+        while not never.wait(1) and os.getppid() == parent:
+            pass
     os._exit(0)
 
 

@@ -94,7 +94,8 @@ impl Source {
         let reply = worker.exchange(&request).map_err(|silence| match silence {
             Silence::TimedOut => LoadError::Class(format!("importing the file takes more than {}s", IMPORT_LIMIT.as_secs())),
             Silence::Ended(status) => {
-                LoadError::Machine(format!("{python} ended with {status} before it had imported the class"))
+                let problem = format!("{python} ended with {status} before it had imported the class");
+                LoadError::Machine(format!("{problem}; unless the file itself ends the process, {remedy}"))
             }
         })?;
         let reply = marshal::read(reply);

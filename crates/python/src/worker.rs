@@ -6,7 +6,7 @@ use std::ffi::OsString;
 use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 use std::{env, thread};
 
@@ -58,8 +58,18 @@ pub(crate) enum Silence {
 
 /// The interpreter: `$QUORATE_PYTHON`, or else the one on the PATH.
 pub(crate) fn interpreter() -> OsString {
-    let usual = if cfg!(windows) { "python" } else { "python3" };
-    env::var_os("QUORATE_PYTHON").filter(|name| !name.is_empty()).unwrap_or_else(|| usual.into())
+    static USUAL: LazyLock<&str> = LazyLock::new(|| if cfg!(windows) { windows_interpreter() } else { "python3" });
+    env::var_os("QUORATE_PYTHON").filter(|name| !name.is_empty()).unwrap_or_else(|| OsString::from(*USUAL))
+}
+
+/// `python` may be a placeholder for the Microsoft Store, while only `py` finds the installed one.
+fn windows_interpreter() -> &'static str {
+    const VERSION_CHECK: &str = "import sys; sys.exit(sys.version_info < (3, 10))";
+    let is_usable = |name: &&str| {
+        let output = Command::new(name).args(["-c", VERSION_CHECK]).output();
+        output.is_ok_and(|output| output.status.success())
+    };
+    ["python", "py", "python3"].into_iter().find(is_usable).unwrap_or("python")
 }
 
 impl Worker {
@@ -68,6 +78,10 @@ impl Worker {
         // PYTHONOPTIMIZE would remove the assertions of invariants.
         command.args(["-B", "-c", BOOTSTRAP]).env("PYTHONHASHSEED", "0").env("PYTHONUTF8", "1").env_remove("PYTHONOPTIMIZE");
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(if is_silent { Stdio::null() } else { Stdio::inherit() });
+        if cfg!(windows) {
+            // With `py` or a virtual environment, the worker's parent is only a launcher.
+            command.env("QUORATE_PARENT", std::process::id().to_string());
+        }
         let mut process = command.spawn()?;
         let (input, output) = process.stdin.take().zip(process.stdout.take()).expect("both are pipes");
         let (steps, ticks_max, has_timed_out) = (AtomicU64::new(0), AtomicU64::new(u64::MAX), AtomicBool::new(false));
