@@ -11,8 +11,8 @@ impl WorkingTree {
     /// Returns `None` unless `top` is the top of a working tree. If the source was copied into another repository, the commit of
     /// that repository says nothing about it.
     pub(crate) fn at(top: &Path) -> Option<WorkingTree> {
-        let tree = WorkingTree { top: top.canonicalize().ok()? };
-        (Path::new(&tree.git(&["rev-parse", "--show-toplevel"])?).canonicalize().ok()? == tree.top).then_some(tree)
+        let tree = WorkingTree { top: dunce::canonicalize(top).ok()? };
+        (dunce::canonicalize(tree.git(&["rev-parse", "--show-toplevel"])?).ok()? == tree.top).then_some(tree)
     }
 
     /// The files and folders on which the answers depend. Cargo runs the script at every build if a watched file does not exist.

@@ -67,7 +67,8 @@ pub fn load(name: &str, folder: &Path, class: &str) -> Result<(&'static Protocol
 #[doc(hidden)]
 pub fn load_as(name: Option<&str>, folder: &Path, class: &str) -> Result<(&'static Protocol, &'static [PathBuf]), LoadError> {
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
-    let folder = folder.canonicalize().map_err(|error| LoadError::Class(format!("cannot read {}: {error}", folder.display())))?;
+    let folder =
+        dunce::canonicalize(folder).map_err(|error| LoadError::Class(format!("cannot read {}: {error}", folder.display())))?;
     let source = Source { folder, class: class.to_string() };
     let mut classes = lock(&CLASSES);
     if let Some(known) =
