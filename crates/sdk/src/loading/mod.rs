@@ -2,6 +2,7 @@
 
 mod comparison;
 mod input;
+mod links;
 pub(crate) mod program_test;
 pub(crate) mod programs;
 pub(crate) mod python;

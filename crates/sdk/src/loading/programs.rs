@@ -1,6 +1,7 @@
 //! What every command must do for a scenario whose nodes are real programs: ask for permission, find the program's files, fall back
 //! to real time, and confirm that a failure repeats.
 
+use super::links::first_plain_link;
 use super::unpack::unpack;
 use crate::built_in::library;
 use crate::files::protect_input;
@@ -76,6 +77,11 @@ pub(crate) fn prepare(
 
 /// Also protects the programs' files, and falls back to real time.
 fn check_programs(plan: &mut Plan, folder: &Path) -> Result<(), String> {
+    if let Some(link) = first_plain_link(folder) {
+        let problem = "git has checked this symbolic link out as a plain file";
+        let remedy = "copy its target over it, or use git clone -c core.symlinks=true";
+        warn_once(&[format!("{}: warning: {problem}; {remedy}", link.to_text())]);
+    }
     // With advice on what to install, the run reports a missing program.
     let command = plan.options.words(COMMAND);
     command.first().filter(|_| plan.options.words(INSTALL).is_empty()).map(|name| locate(name, folder)).transpose()?;
