@@ -21,7 +21,7 @@ jobs:
       - run: rustup target add wasm32-unknown-unknown
       - run: cargo install --locked mdbook --version 0.5.2
       - run: scripts/site
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: target/site
 
@@ -36,4 +36,4 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

@@ -1,5 +1,5 @@
 # Builds an archive and a wheel for each platform, tries each on a machine that did not build it, and publishes them as the release of
-# the tag. Started by hand, it publishes nothing. See CONTRIBUTING.md.
+# the tag, if all tests and checks pass. Started by hand, it publishes nothing. See CONTRIBUTING.md.
 name: release
 on:
   push:
@@ -12,6 +12,12 @@ defaults:
     shell: bash
 
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
+  check-all:
+    uses: ./.github/workflows/check-all.yml
+
   build:
     strategy:
       fail-fast: false
@@ -54,7 +60,7 @@ jobs:
       - run: scripts/release --wheel --out target/files "$TARGET"
       - uses: actions/upload-artifact@v6
         with:
-          name: ${{ matrix.target }}
+          name: release-${{ matrix.target }}
           path: target/files
           if-no-files-found: error
 
@@ -64,8 +70,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { target: x86_64-unknown-linux-gnu, runner: ubuntu-22.04 }
-          - { target: aarch64-unknown-linux-gnu, runner: ubuntu-22.04-arm }
+          - { target: x86_64-unknown-linux-gnu, runner: ubuntu-24.04 }
+          - { target: aarch64-unknown-linux-gnu, runner: ubuntu-24.04-arm }
           - { target: x86_64-apple-darwin, runner: macos-15-intel }
           - { target: aarch64-apple-darwin, runner: macos-15 }
           - { target: x86_64-pc-windows-msvc, runner: windows-2022 }
@@ -80,12 +86,12 @@ jobs:
           python-version: "3.10"
       - uses: actions/download-artifact@v7
         with:
-          name: ${{ matrix.target }}
+          name: release-${{ matrix.target }}
           path: target/files
       - run: python scripts/try-release target/files/*.tar.gz target/files/*.whl
 
   publish:
-    needs: try
+    needs: [test, check-all, try]
     if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -94,6 +100,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v7
         with:
+          pattern: release-*
           path: files
           merge-multiple: true
       - env:

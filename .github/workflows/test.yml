@@ -1,0 +1,40 @@
+# Runs the README's commands on each system. Git keeps the system's settings and nothing is cached,
+# as in a new user's clone.
+name: test
+on:
+  push:
+    branches: ["**"]
+  pull_request:
+  workflow_dispatch:
+permissions:
+  contents: read
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  readme:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, macos-15, windows-2025]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    steps:
+      - name: Check links out as plain files, as Git for Windows does by default
+        if: runner.os == 'Windows'
+        run: git config --global core.symlinks false
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+      - id: first
+        run: cargo run -- run scenarios/course/booking.toml
+      - run: cargo test --workspace
+      - name: Run a program as a node
+        if: ${{ !cancelled() && steps.first.outcome == 'success' }}
+        # Git Bash would change the names of the environment's variables to upper case.
+        shell: pwsh
+        run: cargo run -- run examples/programs/echo.toml --allow-programs
