@@ -16,7 +16,7 @@ fn run_section(folder: &TestFolder, heading: &str, smaller: &[(&str, &str)]) -> 
         assert!(script.contains(full), "{full} is not in {script}");
         script = script.replace(full, effort(small, full));
     }
-    let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
+    let programs = Path::new(crate::common::executable()).parent().unwrap();
     let output =
         capture(Command::new("/bin/sh").args(["-ec", &script]).current_dir(folder.path("")).env_clear().env("PATH", programs));
     assert_eq!(output.status, 0, "{}{}", output.stdout, output.stderr);

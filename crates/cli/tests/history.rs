@@ -206,7 +206,7 @@ fn runs_with_clients_write_histories() {
 fn histories_from_other_sources_get_the_expected_verdicts() {
     let folder = std::env::var_os("QUORATE_HISTORIES").expect("QUORATE_HISTORIES must name a folder");
     let mut script = std::process::Command::new(root().join("scripts/check-histories"));
-    let output = capture(script.arg(&folder).arg(env!("CARGO_BIN_EXE_quorate")));
+    let output = capture(script.arg(&folder).arg(crate::common::executable()));
     check(&output, 0, &[" passed, 0 failed"]);
 }
 

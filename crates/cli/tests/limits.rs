@@ -9,9 +9,7 @@ use std::process::Command;
 fn run_within(kilobytes: u64, line: &str) -> Output {
     let folder = TestFolder::new();
     let script = format!("ulimit -v {kilobytes} && exec \"$0\" \"$@\"");
-    capture(
-        Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]).args(words(line)).current_dir(folder.path("")),
-    )
+    capture(Command::new("sh").args(["-c", &script, crate::common::executable()]).args(words(line)).current_dir(folder.path("")))
 }
 
 #[test]

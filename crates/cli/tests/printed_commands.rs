@@ -35,7 +35,7 @@ const FAILING: [(&str, bool); 15] = [
 impl TestFolder {
     /// Runs a command line in bash, with quorate in the path.
     fn shell(&self, line: &str) -> Output {
-        let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
+        let programs = Path::new(crate::common::executable()).parent().unwrap();
         let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
         let mut shell = Command::new("bash");
         capture(shell.args(["-c", line]).current_dir(self.path("")).env_clear().env("PATH", path).stdin(Stdio::null()))

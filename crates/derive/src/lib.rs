@@ -42,7 +42,7 @@ pub fn derive_wire(input: TokenStream) -> TokenStream {
 /// Each variant is a message kind, which reports count separately. By default, a kind is named after its variant and has the
 /// purpose `protocol`. `#[kind(…)]` overrides both:
 ///
-/// ```ignore
+/// ```text
 /// #[kind("append")]
 /// #[kind("append-again", retry, is_retry: true)]
 /// Append { entries: Entries, #[wire(skip)] is_retry: bool },

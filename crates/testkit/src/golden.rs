@@ -56,7 +56,7 @@ fn option_with_choices(field: &Field) -> String {
 
 /// Whether `QUORATE_BLESS=1` is set, which makes the tests update golden files instead of comparing with them.
 pub fn is_blessing() -> bool {
-    crate::is_set("QUORATE_BLESS")
+    std::env::var_os("QUORATE_BLESS").is_some_and(|value| value == "1")
 }
 
 /// Asserts that a golden file has this content. With `QUORATE_BLESS=1`, updates the file first.
@@ -67,6 +67,13 @@ pub fn assert_golden(path: &Path, content: &str) {
     if content != golden && is_blessing() {
         return fs::write(path, content).unwrap_or_else(|error| panic!("{path:?}: {error}"));
     }
-    let difference = content.lines().zip(golden.lines()).find(|(new, old)| new != old);
-    assert!(content == golden, "{path:?} is out of date; update it with QUORATE_BLESS=1. First difference: {difference:?}");
+    let (new, old) = (Vec::from_iter(content.split_inclusive('\n')), Vec::from_iter(golden.split_inclusive('\n')));
+    if let Some(index) = (0..new.len().max(old.len())).find(|&index| new.get(index) != old.get(index)) {
+        let [new, old] = [new, old].map(|lines| lines.get(index).map_or("no line".to_string(), |line| format!("{line:?}")));
+        panic!(
+            "{}:{} differs; if that is intended, update it with QUORATE_BLESS=1\n  file:   {old}\n  result: {new}",
+            path.display(),
+            index + 1
+        );
+    }
 }

@@ -5,7 +5,7 @@
 //! quorate_testkit::family_tests!(SUITE);
 //! ```
 //!
-//! `QUORATE_BLESS=1` updates the family's golden files. `QUORATE_THOROUGH=1`, which `scripts/test-thoroughly` sets, runs more seeds.
+//! `QUORATE_BLESS=1` updates the family's golden files. `QUORATE_THOROUGH=1`, which `scripts/test-thoroughly` sets, selects the full size.
 
 pub mod conformance;
 pub mod golden;
@@ -16,6 +16,7 @@ pub mod script;
 mod suite;
 pub mod worlds;
 
+pub use quorate_effort::{effort, is_thorough, sample};
 pub use suite::Suite;
 
 /// The command's allocator. With the system's, these tests spend a tenth of their time allocating.
@@ -50,13 +51,4 @@ macro_rules! family_tests {
             }
         )*
     };
-}
-
-fn is_set(variable: &str) -> bool {
-    std::env::var_os(variable).is_some_and(|value| value == "1")
-}
-
-/// Selects the size of a test: `quick` for `cargo test`, and `thorough` for `scripts/test-thoroughly`.
-pub fn effort<T>(quick: T, thorough: T) -> T {
-    if is_set("QUORATE_THOROUGH") { thorough } else { quick }
 }

@@ -2,8 +2,8 @@
 
 #![cfg_attr(not(all(target_os = "linux", feature = "parquet")), allow(dead_code, reason = "some tests are left out"))]
 
-pub(crate) use quorate_testkit::effort;
 pub(crate) use quorate_testkit::golden::assert_golden;
+pub(crate) use quorate_testkit::{effort, is_thorough, sample};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs;
@@ -177,9 +177,19 @@ pub(crate) fn scenario(name: &str) -> String {
     with_slashes(&root().join("scenarios").join(name))
 }
 
+/// The command under test. `QUORATE_TESTED` names another build by its absolute path, so that .ci/run can run slow tests without
+/// optimising the test programs.
+pub(crate) fn executable() -> &'static str {
+    static PATH: OnceLock<String> = OnceLock::new();
+    PATH.get_or_init(|| match std::env::var_os("QUORATE_TESTED") {
+        Some(path) => path.into_string().expect("QUORATE_TESTED must be UTF-8"),
+        None => env!("CARGO_BIN_EXE_quorate").to_string(),
+    })
+}
+
 /// Prepares a `quorate` command that runs in the repository root with an empty environment.
 pub(crate) fn quorate(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+    let mut command = Command::new(executable());
     command.args(args).current_dir(root()).env_clear().stdin(Stdio::null());
     if cfg!(windows) {
         // Without these, system libraries fail to load, and the temporary folder is read-only.

@@ -1,6 +1,7 @@
 //! The note that a long command would be faster in an optimised build.
 
 use super::parallel::print_above_progress;
+use std::io::{IsTerminal, stderr};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
@@ -9,9 +10,10 @@ const PATIENCE: Duration = Duration::from_secs(3);
 const NOTE: &str = "note: this build is not optimised, which makes it about 15 times slower; for
       long runs, use `cargo run --release -- ...` or `cargo install`\n";
 
-/// Prints the note once, unless the engine is optimised or the result is dropped within a few seconds.
+/// Prints the note once, unless the engine is optimised or the result is dropped within a few seconds. Like progress, the note
+/// depends on the machine's speed, so it goes only to a terminal.
 pub(crate) fn note_if_slow() -> Option<Sender<()>> {
-    (!quorate_engine::IS_OPTIMISED).then(|| after(PATIENCE, || print_above_progress(NOTE)))
+    (!quorate_engine::IS_OPTIMISED && stderr().is_terminal()).then(|| after(PATIENCE, || print_above_progress(NOTE)))
 }
 
 /// Runs `action` on another thread after the delay, unless the result was dropped before.

@@ -23,7 +23,7 @@ pub struct ScenarioTest {
 
 /// Runs a scenario file as a test:
 ///
-/// ```ignore
+/// ```text
 /// #[test]
 /// fn agrees_within_two_seconds() {
 ///     quorate::scenario("spread.toml").with(&spread::PROTOCOL).seeds(500).assert_holds();
