@@ -1,11 +1,13 @@
 //! Runs every protocol of a family under the same faults and workloads (a `World`). The correct variant, named "right", must
 //! pass all checks in simulation, replay and exhaustive search. Each planted variant contains one deliberate mistake, and must
 //! fail the check named in the variant's `caught_by`. A new protocol is tested without further code.
+//!
+//! At the small size, most of these tests take only the family's first protocol.
 
 use crate::script::{fault_at, job, operation_at, single_node};
 use crate::suite::set_existing;
 use crate::worlds::{FAULTY_WORLDS, World};
-use crate::{Suite, effort, scenarios};
+use crate::{Suite, effort, is_thorough, sample, scenarios};
 use quorate_check::Verdict;
 use quorate_engine::NodeSet;
 use quorate_engine::explore::{SearchBounds, SearchResult};
@@ -17,6 +19,7 @@ use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, JobError, Protocol, Report, SharedTest, Variant};
 use quorate_lab::expect::RunResults;
 use quorate_lab::run::{Verify, run_seed};
+use std::iter::once_with;
 
 /// The number of seeds for each protocol and world.
 const SEED_COUNT: u64 = 100;
@@ -63,7 +66,7 @@ fn assert_report_is_correct(suite: &Suite, protocol: &Protocol, world: World, se
 
 pub fn correct_protocols_pass_all_checks_and_are_deterministic(suite: &Suite) {
     for protocol in suite.family.protocols {
-        for (world, seed) in worlds_and_seeds(0..effort(10, SEED_COUNT)) {
+        for (world, seed) in worlds_and_seeds(0..SEED_COUNT) {
             let options = suite.default_options(protocol);
             let report = world.run(protocol, seed, &options, "right");
             assert_report_is_correct(suite, protocol, world, seed, &options, &report);
@@ -74,25 +77,26 @@ pub fn correct_protocols_pass_all_checks_and_are_deterministic(suite: &Suite) {
     }
 }
 
-/// All pairs of a world with faults and a seed.
-fn worlds_and_seeds(seeds: std::ops::Range<u64>) -> impl Iterator<Item = (World, u64)> {
-    FAULTY_WORLDS.into_iter().flat_map(move |world| seeds.clone().map(move |seed| (world, seed)))
+/// All pairs of a world with faults and a seed, or the first at the small size.
+fn worlds_and_seeds(seeds: std::ops::Range<u64>) -> Vec<(World, u64)> {
+    sample(1, FAULTY_WORLDS.into_iter().flat_map(|world| seeds.clone().map(move |seed| (world, seed))))
 }
 
 pub fn every_check_is_judged_in_some_setting(suite: &Suite) {
-    for protocol in suite.family.protocols {
+    for protocol in sample(1, suite.family.protocols) {
         let passed_checks = |report: Report| report.checks.into_iter().filter(|check| check.verdict == Verdict::Ok);
         let run_in_worlds = |options| [World::Partition, World::FaultFree].map(|world| world.run(protocol, 1, &options, "right"));
         let reports = suite.option_variations(protocol).into_iter().flat_map(run_in_worlds);
         // A statistical check needs the hundreds of operations of this world.
-        let reports = reports.chain([World::Crashes.run(protocol, 1, &suite.default_options(protocol), "right")]);
-        let passed_check_names: Vec<&str> = reports.flat_map(passed_checks).map(|check| check.name).collect();
+        let reports = reports.chain(once_with(|| World::Crashes.run(protocol, 1, &suite.default_options(protocol), "right")));
+        let passed_check_names: Vec<&str> =
+            reports.take(effort(1, usize::MAX)).flat_map(passed_checks).map(|check| check.name).collect();
         // Only a scenario may bring about the rare event that a check judges, such as a change of members.
         let passes_in_scenario = |check: &str, name: &str| {
             let plan = scenarios::load(suite.family, name, &[]);
             run_seed(&plan, plan.seed, Verify::IfExpected).is_ok_and(|report| report.check(check) == Some(&Verdict::Ok))
         };
-        for check in protocol.checks {
+        for check in sample(1, protocol.checks) {
             let mut names = protocol.scenarios.iter().filter(|name| !suite.slow_scenarios.contains(name));
             assert!(
                 passed_check_names.contains(&check.name) || names.any(|name| passes_in_scenario(check.name, name)),
@@ -105,9 +109,9 @@ pub fn every_check_is_judged_in_some_setting(suite: &Suite) {
 }
 
 pub fn correct_protocols_pass_all_checks_in_every_setting(suite: &Suite) {
-    for protocol in suite.family.protocols {
-        for (index, options) in suite.option_variations(protocol).iter().enumerate() {
-            for (world, seed) in worlds_and_seeds(0..effort(1, 10)) {
+    for protocol in sample(1, suite.family.protocols) {
+        for (index, options) in sample(2, suite.option_variations(protocol).iter().enumerate().rev()) {
+            for (world, seed) in worlds_and_seeds(0..10) {
                 let seed = 1_000 + 10 * index as u64 + seed;
                 assert_report_is_correct(suite, protocol, world, seed, options, &world.run(protocol, seed, options, "right"));
             }
@@ -116,10 +120,10 @@ pub fn correct_protocols_pass_all_checks_in_every_setting(suite: &Suite) {
 }
 
 pub fn replays_match_their_runs(suite: &Suite) {
-    for protocol in suite.family.protocols {
-        let variants = protocol.variants.iter().map(|variant| variant.name).chain(["right"]);
-        for variant in variants {
-            for (world, seed) in worlds_and_seeds(0..effort(2, 20)) {
+    for protocol in sample(1, suite.family.protocols) {
+        let variants = ["right"].into_iter().chain(protocol.variants.iter().map(|variant| variant.name));
+        for variant in sample(1, variants) {
+            for (world, seed) in worlds_and_seeds(0..20) {
                 let (setup, workload, options) = (world.setup(seed), world.workload(seed), suite.default_options(protocol));
                 let job = Job { variant, ..job(&setup, &options, &workload) };
                 let replayed = (protocol.replay)(&job).expect("the job must be valid");
@@ -139,13 +143,12 @@ fn only_delays_replies(protocol: &Protocol, variant: &Variant) -> bool {
 }
 
 pub fn planted_variants_are_caught(suite: &Suite) {
-    for protocol in suite.family.protocols {
-        for variant in protocol.variants.iter().filter(|variant| !only_delays_replies(protocol, variant)) {
-            let is_exempt = suite.family.is_exempt(protocol, variant, SharedTest::Worlds);
-            // To confirm an exemption takes all seeds.
-            if is_exempt && effort(true, false) {
-                continue;
-            }
+    for protocol in sample(1, suite.family.protocols) {
+        let is_exempt = |variant: &Variant| suite.family.is_exempt(protocol, variant, SharedTest::Worlds);
+        // To confirm an exemption takes all seeds.
+        let is_tested = |variant: &&Variant| !only_delays_replies(protocol, variant) && (is_thorough() || !is_exempt(variant));
+        for variant in sample(1, protocol.variants.iter().filter(is_tested)) {
+            let is_exempt = is_exempt(variant);
             let mut options = suite.default_options(protocol);
             for (_, overrides) in suite.options_for_mistakes.iter().filter(|(name, _)| *name == variant.name) {
                 set_existing(&mut options, overrides);
@@ -167,7 +170,7 @@ pub fn planted_variants_are_caught(suite: &Suite) {
 
 /// Asserts that each of the `mistakes`, as (protocol, variant), violates `check` in one of the first runs.
 pub fn assert_mistakes_violate(suite: &Suite, check: &str, mistakes: &[(&str, &str)]) {
-    for (name, variant) in mistakes {
+    for (name, variant) in sample(1, mistakes) {
         let protocol = suite.protocol_named(name);
         let options = suite.default_options(protocol);
         let mut runs = (0..3).flat_map(|seed| FAULTY_WORLDS.map(|world| (world, seed)));
@@ -197,8 +200,8 @@ fn search(suite: &Suite, protocol: &Protocol, node_count: u32, variant: &str, bo
 
 pub fn searches_find_planted_variants_and_nothing_in_correct_protocols(suite: &Suite) {
     let bounds = |state_count_max| SearchBounds { depth: 8, states: state_count_max, losses: 1, duplications: 1, crashes: 1 };
-    for protocol in suite.family.protocols {
-        for (node_count, state_count_max) in effort([(2, 4_000), (3, 2_000)], [(2, 60_000), (3, 20_000)]) {
+    for protocol in sample(1, suite.family.protocols) {
+        for (node_count, state_count_max) in effort([(2, 200), (3, 100)], [(2, 60_000), (3, 20_000)]) {
             let result = search(suite, protocol, node_count, "right", &bounds(state_count_max));
             let name = format!("{} on {node_count} nodes", protocol.name);
             println!("{name}: {} states, {} transitions, complete {}", result.states, result.transitions, result.complete);
@@ -208,7 +211,7 @@ pub fn searches_find_planted_variants_and_nothing_in_correct_protocols(suite: &S
         let is_searched = |variant: &&Variant| {
             !only_delays_replies(protocol, variant) && !suite.family.is_exempt(protocol, variant, SharedTest::Search)
         };
-        for variant in protocol.variants.iter().filter(is_searched) {
+        for variant in sample(1, protocol.variants.iter().filter(is_searched)) {
             let result = search(suite, protocol, 2, variant.name, &bounds(60_000));
             let step_count = result.violation.as_ref().map(|(_, path)| path.len());
             println!("{} {}: {} states, violation after {step_count:?} steps", protocol.name, variant.name, result.states);
@@ -266,7 +269,8 @@ pub fn assert_survives_byzantine_messages(suite: &Suite, protocol: &str) {
     let protocol = suite.protocol_named(protocol);
     let options = suite.default_options(protocol);
     let mut tampered_count = 0;
-    for seed in 0..60 {
+    let seed_count = effort(1, 60);
+    for seed in 0..seed_count {
         for behaviour in [Behaviour::Forging(half), Behaviour::Equivocating, Behaviour::Replaying(half)] {
             let byzantine_node = (seed % 5) as u32;
             let mut setup = World::Crashes.setup(seed);
@@ -275,5 +279,5 @@ pub fn assert_survives_byzantine_messages(suite: &Suite, protocol: &str) {
             tampered_count += report.outcome.strikes[0].messages_changed;
         }
     }
-    assert!(tampered_count > 1_000, "{}: {tampered_count}", protocol.name);
+    assert!(tampered_count > 1_000 * seed_count / 60, "{}: {tampered_count}", protocol.name);
 }

@@ -2,7 +2,7 @@
 //! family's `planted.tsv` lists. `QUORATE_BLESS=1` replaces outdated seeds.
 
 use crate::golden::{assert_golden, is_blessing};
-use crate::{Suite, scenarios};
+use crate::{Suite, is_thorough, sample, scenarios};
 use quorate_check::Verdict;
 use quorate_harness::registry::{Family, Protocol, Variant};
 use quorate_lab::run::{Verify, run_seed};
@@ -11,12 +11,21 @@ use std::ops::RangeInclusive;
 /// The column `own` says whether the scenario runs the protocol without an override.
 const TSV_HEADER: &str = "protocol\tvariant\tscenario\tseed\town\n";
 
+/// The small size runs the first mistake of each protocol, and requires only a line for the others. `scripts/check-golden` runs those.
 pub fn every_planted_mistake_is_caught_by_its_listed_run(suite: &Suite) {
+    let path = suite.folder().join("planted.tsv");
+    let golden = std::fs::read_to_string(&path).unwrap_or_default();
     let mut lines = String::from(TSV_HEADER);
     for protocol in suite.family.protocols {
-        for variant in protocol.variants {
+        for (index, variant) in protocol.variants.iter().enumerate() {
             let mistake = PlantedMistake { family: suite.family, protocol, variant };
             let listed = suite.family.planted_run(protocol.name, variant.name);
+            let is_run = is_thorough() || is_blessing() || index == 0;
+            let start = format!("{}\t{}\t", protocol.name, variant.name);
+            if let Some(line) = golden.lines().find(|line| line.starts_with(&start)).filter(|_| !is_run) {
+                lines += &format!("{line}\n");
+                continue;
+            }
             let case = format!("{} of {}", variant.name, protocol.name);
             lines += &listed.and_then(|run| mistake.first_catch(run.scenario, run.seed..=run.seed)).unwrap_or_else(|| {
                 assert!(is_blessing(), "{case} is not caught by {listed:?}; use QUORATE_BLESS=1");
@@ -24,12 +33,12 @@ pub fn every_planted_mistake_is_caught_by_its_listed_run(suite: &Suite) {
             });
         }
     }
-    assert_golden(&suite.folder().join("planted.tsv"), &lines);
+    assert_golden(&path, &lines);
 }
 
 /// Each case names a swarm of the family without `-swarm`, a planted mistake, and a check that it violates within 100 seeds.
 pub fn assert_swarms_violate(suite: &Suite, cases: &[(&str, &str, &str)]) {
-    for (swarm, variant, check) in cases {
+    for (swarm, variant, check) in sample(1, cases) {
         let file = format!("{}/{swarm}-swarm.toml", suite.family.name);
         let plan = scenarios::load(suite.family, &file, &[format!("variant={variant}")]);
         let is_caught = (1..=100).any(|seed| {
@@ -68,10 +77,10 @@ impl PlantedMistake {
     /// run as a line of `planted.tsv`.
     fn first_catch(&self, scenario: &str, mut seeds: RangeInclusive<u64>) -> Option<String> {
         let (file, protocol, variant) = (format!("{scenario}.toml"), self.protocol.name, self.variant.name);
-        let is_own = scenarios::load(self.family, &file, &[]).protocol.name == protocol;
-        let mut changes = vec![format!("variant={variant}")];
-        changes.extend((!is_own).then(|| format!("protocol={protocol}")));
-        let plan = scenarios::load(self.family, &file, &changes);
+        let changes = [format!("variant={variant}"), format!("protocol={protocol}")];
+        let own = scenarios::try_load(self.family, &file, &changes[..1]).ok().filter(|plan| plan.protocol.name == protocol);
+        let is_own = own.is_some();
+        let plan = own.unwrap_or_else(|| scenarios::load(self.family, &file, &changes));
         let seed = seeds.find(|seed| {
             let report = run_seed(&plan, *seed, Verify::IfExpected).unwrap_or_else(|failure| panic!("{file}: {failure}"));
             let mut expectations = plan.expectations.iter().zip(&report.expectations);

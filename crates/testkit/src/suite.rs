@@ -19,7 +19,7 @@ pub struct Suite {
     pub options_for_mistakes: &'static [(&'static str, &'static Overrides)],
     /// Checks that apply only with other options, or only without faults.
     pub conditional_checks: &'static [&'static str],
-    /// Scenarios that take seconds or minutes. Only a thorough test compares their digests.
+    /// Scenarios that take seconds or minutes. Only the full size compares or updates their digests.
     pub slow_scenarios: &'static [&'static str],
     /// Completes options in which one choice or flag differs from the default. Returns false if the protocol then need not
     /// survive the worlds.

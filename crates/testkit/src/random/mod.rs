@@ -26,7 +26,7 @@ use std::path::PathBuf;
 pub fn random_scenarios_have_all_properties(suite: &Suite) {
     let protocols = suite.family.protocols;
     let first = number_in("QUORATE_RANDOM_FIRST").unwrap_or(0);
-    let count = number_in("QUORATE_RANDOM_COUNT").unwrap_or(protocols.len() as u64 * effort(8, 100));
+    let count = number_in("QUORATE_RANDOM_COUNT").unwrap_or(effort(1, protocols.len() as u64 * 100));
     let folder = std::env::var_os("QUORATE_RANDOM_OUT").map(PathBuf::from);
     let registry = Registry::new().and_family(suite.family);
     let (mut generators, mut groups) = (BTreeMap::new(), BTreeMap::new());
